@@ -214,7 +214,10 @@ const builds = [["this build", DIST]];
 if (options.against !== undefined) builds.push(...options.against.split(",").map(otherBuild));
 const results = builds.map(() => new Map());
 for (let round = 0; round < Number(options.rounds); round++)
-  for (const [i, [, dist]] of builds.entries()) await run(dist, results[i]);
+  for (let turn = 0; turn < builds.length; turn++) {
+    const i = (round + turn) % builds.length; // another build begins each round: none always follows the same one
+    await run(builds[i][1], results[i]);
+  }
 
 const median = (values) => [...values].sort((a, b) => a - b)[values.length >> 1];
 if (options.json) {
