@@ -39,6 +39,14 @@ export interface BrokerDefaults {
   given(name: string): string | null;
 }
 
+export const UNDER_PRESSURE = "kontiki.retention.under.pressure";
+
+/**
+ * Where a cluster stores the default that it was created with. Older clusters have none, so an upgrade does not begin to delete their records. It is not the setting's own
+ * name: a value under that would override the nodes' files. No build shows it or lets it be set, since it is not a setting.
+ */
+export const UNDER_PRESSURE_DEFAULT = `${UNDER_PRESSURE}.default`;
+
 export function brokerLayers(image: MetadataImage, defaults: BrokerDefaults): readonly Layer[] {
   const own = defaults.brokerId === null ? null : image.config("broker", String(defaults.brokerId));
   const cluster = image.config("broker", "");
@@ -46,6 +54,7 @@ export function brokerLayers(image: MetadataImage, defaults: BrokerDefaults): re
     ...(own === null ? [] : [{ source: "broker", value: (name: string) => own.get(name) } as const]),
     { source: "cluster", value: (name) => cluster.get(name) },
     { source: "static", value: (name) => defaults.given(name) },
+    { source: "default", value: (name) => (name === UNDER_PRESSURE ? cluster.get(UNDER_PRESSURE_DEFAULT) : null) },
   ];
 }
 
@@ -68,7 +77,7 @@ export function layeredValues(
       });
     }
   }
-  if (setting.default !== null)
+  if (setting.default !== null && values.at(-1)?.source !== "default")
     values.push({ name: synonyms[0]?.name ?? setting.name, value: setting.default, source: "default" });
   return values;
 }

@@ -37,6 +37,7 @@ export const TOPIC_SETTINGS: readonly TopicSetting[] = [
   { name: "internal.segment.bytes", type: "int", default: null, synonyms: [], internal: true },
   // True: a record is acknowledged once it is on the disk of every in-sync replica. False: Kafka's rule, see docs/guarantees.md.
   { name: "kontiki.acks.durable", type: "boolean", default: "true", synonyms: [{ name: "kontiki.acks.durable" }] },
+  { name: "kontiki.retention.under.pressure", type: "string", default: "keep", oneOf: ["delete", "keep"], synonyms: [{ name: "kontiki.retention.under.pressure" }] },
   { name: "leader.replication.throttled.replicas", type: "list", default: "", pattern: /^(\*|\d+:\d+)$/, synonyms: [] },
   { name: "local.retention.bytes", type: "long", default: "-2", use: "none", min: -2, synonyms: [{ name: "log.local.retention.bytes" }] },
   { name: "local.retention.ms", type: "long", default: "-2", use: "none", min: -2, synonyms: [{ name: "log.local.retention.ms" }] },

@@ -12,6 +12,7 @@ import {
 import type { ConfigType } from "../../metadata/image.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import { replay } from "../../metadata/replay.js";
+import { UNDER_PRESSURE_DEFAULT } from "../../metadata/setting-layers.js";
 import { invalidReason, listOf, readValue, type ValueRule } from "../../metadata/setting-value.js";
 import { topicSetting, topicSettingText } from "../../metadata/topic-settings.js";
 import type { ErrorName } from "../../protocol/errors.js";
@@ -82,6 +83,7 @@ export function firstSettings(context: DecideContext): ReadonlyMap<string, strin
   return new Map([
     [MIN_ISR, context.setting(MIN_ISR) ?? "1"],
     [PLAIN_STORED, "false"],
+    [UNDER_PRESSURE_DEFAULT, "delete"],
   ]);
 }
 
