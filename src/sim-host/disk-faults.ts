@@ -4,7 +4,7 @@ export interface DiskFaults {
   readonly syncs: "ok" | "fail-once" | "fail" | "lie";
   readonly writes: "ok" | "fail";
   readonly reads: "ok" | "fail";
-  /** No space left. */
+  /** No space left on any volume, whatever is deleted. */
   readonly full: boolean;
   /** Asynchronous calls wait until the fault ends. */
   readonly stalled: boolean;
@@ -36,4 +36,6 @@ export type DiskFaultEffect =
   | "page-lost"
   | "name-lost"
   | "bit-flipped"
-  | "disk-wiped";
+  | "disk-wiped"
+  | "volume-failed"
+  | "volume-replaced";

@@ -1,5 +1,5 @@
 /** A copy of all files of a disk as processes see them, from which any number of disks can be made. */
-import { FileTree, type Folder, type NameOrder } from "./file-tree.js";
+import type { FileTree, Folder } from "./file-tree.js";
 
 export interface DiskImage {
   /** How often its machine had lost power. */
@@ -13,19 +13,17 @@ export function imageOf(tree: FileTree, boots: number): DiskImage {
   return { boots, folders: [...foldersBelow(tree.root, "")], files };
 }
 
-/** All of it is durable. */
-export function treeOf({ folders, files }: DiskImage, order: NameOrder): FileTree {
-  const tree = new FileTree(order);
+/** Writes the copy into an empty tree, durably. */
+export function restore(tree: FileTree, { folders, files }: DiskImage): void {
   for (const path of folders) tree.makeDirectory(path);
   for (const { path, bytes, modifiedMs } of files) {
     const file = tree.createFile(path);
     file.write(0, [bytes]);
     file.completeSync(file.beginSync());
     file.modifiedMs = modifiedMs;
-    tree.usedBytes += bytes.length;
+    file.volume.usedBytes += bytes.length;
   }
   tree.makeDurable();
-  return tree;
 }
 
 function* foldersBelow(folder: Folder, path: string): Generator<string, void, void> {

@@ -41,10 +41,12 @@ export class SimDisk implements Disk {
     this.life.check();
     const path = this.#at(name);
     const { tree } = this.machine;
+    const volume = tree.volumeAt(path);
     let content = tree.findFile(path);
     if (content === null) {
       if (options.create !== true) throw new DiskFault("missing", path, "no such file");
-      this.machine.admitWrite(this.life, path, 1);
+      this.machine.admitWrite(this.life, volume, path);
+      this.machine.admitGrowth(volume, path, 1);
       content = tree.createFile(path);
       content.modifiedMs = this.machine.wallMs();
       this.machine.observer?.named(this.machine, path);
@@ -59,7 +61,7 @@ export class SimDisk implements Disk {
   readFile(name: string): Promise<Uint8Array | null> {
     return this.machine.later(this.life, "read", () => {
       const path = this.#at(name);
-      this.machine.admitRead(path);
+      this.machine.admitRead(this.machine.volume(path), path);
       return this.machine.tree.findFile(path)?.bytes() ?? null;
     });
   }
@@ -83,7 +85,11 @@ export class SimDisk implements Disk {
   }
 
   makeDirectory(name: string): Promise<void> {
-    return this.#change(name, (path) => this.machine.tree.makeDirectory(path));
+    return this.#change(name, (path) => {
+      const { machine } = this;
+      if (machine.tree.find(path) === null) machine.admitGrowth(machine.volume(path), path, 1);
+      machine.tree.makeDirectory(path);
+    });
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -108,7 +114,7 @@ export class SimDisk implements Disk {
     const covered = folder?.kind === "directory" ? machine.tree.beginSync(folder) : [];
     return machine.later(this.life, "sync", () => {
       if (path === null || folder?.kind !== "directory") throw new DiskFault("missing", name, "no such folder");
-      const outcome = machine.syncOutcome();
+      const outcome = machine.syncOutcome(folder.volume);
       if (outcome === "fail") {
         machine.observer?.syncFailed(machine, path, this.life);
         throw new DiskFault("failed", path, "input/output error");
@@ -124,26 +130,37 @@ export class SimDisk implements Disk {
     return this.machine.later(this.life, "read", () => this.machine.lock(this.life, this.#at(name)));
   }
 
-  freeBytes(_name: string): Promise<number> {
-    return this.machine.later(this.life, "read", () => this.machine.freeBytes);
+  freeBytes(name: string): Promise<number> {
+    return this.machine.later(this.life, "read", () => this.#space(name).freeBytes);
+  }
+
+  space(name: string): Promise<{ readonly freeBytes: number; readonly totalBytes: number }> {
+    return this.machine.later(this.life, "read", () => this.#space(name));
   }
 
   bootId(): Promise<string> {
     return this.machine.later(this.life, "read", () => this.machine.bootId);
   }
 
+  #space(name: string): { readonly freeBytes: number; readonly totalBytes: number } {
+    const volume = this.machine.volume(this.#at(name));
+    return { freeBytes: this.machine.freeBytes(volume), totalBytes: volume.capacityBytes };
+  }
+
   #change(name: string, act: (path: string) => void): Promise<void> {
     return this.machine.later(this.life, "names", () => {
       const path = this.#at(name);
-      this.machine.admitWrite(this.life, path, 0);
+      this.machine.admitWrite(this.life, this.machine.volume(path), path);
       act(path);
       this.machine.observer?.named(this.machine, path);
     });
   }
 
+  /** @throws DiskFault also if the path's volume has failed */
   #at(name: string): string {
     const path = resolvePath(this.#root, name);
     if (path === null) throw new DiskFault("failed", name, "the path leads out of the data directory");
+    this.machine.admit(this.machine.volume(path), path);
     return path;
   }
 }
@@ -187,8 +204,12 @@ class SimFile implements DiskFile {
     const crashes = this.#open && this.life.dueAtThisCall();
     if (!crashes) this.#check();
     this.#mayWrite();
-    const more = Math.max(0, position + bytesTotal(parts) - this.content.size);
-    this.machine.admitWrite(this.life, this.path, more);
+    const { volume, size } = this.content;
+    this.machine.admitWrite(this.life, volume, this.path);
+    const more = position + bytesTotal(parts) - size;
+    const fits = size + this.machine.freeBytes(volume) - position;
+    if (fits > 0 && fits < bytesTotal(parts)) this.#write(position, [Buffer.concat(parts, fits)]); // as far as there is room
+    this.machine.admitGrowth(volume, this.path, more);
     if (crashes) {
       const joined = Buffer.concat(parts); // killed during the call: any prefix may be written
       this.#write(position, [joined.subarray(0, this.machine.drawBelow(joined.length + 1))]);
@@ -201,7 +222,7 @@ class SimFile implements DiskFile {
   readAt(position: number, into: Uint8Array): number {
     this.#check();
     this.machine.occupy(this.life);
-    this.machine.admitRead(this.path);
+    this.machine.admitRead(this.content.volume, this.path);
     return this.content.read(position, into);
   }
 
@@ -210,7 +231,7 @@ class SimFile implements DiskFile {
     if (!this.#open) return Promise.reject(this.#closedFault());
     into.fill(PENDING_READ);
     return this.#awaited("read", () => {
-      this.machine.admitRead(this.path);
+      this.machine.admitRead(this.content.volume, this.path);
       return this.content.read(position, into);
     });
   }
@@ -219,12 +240,12 @@ class SimFile implements DiskFile {
     if (this.life.halted) return never();
     if (!this.#open) return Promise.reject(this.#closedFault());
     const snapshot = this.content.beginSync();
-    const covered = this.machine.tree.order === "journal" ? this.machine.tree.beginSync(this.machine.tree.root) : [];
+    const covered = this.machine.tree.beginSyncOf(this.content);
     return this.#awaited("sync", () => {
-      const outcome = this.machine.syncOutcome();
+      const outcome = this.machine.syncOutcome(this.content.volume);
       if (outcome === "ok") {
         this.content.completeSync(snapshot);
-        this.machine.tree.completeSync(covered); // an fsync flushes the journal too
+        this.machine.tree.completeSync(covered);
         const { observer } = this.machine;
         observer?.synced(this.machine, this.path, this.content, snapshot);
         if (covered.length > 0) observer?.namesSynced(this.machine);
@@ -241,10 +262,11 @@ class SimFile implements DiskFile {
     this.#check();
     this.#mayWrite();
     const more = bytes - this.content.size;
-    this.machine.admitWrite(this.life, this.path, Math.max(0, more));
+    this.machine.admitWrite(this.life, this.content.volume, this.path);
+    this.machine.admitGrowth(this.content.volume, this.path, more);
     this.content.truncate(bytes);
     this.content.modifiedMs = this.machine.wallMs();
-    this.machine.tree.usedBytes += more;
+    this.content.volume.usedBytes += more;
     this.machine.observer?.truncated(this.machine, this.path, this.content);
   }
 
@@ -257,7 +279,7 @@ class SimFile implements DiskFile {
     const before = this.content.size;
     this.content.write(position, parts);
     this.content.modifiedMs = this.machine.wallMs();
-    this.machine.tree.usedBytes += this.content.size - before;
+    this.content.volume.usedBytes += this.content.size - before;
     this.machine.observer?.written(this.machine, this.path, this.content, position);
   }
 

@@ -12,6 +12,7 @@
  */
 import { bytesTotal } from "../base/bytes.js";
 import type { SeededRandom } from "./seeded-random.js";
+import type { Volume } from "./volume.js";
 
 export const PAGE_BYTES = 4096;
 const SECTOR_BYTES = 512;
@@ -53,6 +54,8 @@ export class FileContent {
   readonly #dirty = new Map<number, number>();
   #version = 0;
   #syncedVersion = 0;
+
+  constructor(readonly volume: Volume) {}
 
   /** Increases with each change; a sync covers all changes up to the version at which it began. */
   get version(): number {

@@ -1,11 +1,12 @@
 /**
  * The directory tree, as processes see it and as it would be after a power loss. Each creation, rename and removal is pending until its
  * directory is synced. On power loss either a prefix of the pending ones survives (a journal, as in ext4) or any subset (all that POSIX
- * guarantees); a rename is atomic. Renames that Windows refuses are refused here.
+ * guarantees); a rename is atomic. Renames that Windows refuses are refused here. Each volume has a journal of its own.
  */
 import { DiskFault } from "../world/disk.js";
 import { FileContent } from "./file-content.js";
 import type { SeededRandom } from "./seeded-random.js";
+import { Volume } from "./volume.js";
 
 export type TreeNode = Folder | FileContent;
 
@@ -16,6 +17,8 @@ export class Folder {
   /** Increase with each change of the entries and of the durable ones, so that readers can cache them. */
   entriesVersion = 0;
   durableVersion = 0;
+
+  constructor(readonly volume: Volume) {}
 }
 
 /** How names become durable: "journal" in order, "any" independently of each other. */
@@ -30,11 +33,36 @@ interface NameChange {
 export type NameOperation = readonly NameChange[];
 
 export class FileTree {
-  readonly root = new Folder();
-  usedBytes = 0;
+  readonly root: Folder;
+  /** Besides the root's; inner ones first. */
+  #mounted: readonly Volume[] = [];
   #pending: NameOperation[] = [];
 
-  constructor(readonly order: NameOrder) {}
+  constructor(
+    readonly order: NameOrder,
+    capacityBytes: number,
+  ) {
+    this.root = new Folder(new Volume("", capacityBytes));
+  }
+
+  get mounted(): readonly Volume[] {
+    return this.#mounted;
+  }
+
+  volumeAt(path: string): Volume {
+    return this.#mounted.find((volume) => volume.holds(path)) ?? this.root.volume;
+  }
+
+  /** Mounts an empty volume, in place of whatever is at the path. */
+  mount(path: string, capacityBytes: number): Volume {
+    const volume = new Volume(path, capacityBytes);
+    this.makeDirectory(path.slice(0, path.lastIndexOf("/")));
+    const place = this.#place(path);
+    this.#change([{ ...place, node: new Folder(volume) }]);
+    this.completeSync(this.#pendingOn(place.folder.volume));
+    this.#mounted = [volume, ...this.#mounted.filter((other) => !volume.holds(other.path))];
+    return volume;
+  }
 
   /** @param path absolute, without . and .. */
   find(path: string): TreeNode | null {
@@ -54,7 +82,7 @@ export class FileTree {
 
   createFile(path: string): FileContent {
     const { folder, name } = this.#place(path);
-    const file = new FileContent();
+    const file = new FileContent(folder.volume);
     this.#change([{ folder, name, node: file }]);
     return file;
   }
@@ -65,7 +93,7 @@ export class FileTree {
       let next = folder.entries.get(name);
       if (next?.kind === "file") throw new DiskFault("failed", path, "not a directory");
       if (next === undefined) {
-        next = new Folder();
+        next = new Folder(folder.volume);
         this.#change([{ folder, name, node: next }]);
       }
       folder = next;
@@ -77,6 +105,7 @@ export class FileTree {
     if (node === null) throw new DiskFault("missing", from, "no such file");
     const [source, target] = [this.#place(from), this.#place(to)];
     if (source.folder === target.folder && source.name === target.name) return;
+    if (node.volume !== target.folder.volume) throw new DiskFault("failed", to, "it is on another file system");
     const replaced = target.folder.entries.get(target.name);
     if (replaced !== undefined && replaced.kind !== node.kind)
       throw new DiskFault("failed", to, "a file cannot replace a directory, nor a directory a file");
@@ -108,7 +137,7 @@ export class FileTree {
 
   /** The operations that a sync of this folder covers, including earlier ones on the same names. */
   beginSync(folder: Folder): readonly NameOperation[] {
-    if (this.order === "journal") return [...this.#pending];
+    if (this.order === "journal") return this.#pendingOn(folder.volume);
     const covered: NameOperation[] = [];
     const names = new Map<Folder, Set<string>>();
     for (let i = this.#pending.length - 1; i >= 0; i--) {
@@ -120,6 +149,11 @@ export class FileTree {
       covered.unshift(operation);
     }
     return covered;
+  }
+
+  /** The operations that a sync of this file covers: it flushes the journal too. */
+  beginSyncOf(file: FileContent): readonly NameOperation[] {
+    return this.order === "journal" ? this.#pendingOn(file.volume) : [];
   }
 
   completeSync(covered: readonly NameOperation[]): void {
@@ -140,16 +174,20 @@ export class FileTree {
 
   /** @returns how many operations are lost */
   losePower(seeded: SeededRandom, survives: "none" | "all" | "mixed"): number {
-    const pending = this.#pending;
+    let lost = 0;
+    for (const volume of [this.root.volume, ...this.#mounted]) {
+      const pending = this.#pendingOn(volume);
+      const prefix = survives === "none" ? 0 : survives === "all" ? pending.length : seeded.below(pending.length + 1);
+      const kept = pending.filter((_, i) =>
+        this.order === "journal" || survives !== "mixed" ? i < prefix : seeded.chance(0.5),
+      );
+      for (const operation of kept) keep(operation);
+      volume.usedBytes = 0;
+      lost += pending.length - kept.length;
+    }
     this.#pending = [];
-    const prefix = survives === "none" ? 0 : survives === "all" ? pending.length : seeded.below(pending.length + 1);
-    const kept = pending.filter((_, i) =>
-      this.order === "journal" || survives !== "mixed" ? i < prefix : seeded.chance(0.5),
-    );
-    for (const operation of kept) keep(operation);
-    this.usedBytes = 0;
     this.#reread(this.root, new Set());
-    return pending.length - kept.length;
+    return lost;
   }
 
   /** All reachable files, by path. */
@@ -174,7 +212,11 @@ export class FileTree {
 
   /** Frees the space of a file without names and handles. */
   free(file: FileContent): void {
-    if (file.links === 0 && file.handles === 0) this.usedBytes -= file.size;
+    if (file.links === 0 && file.handles === 0) file.volume.usedBytes -= file.size;
+  }
+
+  #pendingOn(volume: Volume): readonly NameOperation[] {
+    return this.#pending.filter((operation) => operation[0]?.folder.volume === volume);
   }
 
   #change(operation: NameOperation): void {

@@ -3,22 +3,26 @@
  * the page cache intact; a power loss leaves what was synced and a random part of the rest.
  */
 import { createHash } from "node:crypto";
+import { assert } from "../base/assert.js";
 import type { DiskLock } from "../world/disk.js";
 import { DiskFault } from "../world/disk.js";
 import { type DiskFaultEffect, type DiskFaults, NO_DISK_FAULTS } from "./disk-faults.js";
-import { type DiskImage, imageOf, treeOf } from "./disk-image.js";
+import { type DiskImage, imageOf, restore } from "./disk-image.js";
 import type { Survival } from "./file-content.js";
 import { FileTree, type NameOrder } from "./file-tree.js";
 import type { Life } from "./life.js";
 import type { Observer } from "./observer.js";
 import type { Scheduler } from "./scheduler.js";
 import type { SeededRandom } from "./seeded-random.js";
+import type { Volume } from "./volume.js";
 
 export interface DiskOptions {
   /** How names survive a power loss; random if left out. */
   readonly names?: NameOrder;
   /** 64 GiB if left out. */
   readonly capacityBytes?: number;
+  /** Folders that are file systems of their own, with their capacities in bytes. */
+  readonly volumes?: { readonly [path: string]: number };
   /** Typical duration of a sync; random from 0.2 to 3 ms if left out. */
   readonly syncMs?: number;
 }
@@ -31,7 +35,6 @@ const USUAL_MS: { readonly [work in Exclude<DiskWork, "sync">]: number } = { rea
 
 export class MachineDisk {
   tree: FileTree;
-  readonly #capacityBytes: number;
   readonly #syncMs: number;
   #faults: DiskFaults = NO_DISK_FAULTS;
   #boots = 0;
@@ -47,9 +50,10 @@ export class MachineDisk {
     readonly wallMs: () => number,
     private readonly onEffect: (effect: DiskFaultEffect) => void,
   ) {
-    this.#capacityBytes = options.capacityBytes ?? 64 * 2 ** 30;
     this.#syncMs = options.syncMs ?? seeded.fork("speed").between(0.2, 3);
-    this.tree = new FileTree(options.names ?? (seeded.fork("names").chance(0.5) ? "journal" : "any"));
+    const order = options.names ?? (seeded.fork("names").chance(0.5) ? "journal" : "any");
+    this.tree = new FileTree(order, options.capacityBytes ?? 64 * 2 ** 30);
+    for (const [path, bytes] of Object.entries(options.volumes ?? {})) this.tree.mount(path, bytes);
   }
 
   // ------------------------------------------------------------------------------------------------------------ called by Worlds
@@ -62,8 +66,13 @@ export class MachineDisk {
     return `boot-${this.#boots}`;
   }
 
-  get freeBytes(): number {
-    return this.#faults.full ? 0 : Math.max(0, this.#capacityBytes - this.tree.usedBytes);
+  /** The volume that holds a path. */
+  volume(path: string): Volume {
+    return this.tree.volumeAt(path);
+  }
+
+  freeBytes(volume: Volume): number {
+    return this.#faults.full ? 0 : volume.freeBytes;
   }
 
   /**
@@ -91,21 +100,33 @@ export class MachineDisk {
     });
   }
 
-  /** Called before a write that extends a file by `moreBytes`. @throws DiskFault */
-  admitWrite(life: Life, path: string, moreBytes: number): void {
+  /** Called before any call that touches a volume. @throws DiskFault */
+  admit(volume: Volume, path: string): void {
+    if (!volume.failed) return;
+    this.onEffect("volume-failed");
+    throw new DiskFault("failed", path, "input/output error");
+  }
+
+  /** @throws DiskFault */
+  admitWrite(life: Life, volume: Volume, path: string): void {
     this.occupy(life);
+    this.admit(volume, path);
     if (this.#faults.writes === "fail") {
       this.onEffect("write-failed");
       throw new DiskFault("failed", path, "input/output error");
     }
-    if (moreBytes > 0 && moreBytes > this.freeBytes) {
-      this.onEffect("disk-full");
-      throw new DiskFault("full", path, "no space left");
-    }
   }
 
   /** @throws DiskFault */
-  admitRead(path: string): void {
+  admitGrowth(volume: Volume, path: string, moreBytes: number): void {
+    if (moreBytes <= this.freeBytes(volume)) return;
+    this.onEffect("disk-full");
+    throw new DiskFault("full", path, "no space left");
+  }
+
+  /** @throws DiskFault */
+  admitRead(volume: Volume, path: string): void {
+    this.admit(volume, path);
     if (this.#faults.reads === "ok") return;
     this.onEffect("read-failed");
     throw new DiskFault("failed", path, "input/output error");
@@ -119,7 +140,11 @@ export class MachineDisk {
   }
 
   /** Outcome of a sync that ends now. */
-  syncOutcome(): "ok" | "fail" | "lie" {
+  syncOutcome(volume = this.tree.root.volume): "ok" | "fail" | "lie" {
+    if (volume.failed) {
+      this.onEffect("volume-failed");
+      return "fail";
+    }
     const { syncs } = this.#faults;
     if (syncs !== "lie") this.durableVersion++;
     if (syncs === "ok") return "ok";
@@ -187,7 +212,7 @@ export class MachineDisk {
     let pages = 0;
     for (const file of new Set(this.tree.files().map((one) => one.file))) {
       pages += file.losePower(this.seeded, survival);
-      this.tree.usedBytes += file.size;
+      file.volume.usedBytes += file.size;
     }
     if (pages > 0) this.onEffect("page-lost");
     if (names > 0) this.onEffect("name-lost");
@@ -202,11 +227,25 @@ export class MachineDisk {
 
   /** Replaces the disk by an empty one. No process may run. */
   wipe(): void {
-    this.tree = new FileTree(this.tree.order);
+    const { order, root, mounted } = this.tree;
+    this.tree = new FileTree(order, root.volume.capacityBytes);
+    for (const { path, capacityBytes } of mounted.toReversed()) this.tree.mount(path, capacityBytes);
     this.durableVersion++;
     this.#locks.clear();
     this.#held = [];
     this.onEffect("disk-wiped");
+    this.observer?.invalidated(this);
+  }
+
+  /** Replaces one mounted volume by an empty one that works, also while processes run. Their handles on the old one fail. */
+  replaceVolume(path: string): void {
+    const old = this.volume(path);
+    assert(old.path === path, `a volume is mounted at ${path}`);
+    old.failed = true;
+    this.tree.mount(path, old.capacityBytes);
+    for (const locked of [...this.#locks.keys()]) if (old.holds(locked)) this.#locks.delete(locked);
+    this.durableVersion++;
+    this.onEffect("volume-replaced");
     this.observer?.invalidated(this);
   }
 
@@ -218,14 +257,14 @@ export class MachineDisk {
   load(image: DiskImage): void {
     this.wipe();
     this.#boots = image.boots;
-    this.tree = treeOf(image, this.tree.order);
+    restore(this.tree, image);
   }
 
   /** Writes a file durably while no process runs. */
   replaceFile(path: string, bytes: Uint8Array): void {
     this.tree.makeDirectory(path.slice(0, path.lastIndexOf("/")));
     const file = this.tree.findFile(path) ?? this.tree.createFile(path);
-    this.tree.usedBytes += bytes.length - file.size;
+    file.volume.usedBytes += bytes.length - file.size;
     file.truncate(0);
     file.write(0, [bytes]);
     file.completeSync(file.beginSync());

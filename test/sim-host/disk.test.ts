@@ -281,8 +281,9 @@ describe("faults of a disk", () => {
       const file = world.disk.open("f", { create: true });
       file.writeAt(0, [filled(9_000, 1)]);
       expect(() => file.writeAt(9_000, [filled(2_000, 1)])).toThrow("full");
+      expect(file.size()).toBe(10_000); // as far as there was room
       file.writeAt(8_000, [filled(1_000, 2)]);
-      expect(await world.disk.freeBytes(".")).toBe(1_000);
+      expect(await world.disk.freeBytes(".")).toBe(0);
       file.truncate(1_000);
       expect(await world.disk.freeBytes(".")).toBe(9_000);
       file.close();
