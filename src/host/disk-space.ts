@@ -4,33 +4,45 @@
  */
 import { execFile } from "node:child_process";
 import * as fs from "node:fs";
+import type { DiskSpace } from "../world/disk.js";
 
 const FUSE = 0x65735546;
 const DF_MAX_MS = 2_000;
 const SMALL_BLOCK = 4_096;
+const UNLIMITED_BYTES = 2 ** 50;
 
 export interface SpaceStats {
   readonly type: number;
-  readonly bavail: number;
   readonly bsize: number;
   readonly frsize?: number;
 }
 
 /** Null if these numbers are ambiguous. */
-export function freeBytesOf({ type, bavail, bsize, frsize }: SpaceStats): number | null {
-  if (frsize !== undefined && frsize > 0) return bavail * frsize;
-  return type === FUSE ? null : bavail * bsize;
+export function blockBytesOf({ type, bsize, frsize }: SpaceStats): number | null {
+  if (frsize !== undefined && frsize > 0) return frsize;
+  return type === FUSE ? null : bsize;
 }
 
-/** The fourth column of `df -Pk`, as defined by POSIX. Null for other output. */
-export function freeBytesByDf(output: string): number | null {
-  const [, kib] = /\s\d+\s+\d+\s+(\d+)\s+\d+%\s[^\n]*\n?$/.exec(output) ?? [];
-  return kib === undefined ? null : Number(kib) * 1024;
+/** Bytes in a block, by the total size in the second column of `df -Pk`. Null for other output. */
+export function blockBytesByDf(output: string, blocks: number): number | null {
+  const [, kib] = /\s(\d+)\s+\d+\s+\d+\s+\d+%\s[^\n]*\n?$/.exec(output) ?? [];
+  return kib === undefined || blocks === 0 ? null : Math.round((Number(kib) * 1024) / blocks);
 }
 
-export async function freeBytes(path: string): Promise<number> {
-  const stats: SpaceStats = await fs.promises.statfs(path);
-  return freeBytesOf(stats) ?? freeBytesByDf(await df(path)) ?? stats.bavail * Math.min(stats.bsize, SMALL_BLOCK); // rather too low than too high
+/** By path: `df` is a process, and room is measured often. */
+const blockBytesKnown = new Map<string, number>();
+
+export async function space(path: string): Promise<DiskSpace> {
+  const stats = await fs.promises.statfs(path);
+  if (stats.blocks === 0) return { freeBytes: UNLIMITED_BYTES, totalBytes: UNLIMITED_BYTES }; // as ramfs, and tmpfs without a size
+  const blockBytes = blockBytesOf(stats) ?? blockBytesKnown.get(path) ?? (await askDf(path, stats));
+  return { freeBytes: stats.bavail * blockBytes, totalBytes: stats.blocks * blockBytes };
+}
+
+async function askDf(path: string, { blocks, bsize }: fs.StatsFs): Promise<number> {
+  const blockBytes = blockBytesByDf(await df(path), blocks) ?? Math.min(bsize, SMALL_BLOCK); // rather too low than too high
+  blockBytesKnown.set(path, blockBytes);
+  return blockBytes;
 }
 
 /** Empty if the command is missing or does not end in time. */

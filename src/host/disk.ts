@@ -3,12 +3,12 @@ import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
 import { errorCode } from "../base/realm.js";
-import { DiskFault, type Disk, type DiskEntry, type DiskFile, type DiskLock } from "../world/disk.js";
+import { DiskFault, type Disk, type DiskEntry, type DiskFile, type DiskLock, type DiskSpace } from "../world/disk.js";
 import { diskFault } from "./disk-fault.js";
 import { HostFile } from "./disk-file.js";
 import { lockFile } from "./disk-lock.js";
 import { FileDescriptors } from "./file-descriptors.js";
-import { freeBytes } from "./disk-space.js";
+import { space } from "./disk-space.js";
 import { DiskTraffic, type SyncClass } from "./disk-traffic.js";
 import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "./disk-paths.js";
 import { fileQuirks, retryWhileOpen } from "./file-quirks.js";
@@ -166,8 +166,12 @@ export class HostDisk implements Disk {
     });
   }
 
-  freeBytes(name: string): Promise<number> {
-    return this.#run(name, freeBytes);
+  async freeBytes(name: string): Promise<number> {
+    return (await this.space(name)).freeBytes;
+  }
+
+  space(name: string): Promise<DiskSpace> {
+    return this.#run(name, space);
   }
 
   bootId(): Promise<string> {

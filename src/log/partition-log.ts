@@ -21,6 +21,7 @@ import { LogCompaction } from "./compact/log-compaction.js";
 import { LogStart } from "./delete/log-start.js";
 import { Truncation } from "./delete/truncation.js";
 import type { CheckpointedLog, DirectoryServices } from "./directory/directory-services.js";
+import type { Room } from "./directory/room.js";
 import { DerivedFiles } from "./files/derived-files.js";
 import { folderName, SUSPECT } from "./files/file-names.js";
 import { LogSaver } from "./files/log-saver.js";
@@ -31,6 +32,7 @@ import { readLater, readNow } from "./read/log-reads.js";
 import { planRead, type PlanOptions } from "./read/read-plan.js";
 import { findMaxTimestamp, findTimestamp } from "./read/timestamps.js";
 import type { RecoveredLog } from "./recover/recovery.js";
+import type { Segment } from "./segment.js";
 import {
   LogError,
   type AppendResult,
@@ -67,6 +69,8 @@ export class PartitionLog implements CheckpointedLog {
   /** What recovery found when this process opened the folder. */
   readonly recovery: RecoveryReport;
   readonly compaction: LogCompaction;
+  /** Of its directory. */
+  readonly room: Room;
   readonly #services: DirectoryServices;
   readonly #state: LogState;
   readonly #files: DerivedFiles;
@@ -83,6 +87,7 @@ export class PartitionLog implements CheckpointedLog {
     this.topicId = options.topicId;
     this.key = folderName(options.topic, options.partition);
     this.recovery = recovered.report;
+    this.room = services.room;
     const state = (this.#state = new LogState(this.key, services, options.settings, recovered));
     const files = (this.#files = new DerivedFiles(services, options.folder, recovered.snapshots));
     const writer = (this.#writer = new LogWriter(services, state, files, this, recovered.lostMarker));
@@ -291,6 +296,21 @@ export class PartitionLog implements CheckpointedLog {
     return this.#alone(() => this.#logStart.raise(to));
   }
 
+  /** Oldest first; the last is the active one. */
+  get segments(): readonly Readonly<Pick<Segment, "base" | "next" | "bytes" | "lastAppendMs">>[] {
+    return this.#state.segments;
+  }
+
+  /** Begins a new segment, so that the active one can be deleted. */
+  closeSegment(): Promise<void> {
+    return this.#aloneWhileOpen(() => this.#logStart.closeSegment(() => this.#appender.roll()));
+  }
+
+  /** As `raiseStart`, but the files of segments below are gone when it resolves. */
+  deleteBelow(to: Offset): Promise<void> {
+    return this.#aloneWhileOpen(() => this.#logStart.deleteBelow(to));
+  }
+
   /** Takes new settings; effective from the next decision. */
   configure(settings: LogSettings): void {
     this.#state.settings = settings;
@@ -361,7 +381,6 @@ export class PartitionLog implements CheckpointedLog {
     this.#state.leaving.clear();
   }
 
-  /** Plain data for tests, metrics and `DescribeLogDirs`. */
   inspect() {
     return { ...this.#state.inspect(), queuedBytes: this.#writer.queuedBytes };
   }

@@ -10,6 +10,8 @@ export interface Disk {
   readonly ignoresCase?: boolean;
   /** How many files one owner may keep open: the process needs descriptors for other files and connections. Default: no limit. */
   readonly openFilesMax?: number;
+  /** Size of the files by which owners keep room for small writes on a full disk (ballast.ts). Default: 0, no such file. */
+  readonly ballastBytes?: number;
   /** `closeSome` is called when the process is out of file descriptors: the owner closes files that it can reopen. */
   onCrowded?(closeSome: () => void): void;
   /**
@@ -35,8 +37,23 @@ export interface Disk {
   /** An exclusive lock, held until release or the end of the process; null if it is taken. */
   lock(path: string): Promise<DiskLock | null>;
   freeBytes(path: string): Promise<number>;
+  /** Of the file system that holds `path`. Read it with `spaceOf`. */
+  space?(path: string): Promise<DiskSpace>;
   /** Changes when the host boots: the page cache survives exactly as long as it stays equal. */
   bootId(): Promise<string>;
+}
+
+export interface DiskSpace {
+  /** What this process may still write. */
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
+/** A Disk that does not know its size counts as empty. */
+export async function spaceOf(disk: Disk, path: string): Promise<DiskSpace> {
+  if (disk.space !== undefined) return disk.space(path);
+  const freeBytes = await disk.freeBytes(path);
+  return { freeBytes, totalBytes: freeBytes };
 }
 
 export interface DiskEntry {
@@ -86,4 +103,9 @@ export class DiskFault extends Error {
   ) {
     super(`${code}: ${path}: ${detail}`, options);
   }
+}
+
+/** No room, or no quota. It passes, and nothing that was written before is in doubt. */
+export function isFull(error: unknown): error is DiskFault {
+  return error instanceof DiskFault && error.code === "full";
 }

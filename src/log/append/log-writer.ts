@@ -74,6 +74,7 @@ export class LogWriter implements SyncTarget {
 
   push(item: QueuedBatch | QueuedRoll): void {
     this.#queue.push(item);
+    if (item.kind === "batch") this.services.room.take(item.bytes.length);
   }
 
   /** Writes the queue at once, and copies batches that have to wait: the caller reuses its buffer. */
@@ -134,6 +135,7 @@ export class LogWriter implements SyncTarget {
       if (write === null) return;
       assert(write.segment === this.#writing, "the queue writes to one segment at a time");
       this.#attempt(() => write.segment.file.writeAt(write.position, write.parts));
+      this.services.room.written(write.bytes);
       room -= write.bytes;
       this.#unsyncedBytes += write.bytes;
       this.#groupBytes += write.bytes;
@@ -248,6 +250,7 @@ export class LogWriter implements SyncTarget {
 
   /** Drops queued batches and waits for the sync in flight. The folder is about to be moved. */
   async abandon(): Promise<void> {
+    this.services.room.written(this.#queue.bytes);
     this.#queue.clear();
     await this.#inFlight;
     await this.#sealing;

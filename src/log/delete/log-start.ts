@@ -58,6 +58,19 @@ export class LogStart {
     this.services.removeLater(() => this.#remove(gone), this.state.settings.fileDeleteDelayMs);
   }
 
+  async closeSegment(roll: () => void): Promise<void> {
+    if (this.state.closed || this.state.active.bytes === 0) return;
+    roll();
+    await this.writer.settle();
+  }
+
+  async deleteBelow(to: number): Promise<void> {
+    if (this.state.closed) return;
+    await this.raise(Math.min(to, this.state.end));
+    this.dropSegments();
+    await this.removeDropped();
+  }
+
   /** Removes them at once, without the delay. */
   removeDropped(): Promise<void> {
     return this.#remove([...this.#dropped]);

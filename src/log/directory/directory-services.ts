@@ -6,6 +6,7 @@ import type { FilePool } from "../files/file-pool.js";
 import type { HeaderWalk } from "../read/header-walk.js";
 import type { IndexFiles } from "../read/index-files.js";
 import type { Checkpoints } from "./checkpoints.js";
+import type { RoomWatch } from "./room-watch.js";
 import type { SyncScheduler } from "../append/sync-scheduler.js";
 
 export interface DirectoryServices {
@@ -17,6 +18,7 @@ export interface DirectoryServices {
   readonly walk: HeaderWalk;
   readonly syncs: SyncScheduler;
   readonly checkpoints: Checkpoints;
+  readonly room: RoomWatch;
   /** Writes a small file and awaits its sync. Only some run at a time: each keeps a file open, and a stopping node writes one for every log. */
   inTurn(write: () => Promise<void>): Promise<void>;
   /** Removes files after a delay, or when the directory closes. */

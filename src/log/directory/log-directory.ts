@@ -28,6 +28,8 @@ import { HeaderWalk } from "../read/header-walk.js";
 import { logFolders, partitionOf, Unrecovered } from "./unrecovered.js";
 import type { DirectoryServices } from "./directory-services.js";
 import { confirmTopicId, createPartitionFolder, readTopicId } from "./partition-folder.js";
+import { DEFAULT_RESERVE, type Reserve, type Room } from "./room.js";
+import { RoomWatch } from "./room-watch.js";
 import { SyncScheduler } from "../append/sync-scheduler.js";
 import { Semaphore } from "../../base/semaphore.js";
 
@@ -45,6 +47,8 @@ export interface LogDirectoryOptions {
   readonly clusterId: string | null;
   readonly openFilesMax?: number; // of .log files
   readonly checkpointMs?: number; // log.flush.offset.checkpoint.interval.ms
+  /** Asked at each measurement. */
+  readonly reserve?: () => Reserve; // kontiki.disk.reserve.percent
 }
 
 /** @throws LogDirectoryRefused if another process uses it, or if it belongs to another cluster or node */
@@ -67,7 +71,10 @@ export async function openLogDirectory(world: World, options: LogDirectoryOption
     });
     if (!sameBoot && unrecovered.count === 0) await saveBootId();
     const checkpoints = await readCheckpoints(world, path);
+    const room = new RoomWatch(world, path, options.reserve ?? (() => DEFAULT_RESERVE));
+    await room.measure();
     return new LogDirectory(world, options, {
+      room,
       lock,
       meta,
       clean: clean !== null && checkpoints.recoveryPoints !== null,
@@ -83,6 +90,7 @@ export async function openLogDirectory(world: World, options: LogDirectoryOption
 }
 
 interface DirectoryState {
+  readonly room: RoomWatch;
   readonly lock: DiskLock;
   readonly meta: MetaProperties;
   readonly clean: boolean;
@@ -99,6 +107,7 @@ export class LogDirectory {
   readonly cleanShutdown: boolean;
   /** The broker epoch by its clean stop; -1 without. */
   readonly previousBrokerEpoch: bigint;
+  readonly room: Room;
   readonly #world: World;
   readonly #lock: DiskLock;
   readonly #sameBoot: boolean;
@@ -121,6 +130,7 @@ export class LogDirectory {
     const { disk } = world;
     this.#world = world;
     this.path = options.path;
+    this.room = state.room;
     this.#lock = state.lock;
     this.#meta = state.meta;
     this.directoryId = state.meta.directoryId;
@@ -142,6 +152,7 @@ export class LogDirectory {
       indexes: new IndexFiles(disk, walk),
       syncs: new SyncScheduler(world, SYNCS_MAX),
       checkpoints: this.#checkpoints,
+      room: state.room,
       inTurn: (write) => this.#writes.run(write),
       removeLater: (remove, delayMs) => this.#removals.add(remove, delayMs),
       syncFailed: (file, cause) => this.#syncFailed(file, cause),
@@ -351,6 +362,7 @@ export class LogDirectory {
         `${this.path}/${CLEAN_SHUTDOWN}`,
         Buffer.from(JSON.stringify({ version: 0, brokerEpoch: String(brokerEpoch) }).replace(/"(-?\d+)"/, "$1")),
       );
+    this.#services.room.stop();
     await this.#lock.release();
   }
 
