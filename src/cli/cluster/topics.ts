@@ -10,10 +10,12 @@ import {
 import { counted } from "../../base/counted.js";
 import { configChanges, describeConfigs, TOPIC } from "./settings.js";
 import { compactionOf, compactionTable } from "./compaction.js";
+import { topicSizes } from "./topic-sizes.js";
 import { didYouMeanTopic } from "../client/similar-names.js";
 import { CliError, NO_UUID, type KafkaClient } from "../client/kafka-client.js";
 import { isAuthorized } from "../client/authorized-operations.js";
 import type { CommandResult } from "../output/result.js";
+import { named, sizeText } from "../output/sizes.js";
 import { table } from "../../base/table.js";
 import { type Refusal, refusalOf } from "../access/missing-right.js";
 
@@ -23,7 +25,12 @@ const OWN = 1;
 /** Settings that are shown in any case. */
 const SHOWN: readonly string[] = ["kontiki.acks.durable", "min.insync.replicas"];
 
-export async function listTopics(client: KafkaClient, options: { readonly internal: boolean }): Promise<CommandResult> {
+const LISTED = ["TOPIC", "PARTITIONS", "REPLICAS", "UNHEALTHY"];
+
+export async function listTopics(
+  client: KafkaClient,
+  options: { readonly internal: boolean; readonly size?: boolean },
+): Promise<CommandResult> {
   const topics = (await client.metadata(null)).topics
     .filter(({ isInternal }) => options.internal || !isInternal)
     .map(({ name, partitions }) => {
@@ -32,9 +39,20 @@ export async function listTopics(client: KafkaClient, options: { readonly intern
       return { name: name ?? "", partitions: partitions.length, replicas, unhealthy: unhealthy.length };
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1));
-  const rows = topics.map((one) => [one.name, one.partitions, one.replicas, one.unhealthy]);
-  const text = topics.length === 0 ? "no topics" : table(["TOPIC", "PARTITIONS", "REPLICAS", "UNHEALTHY"], rows);
-  return { text, data: topics };
+  const cells = (one: (typeof topics)[number]) => [one.name, one.partitions, one.replicas, one.unhealthy];
+  if (topics.length === 0) return { text: "no topics", data: topics };
+  if (options.size !== true) return { text: table(LISTED, topics.map(cells)), data: topics };
+  const { sizes, missing } = await topicSizes(client);
+  const sized = topics
+    .map((one) => ({ ...one, ...(sizes.get(one.name) ?? { bytes: 0, diskBytes: 0 }) }))
+    .sort((a, b) => b.diskBytes - a.diskBytes);
+  const rows = sized.map((one) => [
+    ...cells(one),
+    { figure: sizeText(one.bytes) },
+    { figure: sizeText(one.diskBytes) },
+  ]);
+  const notes = missing.length === 0 ? [] : [`note: without the replicas on ${named("broker", missing)}: no answer`];
+  return { text: [table([...LISTED, "SIZE", "ON ALL DISKS"], rows), ...notes].join("\n"), data: sized };
 }
 
 export class TopicExists extends CliError {}
