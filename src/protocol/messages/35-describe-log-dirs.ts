@@ -7,7 +7,7 @@
  *   v4  the volume's size (KIP-827)
  *   v5  whether a directory takes no new partitions (KIP-1066)
  *
- * Kontiki adds tagged fields, which other clients skip: the state of a log's compaction, and corrupt records.
+ * Kontiki adds tagged fields, which other clients skip: the state of a log's compaction, corrupt records, a failed move, and a disk's reserve and failure.
  */
 import { array, bool, defaults, ignorable, int16, int32, int64, nullable, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../schema.js";
 
@@ -39,11 +39,15 @@ export const DescribeLogDirsResponse = response({ key: 35, versions: [1, 5], fle
           failed: defaults(null, nullable(string())), // why the last compaction failed
         })))),
         damagedFrom: since(2, tagged(OWN_TAGS + 1, defaults(-1n, int64()))), // the first offset with a corrupt record; -1: none known
+        moveFailure: since(2, tagged(OWN_TAGS + 2, defaults(null, nullable(string())))), // why its last move to another directory failed
       })),
     })),
     totalBytes: ignorable(since(4, defaults(-1n, int64()))), // -1: unknown
     usableBytes: ignorable(since(4, defaults(-1n, int64()))),
     isCordoned: ignorable(since(5, bool())),
+    level: since(2, tagged(OWN_TAGS, string())), // of room: ample, near, reserve or none; "": unknown
+    reserveBytes: since(2, tagged(OWN_TAGS + 1, defaults(-1n, int64()))),
+    failure: since(2, tagged(OWN_TAGS + 2, defaults(null, nullable(string())))), // why it is offline
   })),
 });
 export type DescribeLogDirsResponse = Infer<typeof DescribeLogDirsResponse>;
