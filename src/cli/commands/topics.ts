@@ -25,9 +25,10 @@ export function topicsCommands(program: Command): void {
     .command("list")
     .description("List topics")
     .option("--internal", "Include internal topics")
-    .examples("kontiki topics list", "kontiki topics list --internal --json")
-    .onCluster("knowledge", async (client, { internal = false }: { internal?: boolean }) =>
-      (await import("../cluster/topics.js")).listTopics(client, { internal }),
+    .option("--size", "Show the bytes on disk, the largest topic first")
+    .examples("kontiki topics list", "kontiki topics list --size", "kontiki topics list --internal --json")
+    .onCluster("knowledge", async (client, { internal = false, size = false }: { internal?: boolean; size?: boolean }) =>
+      (await import("../cluster/topics.js")).listTopics(client, { internal, size }),
     );
 
   topics
