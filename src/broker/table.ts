@@ -58,6 +58,8 @@ import { listConfigResources } from "./api/74-list-config-resources.js";
 import { describeTopicPartitions } from "./api/75-describe-topic-partitions.js";
 import { addRaftVoter } from "./api/80-add-raft-voter.js";
 import { removeRaftVoter } from "./api/81-remove-raft-voter.js";
+import { exportCredentials, importCredentials } from "./backup/credentials.js";
+import { holdCommits } from "./backup/hold-commits.js";
 import { appendCopied } from "./copy/append-copied.js";
 import { traceSlow } from "./trace/trace-slow.js";
 
@@ -120,7 +122,13 @@ const BY_NAME: { readonly [api in ApiName]: Handler } = {
 };
 
 /** APIs of our own, which are not advertised: see protocol/apis.ts. */
-const OWN: { readonly [api in OwnApiName]: Handler } = { TraceSlow: traceSlow, AppendCopied: appendCopied };
+const OWN: { readonly [api in OwnApiName]: Handler } = {
+  TraceSlow: traceSlow,
+  AppendCopied: appendCopied,
+  HoldCommits: holdCommits,
+  ExportCredentials: exportCredentials,
+  ImportCredentials: importCredentials,
+};
 
 export const HANDLERS: ReadonlyMap<number, Handler> = new Map(
   [...Object.values(BY_NAME), ...Object.values(OWN)].map((one) => [one.key, one]),

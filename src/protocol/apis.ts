@@ -76,6 +76,14 @@ import {
 import { AddRaftVoterRequest, AddRaftVoterResponse } from "./messages/80-add-raft-voter.js";
 import { RemoveRaftVoterRequest, RemoveRaftVoterResponse } from "./messages/81-remove-raft-voter.js";
 import { AppendCopiedRequest, AppendCopiedResponse } from "./internal/append-copied.js";
+import {
+  ExportCredentialsRequest,
+  ExportCredentialsResponse,
+  HoldCommitsRequest,
+  HoldCommitsResponse,
+  ImportCredentialsRequest,
+  ImportCredentialsResponse,
+} from "./internal/backup.js";
 import { TraceSlowRequest, TraceSlowResponse } from "./internal/trace-slow.js";
 import type { Infer, Input, Message } from "./schema.js";
 
@@ -146,6 +154,9 @@ export type ApiName = (typeof APIS)[number]["name"];
 const OWN_APIS = [
   api("TraceSlow", TraceSlowRequest, TraceSlowResponse),
   api("AppendCopied", AppendCopiedRequest, AppendCopiedResponse),
+  api("HoldCommits", HoldCommitsRequest, HoldCommitsResponse),
+  api("ExportCredentials", ExportCredentialsRequest, ExportCredentialsResponse),
+  api("ImportCredentials", ImportCredentialsRequest, ImportCredentialsResponse),
 ] as const;
 export type OwnApiName = (typeof OWN_APIS)[number]["name"];
 

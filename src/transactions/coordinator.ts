@@ -12,6 +12,7 @@ import { CoordinatorRuntime, type Outcome, type Unavailable } from "../shards/ru
 import { within } from "../world/within.js";
 import type { World } from "../world/world.js";
 import { begin } from "./begin.js";
+import { CommitHolds, HOLD_MAX_MS } from "./commit-holds.js";
 import { describeTransaction, matches } from "./describe.js";
 import { abortOpen, end, isOverdue } from "./end.js";
 import { Housekeeping } from "./housekeeping.js";
@@ -19,7 +20,7 @@ import { HangingTransactions, type CoordinatorLinks } from "./hanging-transactio
 import { MarkerWriter, type MarkerLinks } from "./markers.js";
 import { NeededFeatures } from "./needed-features.js";
 import { addPartitions, verifyPartitions } from "./partitions.js";
-import { NEEDS_PRODUCER_ID, type DecideContext, type Decision, type Transaction } from "./transaction.js";
+import { NEEDS_PRODUCER_ID, refuse, type DecideContext, type Decision, type Transaction } from "./transaction.js";
 import { TransactionShard } from "./transaction-shard.js";
 import { TRANSACTIONS_TOPIC } from "./transactions-topic.js";
 
@@ -96,6 +97,7 @@ export interface TransactionParts {
 }
 
 export class TransactionCoordinator {
+  readonly holds: CommitHolds;
   readonly #world: World;
   readonly #coordination: Coordination;
   readonly #producerIds: TransactionParts["producerIds"];
@@ -131,7 +133,9 @@ export class TransactionCoordinator {
       minInSync: settings.number("transaction.state.log.min.isr"),
     });
     this.#features = new NeededFeatures(world, coordination);
+    this.holds = new CommitHolds(world.clock);
     this.#work = [
+      this.holds,
       markers,
       new Housekeeping(world, this.#runtime, settings, (id) => this.#abortOverdue(id)),
       new HangingTransactions(world, parts, this),
@@ -206,9 +210,12 @@ export class TransactionCoordinator {
     producer: TransactionalProducer,
     { commit, epochRises }: { readonly commit: boolean; readonly epochRises: boolean },
   ): Promise<ProducerOutcome<EndError>> {
+    const isHeld = () => commit && this.holds.isHeld;
+    if (isHeld()) await this.holds.wait();
     return await this.#decide<ProducerOutcome<EndError>>(
       producer.transactionalId,
-      (transaction, context) => end(transaction, { producer, commit, epochRises }, context),
+      (transaction, context) =>
+        isHeld() ? refuse("CONCURRENT_TRANSACTIONS") : end(transaction, { producer, commit, epochRises }, context),
       refused,
     );
   }
@@ -254,6 +261,26 @@ export class TransactionCoordinator {
       sinceMs = clock.nowMs();
     }
     return listed;
+  }
+
+  /** Whether all transactions that are decided by now have their markers within that time. */
+  async whenMarked(withinMs: number): Promise<boolean> {
+    const before = this.#runtime.contexts();
+    if (before.some(({ loaded }) => !loaded)) return false;
+    for (const { shard } of before) shard.log.flush();
+    const marked = before.flatMap(({ shard }) => [...shard.ending].map((id) => shard.whenEnded(id)));
+    if ((await within(this.#world.clock, Math.min(withinMs, HOLD_MAX_MS), Promise.all(marked), null)) === null)
+      return false;
+    const errors = await Promise.all(before.map((context) => this.#runtime.confirm(context)));
+    const after = this.#runtime.contexts();
+    return errors.every((error) => error === null) && after.every((context) => before.includes(context));
+  }
+
+  /** The partitions that are led here; the epoch is -1 while one is loading. */
+  coordinated(): readonly { readonly partition: number; readonly leaderEpoch: number }[] {
+    return this.#runtime
+      .contexts()
+      .map(({ partition, loaded, shard }) => ({ partition, leaderEpoch: loaded ? shard.log.epoch : -1 }));
   }
 
   /** Plain data, by partition led here. */

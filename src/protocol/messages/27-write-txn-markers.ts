@@ -4,7 +4,7 @@
  *   v1  flexible
  *   v2  the version of the transaction (KIP-1228)
  */
-import { array, bool, ignorable, int16, int32, int64, int8, request, response, since, string, struct, type Infer } from "../schema.js";
+import { array, bool, defaults, ignorable, int16, int32, int64, int8, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../schema.js";
 
 export const WriteTxnMarkersRequest = request({ key: 27, versions: [1, 2], flexibleSince: 1 }, {
   markers: array(struct({
@@ -17,6 +17,7 @@ export const WriteTxnMarkersRequest = request({ key: 27, versions: [1, 2], flexi
     })),
     coordinatorEpoch: int32(),
     transactionVersion: ignorable(since(2, int8())),
+    decidedMs: tagged(OWN_TAGS, defaults(-1n, int64())), // ours: the timestamp of the markers; -1: the leader's time
   })),
 });
 

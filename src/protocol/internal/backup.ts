@@ -1,0 +1,32 @@
+/** APIs of Kontiki for `kontiki backup` and `restore`. They are not listed in ApiVersions, and a broker that does not know them closes the connection. */
+import { array, defaults, int16, int32, nullable, request, response, string, struct } from "../schema.js";
+
+const outcome = { throttleTimeMs: int32(), errorCode: int16(), errorMessage: defaults(null, nullable(string())) };
+
+const HOLD_COMMITS = { key: 31_010, versions: [0, 0], flexibleSince: null } as const;
+
+export const HoldCommitsRequest = request(HOLD_COMMITS, {
+  forMs: int32(), // 0: ends the hold of this connection
+});
+
+export const HoldCommitsResponse = response(HOLD_COMMITS, {
+  ...outcome, // REQUEST_TIMED_OUT: markers were not written in time, or the hold had expired
+  partitionCount: int32(), // of __transaction_state; 0 before it exists
+  coordinated: array(struct({ partition: int32(), leaderEpoch: int32() })), // those that this broker leads
+});
+
+const credentials = array(struct({
+  user: string(),
+  mechanism: string(),
+  credential: string(), // as Kafka stores it: salt=…,stored_key=…,server_key=…,iterations=…
+}));
+
+const EXPORT_CREDENTIALS = { key: 31_011, versions: [0, 0], flexibleSince: null } as const;
+
+export const ExportCredentialsRequest = request(EXPORT_CREDENTIALS, {});
+export const ExportCredentialsResponse = response(EXPORT_CREDENTIALS, { ...outcome, credentials });
+
+const IMPORT_CREDENTIALS = { key: 31_012, versions: [0, 0], flexibleSince: null } as const;
+
+export const ImportCredentialsRequest = request(IMPORT_CREDENTIALS, { credentials });
+export const ImportCredentialsResponse = response(IMPORT_CREDENTIALS, outcome); // the first error
