@@ -35,6 +35,8 @@ export interface TransactionEnd {
   readonly coordinatorEpoch: number;
   /** The producer's epoch rises with each transaction (KIP-890), and the marker has the new one already. */
   readonly epochRises: boolean;
+  /** When the coordinator decided: the marker's timestamp, the same in all partitions. Left out: now. */
+  readonly decidedMs?: number;
 }
 
 export interface ProducerState {

@@ -66,7 +66,7 @@ export class LogAppender {
     this.#checkAppendable();
     const verdict = this.state.producers.judgeEnd(end);
     if (verdict.kind === "refused") return { ok: false, error: verdict.error, message: verdict.message };
-    const batch = buildMarker(end, options.nowMs);
+    const batch = buildMarker(end, end.decidedMs ?? options.nowMs);
     return this.#append(batch, readBatchHeader(batch), options, end);
   }
 
