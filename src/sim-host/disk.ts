@@ -33,6 +33,10 @@ export class SimDisk implements Disk {
     );
   }
 
+  get ballastBytes(): number {
+    return this.machine.ballastBytes;
+  }
+
   get silentMs(): number {
     return this.life.disk.ms;
   }
@@ -49,7 +53,7 @@ export class SimDisk implements Disk {
       this.machine.admitGrowth(volume, path, 1);
       content = tree.createFile(path);
       content.modifiedMs = this.machine.wallMs();
-      this.machine.observer?.named(this.machine, path);
+      this.machine.named(path);
     }
     const file: SimFile = new SimFile(this.life, this.machine, path, content, options.readOnly === true, () =>
       this.#open.delete(file),
@@ -95,7 +99,7 @@ export class SimDisk implements Disk {
   rename(from: string, to: string): Promise<void> {
     return this.#change(from, (path) => {
       this.machine.tree.rename(path, this.#at(to));
-      this.machine.observer?.named(this.machine, this.#at(to));
+      this.machine.named(this.#at(to));
     });
   }
 
@@ -152,7 +156,7 @@ export class SimDisk implements Disk {
       const path = this.#at(name);
       this.machine.admitWrite(this.life, this.machine.volume(path), path);
       act(path);
-      this.machine.observer?.named(this.machine, path);
+      this.machine.named(path);
     });
   }
 

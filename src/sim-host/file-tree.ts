@@ -173,21 +173,18 @@ export class FileTree {
   }
 
   /** @returns how many operations are lost */
-  losePower(seeded: SeededRandom, survives: "none" | "all" | "mixed"): number {
-    let lost = 0;
-    for (const volume of [this.root.volume, ...this.#mounted]) {
-      const pending = this.#pendingOn(volume);
-      const prefix = survives === "none" ? 0 : survives === "all" ? pending.length : seeded.below(pending.length + 1);
-      const kept = pending.filter((_, i) =>
-        this.order === "journal" || survives !== "mixed" ? i < prefix : seeded.chance(0.5),
-      );
-      for (const operation of kept) keep(operation);
-      volume.usedBytes = 0;
-      lost += pending.length - kept.length;
-    }
-    this.#pending = [];
-    this.#reread(this.root, new Set());
-    return lost;
+  losePower(seeded: SeededRandom, survives: "none" | "all" | "mixed", volume: Volume): number {
+    const pending = this.#pendingOn(volume);
+    this.#pending = this.#pending.filter((operation) => operation[0]?.folder.volume !== volume);
+    const prefix = survives === "none" ? 0 : survives === "all" ? pending.length : seeded.below(pending.length + 1);
+    const kept = pending.filter((_, i) =>
+      this.order === "journal" || survives !== "mixed" ? i < prefix : seeded.chance(0.5),
+    );
+    for (const operation of kept) keep(operation);
+    volume.usedBytes = 0;
+    const root = this.find(volume.path);
+    if (root?.kind === "directory") this.#reread(root, new Set());
+    return pending.length - kept.length;
   }
 
   /** All reachable files, by path. */
@@ -245,7 +242,7 @@ export class FileTree {
       }
       if (seen.has(node)) continue;
       seen.add(node);
-      if (node.kind === "directory") this.#reread(node, seen);
+      if (node.kind === "directory" && node.volume === folder.volume) this.#reread(node, seen);
     }
   }
 

@@ -23,18 +23,24 @@ export interface DiskOptions {
   readonly capacityBytes?: number;
   /** Folders that are file systems of their own, with their capacities in bytes. */
   readonly volumes?: { readonly [path: string]: number };
+  /** See `Disk.ballastBytes`; 0 if left out. */
+  readonly ballastBytes?: number;
   /** Typical duration of a sync; random from 0.2 to 3 ms if left out. */
   readonly syncMs?: number;
 }
 
 export type DiskWork = "sync" | "read" | "names";
 
+export const DISK_BYTES = 64 * 2 ** 30;
 /** Slower than this is a stalled disk, which is another fault. */
 const SLOWEST_MS = 10_000;
 const USUAL_MS: { readonly [work in Exclude<DiskWork, "sync">]: number } = { read: 0.08, names: 0.12 };
 
 export class MachineDisk {
   tree: FileTree;
+  readonly ballastBytes: number;
+  /** Called after a process has created, replaced or removed a name, for faults that wait for a moment. */
+  readonly onNamed = new Set<(path: string) => void>();
   readonly #syncMs: number;
   #faults: DiskFaults = NO_DISK_FAULTS;
   #boots = 0;
@@ -50,9 +56,10 @@ export class MachineDisk {
     readonly wallMs: () => number,
     private readonly onEffect: (effect: DiskFaultEffect) => void,
   ) {
+    this.ballastBytes = options.ballastBytes ?? 0;
     this.#syncMs = options.syncMs ?? seeded.fork("speed").between(0.2, 3);
     const order = options.names ?? (seeded.fork("names").chance(0.5) ? "journal" : "any");
-    this.tree = new FileTree(order, options.capacityBytes ?? 64 * 2 ** 30);
+    this.tree = new FileTree(order, options.capacityBytes ?? DISK_BYTES);
     for (const [path, bytes] of Object.entries(options.volumes ?? {})) this.tree.mount(path, bytes);
   }
 
@@ -153,6 +160,11 @@ export class MachineDisk {
     return syncs === "lie" ? "lie" : "fail";
   }
 
+  named(path: string): void {
+    this.observer?.named(this, path);
+    for (const listener of this.onNamed) listener(path);
+  }
+
   drawBelow(end: number): number {
     return this.seeded.below(end);
   }
@@ -207,16 +219,29 @@ export class MachineDisk {
     this.durableVersion++;
     this.#held = [];
     this.#locks.clear();
-    const survival = survives ?? this.#drawSurvival();
-    const names = this.tree.losePower(this.seeded, survival);
+    const lost = this.#loseUnsynced(survives ?? this.#drawSurvival(), [this.tree.root.volume, ...this.tree.mounted]);
+    this.observer?.invalidated(this);
+    return lost;
+  }
+
+  /** One volume loses what it has not synced, and the boot id stays. No process may run. */
+  remount(path: string): void {
+    this.durableVersion++;
+    this.#loseUnsynced(this.#drawSurvival(), [this.volume(path)]);
+    this.observer?.remounted(this, path, "same");
+  }
+
+  #loseUnsynced(survival: Survival, volumes: readonly Volume[]): { readonly pages: number; readonly names: number } {
+    let names = 0;
+    for (const volume of volumes) names += this.tree.losePower(this.seeded, survival, volume);
     let pages = 0;
     for (const file of new Set(this.tree.files().map((one) => one.file))) {
+      if (!volumes.includes(file.volume)) continue;
       pages += file.losePower(this.seeded, survival);
       file.volume.usedBytes += file.size;
     }
     if (pages > 0) this.onEffect("page-lost");
     if (names > 0) this.onEffect("name-lost");
-    this.observer?.invalidated(this);
     return { pages, names };
   }
 
@@ -246,7 +271,7 @@ export class MachineDisk {
     for (const locked of [...this.#locks.keys()]) if (old.holds(locked)) this.#locks.delete(locked);
     this.durableVersion++;
     this.onEffect("volume-replaced");
-    this.observer?.invalidated(this);
+    this.observer?.remounted(this, path, "empty");
   }
 
   image(): DiskImage {

@@ -20,6 +20,8 @@ export interface Observer {
   namesSynced(disk: MachineDisk): void;
   /** Power was lost, a bit was flipped, or the disk was replaced: read all files again. */
   invalidated(disk: MachineDisk): void;
+  /** One volume is back without what it had not synced, or an empty one is in its place: read its files again. */
+  remounted(disk: MachineDisk, path: string, volume: "same" | "empty"): void;
   /** A message was sent on a stream, from one machine to another. */
   sent(life: Life, from: string, to: string, method: string, message: Uint8Array): void;
   /** A message of a stream has arrived. */

@@ -10,7 +10,7 @@ export class Volume {
   /** @param path absolute; "" for the root */
   constructor(
     readonly path: string,
-    readonly capacityBytes: number,
+    public capacityBytes: number,
   ) {}
 
   get freeBytes(): number {

@@ -181,6 +181,10 @@ export class ProbeObserver implements Observer {
     });
   }
 
+  remounted(disk: MachineDisk): void {
+    this.invalidated(disk);
+  }
+
   // ------------------------------------------------------------------------------------------------------------ wires
 
   sent(life: Life, from: string, to: string, method: string, message: Uint8Array): void {
