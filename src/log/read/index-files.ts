@@ -1,6 +1,6 @@
 /** Loads and saves the indexes of segments, with a bounded cache for those of sealed segments. */
 import { parentFolder } from "../../world/atomic-file.js";
-import type { Disk } from "../../world/disk.js";
+import { isFull, type Disk } from "../../world/disk.js";
 import { segmentName } from "../files/file-names.js";
 import { readSmallFile, syncFile, writeTail } from "../files/small-files.js";
 import { OFFSET_ENTRY_BYTES, OffsetIndex } from "./offset-index.js";
@@ -77,9 +77,8 @@ export class IndexFiles {
       throw error;
     }
     segment.saved = { offsets: 0, times: 0 };
-    this.write(segment);
     segment.max = segment.pinned.times.last;
-    segment.pinned = null;
+    if (this.writeIfRoom(segment)) segment.pinned = null;
   }
 
   #hasTime(segment: Segment, { timestampMs, offset }: TimeEntry, indexIntervalBytes: number): boolean {
@@ -108,9 +107,21 @@ export class IndexFiles {
     const offsetsFrom = Math.min(segment.saved.offsets, indexes.offsets.count);
     const timesFrom = Math.min(segment.saved.times, indexes.times.count);
     const { disk } = this;
-    writeTail(disk, pathOf(segment, "index"), offsetsFrom * OFFSET_ENTRY_BYTES, indexes.offsets.encode(offsetsFrom));
+    // Times first: if the disk fills up in between they must not lag behind, since a start takes the largest from them.
     writeTail(disk, pathOf(segment, "timeindex"), timesFrom * TIME_ENTRY_BYTES, indexes.times.encode(timesFrom));
+    writeTail(disk, pathOf(segment, "index"), offsetsFrom * OFFSET_ENTRY_BYTES, indexes.offsets.encode(offsetsFrom));
     segment.saved = { offsets: indexes.offsets.count, times: indexes.times.count };
+  }
+
+  /** As `write`. @returns false if the disk is full: the files then have fewer entries, or are rebuilt */
+  writeIfRoom(segment: Segment): boolean {
+    try {
+      this.write(segment);
+      return true;
+    } catch (error) {
+      if (isFull(error)) return false;
+      throw error;
+    }
   }
 
   async sync(segment: Segment): Promise<void> {

@@ -67,7 +67,13 @@ export interface RecoveredLog {
 }
 
 export async function recoverLog(services: DirectoryServices, options: RecoveryOptions): Promise<RecoveredLog> {
-  return new Recovery(services, options).run();
+  const recovery = new Recovery(services, options);
+  try {
+    return await recovery.run();
+  } catch (error) {
+    recovery.closeFiles(); // after a full disk it is tried again
+    throw error;
+  }
 }
 
 class Recovery {
@@ -131,6 +137,10 @@ class Recovery {
         damagedAt: damagedAt === null ? null : offset(damagedAt),
       },
     };
+  }
+
+  closeFiles(): void {
+    for (const { file } of this.#segments) file.retire();
   }
 
   async #loadSegments(): Promise<void> {
@@ -265,8 +275,11 @@ class Recovery {
     }
     const active = this.#segments.at(-1);
     if (active === undefined || !all) return;
-    indexes.write(active);
-    if (scanned.cut !== null) await indexes.sync(active); // entries beyond the cut must not come back
+    if (scanned.cut === null) indexes.writeIfRoom(active);
+    else {
+      indexes.write(active);
+      await indexes.sync(active); // entries beyond the cut must not come back
+    }
     await saveRecovered(folder, active, this.#aborted);
     await disk.syncDirectory(folder.path);
   }
