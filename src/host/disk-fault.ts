@@ -13,8 +13,7 @@ export function diskFault(error: unknown, path: string): DiskFault {
 export const MORE_FILES =
   'raise the limit of open files: "ulimit -n 100000" before the start, LimitNOFILE=100000 in the systemd unit, or on Kubernetes in that of the container runtime';
 
-/** Advice in the error with which the node stops. Kafka takes the log directory offline instead, which with a single directory has the same effect. */
-const FULL = "free some space or enlarge the disk, then restart this node: it catches up by itself";
+const FULL = "free some space or enlarge the disk";
 
 function faultCode(code: string): DiskFaultCode {
   switch (code) {

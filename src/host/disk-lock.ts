@@ -7,7 +7,7 @@
  *   2. a listening Unix socket at the lock's path. A connection to it succeeds while the holder lives, from any container on the
  *      host that mounts the folder (a pod that was force deleted may still run beside its successor).
  *
- * On file systems without sockets, only step 1 is used. On macOS and Windows an opened file is the lock (open-lock.ts); other systems use only step 2.
+ * On file systems without sockets, or without room for one, only step 1 is used. On macOS and Windows an opened file is the lock (open-lock.ts); other systems use only step 2.
  */
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
@@ -23,6 +23,7 @@ export interface HeldLock {
 
 const TRIES = 5; // each lost to a process that took or released the lock at the same moment
 const NO_SOCKETS_HERE = new Set(["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL", "EROFS", "EACCES"]);
+const NO_ROOM = new Set(["ENOSPC", "EDQUOT"]);
 
 /** @returns null if the lock is taken */
 export async function lockFile(file: string): Promise<HeldLock | null> {
@@ -35,8 +36,10 @@ export async function lockFile(file: string): Promise<HeldLock | null> {
     const first = await listen(`\0kontiki-lock:${dev}:${ino}:${path.basename(file)}`);
     if (first === null) return null;
     // A socket's path may have 107 characters; through the open folder it is short whatever the data directory is called.
-    const second = await lockByPath(file, `/proc/self/fd/${folder}/${path.basename(file)}`).catch((error: unknown) => {
+    const short = `/proc/self/fd/${folder}/${path.basename(file)}`;
+    const second = await lockByPath(file, short).catch(async (error: unknown) => {
       if (NO_SOCKETS_HERE.has(errorCode(error))) return "unsupported" as const;
+      if (NO_ROOM.has(errorCode(error))) return (await answers(short)) ? null : ("unsupported" as const);
       first.close();
       throw error;
     });

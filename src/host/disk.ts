@@ -20,6 +20,8 @@ const FILE_MODE = 0o640;
 const FOLDER_MODE = 0o750;
 
 export class HostDisk implements Disk {
+  /** Thousands of metadata records, or 256 small files. */
+  readonly ballastBytes = 1024 * 1024;
   readonly #root: DiskRoot;
   readonly #traffic: DiskTraffic;
   readonly #room: FileDescriptors;

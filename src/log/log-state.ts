@@ -4,6 +4,7 @@
  */
 import { assert } from "../base/assert.js";
 import type { BatchHeader } from "../records/batch.js";
+import { DiskFault } from "../world/disk.js";
 import type { CompactedMark } from "./compact/compacted-mark.js";
 import type { PooledFile } from "./files/file-pool.js";
 import type { DamagedRange } from "./recover/damaged-range.js";
@@ -47,7 +48,7 @@ export class LogState {
   closed = false;
   /** Files of segments that left the log, with reads possibly in progress. */
   readonly leaving = new Set<PooledFile>();
-  /** Closed without saving: the folder is moved away, and another log may take its name. */
+  /** Closed without saving: the folder is moved away, and another log may take its name; or there was no room. */
   abandoned = false;
 
   constructor(
@@ -109,10 +110,10 @@ export class LogState {
     this.damaged = [...this.damaged, { base: at, next: at + 1 }].sort((a, b) => a.base - b.base);
   }
 
-  /** To the page cache: `CompactedMark.sync` makes it durable. */
+  /** In memory: the writer saves it before the next batch. */
   noteCompacted(to: number, mark: CompactedMark): void {
     if (to <= this.compactedTo) return;
-    mark.write(to);
+    mark.raise(to);
     this.compactedTo = to;
   }
 
@@ -142,6 +143,20 @@ export class LogState {
   /** @throws LogError "closed" */
   checkOpen(): void {
     if (this.closed) throw new LogError("closed", `${this.key} is closed`);
+  }
+
+  /** For reads that take several turns: they start over if a segment is removed under them. @throws LogError "closed" */
+  async search<T>(read: () => Promise<T>): Promise<T> {
+    for (;;) {
+      this.checkOpen();
+      const before = [...this.segments];
+      try {
+        return await read();
+      } catch (error) {
+        const isRemoved = error instanceof DiskFault && (error.code === "closed" || error.code === "missing");
+        if (!isRemoved || (!this.closed && before.every((one, i) => one === this.segments[i]))) throw error;
+      }
+    }
   }
 
   check(): void {

@@ -12,20 +12,22 @@
  *   producers/  idempotence and transactions                files/     file names, open files, files derived from the segments
  *   compact/    keeps the last value of each key            directory/ one `log.dirs` entry: lock, meta.properties, checkpoints, all its logs
  *
- * The parts share one LogState. What changes the shape of the log (truncation, log start, retention, close) runs one at a time.
+ * The parts share one LogState. No call fails for want of room: batches stay in the queue, and truncations wait (log-lane.ts).
  */
 import { epoch as epochOf, offset, type Epoch, type Offset, type Uuid } from "../base/ids.js";
+import { ifRoom } from "../world/full-disk.js";
 import { LogAppender } from "./append/log-appender.js";
 import { LogWriter } from "./append/log-writer.js";
-import { LogCompaction } from "./compact/log-compaction.js";
+import { LogCompaction, type CompactionParts } from "./compact/log-compaction.js";
 import { LogStart } from "./delete/log-start.js";
 import { Truncation } from "./delete/truncation.js";
 import type { CheckpointedLog, DirectoryServices } from "./directory/directory-services.js";
 import type { Room } from "./directory/room.js";
 import { DerivedFiles } from "./files/derived-files.js";
-import { folderName, SUSPECT } from "./files/file-names.js";
+import { folderName } from "./files/file-names.js";
 import { LogSaver } from "./files/log-saver.js";
-import { markFolder } from "./files/small-files.js";
+import { LogCloser } from "./log-closer.js";
+import { LogLane } from "./log-lane.js";
 import { LogState } from "./log-state.js";
 import { abortedIn, type AbortedTransaction } from "./producers/transactions.js";
 import { readLater, readNow } from "./read/log-reads.js";
@@ -33,21 +35,9 @@ import { planRead, type PlanOptions } from "./read/read-plan.js";
 import { findMaxTimestamp, findTimestamp } from "./read/timestamps.js";
 import type { RecoveredLog } from "./recover/recovery.js";
 import type { Segment } from "./segment.js";
-import {
-  LogError,
-  type AppendResult,
-  type FollowerAppend,
-  type LeaderAppend,
-  type LentBytes,
-  type LogSettings,
-  type ProducerState,
-  type ReadPlan,
-  type RecoveryReport,
-  type TimestampHit,
-  type TransactionEnd,
-  type VerificationGuard,
-  type VerifiedProducer,
-} from "./types.js";
+import type { AppendResult, FollowerAppend, LeaderAppend, LentBytes, LogSettings, ReadPlan } from "./types.js";
+import type { ProducerState, TransactionEnd, VerificationGuard, VerifiedProducer } from "./types.js";
+import type { RecoveryReport, TimestampHit } from "./types.js";
 
 export type { LogDirectory } from "./directory/log-directory.js";
 export * from "./types.js";
@@ -69,36 +59,41 @@ export class PartitionLog implements CheckpointedLog {
   /** What recovery found when this process opened the folder. */
   readonly recovery: RecoveryReport;
   readonly compaction: LogCompaction;
-  /** Of its directory. */
-  readonly room: Room;
+  /** For compact/ and move/. */
+  readonly parts: CompactionParts & { readonly appender: LogAppender; readonly logStart: LogStart };
   readonly #services: DirectoryServices;
   readonly #state: LogState;
-  readonly #files: DerivedFiles;
+  readonly #lane: LogLane;
   readonly #saver: LogSaver;
   readonly #writer: LogWriter;
   readonly #appender: LogAppender;
   readonly #logStart: LogStart;
   readonly #truncation: Truncation;
-  #exclusive: Promise<void> = Promise.resolve();
+  readonly #closer: LogCloser;
 
-  constructor(services: DirectoryServices, options: PartitionLogOptions, recovered: RecoveredLog) {
+  constructor(shared: DirectoryServices, options: PartitionLogOptions, recovered: RecoveredLog) {
     this.topic = options.topic;
     this.partition = options.partition;
     this.topicId = options.topicId;
     this.key = folderName(options.topic, options.partition);
     this.recovery = recovered.report;
-    this.room = services.room;
+    const services = (this.#services = { ...shared }); // its own copy: a move to another directory exchanges the entries
     const state = (this.#state = new LogState(this.key, services, options.settings, recovered));
-    const files = (this.#files = new DerivedFiles(services, options.folder, recovered.snapshots));
+    const files = new DerivedFiles(services, options.folder, recovered.snapshots);
     const writer = (this.#writer = new LogWriter(services, state, files, this, recovered.lostMarker));
-    this.#services = services;
+    const lane = (this.#lane = new LogLane(state, () => this.#closer.giveUp()));
+    const appender = (this.#appender = new LogAppender(services, state, files, writer, this));
+    const logStart = (this.#logStart = new LogStart(services, state, files, writer, lane));
     this.#saver = new LogSaver(services, state, files);
-    this.#appender = new LogAppender(services, state, files, writer, this);
-    this.#logStart = new LogStart(services, state, files, writer);
-    this.#truncation = new Truncation(services, state, files, writer, this.#logStart);
-    const alone = (work: () => Promise<void>) => this.#aloneWhileOpen(work);
-    this.compaction = new LogCompaction({ services, state, files, writer, alone });
+    this.#closer = new LogCloser(state, writer, appender, this.#saver);
+    this.#truncation = new Truncation(services, state, files, writer, logStart, lane);
+    this.parts = { services, state, files, writer, lane, appender, logStart, alone: (work) => lane.whileOpen(work) };
+    this.compaction = new LogCompaction(this.parts);
     state.check();
+  }
+
+  get room(): Room {
+    return this.#services.room;
   }
 
   /** First offset kept. */
@@ -218,7 +213,7 @@ export class PartitionLog implements CheckpointedLog {
   /** Records, durably, that the batch at `at` is damaged: `intact` ends there, and the next start checks every batch. */
   markDamaged(at: Offset): Promise<void> {
     this.#state.markDamaged(at);
-    return this.#alone(() => markFolder(this.#services.disk, this.#files.folder, SUSPECT));
+    return this.#saver.markSuspect(this.#lane);
   }
 
   /** End offset of the largest epoch <= `epoch` (KIP-101, KIP-279); epoch -1 and offset -1 where unknown. */
@@ -233,14 +228,12 @@ export class PartitionLog implements CheckpointedLog {
 
   /** First offset below `upTo` whose timestamp >= `timestampMs`; null without one. */
   async findTimestamp(timestampMs: number, upTo: Offset): Promise<TimestampHit | null> {
-    this.#state.checkOpen();
-    return findTimestamp(this.#state, timestampMs, Math.min(upTo, this.#state.writtenEnd));
+    return this.#state.search(() => findTimestamp(this.#state, timestampMs, Math.min(upTo, this.writtenEnd)));
   }
 
   /** First offset below `upTo` with the largest timestamp; null without one. */
   async findMaxTimestamp(upTo: Offset): Promise<TimestampHit | null> {
-    this.#state.checkOpen();
-    return findMaxTimestamp(this.#state, Math.min(upTo, this.#state.writtenEnd));
+    return this.#state.search(() => findMaxTimestamp(this.#state, Math.min(upTo, this.writtenEnd)));
   }
 
   // ---- producers and transactions
@@ -291,9 +284,9 @@ export class PartitionLog implements CheckpointedLog {
     return this.#truncating(() => this.#truncation.resetTo(start));
   }
 
-  /** Raises the log start offset, by DeleteRecords or the leader's retention. Durable when it resolves; segments wholly below are deleted later. */
+  /** Raises the log start offset, by DeleteRecords or the leader's retention. `durableStart` follows, on a full disk later; segments wholly below are deleted. */
   raiseStart(to: Offset): Promise<void> {
-    return this.#alone(() => this.#logStart.raise(to));
+    return this.#lane.run(() => this.#logStart.raise(to));
   }
 
   /** Oldest first; the last is the active one. */
@@ -303,12 +296,12 @@ export class PartitionLog implements CheckpointedLog {
 
   /** Begins a new segment, so that the active one can be deleted. */
   closeSegment(): Promise<void> {
-    return this.#aloneWhileOpen(() => this.#logStart.closeSegment(() => this.#appender.roll()));
+    return this.#lane.unlessWaiting(() => this.#logStart.closeSegment(() => this.#appender.roll()));
   }
 
   /** As `raiseStart`, but the files of segments below are gone when it resolves. */
   deleteBelow(to: Offset): Promise<void> {
-    return this.#aloneWhileOpen(() => this.#logStart.deleteBelow(to));
+    return this.#lane.unlessWaiting(() => this.#logStart.deleteBelow(to));
   }
 
   /** Takes new settings; effective from the next decision. */
@@ -318,19 +311,15 @@ export class PartitionLog implements CheckpointedLog {
 
   /** Rolls by time, applies retention by time and size below `upTo` (the high watermark), expires producers. Called periodically. */
   maintain(options: { readonly nowMs: number; readonly upTo: Offset }): Promise<void> {
-    return this.#aloneWhileOpen(async () => {
-      if (this.#state.closed) return;
+    return this.#lane.unlessWaiting(async () => {
       const { active, producers, settings } = this.#state;
+      const { room } = this.#services;
       producers.expire(options.nowMs, settings.producerExpirationMs);
-      if (
-        active.bytes > 0 &&
-        active.firstAppendMs !== null &&
-        options.nowMs - active.firstAppendMs > settings.segmentMs
-      )
-        this.#appender.roll();
+      const ageMs = options.nowMs - (active.firstAppendMs ?? options.nowMs);
+      if (active.bytes > 0 && ageMs > settings.segmentMs && !room.isFull) this.#appender.roll();
       if (settings.cleanupDelete) await this.#logStart.applyRetention(options, () => this.#appender.roll());
       else this.#logStart.dropSegments();
-      if (this.#writer.isFree) this.#saver.unpinIdle();
+      if (this.#writer.isFree && !room.isFull) await ifRoom(() => this.#saver.unpinIdle());
     });
   }
 
@@ -343,64 +332,34 @@ export class PartitionLog implements CheckpointedLog {
   // ---- checkpoints and the end
 
   saveForCheckpoint(): Promise<void> {
-    return this.#alone(async () => {
-      if (!this.#state.closed) await this.#saver.saveForCheckpoint();
-    });
+    return this.#lane.unlessWaiting(() => this.#saver.saveForCheckpoint());
   }
 
-  /** Syncs, saves what the next start would else rebuild, and closes. */
+  /** The log is about to be closed or deleted: a change that waits for room, now or later, closes it as a crash would, and resolves. */
+  stopWaiting(): void {
+    this.#lane.stopWaiting();
+  }
+
+  /** Syncs, saves what the next start would else rebuild, and closes. Batches that find no room are dropped. */
   close(): Promise<void> {
-    return this.#aloneWhileOpen(async () => {
-      if (this.#state.closed) return;
-      await this.#writer.settle();
-      if (this.#state.touched) await this.#saver.saveAll();
-      this.#services.checkpoints.recordRecoveryPoint(this.key, this.#state.end);
-      this.#stop();
-    });
+    this.stopWaiting();
+    return this.#lane.whileOpen(() => this.#closer.close());
   }
 
   /** Closes without saving: the folder is about to be moved away. */
   abandon(): Promise<void> {
-    this.#state.closed = true;
-    this.#state.abandoned = true;
-    const ended = this.#writer.abandon();
-    return this.#alone(async () => {
-      await ended;
-      this.#stop();
-    });
+    this.stopWaiting();
+    const ended = this.#closer.abandon();
+    return this.#lane.run(() => ended.then(() => this.#closer.stop()));
   }
 
-  #stop(): void {
-    this.#state.closed = true;
-    this.#appender.stop();
-    for (const segment of this.#state.segments) {
-      segment.file.retire();
-      this.#services.indexes.forget(segment);
-    }
-    for (const file of this.#state.leaving) file.retire(); // Windows moves no folder with an open file
-    this.#state.leaving.clear();
-  }
-
+  /** Plain data for tests, metrics and `DescribeLogDirs`. */
   inspect() {
     return { ...this.#state.inspect(), queuedBytes: this.#writer.queuedBytes };
   }
 
-  /** One change of the log's shape at a time. */
-  #alone(work: () => Promise<void>): Promise<void> {
-    const done = this.#exclusive.then(work);
-    this.#exclusive = done.catch(() => undefined); // the caller has the failure
-    return done;
-  }
-
-  /** For work that is pointless once the log is moved away. */
-  #aloneWhileOpen(work: () => Promise<void>): Promise<void> {
-    return this.#alone(work).catch((error: unknown) => {
-      if (!(error instanceof LogError && error.code === "closed" && this.#state.abandoned)) throw error;
-    });
-  }
-
   #truncating(work: () => Promise<void>): Promise<void> {
-    return this.#alone(async () => {
+    return this.#lane.whileOpen(async () => {
       this.#state.checkOpen();
       this.#state.truncating = true;
       await work();

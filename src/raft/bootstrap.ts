@@ -1,6 +1,7 @@
 /** Lets a node with an empty disk join or bootstrap a cluster, as bootstrap-decision.ts decides. */
 import { assert, unreachable } from "../base/assert.js";
 import { uuidFromBytes, type NodeId } from "../base/ids.js";
+import { isFull } from "../world/disk.js";
 import type { World } from "../world/world.js";
 import { decideBootstrap, type BootstrapRules } from "./bootstrap-decision.js";
 import type { Identity } from "./store/identity.js";
@@ -70,8 +71,11 @@ export class Bootstrap {
   async #adopt(identity: Identity, clusterId: string, founders: Membership | null): Promise<void> {
     this.#joining = true;
     this.#refusal = null;
-    const opened = await adoptCluster(this.world, this.place, identity, clusterId, founders);
-    if (this.#closed) return opened.store.close();
+    const opened = await adoptCluster(this.world, this.place, identity, clusterId, founders).catch((error: unknown) => {
+      if (this.#closed && isFull(error)) return null;
+      throw error;
+    });
+    if (opened === null || this.#closed) return opened?.store.close();
     this.#joining = false;
     this.world.logger.info(
       {

@@ -16,6 +16,9 @@ import type { RaftStore } from "./store/raft-store.js";
 import { WriteLane } from "./store/write-lane.js";
 import type { Index, Member, MemberKey } from "./types.js";
 
+/** After a chunk of a snapshot has found no room, others are dropped for so long: each response would bring the next at once. */
+const NO_CHUNKS_MS = 500;
+
 export interface CoreLoopHooks extends Pick<ApplierHooks, "onApplied" | "onRestored" | "onNotice"> {
   /** @param heartbeat  a heartbeat that may be sent between parts of the message */
   send(to: MemberKey, message: Message, heartbeat: () => Message | null): void;
@@ -34,6 +37,7 @@ export class CoreLoop {
   readonly #applier: Applier;
   readonly #heartbeat = () => heartbeat(this.raft);
   #installing: Promise<void> | null = null;
+  #noChunksUntilMs = -Infinity;
   #closed = false;
 
   constructor(
@@ -76,6 +80,8 @@ export class CoreLoop {
   /** Processes the event, after those that are queued. */
   event(event: Event): void {
     if (this.#closed) return;
+    const isChunk = event.kind === "message" && event.message.kind === "snapshot";
+    if (isChunk && this.world.clock.nowMs() < this.#noChunksUntilMs) return;
     this.#events.push(event);
     if (this.#stepping) return; // the loop below will process it
     this.#stepping = true;
@@ -113,9 +119,9 @@ export class CoreLoop {
       case "send-chunk":
         return this.world.own(this.#sendChunk(effect), "sending a snapshot");
       case "store-chunk":
-        if (!this.#store.snapshots.storeChunk(effect.position, effect.chunk))
-          this.#events.push({ kind: "install-failed", point: effect.point });
-        return;
+        if (this.#store.snapshots.storeChunk(effect.position, effect.chunk)) return;
+        this.#noChunksUntilMs = this.world.clock.nowMs() + NO_CHUNKS_MS;
+        return void this.#events.push({ kind: "install-failed", point: effect.point });
       case "install":
         this.#installing = this.#install(effect);
         return this.world.own(this.#installing, "installing a snapshot");
@@ -167,7 +173,10 @@ export class CoreLoop {
     if (this.#closed) return;
     const snapshot = await this.#store.snapshots.install(point, total);
     if (snapshot === null)
-      this.world.logger.warn({ index: point.index }, "snapshot from the leader is corrupt: fetching it again");
+      this.world.logger.warn(
+        { index: point.index },
+        "snapshot from the leader is corrupt or has no room: fetching it again",
+      );
     this.event(snapshot === null ? { kind: "install-failed", point } : { kind: "installed", snapshot });
   }
 

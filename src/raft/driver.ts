@@ -18,6 +18,7 @@ import { nextReplacement, withNewLearner } from "./core/voter-replacement.js";
 import type { Raft } from "./core/state.js";
 import { lockDisk, openDisk, type OpenedDisk, type DiskOptions } from "./store/open-disk.js";
 import type { Identity } from "./store/identity.js";
+import { QuorumRoom } from "./store/quorum-room.js";
 import { PeerRegistry } from "./peer-registry.js";
 import { logNewLearner, logReplacement } from "./learner-events.js";
 import { encodeMembership } from "./members.js";
@@ -57,18 +58,17 @@ const SEGMENT_BYTES = 8 << 20;
 
 /** Opens the disk, then joins, bootstraps or resumes a cluster. Resolves before there is a leader: `leadership` reports it. @throws IdentityError for a disk of another node */
 export async function startQuorum(world: World, config: QuorumConfig, machine: StateMachine): Promise<Quorum> {
-  const place: DiskOptions = {
-    directory: config.directory,
-    nodeId: config.nodeId,
-    segmentBytes: config.segmentBytes ?? SEGMENT_BYTES,
-  };
+  const { directory, nodeId, segmentBytes = SEGMENT_BYTES } = config;
+  const room = new QuorumRoom(world, directory);
+  const place = { directory, nodeId, segmentBytes, room };
   const timing = timingOf(config);
   assert(
     config.controllerAt !== undefined || config.peers.some((peer) => peer.id === config.nodeId),
     "this node is one of the expected peers",
   );
-  const lock = await lockDisk(world, place.directory);
-  const opened = await openDisk(world, place);
+  const lock = await room.patiently(() => lockDisk(world, directory));
+  await room.keepBallast();
+  const opened = await openDisk(room.world, place);
   const driver = new Driver(world, config, machine, place, timing, opened.identity, lock);
   if (opened.store !== null) driver.open(opened);
   driver.begin();
@@ -98,7 +98,7 @@ class Driver implements Quorum {
     readonly world: World,
     readonly config: QuorumConfig,
     readonly machine: StateMachine,
-    place: DiskOptions,
+    readonly place: DiskOptions & { readonly room: QuorumRoom },
     readonly timing: Timing,
     identity: Identity,
     readonly lock: DiskLock,
@@ -122,7 +122,7 @@ class Driver implements Quorum {
       onUnreached: () => this.#seekCluster(),
     });
     this.#registry = new PeerRegistry(config, (id) => this.#peers.isConnected(id));
-    this.#bootstrap = new Bootstrap(world, place, config.peers, (opened, founder) => this.#onJoined(opened, founder));
+    this.#bootstrap = new Bootstrap(place.room.world, place, config.peers, (...joined) => this.#onJoined(...joined));
     this.#leaderless = new Reminder(world.clock, () =>
       world.logger.warn({ detail: this.status().awaits }, "waiting for a leader of the metadata quorum"),
     );
@@ -239,6 +239,7 @@ class Driver implements Quorum {
     this.#closed = true;
     this.#leaderless.end();
     this.#bootstrap.close();
+    this.place.room.close();
     const ended = this.#core?.close();
     this.#peers.close();
     this.#reads.failAll();

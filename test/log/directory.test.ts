@@ -145,13 +145,13 @@ describe("folders", () => {
     log.requestSync();
     await turns(2);
     append(log);
-    const cut = log.truncateTo(offset(0)).catch((error: unknown) => String(error));
+    const cut = log.truncateTo(offset(0));
     const maintained = log.maintain({ nowMs: NOW, upTo: offset(0) });
     const closed = log.close();
     await turns(2);
     await directory.deleteLog(log);
-    expect(await cut).toMatch(/closed/);
-    await Promise.all([maintained, closed]);
+    await Promise.all([cut, maintained, closed]);
+    expect(disk.names("data")).not.toContain("t-0");
     expect(life.failures).toEqual([]);
   });
 
@@ -169,7 +169,7 @@ describe("folders", () => {
     const disk = new MemoryDisk();
     const life = new Incarnation(disk);
     const log = await openLog(await life.open());
-    disk.full = true;
+    disk.failWrites = true;
     append(log);
     await turns(3);
     expect(life.halted).toMatch(/could not be written/);

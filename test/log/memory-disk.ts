@@ -109,6 +109,7 @@ export class MemoryDisk {
   /** Makes the next fdatasync fail. */
   failSyncs = false;
   full = false;
+  failWrites = false;
   /** Turns of the loop that a sync takes. */
   syncTurns: Draw | null = null;
   syncs = 0;
@@ -374,6 +375,7 @@ class OpenFile implements DiskFile {
     this.#check();
     this.disk.step();
     this.#checkIdle("written to");
+    if (this.disk.failWrites) throw new DiskFault("failed", this.path, "EIO");
     if (this.disk.full) throw new DiskFault("full", this.path, "ENOSPC");
     const bytes = Buffer.concat(parts);
     const end = Math.max(this.node.content.length, position + bytes.length);

@@ -3,11 +3,15 @@
  *
  *   push ──▶ queue ──tick──▶ file (writtenEnd) ──scheduler──▶ fdatasync (durableEnd) ──▶ tick …
  *
- * A write or sync that fails, as on a full disk, halts the node.
+ * A write that finds no room stays in the queue and is repeated. Any other failure, and any failed sync, halts the node.
  * Nothing is written while a sync is in flight, so a power loss can only tear one group commit at the end of the newest segment.
  */
 import { assert } from "../../base/assert.js";
-import { WriteQueue, QUEUE_MAX_BYTES, WRITE_MAX_BYTES, type QueuedBatch, type QueuedRoll } from "./write-queue.js";
+import type { Timer } from "../../world/clock.js";
+import { DiskFault, isFull } from "../../world/disk.js";
+import { FULL_RETRY_MS } from "../../world/full-disk.js";
+import { WriteQueue, QUEUE_MAX_BYTES, WRITE_MAX_BYTES } from "./write-queue.js";
+import type { NextWrite, QueuedBatch, QueuedRoll } from "./write-queue.js";
 import type { DerivedFiles } from "../files/derived-files.js";
 import type { LogState } from "../log-state.js";
 import { LOST } from "../files/file-names.js";
@@ -35,7 +39,9 @@ export class LogWriter implements SyncTarget {
   #folderDirty = false;
   #unsyncedBytes = 0;
   #groupBytes = 0;
-  #settledWaits: (() => void)[] = [];
+  /** Set while the queue waits for room. */
+  #retry: Timer | null = null;
+  #settledWaits: ((isSettled: boolean) => void)[] = [];
   #sealing: Promise<void> = Promise.resolve();
   #inFlight: Promise<void> = Promise.resolve();
 
@@ -108,12 +114,26 @@ export class LogWriter implements SyncTarget {
     this.notify();
   }
 
+  /** Nothing is written or synced until `release`: batches wait in the queue, as during a sync. Resolves when the files are at rest. */
+  async hold(): Promise<void> {
+    while (this.#syncing) await this.#inFlight;
+    this.#syncing = true;
+    await this.#sealing;
+  }
+
+  /** The log may be in another directory by now, and what was scheduled in the former one may never run. */
+  release(): void {
+    this.#syncing = this.#syncQueued = this.#awake = false;
+    this.#endWait();
+    this.notify();
+  }
+
   #tick(): void {
     this.#awake = false;
     if (this.state.closed) return;
     this.#write(WRITE_MAX_BYTES);
     this.#requestSyncIfDue();
-    if (!this.#queue.isEmpty && !this.#syncing && this.#queue.roll === null) this.wake();
+    if (!this.#queue.isEmpty && !this.#syncing && this.#queue.roll === null && this.#retry === null) this.wake();
     if (this.#moved) {
       this.#moved = false;
       this.state.check();
@@ -123,18 +143,32 @@ export class LogWriter implements SyncTarget {
   }
 
   /** Writes queued batches; nothing while the file's sync is in flight. */
-  #write(roomBytes: number): void {
-    let room = roomBytes;
+  #write(maxBytes: number): void {
+    if (this.#retry !== null) return;
+    try {
+      this.#writeQueued(maxBytes);
+    } catch (error) {
+      if (!isFull(error)) throw error;
+      this.#waitForRoom();
+    }
+  }
+
+  #writeQueued(maxBytes: number): void {
+    let room = maxBytes;
     while (!this.#syncing && room > 0) {
       if (this.#queue.roll !== null) {
         if (this.state.durableEnd !== this.state.writtenEnd || this.#folderDirty) return;
         this.#performRoll(this.#queue.takeRoll());
         continue;
       }
+      if (this.services.room.isFull && !this.#queue.isEmpty) return this.#waitForRoom();
       const write = this.#queue.takeWrite(Math.min(room, WRITE_MAX_BYTES));
       if (write === null) return;
       assert(write.segment === this.#writing, "the queue writes to one segment at a time");
-      this.#attempt(() => write.segment.file.writeAt(write.position, write.parts));
+      this.#attempt(write, () => {
+        this.files.compacted.write(); // before batches that were copied from a compacted log
+        write.segment.file.writeAt(write.position, write.parts);
+      });
       this.services.room.written(write.bytes);
       room -= write.bytes;
       this.#unsyncedBytes += write.bytes;
@@ -146,19 +180,32 @@ export class LogWriter implements SyncTarget {
     }
   }
 
-  /** These batches have their offsets already: if the write fails, this node cannot continue. */
-  #attempt(write: () => void): void {
+  #waitForRoom(): void {
+    this.#retry = this.services.world.clock.after(FULL_RETRY_MS, () => {
+      this.#retry = null;
+      this.wake();
+    });
+  }
+
+  #endWait(): void {
+    this.#retry?.cancel();
+    this.#retry = null;
+  }
+
+  /** These batches have their offsets already: if they cannot be written, now or later, this node cannot continue. */
+  #attempt(taken: NextWrite | QueuedRoll, write: () => void): void {
     try {
       write();
     } catch (error) {
-      this.services.world.halt(`the log ${this.state.key} could not be written`, error);
+      if (isFull(error)) this.#queue.putBack(taken);
+      else this.services.world.halt(`the log ${this.state.key} could not be written`, error);
       throw error;
     }
   }
 
   #performRoll(roll: QueuedRoll): void {
     const { sealed, segment } = roll;
-    this.#attempt(() => {
+    this.#attempt(roll, () => {
       this.files.writeSnapshot(segment.base, roll.files, this.state.segments);
       this.services.indexes.write(sealed);
       this.services.files.create(segment.file);
@@ -190,7 +237,7 @@ export class LogWriter implements SyncTarget {
       this.#unsyncedBytes >= UNSYNCED_MAX_BYTES ||
       this.#settledWaits.length > 0;
     if (!behind || !wanted || this.#syncing || this.#syncQueued) return;
-    const isGrowing = !this.#queue.isEmpty && this.#queue.roll === null;
+    const isGrowing = !this.#queue.isEmpty && this.#queue.roll === null && this.#retry === null;
     if (isGrowing && this.#groupBytes < GROUP_MAX_BYTES) return;
     this.#syncQueued = true;
     this.services.syncs.request(this);
@@ -198,7 +245,7 @@ export class LogWriter implements SyncTarget {
 
   beginSync(): Promise<void> | null {
     this.#syncQueued = false;
-    if (this.state.closed || (this.state.durableEnd === this.state.writtenEnd && !this.#folderDirty)) return null;
+    if (this.#syncing || this.state.closed || this.#isSynced()) return null;
     this.#syncing = true;
     this.#groupBytes = 0;
     this.#unsyncedBytes = 0;
@@ -227,16 +274,26 @@ export class LogWriter implements SyncTarget {
     this.services.checkpoints.changed(this.log);
   }
 
-  /** Everything accepted is written and synced. @throws LogError "closed" when the log was abandoned meanwhile */
+  /**
+   * Everything accepted is written and synced.
+   * @throws DiskFault "full" if the queue waits for room: what is written is synced then. LogError "closed" when the log was abandoned meanwhile
+   */
   async settle(): Promise<void> {
-    if (!this.#isSettled()) {
-      await new Promise<void>((resolve) => {
+    let isSettled = this.#isSettled();
+    if (!isSettled && !this.state.abandoned) {
+      isSettled = await new Promise<boolean>((resolve) => {
         this.#settledWaits.push(resolve);
+        this.#endWait();
         this.wake();
       });
     }
     await this.#sealing;
     if (this.state.abandoned) throw new LogError("closed", `${this.state.key} was moved away`);
+    if (!isSettled) throw new DiskFault("full", this.#writing.file.path, "batches wait for room");
+  }
+
+  #isSynced(): boolean {
+    return this.state.durableEnd === this.state.writtenEnd && !this.#folderDirty;
   }
 
   #isSettled(): boolean {
@@ -244,16 +301,19 @@ export class LogWriter implements SyncTarget {
   }
 
   #resolveSettled(): void {
-    if (this.#settledWaits.length === 0 || !this.#isSettled()) return;
-    for (const resolve of this.#settledWaits.splice(0)) resolve();
+    if (this.#settledWaits.length === 0) return;
+    const isSettled = this.#isSettled();
+    const isStuck = this.#retry !== null && !this.#syncing && this.#isSynced();
+    if (isSettled || isStuck) for (const resolve of this.#settledWaits.splice(0)) resolve(isSettled);
   }
 
-  /** Drops queued batches and waits for the sync in flight. The folder is about to be moved. */
+  /** Drops queued batches and waits for the sync in flight. The folder is about to be moved, or stays as after a crash. */
   async abandon(): Promise<void> {
     this.services.room.written(this.#queue.bytes);
     this.#queue.clear();
+    this.#endWait();
     await this.#inFlight;
     await this.#sealing;
-    for (const resolve of this.#settledWaits.splice(0)) resolve();
+    for (const resolve of this.#settledWaits.splice(0)) resolve(false);
   }
 }

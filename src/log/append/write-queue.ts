@@ -29,6 +29,7 @@ export interface QueuedRoll {
 }
 
 export interface NextWrite {
+  readonly kind: "write";
   readonly segment: Segment;
   readonly position: number;
   readonly parts: readonly Uint8Array[];
@@ -45,13 +46,15 @@ export class WriteQueue {
   /** Bytes of the first batch that are written already. */
   #done = 0;
   #bytes = 0;
+  /** Comes before all items. */
+  #refused: NextWrite | QueuedRoll | null = null;
 
   get bytes(): number {
     return this.#bytes;
   }
 
   get isEmpty(): boolean {
-    return this.#head === this.#items.length;
+    return this.#head === this.#items.length && this.#refused === null;
   }
 
   push(item: QueuedBatch | QueuedRoll): void {
@@ -61,20 +64,32 @@ export class WriteQueue {
 
   /** The roll that comes next, if one does. */
   get roll(): QueuedRoll | null {
-    const item = this.#items[this.#head];
+    const item = this.#refused ?? this.#items[this.#head];
     return item?.kind === "roll" ? item : null;
   }
 
   takeRoll(): QueuedRoll {
     const roll = this.roll;
     assert(roll !== null, "a roll comes next");
-    this.#advance();
+    if (this.#refused === null) this.#advance();
+    this.#refused = null;
     return roll;
+  }
+
+  /** What was taken last has found no room, and comes next again. Its bytes are copied: a follower reuses its buffer. */
+  putBack(taken: NextWrite | QueuedRoll): void {
+    this.#refused = taken.kind === "roll" ? taken : { ...taken, parts: [Buffer.concat(taken.parts)] };
+    if (taken.kind === "write") this.#bytes += taken.bytes;
   }
 
   /** Takes the next write out of the queue, at most `room` bytes. Null where nothing, or a roll, comes next. */
   takeWrite(room: number): NextWrite | null {
-    const first = this.#items[this.#head];
+    const first = this.#refused ?? this.#items[this.#head];
+    if (first?.kind === "write") {
+      this.#refused = null;
+      this.#bytes -= first.bytes;
+      return first;
+    }
     if (first?.kind !== "batch" || room <= 0) return null;
     const position = first.position + this.#done;
     const parts: Uint8Array[] = [];
@@ -98,7 +113,7 @@ export class WriteQueue {
       this.#advance();
     }
     this.#bytes -= bytes;
-    return { segment: first.segment, position, parts, bytes, next, end };
+    return { kind: "write", segment: first.segment, position, parts, bytes, next, end };
   }
 
   /** Copies the bytes of all queued batches: the caller reuses its buffer. */
@@ -115,6 +130,7 @@ export class WriteQueue {
     this.#head = 0;
     this.#done = 0;
     this.#bytes = 0;
+    this.#refused = null;
   }
 
   #advance(): void {

@@ -3,8 +3,9 @@
  * each, since the same thread serves clients.
  */
 import { readBatchHeader } from "../../records/batch.js";
-import { DiskFault, type DiskFile } from "../../world/disk.js";
+import { DiskFault, isFull, type DiskFile } from "../../world/disk.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
+import type { Room } from "../directory/room.js";
 import type { DerivedFiles } from "../files/derived-files.js";
 import { SEGMENT_KINDS, segmentName } from "../files/file-names.js";
 import { writeSmallFile } from "../files/small-files.js";
@@ -16,6 +17,11 @@ const WRITE_BYTES = 256 * 1024;
 /** A sync of a whole segment at the end would delay those of producers. */
 const UNSYNCED_MAX_BYTES = 16 * 1024 * 1024;
 const POSITION_MAX = 0x7fffffff;
+
+/** A pass may use the reserve, since it makes room, and how much it needs is known only afterwards. @throws PassEnded */
+export function checkRoom({ level }: Room): void {
+  if (level === "none") throw new PassEnded("full", "not enough disk space for a new segment beside the old ones");
+}
 
 export class CleanedSegment {
   /** Has the indexes. The log gets a Segment of its own, for the file's final name. */
@@ -55,7 +61,11 @@ export class CleanedSegment {
     const end = this.segment.bytes;
     for (let at = 0; at < batches.length; at += WRITE_BYTES) {
       const piece = batches.subarray(at, at + WRITE_BYTES);
+      const { room } = this.services;
+      checkRoom(room);
       this.#file.writeAt(end - batches.length + at, [piece]);
+      room.take(piece.length);
+      room.written(piece.length);
       await this.services.world.clock.yield();
     }
     this.#unsynced += batches.length;
@@ -91,7 +101,8 @@ export class CleanedSegment {
     try {
       await synced;
     } catch (error) {
-      if (error instanceof DiskFault && (error.code === "full" || error.code === "closed")) throw error;
+      if (error instanceof DiskFault && isFull(error.cause)) throw error.cause; // the file is removed, so nothing rests on it
+      if (error instanceof DiskFault && error.code === "closed") throw error;
       this.services.syncFailed(path, error);
       await new Promise<never>(() => undefined);
     }

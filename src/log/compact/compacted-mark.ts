@@ -12,6 +12,7 @@ import { syncFile } from "../files/small-files.js";
 const DIGITS = 16;
 
 export class CompactedMark {
+  #wanted = 0;
   #written = 0;
   #durable = 0;
   readonly #sync: Coalesced;
@@ -32,8 +33,15 @@ export class CompactedMark {
     return this.#durable === this.#written;
   }
 
-  /** To the page cache. */
-  write(to: number): void {
+  /** `write` has to follow before anything relies on it. */
+  raise(to: number): void {
+    this.#wanted = to;
+  }
+
+  /** To the page cache, if it was raised. @throws DiskFault "full": the next call tries again */
+  write(): void {
+    const to = this.#wanted;
+    if (to === this.#written) return;
     const file = this.disk.open(this.#path, { create: true });
     try {
       file.writeAt(0, [Buffer.from(String(to).padStart(DIGITS, "0"))]);
@@ -49,7 +57,7 @@ export class CompactedMark {
   }
 
   async remove(): Promise<void> {
-    this.#written = this.#durable = 0;
+    this.#wanted = this.#written = this.#durable = 0;
     await this.disk.unlink(this.#path);
   }
 

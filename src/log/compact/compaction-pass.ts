@@ -4,12 +4,12 @@
  */
 import { HEADER_BYTES } from "../../records/batch.js";
 import { unpackOutput } from "../../records/job-output.js";
-import { DiskFault } from "../../world/disk.js";
+import { DiskFault, isFull } from "../../world/disk.js";
 import type { OffloadParameters, OwnWorker } from "../../world/world.js";
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
 import { ChunkBuffers, ChunkReader, type Chunk } from "./chunk-reader.js";
-import { CleanedSegment } from "./cleaned-segment.js";
+import { checkRoom, CleanedSegment } from "./cleaned-segment.js";
 import { COMPACT_JOB, writeFacts } from "./compact-job.js";
 import type { Damage, Indexed, Rewritten } from "./compactor.js";
 import type { CompactionLimits, CompactionParts, CompactionTools } from "./log-compaction.js";
@@ -17,8 +17,6 @@ import { PassEnded, type PassReport } from "./pass-outcome.js";
 import { groupSegments, type SegmentView } from "./plan-pass.js";
 import { swapIn } from "./swap.js";
 
-/** Must stay free for producers, beyond twice the new segment: a node halts when its disk is full. */
-const ROOM_BYTES = 16 * 1024 * 1024;
 const NOTHING = new Uint8Array(0);
 
 export interface PassPlan {
@@ -124,6 +122,7 @@ export class CompactionPass {
     await alone(async () => {
       if (!this.#isUnchanged()) throw new PassEnded("changed", "the log was truncated or closed");
       state.noteCompacted(indexedTo, files.compacted);
+      files.compacted.write();
       await files.compacted.sync();
     });
     const touched = this.plan.segments.filter(({ base }) => base < indexedTo);
@@ -135,11 +134,8 @@ export class CompactionPass {
   async #replace(old: readonly Segment[]): Promise<void> {
     const { services, files, state } = this.parts;
     const before = old.reduce((sum, one) => sum + one.written, 0);
-    if ((await services.disk.freeBytes(files.folder)) < 2 * before + ROOM_BYTES)
-      throw new PassEnded(
-        "full",
-        `not enough disk space for a new segment of up to ${before} bytes beside the old ones`,
-      );
+    await services.room.measure();
+    checkRoom(services.room);
     const cleaned = new CleanedSegment(services, files, old[0]?.base ?? 0, state.indexIntervalBytes);
     const goneMarkers = new Set<number>();
     let changed = old.length > 1;
@@ -186,6 +182,8 @@ export class CompactionPass {
       try {
         await swapIn(this.parts, old, cleaned, goneMarkers);
       } catch (cause) {
+        if (isFull(cause)) throw cause; // nothing has changed
+        if (cause instanceof LogError && state.abandoned) throw new PassEnded("full", cause.message);
         throw new Error(
           `interrupted while a segment of ${state.key} was replaced: recovery finishes it at the next start`,
           { cause },

@@ -8,9 +8,11 @@
  * the whole log again. Below that of `compacted-offset-checkpoint`, in the log directory, a pass is complete: the next one indexes keys from there on.
  */
 import { expiryOf } from "../../world/expiry.js";
+import { ifRoom } from "../../world/full-disk.js";
 import type { LogWriter } from "../append/log-writer.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { DerivedFiles } from "../files/derived-files.js";
+import type { LogLane } from "../log-lane.js";
 import type { LogState } from "../log-state.js";
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
@@ -53,6 +55,7 @@ export interface CompactionParts {
   readonly writer: LogWriter;
   /** One change of the log's shape at a time. */
   readonly alone: (work: () => Promise<void>) => Promise<void>;
+  readonly lane: LogLane;
 }
 
 /** An offline replica may stay so for long, and each pass reads the whole log. */
@@ -91,7 +94,7 @@ export class LogCompaction {
     const report = await new CompactionPass(this.parts, { segments, dirtyFrom }, limits, tools).run();
     this.#dueMs = report.awaited > 0 || report.ended !== null ? limits.nowMs + RETRY_MS : (report.dueMs ?? Infinity);
     if (report.ended === null && !state.closed && state.cuts === cuts)
-      await services.checkpoints.saveCleaned(state.key, report.indexedTo);
+      await ifRoom(() => services.checkpoints.saveCleaned(state.key, report.indexedTo)); // else a pass after a restart indexes more than it must
     return report;
   }
 

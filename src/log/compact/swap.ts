@@ -14,18 +14,20 @@ import type { CleanedSegment } from "./cleaned-segment.js";
 import type { CompactionParts } from "./log-compaction.js";
 
 /**
- * Runs while nothing else changes the log's shape.
+ * Runs while nothing else changes the log's shape. A rename may need room: the first throws DiskFault "full", the others wait.
  *
  * @param old consecutive segments of the log, with their indexes pinned, for reads in progress
  * @param goneMarkers offsets of markers that the new segment lacks
  */
 export async function swapIn(
-  { services, state, files }: CompactionParts,
+  { services, state, files, lane }: CompactionParts,
   old: readonly Segment[],
   cleaned: CleanedSegment,
   goneMarkers: ReadonlySet<number>,
 ): Promise<void> {
   const { disk } = services;
+  const rename = (from: string, to: string) => lane.patiently(() => disk.rename(from, to));
+  const move = ({ file }: Segment, to: string) => lane.patiently(() => file.moveTo(to, disk));
   const { base } = cleaned;
   const unique = ++state.swaps;
   const path = (kind: string, suffix = "") => files.path(`${segmentName(base, kind)}${suffix}`);
@@ -43,16 +45,15 @@ export async function swapIn(
 
   const found = new Set((await disk.list(files.folder)).map((entry) => entry.name));
   const has = (kind: string, suffix: string) => found.has(`${segmentName(base, kind)}${suffix}`);
-  for (const kind of INDEX_KINDS)
-    if (has(kind, ".cleaned")) await disk.rename(path(kind, ".cleaned"), path(kind, ".swap"));
+  for (const kind of INDEX_KINDS) if (has(kind, ".cleaned")) await rename(path(kind, ".cleaned"), path(kind, ".swap"));
   for (const segment of [...old].reverse()) {
-    await segment.file.moveTo(files.path(`${segmentName(segment.base, "log")}.${unique}.deleted`), disk);
+    await move(segment, files.path(`${segmentName(segment.base, "log")}.${unique}.deleted`));
     for (const kind of INDEX_KINDS) await disk.unlink(files.path(segmentName(segment.base, kind)));
   }
   await disk.syncDirectory(files.folder);
-  await fresh.file.moveTo(path("log"), disk);
+  await move(fresh, path("log"));
   await disk.syncDirectory(files.folder);
-  for (const kind of INDEX_KINDS) if (has(kind, ".cleaned")) await disk.rename(path(kind, ".swap"), path(kind));
+  for (const kind of INDEX_KINDS) if (has(kind, ".cleaned")) await rename(path(kind, ".swap"), path(kind));
   fresh.pinned = null;
 
   for (const { file } of old) state.leaving.add(file);

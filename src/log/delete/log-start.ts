@@ -1,11 +1,16 @@
 /**
  * Deletes from the beginning of a log: DeleteRecords and retention raise the log start offset, and segments wholly below it are removed. A raised start is
  * durable before it is acknowledged, since deleted records must not come back.
+ *
+ * If there is no room to save it, the segments go first, which makes room: a log never starts below its oldest segment.
  */
+import type { Timer } from "../../world/clock.js";
 import { expiryOf } from "../../world/expiry.js";
+import { FULL_RETRY_MS, ifRoom } from "../../world/full-disk.js";
 import type { LogWriter } from "../append/log-writer.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { DerivedFiles } from "../files/derived-files.js";
+import type { LogLane } from "../log-lane.js";
 import type { LogState } from "../log-state.js";
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
@@ -16,18 +21,42 @@ export class LogStart {
   readonly #dropped = new Set<Segment>();
   /** Removals run one at a time, the oldest segment first, so that a crash leaves no hole. */
   #removing: Promise<void> = Promise.resolve();
+  #retry: Timer | null = null;
 
   constructor(
     readonly services: DirectoryServices,
     readonly state: LogState,
     readonly files: DerivedFiles,
     readonly writer: LogWriter,
+    readonly lane: LogLane,
   ) {}
 
+  /** Durable when it resolves, unless the disk stays full: then `durableStart` follows later. */
   async raise(to: number): Promise<void> {
     if (to <= this.state.start) return;
     if (to > this.state.end)
       throw new LogError("offset-out-of-range", `the start cannot pass the end, ${this.state.end}`, to);
+    if (await ifRoom(() => this.#raise(to))) return;
+    this.dropSegments();
+    await this.removeDropped();
+    await this.#saveAgain();
+  }
+
+  async #saveAgain(): Promise<void> {
+    const { state } = this;
+    if (state.durableStart < state.start && !(await ifRoom(() => this.#raise(state.start)))) this.#saveLater();
+  }
+
+  #saveLater(): void {
+    const { world } = this.services;
+    this.#retry?.cancel();
+    this.#retry = world.clock.after(FULL_RETRY_MS, () => {
+      const again = async () => (this.state.closed ? undefined : this.#saveAgain());
+      world.own(this.lane.run(again), "saving the start of a log");
+    });
+  }
+
+  async #raise(to: number): Promise<void> {
     this.state.start = to;
     if (this.state.epochs.truncateFromStart(to)) this.state.epochsDirty = true;
     this.state.touched = true;
@@ -59,13 +88,12 @@ export class LogStart {
   }
 
   async closeSegment(roll: () => void): Promise<void> {
-    if (this.state.closed || this.state.active.bytes === 0) return;
+    if (this.state.active.bytes === 0) return;
     roll();
-    await this.writer.settle();
+    await ifRoom(() => this.writer.settle());
   }
 
   async deleteBelow(to: number): Promise<void> {
-    if (this.state.closed) return;
     await this.raise(Math.min(to, this.state.end));
     this.dropSegments();
     await this.removeDropped();
@@ -86,10 +114,19 @@ export class LogStart {
       if (!this.#dropped.delete(segment)) continue;
       segment.file.retire();
       this.state.leaving.delete(segment.file);
-      if (!this.state.abandoned) await this.files.removeSegment(segment.base);
+      if (this.state.abandoned) continue;
+      await this.files.removeSegment(segment.base);
+      // No checkpoint has it below the start: if it came back without the next one, the log would have a hole.
+      if (segment.next > this.state.durableStart && !this.state.abandoned) await this.#syncFolder();
     }
     const first = this.state.segments[0]?.base ?? 0;
     if (!this.state.abandoned) await this.files.removeSnapshots((at) => at < first);
+  }
+
+  async #syncFolder(): Promise<void> {
+    await this.services.disk.syncDirectory(this.files.folder).catch((error: unknown) => {
+      if (!this.state.abandoned) throw error; // else it may just have been moved away
+    });
   }
 
   /** Deletes segments beyond `retention.ms` and `retention.bytes`. @param roll seals the active segment, which may have expired too */
@@ -114,10 +151,7 @@ export class LogStart {
       return timeOf(segment) !== facts[i]?.maxTimestampMs;
     });
     if (doubted.length > 0) return this.applyRetention(options, roll);
-    if (count === this.state.segments.length) {
-      roll();
-      await this.writer.settle();
-    }
+    if (count === this.state.segments.length) await this.closeSegment(roll);
     const start = this.state.segments[count]?.base ?? this.state.end;
     if (start <= this.state.start) return this.dropSegments();
     await this.raise(start);

@@ -1,9 +1,10 @@
 /**
  * Truncates a follower's log where it diverges from its leader's, or empties it. The order of steps lets a crash leave a shorter log, but no holes. If the truncated part has a
- * damaged range, it is kept beside the log.
+ * damaged range, it is kept beside the log. A step that writes waits for room.
  */
 import { assert } from "../../base/assert.js";
 import type { DerivedFiles } from "../files/derived-files.js";
+import type { LogLane } from "../log-lane.js";
 import type { LogState } from "../log-state.js";
 import type { LogWriter } from "../append/log-writer.js";
 import { segmentName } from "../files/file-names.js";
@@ -22,16 +23,17 @@ export class Truncation {
     readonly files: DerivedFiles,
     readonly writer: LogWriter,
     readonly logStart: LogStart,
+    readonly lane: LogLane,
   ) {}
 
   async truncateTo(wanted: number): Promise<void> {
     const state = this.state;
-    await this.writer.settle();
+    await this.lane.patiently(() => this.writer.settle());
     const to = this.#damagedFrom(wanted) ? this.#reachable(wanted) : wanted;
     const copiesAgain = this.#mustCopyAgain(to);
     if (to < state.end) await (copiesAgain || this.#keepsNothing(to) ? this.#empty(state.start) : this.#cut(to));
     if (state.epochs.truncateFromEnd(copiesAgain ? state.end : to)) state.epochsDirty = true; // also when nothing was cut (KAFKA-10706)
-    await this.files.saveEpochs(state);
+    await this.lane.patiently(() => this.files.saveEpochs(state));
   }
 
   /**
@@ -55,11 +57,11 @@ export class Truncation {
   }
 
   async resetTo(start: number): Promise<void> {
-    await this.writer.settle();
+    await this.lane.patiently(() => this.writer.settle());
     this.state.epochs.clear();
     this.state.epochsDirty = true;
     await this.#empty(start);
-    await this.files.saveEpochs(this.state);
+    await this.lane.patiently(() => this.files.saveEpochs(this.state));
   }
 
   /** No complete batch between the log start and `to` would remain. */
@@ -93,10 +95,8 @@ export class Truncation {
   async #cut(to: number): Promise<void> {
     const { indexes, disk } = this.services;
     const quarantined = this.#damagedFrom(to);
-    await this.services.checkpoints.lowerRecoveryPoint(
-      this.state.key,
-      this.state.segments[segmentOf(this.state.segments, to)]?.base ?? 0,
-    );
+    const base = this.state.segments[segmentOf(this.state.segments, to)]?.base ?? 0;
+    await this.lane.patiently(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, base));
     // In memory within one turn, so that no reader sees a part of the change.
     const { segment, gone } = this.#cutMemory(to);
     // On disk the newest segment first: a crash leaves a shorter log without holes.
@@ -104,15 +104,17 @@ export class Truncation {
     segment.file.removePlaceholders(segment.written);
     const rest = { file: segment.file, from: segment.written, to: segment.file.size() };
     if (quarantined && rest.from < rest.to)
-      await quarantine(this.services, this.files.path(segmentName(this.state.end, "damaged")), rest);
+      await this.lane.patiently(() =>
+        quarantine(this.services, this.files.path(segmentName(this.state.end, "damaged")), rest),
+      );
     await this.#removeSegments(gone, quarantined);
     await disk.syncDirectory(this.files.folder);
-    if (segment.file.size() > segment.written) segment.file.truncate(segment.written);
+    if (segment.file.size() > segment.written) await this.lane.patiently(() => segment.file.truncate(segment.written));
     await segment.file.sync();
-    indexes.write(segment);
+    await this.lane.patiently(() => indexes.write(segment));
     await indexes.sync(segment); // entries of truncated batches must not come back and point at new ones
     this.state.aborted = this.state.aborted.filter((entry) => entry.lastOffset < this.state.end);
-    await this.files.replaceAborted(segment, this.state.aborted);
+    await this.lane.patiently(() => this.files.replaceAborted(segment, this.state.aborted));
     const at = {
       folder: this.files.folder,
       snapshots: this.files.snapshots,
@@ -151,8 +153,9 @@ export class Truncation {
   /** Removes all batches; the next one begins at `start`. */
   async #empty(start: number): Promise<void> {
     const quarantined = this.#damagedFrom(this.state.start);
-    await this.services.checkpoints.lowerRecoveryPoint(this.state.key, 0);
-    await this.services.checkpoints.saveLogStart(this.state.key, start); // first: with it a crash from here on leads to the same empty log
+    await this.lane.patiently(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, 0));
+    // First: with it a crash from here on leads to the same empty log.
+    await this.lane.patiently(() => this.services.checkpoints.saveLogStart(this.state.key, start));
     await this.logStart.removeDropped(); // without delay: after a crash they would seem to be part of the new log, with a hole between
     const gone = this.state.segments.splice(0);
     const segment = new Segment(start, this.services.files.existing(this.files.path(segmentName(start, "log")), 0), {
@@ -172,8 +175,8 @@ export class Truncation {
     await this.files.compacted.remove(); // when no compacted segment is left
     this.state.compactedTo = 0;
     if (this.services.checkpoints.cleanedTo(this.state.key) !== null)
-      await this.services.checkpoints.saveCleaned(this.state.key, 0);
-    this.services.files.create(segment.file);
+      await this.lane.patiently(() => this.services.checkpoints.saveCleaned(this.state.key, 0));
+    await this.lane.patiently(() => this.services.files.create(segment.file));
     await this.services.disk.syncDirectory(this.files.folder);
   }
 
@@ -187,8 +190,9 @@ export class Truncation {
     for (const segment of [...gone].reverse()) {
       indexes.forget(segment);
       segment.file.retire();
+      const { path } = segment.file;
       if (quarantined && segment.written > 0)
-        await disk.rename(segment.file.path, await unusedName(disk, `${segment.file.path}.damaged`));
+        await this.lane.patiently(async () => disk.rename(path, await unusedName(disk, `${path}.damaged`)));
       await this.files.removeSegment(segment.base);
     }
   }

@@ -4,14 +4,17 @@
  *   recovery-point-offset-checkpoint   durable end of each log, written a while after it has moved: recovery scans from there, and offsets missing below are a loss
  *   compacted-offset-checkpoint        up to where a log was compacted, written after each pass
  *   log-start-offset-checkpoint        log start offsets that were raised, written at once: what was deleted must not come back
+ *
+ * What is to be durable throws DiskFault "full" if there is no room. The offsets in memory have changed then, and the file follows with the next checkpoint.
  */
 import { Coalesced } from "../../base/coalesced.js";
 import { writeFileAtomically } from "../../world/atomic-file.js";
 import type { Timer } from "../../world/clock.js";
-import { DiskFault } from "../../world/disk.js";
+import { ifRoom } from "../../world/full-disk.js";
 import type { World } from "../../world/world.js";
 import { CLEANED, decodeCheckpoint, encodeCheckpoint, LOG_STARTS, RECOVERY_POINTS } from "./checkpoint-file.js";
 import type { CheckpointedLog } from "./directory-services.js";
+import type { RoomWatch } from "./room-watch.js";
 
 /** Offsets by `<topic>-<partition>`; null for a corrupt file. */
 export interface FoundCheckpoints {
@@ -36,6 +39,7 @@ export async function readCheckpoints({ disk, logger }: World, path: string): Pr
 
 export class Checkpoints {
   readonly #world: World;
+  readonly #room: RoomWatch;
   readonly #intervalMs: number;
   readonly #recoveryPoints: Map<string, number>;
   readonly #logStarts: Map<string, number>;
@@ -45,18 +49,32 @@ export class Checkpoints {
   readonly #saveCleaned: Coalesced;
   /** Logs that have to be saved for the next checkpoint. */
   readonly #changed = new Set<CheckpointedLog>();
+  /** Of files that have found no room. */
+  readonly #owed = new Set<Coalesced>();
   #timer: Timer | null = null;
   #running: Promise<void> = Promise.resolve();
   #stopped = false;
 
-  constructor(world: World, path: string, found: FoundCheckpoints, intervalMs: number) {
-    this.#world = world;
+  constructor(room: RoomWatch, found: FoundCheckpoints, intervalMs: number) {
+    this.#world = room.world;
+    this.#room = room;
     this.#intervalMs = intervalMs;
     this.#recoveryPoints = found.recoveryPoints ?? new Map<string, number>();
     this.#logStarts = found.logStarts ?? new Map<string, number>();
     this.#cleaned = found.cleaned ?? new Map<string, number>();
-    const saver = (name: string, offsets: ReadonlyMap<string, number>) =>
-      new Coalesced(() => writeFileAtomically(world.disk, `${path}/${name}`, encodeCheckpoint(offsets)));
+    const saver = (name: string, offsets: ReadonlyMap<string, number>) => {
+      const save: Coalesced = new Coalesced(async () => {
+        try {
+          await writeFileAtomically(room.disk, `${room.path}/${name}`, encodeCheckpoint(offsets));
+          this.#owed.delete(save);
+        } catch (error) {
+          this.#owed.add(save);
+          this.#schedule();
+          throw error;
+        }
+      });
+      return save;
+    };
     this.#saveRecoveryPoints = saver(RECOVERY_POINTS, this.#recoveryPoints);
     this.#saveLogStarts = saver(LOG_STARTS, this.#logStarts);
     this.#saveCleaned = saver(CLEANED, this.#cleaned);
@@ -76,12 +94,10 @@ export class Checkpoints {
     return this.#cleaned.get(key) ?? null;
   }
 
-  /** Durable when it resolves, unless the disk is full: then the next pass after a restart indexes more than it must. */
+  /** Durable when it resolves. */
   async saveCleaned(key: string, to: number): Promise<void> {
     this.#cleaned.set(key, to);
-    await this.#saveCleaned.run().catch((error: unknown) => {
-      if (!(error instanceof DiskFault && error.code === "full")) throw error;
-    });
+    await this.#saveCleaned.run();
   }
 
   /** Sets a log's offset for the next checkpoint. */
@@ -92,8 +108,8 @@ export class Checkpoints {
   /** Lowers this log's recovery point to `to`, durably: before a truncation below it. */
   async lowerRecoveryPoint(key: string, to: number): Promise<void> {
     const known = this.#recoveryPoints.get(key);
-    if (known === undefined || known <= to) return;
-    this.#recoveryPoints.set(key, to);
+    if (known !== undefined && known > to) this.#recoveryPoints.set(key, to);
+    else if (!this.#owed.has(this.#saveRecoveryPoints)) return;
     await this.#saveRecoveryPoints.run();
   }
 
@@ -106,6 +122,10 @@ export class Checkpoints {
   /** The log has to be saved for the next checkpoint. */
   changed(log: CheckpointedLog): void {
     this.#changed.add(log);
+    this.#schedule();
+  }
+
+  #schedule(): void {
     if (this.#timer !== null || this.#stopped) return;
     this.#timer = this.#world.clock.after(this.#intervalMs, () => {
       this.#timer = null;
@@ -119,27 +139,30 @@ export class Checkpoints {
     this.#changed.delete(log);
   }
 
-  /** The log's folder was renamed: removes its entries, durably. */
+  /** Before a folder is created: the files may have entries of an earlier log of that name. */
+  async saveOwed(): Promise<void> {
+    for (const save of [...this.#owed]) await save.run();
+  }
+
+  /** The log's folder was renamed: removes its entries, durably if there is room. */
   async forget(key: string): Promise<void> {
     this.#recoveryPoints.delete(key);
     this.#logStarts.delete(key);
     const wasCleaned = this.#cleaned.delete(key);
-    await Promise.all([
-      this.#saveRecoveryPoints.run(),
-      this.#saveLogStarts.run(),
-      ...(wasCleaned ? [this.#saveCleaned.run()] : []),
-    ]);
+    const saves = [this.#saveRecoveryPoints, this.#saveLogStarts, ...(wasCleaned ? [this.#saveCleaned] : [])];
+    await Promise.all(saves.map((save) => ifRoom(() => save.run())));
   }
 
-  /** Saves the logs that have changed and writes the recovery points. */
+  /** Saves the logs that have changed and writes the recovery points. On a full disk that can wait: it only shortens a recovery. */
   async run(): Promise<void> {
+    if (this.#room.isFull) return this.#schedule();
     const changed = [...this.#changed];
     this.#changed.clear();
     for (const log of changed) {
-      await log.saveForCheckpoint();
+      if (this.#room.isFull || !(await ifRoom(() => log.saveForCheckpoint()))) this.changed(log);
       await this.#world.clock.yield();
     }
-    await this.#saveRecoveryPoints.run();
+    await ifRoom(() => this.saveRecoveryPoints());
   }
 
   /** Starts no more checkpoints, and waits for the one in progress. */
@@ -150,8 +173,9 @@ export class Checkpoints {
     await this.#running;
   }
 
-  /** The last checkpoint of a clean stop: all logs have recorded their end. */
+  /** Also the last checkpoint of a clean stop, when all logs have recorded their end. */
   async saveRecoveryPoints(): Promise<void> {
     await this.#saveRecoveryPoints.run();
+    await this.saveOwed();
   }
 }

@@ -23,6 +23,8 @@ export interface DirectoryServices {
   inTurn(write: () => Promise<void>): Promise<void>;
   /** Removes files after a delay, or when the directory closes. */
   removeLater(remove: () => Promise<void>, delayMs: number): void;
+  /** False once the node stops: nothing may wait for room any more. */
+  mayWait(): boolean;
   /** An fdatasync failed: leaves a marker and halts the process. */
   syncFailed(path: string, cause: unknown): void;
 }

@@ -1,19 +1,20 @@
 /**
  * One `log.dirs` entry on a disk: opens and keeps partition logs, their shared pools, the sync scheduler and the checkpoints.
  *
- *   meta.properties · .lock · .kafka_cleanshutdown · recovery-point-, log-start-, replication-offset-checkpoint · <topic>-<n>/
+ *   meta.properties · .lock · .ballast · .kafka_cleanshutdown · recovery-point-, log-start-, replication-offset-checkpoint · <topic>-<n>/
  */
 import { assert } from "../../base/assert.js";
 import { uuid, uuidToBytes, type NodeId, type Uuid } from "../../base/ids.js";
-import { makeDirectoryDurably, writeFileAtomically } from "../../world/atomic-file.js";
-import { DiskFault, type DiskLock } from "../../world/disk.js";
+import { unlinkDurably, writeFileAtomically } from "../../world/atomic-file.js";
+import { DiskFault, type Disk, type DiskLock } from "../../world/disk.js";
+import { ifRoom, untilRoom } from "../../world/full-disk.js";
 import type { World } from "../../world/world.js";
 import { BufferPool } from "../../base/buffer-pool.js";
 import { HIGH_WATERMARKS, decodeCheckpoint, encodeCheckpoint } from "./checkpoint-file.js";
-import { Checkpoints, readCheckpoints, type FoundCheckpoints } from "./checkpoints.js";
+import { Checkpoints } from "./checkpoints.js";
 import { READ_MAX_BYTES } from "../read/log-reads.js";
 import { Coalesced } from "../../base/coalesced.js";
-import { settleMeta, spreadSyncFailure, takeCleanShutdown } from "./directory-start.js";
+import { startDirectory, writeCleanShutdown, type DirectoryState } from "./directory-start.js";
 import { PartitionLog } from "../partition-log.js";
 import { FilePool } from "../files/file-pool.js";
 import { DelayedRemovals } from "./delayed-removals.js";
@@ -21,20 +22,17 @@ import { FolderNames } from "./folder-names.js";
 import { LogDirectoryRefused } from "./folder-owner.js";
 import { IndexFiles } from "../read/index-files.js";
 import { writeMetaProperties, type MetaProperties } from "./meta-properties.js";
-import { CLEAN_SHUTDOWN, SYNC_FAILED, retiredFolderName, folderName, isDeleted, isStray } from "../files/file-names.js";
+import { SYNC_FAILED, retiredFolderName, folderName, isDeleted, PARTITION_METADATA } from "../files/file-names.js";
 import type { LogSettings } from "../types.js";
 import { recoverLog } from "../recover/recovery.js";
 import { HeaderWalk } from "../read/header-walk.js";
-import { logFolders, partitionOf, Unrecovered } from "./unrecovered.js";
+import { partitionOf, type Unrecovered } from "./unrecovered.js";
 import type { DirectoryServices } from "./directory-services.js";
-import { confirmTopicId, createPartitionFolder, readTopicId } from "./partition-folder.js";
-import { DEFAULT_RESERVE, type Reserve, type Room } from "./room.js";
-import { RoomWatch } from "./room-watch.js";
+import { confirmTopicId, createPartitionFolder, listStrays, readTopicId } from "./partition-folder.js";
+import type { Reserve, Room } from "./room.js";
 import { SyncScheduler } from "../append/sync-scheduler.js";
 import { Semaphore } from "../../base/semaphore.js";
 
-const LOCK = ".lock";
-const BOOT_ID = "boot-id";
 const SMALL_WRITES_MAX = 16;
 const OPENS_MAX = 16;
 const SYNCS_MAX = 8;
@@ -51,53 +49,9 @@ export interface LogDirectoryOptions {
   readonly reserve?: () => Reserve; // kontiki.disk.reserve.percent
 }
 
-/** @throws LogDirectoryRefused if another process uses it, or if it belongs to another cluster or node */
+/** An empty folder waits for room. @throws LogDirectoryRefused if another process uses it, or if it belongs to another cluster or node */
 export async function openLogDirectory(world: World, options: LogDirectoryOptions): Promise<LogDirectory> {
-  const { disk } = world;
-  const { path } = options;
-  if (!(await disk.exists(path))) await makeDirectoryDurably(disk, path);
-  const lock = await disk.lock(`${path}/${LOCK}`);
-  if (lock === null) throw new LogDirectoryRefused(`${path} is in use by another process`);
-  try {
-    const meta = await settleMeta(world, options);
-    const clean = await takeCleanShutdown(world, path);
-    const bootId = await disk.bootId();
-    const before = await disk.readFile(`${path}/${BOOT_ID}`);
-    const sameBoot = before !== null && bootId !== "unknown" && Buffer.from(before).toString("utf8") === bootId;
-    await spreadSyncFailure(world, path);
-    const saveBootId = () => writeFileAtomically(disk, `${path}/${BOOT_ID}`, Buffer.from(bootId));
-    const unrecovered = new Unrecovered(clean === null ? await logFolders(disk, path) : [], async () => {
-      if (!sameBoot) await saveBootId();
-    });
-    if (!sameBoot && unrecovered.count === 0) await saveBootId();
-    const checkpoints = await readCheckpoints(world, path);
-    const room = new RoomWatch(world, path, options.reserve ?? (() => DEFAULT_RESERVE));
-    await room.measure();
-    return new LogDirectory(world, options, {
-      room,
-      lock,
-      meta,
-      clean: clean !== null && checkpoints.recoveryPoints !== null,
-      previousBrokerEpoch: clean ?? -1n,
-      sameBoot,
-      unrecovered,
-      checkpoints,
-    });
-  } catch (error) {
-    if (!(error instanceof DiskFault)) await lock.release(); // on a disk fault the process ends, which releases the lock
-    throw error;
-  }
-}
-
-interface DirectoryState {
-  readonly room: RoomWatch;
-  readonly lock: DiskLock;
-  readonly meta: MetaProperties;
-  readonly clean: boolean;
-  readonly previousBrokerEpoch: bigint;
-  readonly sameBoot: boolean;
-  readonly unrecovered: Unrecovered;
-  readonly checkpoints: FoundCheckpoints;
+  return new LogDirectory(world, options, await startDirectory(world, options));
 }
 
 export class LogDirectory {
@@ -108,14 +62,16 @@ export class LogDirectory {
   /** The broker epoch by its clean stop; -1 without. */
   readonly previousBrokerEpoch: bigint;
   readonly room: Room;
+  /** For all that is written into this directory: it draws on the ballast, and tells `room` of a full disk. */
+  readonly disk: Disk;
   readonly #world: World;
   readonly #lock: DiskLock;
   readonly #sameBoot: boolean;
   readonly #unrecovered: Unrecovered;
   readonly #checkpoints: Checkpoints;
-  readonly #services: DirectoryServices;
+  readonly services: DirectoryServices;
   readonly #logs = new Map<string, PartitionLog>();
-  /** Folders created here whose log is not open yet, for lack of file descriptors. */
+  /** Folders created here whose log is not open yet, for lack of file descriptors or room. */
   readonly #unopened = new Set<string>();
   readonly #removals: DelayedRemovals;
   readonly #syncRoot: Coalesced;
@@ -124,10 +80,11 @@ export class LogDirectory {
   readonly #folders: FolderNames;
   #meta: MetaProperties;
   #foundCount = 0;
+  #mayWait = true;
   #closed = false;
 
   constructor(world: World, options: LogDirectoryOptions, state: DirectoryState) {
-    const { disk } = world;
+    const disk = (this.disk = state.room.disk);
     this.#world = world;
     this.path = options.path;
     this.room = state.room;
@@ -138,12 +95,12 @@ export class LogDirectory {
     this.previousBrokerEpoch = state.previousBrokerEpoch;
     this.#sameBoot = state.sameBoot;
     this.#unrecovered = state.unrecovered;
-    this.#checkpoints = new Checkpoints(world, options.path, state.checkpoints, options.checkpointMs ?? 5000);
+    this.#checkpoints = new Checkpoints(state.room, state.checkpoints, options.checkpointMs ?? 5000);
     this.#syncRoot = new Coalesced(() => disk.syncDirectory(this.path));
-    this.#removals = new DelayedRemovals(world);
+    this.#removals = new DelayedRemovals(world, state.room);
     this.#folders = new FolderNames(disk);
     const walk = new HeaderWalk();
-    this.#services = {
+    this.services = {
       world,
       disk,
       files: new FilePool(disk, { openFilesMax: options.openFilesMax ?? 2048 }),
@@ -155,6 +112,7 @@ export class LogDirectory {
       room: state.room,
       inTurn: (write) => this.#writes.run(write),
       removeLater: (remove, delayMs) => this.#removals.add(remove, delayMs),
+      mayWait: () => this.#mayWait,
       syncFailed: (file, cause) => this.#syncFailed(file, cause),
     };
   }
@@ -171,10 +129,23 @@ export class LogDirectory {
         `${this.path} belongs to cluster ${this.#meta.clusterId}, and the controllers of this node to cluster ${clusterId}: give the node an empty folder with log.dirs, or the controllers of its own cluster with controller.quorum.voters`,
       );
     this.#meta = { ...this.#meta, clusterId };
-    await writeMetaProperties(this.#world.disk, this.path, this.#meta);
+    await ifRoom(() => this.patiently(() => writeMetaProperties(this.disk, this.path, this.#meta)));
   }
 
-  /** Opens the folder, or creates it: its topic id is durable before the first append. A folder of another topic id is renamed to `-stray`. */
+  /** Repeats a write until it finds room. @throws DiskFault "full" after `stopWaiting` */
+  patiently<T>(step: () => T | Promise<T>): Promise<T> {
+    return untilRoom(this.#world.clock, step, () => this.#mayWait);
+  }
+
+  /** The node stops: see `PartitionLog.stopWaiting`. */
+  stopWaiting(): void {
+    this.#mayWait = false;
+  }
+
+  /**
+   * Opens the folder, or creates it: its topic id is durable before the first append. A folder of another topic id is renamed to `-stray`.
+   * @throws DiskFault "full", "crowded": try again later
+   */
   async openLog(which: {
     readonly topic: string;
     readonly partition: number;
@@ -190,13 +161,13 @@ export class LogDirectory {
       const folder = `${this.path}/${key}`;
       const isNew = (await this.#settleFolder(key, folder, which.topicId)) || this.#unopened.has(key);
       if (isNew) this.#unopened.add(key);
-      const recovered = await recoverLog(this.#services, {
+      const recovered = await recoverLog(this.services, {
         folder,
         fresh: isNew,
         recoveryPoint: this.#checkpoints.recoveryPoint(key), // known for a missing folder: its data is lost
         start: this.#checkpoints.logStart(key),
         cleanedTo: this.#checkpoints.cleanedTo(key),
-        clean: this.cleanShutdown || isNew || before !== undefined,
+        clean: this.cleanShutdown || isNew || before?.parts.state.abandoned === false,
         durable: which.durable,
         sameBoot: this.#sameBoot,
         settings: which.settings,
@@ -204,11 +175,11 @@ export class LogDirectory {
       });
       // Nothing is appended before a creation is complete, so only that of an empty log can have been interrupted.
       const isDoubtful = !isNew && !this.cleanShutdown && before === undefined && recovered.end === 0;
-      if (isDoubtful) await confirmTopicId(this.#world.disk, folder, which.topicId);
+      if (isDoubtful) await confirmTopicId(this.disk, folder, which.topicId);
       if (isNew || isDoubtful) await this.#syncRoot.run();
       this.#unopened.delete(key);
       await this.#unrecovered.settled(key);
-      const log = new PartitionLog(this.#services, { ...which, folder }, recovered);
+      const log = new PartitionLog(this.services, { ...which, folder }, recovered);
       this.#logs.set(key, log);
       if (!recovered.report.clean || recovered.report.cutBytes > 0) this.#checkpoints.changed(log);
       const { damaged, report, end } = recovered;
@@ -226,7 +197,7 @@ export class LogDirectory {
 
   /** Creates the folder if there is none for this topic id. Its name and files are durable after recovery and the sync of the parent folder. */
   async #settleFolder(key: string, folder: string, topicId: Uuid): Promise<boolean> {
-    const { disk } = this.#world;
+    const { disk } = this;
     const id = readTopicId(disk, folder);
     if (id === topicId) return false;
     if (await disk.exists(folder)) {
@@ -238,9 +209,11 @@ export class LogDirectory {
           { log: key, found: id, wanted: topicId },
           "log folder has another topic id: renamed to -stray",
         );
-        await this.#moveAside(key, "stray");
+        await this.moveAside(key, "stray");
       }
     }
+    if (this.services.room.isFull) throw new DiskFault("full", folder, "no room for a new log");
+    await this.#checkpoints.saveOwed();
     await createPartitionFolder(disk, folder, topicId);
     return true;
   }
@@ -251,12 +224,22 @@ export class LogDirectory {
     assert(own === log, "the log is of this directory");
     await own.abandon();
     this.#checkpoints.abandon(own);
-    const aside = await this.#moveAside(own.key, "delete");
+    const isAside = await ifRoom(async () => {
+      const aside = await this.moveAside(own.key, "delete");
+      this.#removals.add(() => this.disk.removeTree(`${this.path}/${aside}`), own.fileDeleteDelayMs);
+    });
+    if (!isAside) await this.#removeInPlace(own.key);
     this.#logs.delete(own.key);
-    this.#removals.add(() => this.#world.disk.removeTree(`${this.path}/${aside}`), own.fileDeleteDelayMs);
   }
 
-  /** Renames the folder to `-stray` and removes nothing: the metadata does not know this replica. */
+  /** There is no room even for a longer name. Without its topic id, what a crash leaves of the folder is never opened. */
+  async #removeInPlace(key: string): Promise<void> {
+    await unlinkDurably(this.disk, `${this.path}/${key}/${PARTITION_METADATA}`);
+    await this.disk.removeTree(`${this.path}/${key}`);
+    await this.#forget(key);
+  }
+
+  /** Renames the folder to `-stray` and removes nothing: the metadata does not know this replica. Without room for the name, a later start does it. */
   async moveToStray(topic: string, partition: number): Promise<void> {
     const key = folderName(topic, partition);
     const open = this.#logs.get(key);
@@ -265,24 +248,44 @@ export class LogDirectory {
       this.#logs.delete(key);
       this.#checkpoints.abandon(open);
     }
-    if (await this.#world.disk.exists(`${this.path}/${key}`)) await this.#moveAside(key, "stray");
+    if (await this.disk.exists(`${this.path}/${key}`)) await ifRoom(() => this.moveAside(key, "stray"));
   }
 
-  async #moveAside(key: string, suffix: "delete" | "stray"): Promise<string> {
+  /** @returns the folder's new name. @throws DiskFault "full": nothing has changed */
+  async moveAside(key: string, suffix: "delete" | "stray"): Promise<string> {
     const unique = Buffer.from(uuidToBytes(this.#world.random.uuid())).toString("hex");
     const aside = retiredFolderName(key, unique, suffix);
-    await this.#world.disk.rename(`${this.path}/${key}`, `${this.path}/${aside}`);
+    await this.disk.rename(`${this.path}/${key}`, `${this.path}/${aside}`);
+    await this.#forget(key);
+    return aside;
+  }
+
+  async #forget(key: string): Promise<void> {
     await this.#syncRoot.run();
     await this.#checkpoints.forget(key);
     await this.#unrecovered.settled(key);
-    return aside;
+  }
+
+  holds(log: PartitionLog): boolean {
+    return this.#logs.get(log.key) === log;
+  }
+
+  /** The log has moved here from another directory. */
+  adopt(log: PartitionLog): void {
+    this.#logs.set(log.key, log);
+  }
+
+  /** The log has moved to another directory. Its folder stays until `moveAside`. */
+  letGo(log: PartitionLog): void {
+    this.#logs.delete(log.key);
+    this.#checkpoints.abandon(log);
   }
 
   /** Folders found at start, for the caller to compare with the metadata. */
   async found(): Promise<
     readonly { readonly topic: string; readonly partition: number; readonly topicId: Uuid | null }[]
   > {
-    const { disk, clock } = this.#world;
+    const { disk } = this;
     const found: { topic: string; partition: number; topicId: Uuid | null }[] = [];
     for (const entry of await disk.list(this.path)) {
       if (entry.kind !== "directory") continue;
@@ -295,7 +298,7 @@ export class LogDirectory {
       const id = readTopicId(disk, `${this.path}/${entry.name}`);
       found.push({ ...name, topicId: id === null ? null : uuid(id) });
       if (id === null) await this.#unrecovered.settled(entry.name);
-      if (found.length % 64 === 0) await clock.yield();
+      if (found.length % 64 === 0) await this.#world.clock.yield();
     }
     this.#foundCount = found.filter((one) => one.topicId !== null).length;
     return found;
@@ -303,13 +306,13 @@ export class LogDirectory {
 
   /** By `<topic>-<partition>`. */
   async readHighWatermarks(): Promise<ReadonlyMap<string, number>> {
-    return (
-      decodeCheckpoint(await this.#world.disk.readFile(`${this.path}/${HIGH_WATERMARKS}`)) ?? new Map<string, number>()
-    );
+    return decodeCheckpoint(await this.disk.readFile(`${this.path}/${HIGH_WATERMARKS}`)) ?? new Map<string, number>();
   }
 
+  /** Left out on a full disk: older marks do no harm. */
   async writeHighWatermarks(marks: ReadonlyMap<string, number>): Promise<void> {
-    await writeFileAtomically(this.#world.disk, `${this.path}/${HIGH_WATERMARKS}`, encodeCheckpoint(marks));
+    if (this.services.room.isFull) return;
+    await ifRoom(() => writeFileAtomically(this.disk, `${this.path}/${HIGH_WATERMARKS}`, encodeCheckpoint(marks)));
   }
 
   /** Free bytes and the strays, for DescribeLogDirs and status. */
@@ -317,13 +320,12 @@ export class LogDirectory {
     readonly freeBytes: number;
     readonly strays: readonly { readonly name: string; readonly bytes: number }[];
   }> {
-    const { disk } = this.#world;
-    const strays: { name: string; bytes: number }[] = [];
-    for (const { name } of (await disk.list(this.path)).filter((entry) => isStray(entry.name))) {
-      const files = await disk.list(`${this.path}/${name}`);
-      strays.push({ name, bytes: files.reduce((sum, file) => sum + (file.kind === "file" ? file.bytes : 0), 0) });
-    }
-    return { freeBytes: await disk.freeBytes(this.path), strays };
+    return { strays: await listStrays(this.disk, this.path), freeBytes: await this.disk.freeBytes(this.path) };
+  }
+
+  /** Resolves when the files of deleted segments and logs are off the disk, without their delay. */
+  finishRemovals(): Promise<void> {
+    return this.#removals.finish();
   }
 
   /** Progress of the start: open logs, of those that were found. */
@@ -335,8 +337,8 @@ export class LogDirectory {
   inspect() {
     return {
       logs: this.#logs.size,
-      openFiles: this.#services.files.openFiles,
-      syncsInFlight: this.#services.syncs.inFlight,
+      openFiles: this.services.files.openFiles,
+      syncsInFlight: this.services.syncs.inFlight,
       waitingRemovals: this.#removals.size,
     };
   }
@@ -346,23 +348,22 @@ export class LogDirectory {
     return this.#checkpoints.run();
   }
 
-  /** A clean stop; all logs must be closed. `brokerEpoch` goes into the clean-shutdown file. */
+  /** A clean stop; all logs must be closed. `brokerEpoch` goes into the clean-shutdown file. Without room for all that, it counts as a crash. */
   async close(brokerEpoch: bigint): Promise<void> {
     assert(
       [...this.#logs.values()].every((log) => log.isClosed),
       "all logs are closed before their directory",
     );
     this.#closed = true;
+    this.stopWaiting();
     await this.#checkpoints.stop();
     await this.#removals.finish();
-    await this.#checkpoints.saveRecoveryPoints();
-    if (this.#unrecovered.count === 0)
-      await writeFileAtomically(
-        this.#world.disk,
-        `${this.path}/${CLEAN_SHUTDOWN}`,
-        Buffer.from(JSON.stringify({ version: 0, brokerEpoch: String(brokerEpoch) }).replace(/"(-?\d+)"/, "$1")),
-      );
-    this.#services.room.stop();
+    const isClean = this.#unrecovered.count === 0 && ![...this.#logs.values()].some((log) => log.parts.state.abandoned);
+    await ifRoom(async () => {
+      await this.#checkpoints.saveRecoveryPoints();
+      if (isClean) await writeCleanShutdown(this.disk, this.path, brokerEpoch);
+    });
+    await this.services.room.stop();
     await this.#lock.release();
   }
 
@@ -376,7 +377,7 @@ export class LogDirectory {
     if (cause instanceof DiskFault && cause.code === "crowded")
       return this.#world.halt(`${file} could not be opened to be synced`, cause); // no sync was attempted: the pages are still dirty
     try {
-      const marker = this.#world.disk.open(`${this.path}/${SYNC_FAILED}`, { create: true });
+      const marker = this.disk.open(`${this.path}/${SYNC_FAILED}`, { create: true });
       marker.writeAt(0, [encodeCheckpoint(new Map([...this.#logs].map(([key, log]) => [key, log.durableEnd])))]);
       marker.close();
     } catch {

@@ -1,7 +1,7 @@
 /** A partition's folder says in `partition.metadata` to which topic id its log belongs. */
 import type { Uuid } from "../../base/ids.js";
 import type { Disk } from "../../world/disk.js";
-import { decodePartitionMetadata, encodePartitionMetadata, PARTITION_METADATA } from "../files/file-names.js";
+import { decodePartitionMetadata, encodePartitionMetadata, isStray, PARTITION_METADATA } from "../files/file-names.js";
 import { readSmallFile, syncFile, writeSmallFile, writeTail } from "../files/small-files.js";
 
 /** Null without a readable one. */
@@ -21,4 +21,14 @@ export async function createPartitionFolder(disk: Disk, folder: string, topicId:
 export async function confirmTopicId(disk: Disk, folder: string, topicId: Uuid): Promise<void> {
   writeTail(disk, `${folder}/${PARTITION_METADATA}`, 0, encodePartitionMetadata(topicId));
   await syncFile(disk, `${folder}/${PARTITION_METADATA}`);
+}
+
+/** The folders of a log directory that were set aside, with their sizes. */
+export async function listStrays(disk: Disk, path: string): Promise<{ name: string; bytes: number }[]> {
+  const strays: { name: string; bytes: number }[] = [];
+  for (const { name } of (await disk.list(path)).filter((entry) => isStray(entry.name))) {
+    const files = await disk.list(`${path}/${name}`);
+    strays.push({ name, bytes: files.reduce((sum, file) => sum + (file.kind === "file" ? file.bytes : 0), 0) });
+  }
+  return strays;
 }

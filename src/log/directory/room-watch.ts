@@ -1,10 +1,14 @@
 /**
  * Keeps the Room of a log directory up to date. Appends count it down, so that a fast producer cannot jump over the reserve. The disk is asked when
  * they have used a part of what was left, since others write there too, and by a timer only while room is short.
+ *
+ * A call that finds no room outweighs all numbers: the level is "none" until the ballast is whole again and a new file can be written.
  */
 import { Coalesced } from "../../base/coalesced.js";
+import { Ballast } from "../../world/ballast.js";
 import type { Timer } from "../../world/clock.js";
-import { spaceOf } from "../../world/disk.js";
+import { spaceOf, type Disk } from "../../world/disk.js";
+import { withBallast } from "../../world/full-disk.js";
 import type { World } from "../../world/world.js";
 import {
   bytesToNextLevel,
@@ -21,12 +25,19 @@ const POLL_MS = { near: 1000, reserve: 200, none: 200 } as const;
 const STALE_MS = 1000;
 const STRIDE_MIN_BYTES = 64 * 1024;
 const STRIDE_MAX_BYTES = 64 * 1024 * 1024;
+/** Segments and copies of them. */
+const BULK = /(\.log|\.cleaned|\.damaged[.\w]*)$/;
 
 export class RoomWatch implements Room {
   level: RoomLevel = "ample";
   freeBytes = 0;
   totalBytes = 0;
   reserveBytes = 0;
+  /** The disk has refused a call. Queued batches wait, and so does whatever can: the rest of the ballast is for what cannot. */
+  isFull = false;
+  readonly ballast: Ballast;
+  /** For all writes of the directory. */
+  readonly disk: Disk;
   readonly #listeners = new Set<() => void>();
   readonly #measuring = new Coalesced(() => this.#measure());
   /** Accepted by the logs, and not written yet. */
@@ -37,13 +48,18 @@ export class RoomWatch implements Room {
   #strideBytes = 0;
   #staleAtMs = 0;
   #timer: Timer | null = null;
+  #lastMeasuring: Promise<void> = Promise.resolve();
   #stopped = false;
 
   constructor(
     readonly world: World,
     readonly path: string,
     readonly reserve: () => Reserve,
-  ) {}
+  ) {
+    const ballast = (this.ballast = new Ballast(world.disk, path));
+    const isBulk = (file: string) => BULK.test(file);
+    this.disk = withBallast(world.disk, world.clock, { ballast, isBulk, onFull: () => this.#refused() });
+  }
 
   get nearBytes(): number {
     return nearBytesOf(this.reserveBytes);
@@ -55,7 +71,7 @@ export class RoomWatch implements Room {
   }
 
   measure(): Promise<void> {
-    return this.#measuring.run();
+    return this.#stopped ? Promise.resolve() : (this.#lastMeasuring = this.#measuring.run());
   }
 
   /** A log has accepted so much. */
@@ -75,9 +91,17 @@ export class RoomWatch implements Room {
     this.#writtenBytes += bytes;
   }
 
-  stop(): void {
+  /** The disk is left alone when it resolves. */
+  stop(): Promise<void> {
     this.#stopped = true;
     this.#timer?.cancel();
+    return this.#lastMeasuring;
+  }
+
+  #refused(): void {
+    this.isFull = true;
+    this.freeBytes = 0;
+    this.#decide();
   }
 
   #measureSoon(): void {
@@ -87,16 +111,20 @@ export class RoomWatch implements Room {
   async #measure(): Promise<void> {
     const before = this.#writtenBytes;
     const { freeBytes, totalBytes } = await spaceOf(this.world.disk, this.path);
+    const lacked = Math.max(0, this.ballast.wantedBytes - this.ballast.bytes);
+    if (!this.ballast.refill(freeBytes)) this.isFull = true;
+    else if (this.isFull && (await this.ballast.probe(freeBytes - lacked))) this.isFull = !this.ballast.isWhole;
     this.totalBytes = totalBytes;
     this.reserveBytes = reserveBytesOf(totalBytes, this.reserve());
-    this.freeBytes = Math.max(0, freeBytes - this.#queuedBytes - (this.#writtenBytes - before));
+    const taken = lacked + this.#queuedBytes + (this.#writtenBytes - before);
+    this.freeBytes = this.isFull ? 0 : Math.max(0, freeBytes - taken);
     this.#decide();
     this.#strideBytes = Math.max(STRIDE_MIN_BYTES, Math.min(STRIDE_MAX_BYTES, bytesToNextLevel(this) / 8));
     this.#staleAtMs = this.world.clock.nowMs() + STALE_MS;
   }
 
   #decide(): void {
-    const level = levelOf(this);
+    const level = this.isFull ? "none" : levelOf(this);
     if (level !== this.level) {
       this.level = level;
       this.#timer?.cancel();

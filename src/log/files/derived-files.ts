@@ -5,7 +5,7 @@
 import { writeFileAtomically } from "../../world/atomic-file.js";
 import type { Disk } from "../../world/disk.js";
 import { CompactedMark } from "../compact/compacted-mark.js";
-import type { LeaderEpochCache } from "../leader-epoch-cache.js";
+import type { LogState } from "../log-state.js";
 import { EPOCH_CHECKPOINT, SEGMENT_KINDS, segmentName } from "./file-names.js";
 import { encodeBatches, encodeSnapshot } from "../producers/producer-snapshot.js";
 import type { Producers } from "../producers/producer-state.js";
@@ -32,8 +32,9 @@ export function snapshotFiles(at: number, producers: Producers): readonly Derive
 
 export class DerivedFiles {
   readonly #services: DirectoryServices;
-  readonly folder: string;
-  readonly compacted: CompactedMark;
+  /** A move to another directory replaces both. */
+  folder: string;
+  compacted: CompactedMark;
   #snapshots: number[];
   /** Bases of segments whose index of aborted transactions lacks entries. */
   readonly #unsavedAborted = new Set<number>();
@@ -74,12 +75,18 @@ export class DerivedFiles {
   }
 
   /** Durable when it resolves. */
-  async saveEpochs(state: { readonly epochs: LeaderEpochCache; epochsDirty: boolean }): Promise<void> {
+  async saveEpochs(state: LogState): Promise<void> {
     if (!state.epochsDirty) return;
+    const { checkpoints, disk, inTurn } = this.#services;
+    // Epochs below the start are gone, and would be missed if the start fell back.
+    if (state.durableStart < state.start) await checkpoints.saveLogStart(state.key, state.start);
     state.epochsDirty = false;
-    await this.#services.inTurn(() =>
-      writeFileAtomically(this.#services.disk, this.path(EPOCH_CHECKPOINT), state.epochs.encode()),
-    );
+    try {
+      await inTurn(() => writeFileAtomically(disk, this.path(EPOCH_CHECKPOINT), state.epochs.encode()));
+    } catch (error) {
+      state.epochsDirty = true;
+      throw error;
+    }
   }
 
   /** An aborted transaction ended in that segment: `saveAborted` adds it to the index. */
@@ -88,13 +95,19 @@ export class DerivedFiles {
   }
 
   /** Durable when it resolves. Must come before the recovery point moves on: recovery reads no batch below it, and consumers would see aborted records as committed. */
-  async saveAborted(state: {
-    readonly segments: readonly Segment[];
-    readonly aborted: readonly AbortedTransaction[];
-  }): Promise<void> {
+  async saveAborted(state: Pick<LogState, "segments" | "aborted">): Promise<void> {
     if (this.#unsavedAborted.size === 0) return;
     const segments = state.segments.filter(({ base }) => this.#unsavedAborted.has(base));
     this.#unsavedAborted.clear();
+    try {
+      await this.#appendAborted(segments, state);
+    } catch (error) {
+      for (const { base } of segments) this.#unsavedAborted.add(base);
+      throw error;
+    }
+  }
+
+  async #appendAborted(segments: readonly Segment[], state: Pick<LogState, "aborted">): Promise<void> {
     for (const { base, next } of segments) {
       const own = state.aborted.filter(({ lastOffset }) => lastOffset >= base && lastOffset < next);
       const file = this.#services.disk.open(this.path(segmentName(base, "txnindex")), { create: true });

@@ -82,7 +82,7 @@ export class FilePool {
 }
 
 export class PooledFile implements DiskFile {
-  readonly #pool: FilePool;
+  #pool: FilePool;
   #bytes: number;
   #gone = false;
   /** Returned by reads of damaged ranges. */
@@ -90,6 +90,8 @@ export class PooledFile implements DiskFile {
   used = false;
   /** Written since the last sync began. */
   dirty = false;
+  /** Bytes below the size change only after a truncation. */
+  truncations = 0;
 
   constructor(
     pool: FilePool,
@@ -148,6 +150,7 @@ export class PooledFile implements DiskFile {
   truncate(bytes: number): void {
     assert(bytes <= this.#bytes, `truncation to ${bytes} would grow ${this.path} from ${this.#bytes} bytes`);
     this.dirty = true;
+    this.truncations++;
     this.#handle().truncate(bytes);
     this.#bytes = bytes;
   }
@@ -157,6 +160,14 @@ export class PooledFile implements DiskFile {
     this.#handle();
     this.dirty = true;
     await disk.rename(this.path, path);
+    this.path = path;
+    this.dirty = false;
+  }
+
+  /** From now on it stands for its copy in another directory. */
+  relocate(pool: FilePool, path: string): void {
+    this.close();
+    this.#pool = pool;
     this.path = path;
     this.dirty = false;
   }

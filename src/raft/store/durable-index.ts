@@ -39,15 +39,16 @@ export class DurableIndex {
     return this.value;
   }
 
-  /** After the log was synced up to here. */
+  /** After the log was synced up to here. @throws DiskFault "full": nothing has changed */
   set(index: Index): void {
     if (index === this.value) return;
-    this.value = index;
-    this.sequence++;
+    const sequence = this.sequence + 1;
     const body = Buffer.alloc(BODY_BYTES);
-    writeUint64(body, this.sequence, 0);
+    writeUint64(body, sequence, 0);
     writeUint64(body, index, 8);
-    this.file.writeAt((this.sequence % 2) * SLOT_BYTES, [sealed(body)]);
+    this.file.writeAt((sequence % 2) * SLOT_BYTES, [sealed(body)]);
+    this.value = index;
+    this.sequence = sequence;
     const now = this.world.clock.nowMs();
     if (this.#syncing || now - this.#syncedAtMs < SYNC_EVERY_MS) return;
     this.#syncedAtMs = now;

@@ -5,6 +5,7 @@
 import { assert } from "../../base/assert.js";
 import type { DiskFile } from "../../world/disk.js";
 import type { World } from "../../world/world.js";
+import type { Patience } from "./quorum-room.js";
 import { encodeRecord, encodeSegmentHead, RECORD_HEAD_BYTES, SEGMENT_HEAD_BYTES } from "./store-format.js";
 import type { Entry, Index, LogPoint } from "../types.js";
 
@@ -26,6 +27,7 @@ export class LogFiles {
 
   constructor(
     readonly world: World,
+    readonly room: Patience,
     readonly folder: string,
     readonly segmentBytes: number,
     readonly segments: SegmentFile[],
@@ -43,15 +45,15 @@ export class LogFiles {
     let parts: Uint8Array[] = [];
     let bytes = 0;
     let segment = this.segments.at(-1) ?? (await this.#roll());
-    const flush = () => {
-      if (bytes > 0) segment.file.writeAt(segment.end - bytes, parts);
+    const flush = async () => {
+      if (bytes > 0) await this.room.patiently(() => segment.file.writeAt(segment.end - bytes, parts));
       parts = [];
       bytes = 0;
     };
     for (const entry of entries) {
       assert(entry.index === this.last.index + 1, "a log file has no gaps");
       if (segment.end >= this.segmentBytes && segment.positions.length > 0) {
-        flush();
+        await flush();
         segment = await this.#roll();
       }
       const record = encodeRecord(entry, this.chain);
@@ -63,23 +65,25 @@ export class LogFiles {
       this.last = { index: entry.index, term: entry.term };
       this.#dirty.add(segment);
       if (bytes < WRITE_MAX_BYTES) continue;
-      flush();
+      await flush();
       await this.world.clock.yield();
     }
-    flush();
+    await flush();
   }
 
   async #roll(): Promise<SegmentFile> {
     await this.sync();
     const first = this.last.index + 1;
     const path = `${this.folder}/${segmentName(first)}`;
-    const file = this.world.disk.open(path, { create: true });
-    file.truncate(0);
-    file.writeAt(0, [encodeSegmentHead({ first, previousTerm: this.last.term, chain: this.chain })]);
+    const file = await this.room.patiently(() => this.world.disk.open(path, { create: true }));
     const segment: SegmentFile = { first, path, file, positions: [], end: SEGMENT_HEAD_BYTES };
     this.segments.push(segment);
     this.#dirty.add(segment);
     this.#newNames = true;
+    await this.room.patiently(() => {
+      file.truncate(0);
+      file.writeAt(0, [encodeSegmentHead({ first, previousTerm: this.last.term, chain: this.chain })]);
+    });
     return segment;
   }
 
@@ -99,7 +103,8 @@ export class LogFiles {
     this.chain = head.readUInt32BE(8);
     if (keep === 0 && this.segments.length > 1) await this.#remove(segment);
     else {
-      segment.file.truncate(at);
+      const { file } = segment;
+      await this.room.patiently(() => file.truncate(at));
       segment.end = at;
       segment.positions.length = keep;
       this.#dirty.add(segment);

@@ -6,6 +6,7 @@ import type { World } from "../../world/world.js";
 import type { Restored } from "../core/state.js";
 import { IdentityError, openIdentity, writeIdentity, type Identity } from "./identity.js";
 import { encodeMembership } from "../members.js";
+import { IMPATIENT, type Patience } from "./quorum-room.js";
 import { RaftStore, setFolderAside, VoteLost, writeFirstVote } from "./raft-store.js";
 import type { Membership } from "../types.js";
 
@@ -19,6 +20,8 @@ export interface DiskOptions {
   readonly directory: string;
   readonly nodeId: NodeId;
   readonly segmentBytes: number;
+  /** Left out, a full disk is a fault. */
+  readonly room?: Patience;
 }
 
 /** The previous process may still be exiting. */
@@ -41,6 +44,10 @@ export async function openDisk(
   world: World,
   place: DiskOptions,
 ): Promise<OpenedDisk | { readonly identity: Identity; readonly store: null }> {
+  return (place.room ?? IMPATIENT).afresh(() => openAsFound(world, place));
+}
+
+async function openAsFound(world: World, place: DiskOptions): ReturnType<typeof openDisk> {
   const identity = await openIdentity(world, place.directory, place.nodeId);
   const folder = `${place.directory}/log`;
   if (identity.clusterId !== "") return openLog(world, place, identity);
@@ -53,7 +60,7 @@ export async function openDisk(
 }
 
 async function openLog(world: World, place: DiskOptions, identity: Identity): Promise<OpenedDisk> {
-  const options = { folder: `${place.directory}/log`, segmentBytes: place.segmentBytes };
+  const options = { ...place, folder: `${place.directory}/log` };
   try {
     return { identity, ...(await RaftStore.open(world, options)) };
   } catch (error) {
@@ -83,15 +90,16 @@ export async function adoptCluster(
   founders: Membership | null,
 ): Promise<OpenedDisk> {
   const folder = `${place.directory}/log`;
-  await writeFirstVote(world, folder, { term: founders === null ? 0 : 1, votedFor: null });
+  const { room = IMPATIENT } = place;
+  await room.patiently(() => writeFirstVote(world, folder, { term: founders === null ? 0 : 1, votedFor: null }));
   if (founders !== null) {
-    const { store } = await RaftStore.open(world, { folder, segmentBytes: place.segmentBytes });
+    const { store } = await room.afresh(() => RaftStore.open(world, { ...place, folder }));
     await store.write([
       { do: "append", entries: [{ index: 1, term: 1, kind: "members", payload: encodeMembership(founders) }] },
     ]);
     store.close();
   }
   const adopted = { ...identity, clusterId };
-  await writeIdentity(world, place.directory, adopted);
-  return openLog(world, place, adopted);
+  await room.patiently(() => writeIdentity(world, place.directory, adopted));
+  return room.afresh(() => openLog(world, place, adopted));
 }

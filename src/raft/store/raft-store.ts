@@ -1,8 +1,9 @@
 /**
  * The quorum's storage. The core's writes become durable in groups, one group at a time; snapshots are separate files. A failed sync
- * rejects, and its owner halts the process.
+ * rejects, and its owner halts the process. A write that finds no room waits (quorum-room.ts).
  *
  *     <directory>/meta.properties                 cluster, node and directory (identity.ts)
+ *     <directory>/.ballast                        room for the log on a full disk
  *     <directory>/log/<first index>.log           segments            log-files.ts, log-recovery.ts
  *                     <index>-<term>.snapshot     two newest          snapshot-files.ts
  *                     vote                        term and vote, one checksummed record
@@ -18,6 +19,7 @@ import type { Restored } from "../core/state.js";
 import { LogFiles } from "./log-files.js";
 import { recoverLog, type RecoveredLog } from "./log-recovery.js";
 import { DurableIndex } from "./durable-index.js";
+import { IMPATIENT, type Patience } from "./quorum-room.js";
 import { SnapshotFiles } from "./snapshot-files.js";
 import { sealed, unsealed } from "./store-format.js";
 import { NO_MEMBERS, ORIGIN, type HardState, type LogPoint, type Snapshot } from "../types.js";
@@ -33,6 +35,7 @@ export class RaftStore {
   private constructor(
     readonly world: World,
     readonly folder: string,
+    private readonly room: Patience,
     readonly snapshots: SnapshotFiles,
     private readonly log: LogFiles,
     private readonly durable: DurableIndex,
@@ -43,9 +46,10 @@ export class RaftStore {
   /** @throws VoteLost; @returns the recovered state, all of it durable */
   static async open(
     world: World,
-    { folder, segmentBytes }: { readonly folder: string; readonly segmentBytes: number },
+    place: { readonly folder: string; readonly segmentBytes: number; readonly room?: Patience },
   ): Promise<{ readonly store: RaftStore; readonly restored: Restored }> {
     const { disk, logger } = world;
+    const { folder, segmentBytes, room = IMPATIENT } = place;
     await makeDirectoryDurably(disk, folder);
     const hard = await readVote(world, folder);
     let damaged = await disk.exists(`${folder}/repairing`);
@@ -82,11 +86,11 @@ export class RaftStore {
         await disk.syncDirectory(folder);
       }
     }
-    const log = new LogFiles(world, folder, segmentBytes, read.segments, endOf(read), read.chain);
+    const log = new LogFiles(world, room, folder, segmentBytes, read.segments, endOf(read), read.chain);
     if (!fit.kept) await log.reset(fit.base);
     const entries = new Entries(fit.base, { index: snapshot?.index ?? 0, members: snapshot?.members ?? NO_MEMBERS });
     for (const entry of fit.entries) entries.append(entry);
-    const store = new RaftStore(world, folder, snapshots, log, marker, hard, damaged);
+    const store = new RaftStore(world, folder, room, snapshots, log, marker, hard, damaged);
     return {
       store,
       restored: {
@@ -106,7 +110,7 @@ export class RaftStore {
     if (saved !== undefined) await this.#save(saved.state);
     for (const write of writes) await this.#carryOut(write);
     await this.log.sync();
-    this.durable.set(this.log.lastIndex);
+    await this.room.patiently(() => this.durable.set(this.log.lastIndex));
   }
 
   async #carryOut(write: Write): Promise<void> {
@@ -116,10 +120,10 @@ export class RaftStore {
       case "append":
         return this.log.append(write.entries);
       case "truncate":
-        await this.durable.lower(write.from - 1);
+        await this.room.patiently(() => this.durable.lower(write.from - 1));
         return this.log.truncate(write.from, write.term);
       case "reset":
-        await this.durable.lower(0);
+        await this.room.patiently(() => this.durable.lower(0));
         return this.log.reset(write.to);
       case "compact":
         return this.log.compact(write.to.index);
@@ -133,7 +137,7 @@ export class RaftStore {
     if (state.term === this.hard.term)
       assert(this.hard.votedFor === null || this.hard.votedFor === state.votedFor, "one vote a term");
     this.hard = state;
-    await writeVote(this.world, this.folder, state);
+    await this.room.patiently(() => writeVote(this.world, this.folder, state));
   }
 
   /** The log is repaired. */

@@ -7,7 +7,7 @@
  * The chain is the CRC-32C of everything before it, without the chains.
  */
 import { crc32c } from "../../base/crc32c.js";
-import { DiskFault, type DiskFile } from "../../world/disk.js";
+import { DiskFault, isFull, type DiskFile } from "../../world/disk.js";
 import type { World } from "../../world/world.js";
 import { decodeMembership, encodeMembership } from "../members.js";
 import { readUint64, writeUint64 } from "./store-format.js";
@@ -24,6 +24,7 @@ const KEEP = 2;
 
 export class SnapshotFiles {
   #incoming: DiskFile | null = null;
+  #closed = false;
 
   constructor(
     readonly world: World,
@@ -74,7 +75,28 @@ export class SnapshotFiles {
 
   /** Writes one block per turn of the event loop. @returns null if the disk is full: the node continues without this snapshot */
   async write(point: LogPoint, members: Membership, blocks: Iterator<Uint8Array>): Promise<Snapshot | null> {
+    if (this.#closed) return null;
     const temporary = `${this.#path(point)}.tmp`;
+    return this.#ifRoom(temporary, () => this.#write(temporary, point, members, blocks));
+  }
+
+  /** Without room the temporary file is removed. */
+  async #ifRoom(temporary: string, work: () => Promise<Snapshot>): Promise<Snapshot | null> {
+    try {
+      return await work();
+    } catch (error) {
+      if (!isFull(error)) throw error;
+      await this.world.disk.unlink(temporary);
+      return null;
+    }
+  }
+
+  async #write(
+    temporary: string,
+    point: LogPoint,
+    members: Membership,
+    blocks: Iterator<Uint8Array>,
+  ): Promise<Snapshot> {
     const file = this.world.disk.open(temporary, { create: true });
     let position = 0;
     let chain = 0;
@@ -95,8 +117,6 @@ export class SnapshotFiles {
       put([uint32(END)]);
     } catch (error) {
       file.close();
-      await this.world.disk.unlink(temporary);
-      if (error instanceof DiskFault && error.code === "full") return null;
       throw error;
     }
     await this.#keep(file, temporary, point);
@@ -137,12 +157,22 @@ export class SnapshotFiles {
       this.#incoming.writeAt(position, [chunk]);
       return true;
     } catch (error) {
-      if (error instanceof DiskFault && error.code === "full") return false;
-      throw error;
+      if (!isFull(error)) throw error;
+      this.#dropChunks();
+      return false;
     }
   }
 
-  /** Verifies the received snapshot and makes it durable under its final name. @returns null if it is corrupt */
+  /** They take room, and the leader starts over. */
+  #dropChunks(): void {
+    try {
+      this.#incoming?.truncate(0);
+    } catch (error) {
+      if (!isFull(error)) throw error;
+    }
+  }
+
+  /** Verifies the received snapshot and makes it durable under its final name. @returns null if it is corrupt, or the disk is full */
   async install(point: LogPoint, total: number): Promise<Snapshot | null> {
     const file = this.#incoming;
     if (file === null) return null;
@@ -153,8 +183,7 @@ export class SnapshotFiles {
       await this.world.disk.unlink(this.#incomingPath);
       return null;
     }
-    await this.#keep(file, this.#incomingPath, point);
-    return snapshot;
+    return this.#ifRoom(this.#incomingPath, () => this.#keep(file, this.#incomingPath, point).then(() => snapshot));
   }
 
   /** The snapshot's blocks. @throws if one is corrupt */
@@ -194,7 +223,9 @@ export class SnapshotFiles {
   }
 
   close(): void {
+    this.#closed = true;
     this.#incoming?.close();
+    this.#incoming = null;
   }
 }
 

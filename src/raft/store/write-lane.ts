@@ -3,6 +3,7 @@
  * since a leader that cannot write must not lead.
  */
 import type { Timer } from "../../world/clock.js";
+import { isFull } from "../../world/disk.js";
 import type { World } from "../../world/world.js";
 import type { RaftStore, Write } from "./raft-store.js";
 
@@ -49,7 +50,7 @@ export class WriteLane {
     await this.#syncing;
   }
 
-  /** Starts no more groups; resolves when the current one is durable. */
+  /** Starts no more groups; resolves when the current one is durable, or has found no room. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#watchdog?.cancel();
@@ -63,7 +64,12 @@ export class WriteLane {
       this.#waiting = [];
       this.#begunMs = this.world.clock.nowMs();
       this.#watchdog ??= this.#watch(this.stalledAfterMs);
-      await this.store.write(writes);
+      try {
+        await this.store.write(writes);
+      } catch (error) {
+        if (!this.#closed || !isFull(error)) throw error;
+        return this.store.snapshots.close(); // given up as by a crash: a snapshot must not get ahead of these writes
+      }
       if (this.#stalled) this.hooks.onStalled((this.#stalled = false));
       this.hooks.onSynced(count);
     }

@@ -1,0 +1,153 @@
+/** Going on where a disk is full: a Disk that draws on a ballast, and waiting for room. */
+import { override } from "../base/override.js";
+import type { Ballast } from "./ballast.js";
+import type { Clock } from "./clock.js";
+import { DiskFault, isFull, type Disk, type DiskFile } from "./disk.js";
+
+/** Between two attempts at what has found no room. */
+export const FULL_RETRY_MS = 200;
+
+/**
+ * Repeats `step` until it finds room, so a step that has failed half way must be good to repeat.
+ * @param goesOn asked after each failure; `first` is true once. @throws DiskFault "full" when it says no
+ */
+export async function untilRoom<T>(
+  clock: Clock,
+  step: () => T | Promise<T>,
+  goesOn: (fault: DiskFault, first: boolean) => boolean,
+): Promise<T> {
+  for (let first = true; ; first = false) {
+    try {
+      return await step();
+    } catch (error) {
+      if (!isFull(error) || !goesOn(error, first)) throw error;
+    }
+    await new Promise<void>((resolve) => clock.after(FULL_RETRY_MS, resolve));
+  }
+}
+
+/** For what can be done without. @returns false if it has found no room */
+export async function ifRoom(step: () => unknown): Promise<boolean> {
+  try {
+    await step();
+    return true;
+  } catch (error) {
+    if (isFull(error)) return false;
+    throw error;
+  }
+}
+
+export interface BallastUse {
+  readonly ballast: Pick<Ballast, "givePiece">;
+  /** Files whose content gets nothing of the ballast. */
+  isBulk(path: string): boolean;
+  /** A call has found no room, whether or not the ballast has saved it. */
+  onFull(): void;
+}
+
+/**
+ * A call that finds no room is repeated with pieces of the ballast. Removals wait for room, which only file systems that copy on write need for them.
+ * A sync that fails is "failed" even for want of room, as on NFS and thin volumes: the kernel may have dropped the pages, so nobody may repeat it.
+ */
+export function withBallast(disk: Disk, clock: Clock, use: BallastUse): Disk {
+  const awaited = async (call: () => Promise<void>): Promise<void> => {
+    for (;;) {
+      try {
+        return await call();
+      } catch (error) {
+        makeRoom(use, error);
+      }
+    }
+  };
+  const removal = (call: () => Promise<void>) =>
+    untilRoom(
+      clock,
+      () => awaited(call),
+      () => true,
+    );
+  return override(disk, {
+    open(path, options) {
+      return new BallastedFile(
+        atOnce(use, () => disk.open(path, options)),
+        use,
+      );
+    },
+    makeDirectory: (path) => awaited(() => disk.makeDirectory(path)),
+    rename: (from, to) => awaited(() => disk.rename(from, to)),
+    unlink: (path) => removal(() => disk.unlink(path)),
+    removeTree: (path) => removal(() => disk.removeTree(path)),
+    syncDirectory: (path) => disk.syncDirectory(path).catch(failedSync),
+  });
+}
+
+class BallastedFile implements DiskFile {
+  constructor(
+    readonly file: DiskFile,
+    readonly use: BallastUse,
+  ) {}
+
+  get path(): string {
+    return this.file.path;
+  }
+
+  writeAt(position: number, parts: readonly Uint8Array[]): void {
+    for (;;) {
+      try {
+        return this.file.writeAt(position, parts);
+      } catch (error) {
+        makeRoom(this.use, error, this.use.isBulk(this.path));
+      }
+    }
+  }
+
+  truncate(bytes: number): void {
+    atOnce(this.use, () => this.file.truncate(bytes));
+  }
+
+  sync(): Promise<void> {
+    return this.file.sync().catch(failedSync);
+  }
+
+  size(): number {
+    return this.file.size();
+  }
+
+  readAt(position: number, into: Uint8Array): number {
+    return this.file.readAt(position, into);
+  }
+
+  read(position: number, into: Uint8Array): Promise<number> {
+    return this.file.read(position, into);
+  }
+
+  lend(position: number, into: Uint8Array): (() => void) | null {
+    return this.file.lend?.(position, into) ?? null;
+  }
+
+  close(): void {
+    this.file.close();
+  }
+}
+
+function atOnce<T>(use: BallastUse, call: () => T): T {
+  for (;;) {
+    try {
+      return call();
+    } catch (error) {
+      makeRoom(use, error);
+    }
+  }
+}
+
+/** @throws `error`, unless another attempt may succeed */
+function makeRoom(use: BallastUse, error: unknown, isBulk = false): void {
+  if (!isFull(error)) throw error;
+  use.onFull();
+  if (isBulk || !use.ballast.givePiece()) throw error;
+}
+
+function failedSync(error: unknown): never {
+  if (!isFull(error)) throw error;
+  const detail = "no room for bytes that the file system had accepted: free some space, then restart this node";
+  throw new DiskFault("failed", error.path, detail, { cause: error });
+}
