@@ -248,7 +248,7 @@ export const KAFKA_SETTINGS: readonly BrokerSetting[] = [
   { name: "remote.log.storage.manager.class.path", type: "string", default: null, update: "read-only", use: "none" },
   { name: "remote.log.storage.manager.impl.prefix", type: "string", default: "rsm.config.", update: "read-only", use: "none" },
   { name: "remote.log.storage.system.enable", type: "boolean", default: "false", update: "read-only", use: "none" },
-  { name: "replica.alter.log.dirs.io.max.bytes.per.second", type: "long", default: "9223372036854775807", update: "cluster-wide", use: "none", min: 0 },
+  { name: "replica.alter.log.dirs.io.max.bytes.per.second", type: "long", default: "9223372036854775807", update: "cluster-wide", use: "applied", min: 0 },
   { name: "replica.fetch.backoff.ms", type: "int", default: "1000", update: "read-only", use: "none", min: 0 },
   { name: "replica.fetch.max.bytes", type: "int", default: "1048576", update: "read-only", use: "applied", min: 0 },
   { name: "replica.fetch.min.bytes", type: "int", default: "1", update: "read-only", use: "none" },

@@ -4,6 +4,7 @@ import type { MetadataResponse } from "../../protocol/messages/03-metadata.js";
 import { counted } from "../../base/counted.js";
 import { table } from "../../base/table.js";
 import { named } from "../output/sizes.js";
+import type { ReplicaTrouble } from "./disk-status.js";
 
 type Partition = MetadataResponse["topics"][number]["partitions"][number];
 
@@ -23,13 +24,15 @@ const SILENT_LEADER = `leader is ${NOT_ANSWERING}`;
 const BELOW_MIN_ISR = "too few in-sync replicas for acks=all";
 /** Only the controller removes a lost broker from an ISR, and acks=all waits for the whole ISR. */
 const STUCK_ISR = "acks=all waits until the quorum has a leader";
+export const LEADER_WITHOUT_ROOM = "the leader has no room";
 const DAMAGED = "damaged records";
+const ONLY_COPY = "no other replica is in sync";
 /** Reasons that last only for a moment after a start. */
 const PASSING = /^(no leader: not elected yet|brokers? [\d, ]+ (is|are) catching up)$/;
 
 /** @param from the first offset with a corrupt record on the leader */
 export function damageReason(from: number, { isrNodes }: Pick<Partition, "isrNodes">): string {
-  const copies = isrNodes.length > 1 ? "they are being fetched from another replica" : "no other replica is in sync";
+  const copies = isrNodes.length > 1 ? "they are being fetched from another replica" : ONLY_COPY;
   return `${DAMAGED} from offset ${from} on: ${copies}`;
 }
 
@@ -45,6 +48,8 @@ interface BrokerStates {
   readonly registered?: ReadonlySet<number>;
   /** False: no leader can be elected, and no broker removed from an ISR. */
   readonly hasQuorum?: boolean;
+  /** Of this partition's replica on that broker. */
+  readonly troubleOn?: (broker: number) => ReplicaTrouble | null;
 }
 
 /**
@@ -53,12 +58,15 @@ interface BrokerStates {
  */
 export function whyUnhealthy(
   partition: Pick<Partition, "leaderId" | "isrNodes" | "replicaNodes">,
-  { alive, silent = new Set(), registered, hasQuorum = true }: BrokerStates,
+  { alive, silent = new Set(), registered, hasQuorum = true, troubleOn = () => null }: BrokerStates,
   minIsr: number,
 ): string | null {
   const { leaderId, isrNodes, replicaNodes } = partition;
+  const failed = replicaNodes.filter((id) => id !== leaderId && troubleOn(id) === "failed-disk");
+  const failedDisk = `its disk has failed on ${named("broker", failed)}`;
   if (leaderId < 0) {
     const needed = isrNodes.filter((id) => !alive.has(id) || silent.has(id));
+    if (needed.length === 0 && failed.length > 0) return `${NO_LEADER}: ${failedDisk}`;
     return needed.length > 0
       ? `${NO_LEADER}: waiting for broker ${needed.join(" or ")}, which has all acknowledged records`
       : `${NO_LEADER}: not elected yet`;
@@ -75,13 +83,16 @@ export function whyUnhealthy(
   };
   const gone = outside.filter((id) => registered?.has(id) === false);
   const down = outside.filter((id) => !alive.has(id) && !gone.includes(id));
-  const late = outside.filter((id) => alive.has(id) && !silent.has(id));
+  const late = (trouble: ReplicaTrouble | null) =>
+    outside.filter((id) => alive.has(id) && !silent.has(id) && troubleOn(id) === trouble);
   const reasons = [
     ...(isLeaderSilent ? [`${SILENT_LEADER}: broker ${leaderId}`] : []),
     ...state(gone, "unregistered"),
     ...state(down, "down"),
     ...state([...outside.filter((id) => silent.has(id)), ...lost], NOT_ANSWERING),
-    ...state(late, "catching up"),
+    ...(failed.length === 0 ? [] : [failedDisk]),
+    ...state(late("no-room"), "out of room"),
+    ...state(late(null), "catching up"),
     ...(isStuck ? [STUCK_ISR] : []),
   ];
   if (isrNodes.length < Math.min(minIsr, replicaNodes.length)) reasons.push(BELOW_MIN_ISR);
@@ -103,14 +114,30 @@ export function clientImpact(reasons: readonly string[], partitions: number): st
     ...(refusing === 0 ? [] : [`${refusing} cannot be written with acks=all`]),
   ];
   const damaged = reasons.filter((one) => one.includes(DAMAGED)).length;
-  const lacking = reasons.filter((one) => !one.startsWith(DAMAGED)).length;
-  const able = reasons.some(mayStopWriters) ? [] : [damaged > 0 ? "all can be written" : "all can be read and written"];
+  const lacking = reasons.filter((one) => !one.startsWith(DAMAGED) && one !== LEADER_WITHOUT_ROOM).length;
+  const full = reasons.filter((one) => one.includes(LEADER_WITHOUT_ROOM)).length;
+  const able =
+    full > 0 || reasons.some(mayStopWriters)
+      ? []
+      : [damaged > 0 ? "all can be written" : "all can be read and written"];
   const of = `of ${counted(partitions, "partition")}`;
   const lack = `${lacking} ${of} ${lacking === 1 ? "is" : "are"} under-replicated`;
   return [
     ...(damaged === 0 ? [] : [`${damaged} ${of} ${damaged === 1 ? "has" : "have"} records that cannot be read`]),
+    ...(full === 0 ? [] : [`${full} ${of} cannot be written until there is room`]),
     ...(lacking === 0 ? [] : [[lack, ...(felt.length > 0 ? felt : able)].join(", ")]),
   ].join("; ");
+}
+
+/** For partitions that wait for one copy, which may never come back. */
+export function giveUpNotes(unhealthy: readonly UnhealthyPartition[]): readonly string[] {
+  const [first] = unhealthy.filter(
+    ({ reason }) => reason.includes(ONLY_COPY) || (reason.startsWith(NO_LEADER) && !isPassing(reason)),
+  );
+  if (first === undefined) return [];
+  return [
+    `if the last complete copy of a partition is lost for good, "kontiki topics give-up ${first.topic}:${first.partition}" shows what that costs, and asks`,
+  ];
 }
 
 /** Three topics by name are enough for a line. */
@@ -118,7 +145,8 @@ const NAMED_TOPICS = 3;
 
 /** One line for each reason, those that stop clients first: a broker that is down is one reason, however many partitions it had. */
 export function reasonsTable(unhealthy: readonly UnhealthyPartition[]): string {
-  const weight = (reason: string) => (stopsReaders(reason) ? 2 : stopsWriters(reason) ? 1 : 0);
+  const weight = (reason: string) =>
+    stopsReaders(reason) ? 2 : stopsWriters(reason) || reason.includes(LEADER_WITHOUT_ROOM) ? 1 : 0;
   const reasons = [...groupBy(unhealthy, ({ reason }) => reason)];
   reasons.sort(([a, ones], [b, others]) => weight(b) - weight(a) || others.length - ones.length);
   const rows = reasons.map(([reason, ones]) => {

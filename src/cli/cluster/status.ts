@@ -14,11 +14,14 @@ import { describeMembers, laggingVoters, learnerNotes } from "../voters/members.
 import { brokerProblems, brokerStates, damagedReplicas, refusedBrokers, replicaKey } from "./broker-states.js";
 import { type BrokerInfo, brokerInfos } from "./brokers.js";
 import { diskNotes, disksOf } from "./disk-notes.js";
+import { diskAdvice, diskProblems, diskStatuses, disksText, replicaTroubles } from "./disk-status.js";
 import { exposureNotes } from "./exposure-notes.js";
 import {
   clientImpact,
   damageReason,
+  giveUpNotes,
   isPassing,
+  LEADER_WITHOUT_ROOM,
   partitionsTable,
   reasonsTable,
   type UnhealthyPartition,
@@ -69,6 +72,7 @@ async function outsideCluster(client: KafkaClient, { nodeId, troubles }: Reporte
     quorum: null,
     partitions: 0,
     unhealthy: [],
+    disks: [],
     notes: [],
   };
   return { result: { text: `not healthy: ${problem}`, data, exitCode: UNHEALTHY }, mayPass: true };
@@ -91,17 +95,19 @@ async function look(client: KafkaClient, { all, note = () => undefined, revive =
     const brokers = infos.filter((one) => one.state !== "unregistered");
     const isDown = (id: number) => brokers.some((one) => one.id === id && one.state === "down");
     const down = cluster.brokers.filter(({ brokerId }) => isDown(brokerId));
-    const [states, disks, refused, moving] = await Promise.all([
+    const [states, directories, refused, moving] = await Promise.all([
       brokerStates(clients),
       disksOf(clients),
       refusedBrokers(client, down),
       movesInProgress(client),
     ]);
+    const disks = diskStatuses(directories);
     const unhealthy = unhealthyPartitions(metadata, {
       brokers,
       hasQuorum: answer.kind !== "leaderless",
       settings: await topicSettings(client, metadata),
-      damaged: damagedReplicas(disks),
+      damaged: damagedReplicas(directories),
+      troubleOf: replicaTroubles(directories),
       moving,
     });
     const partitions = metadata.topics.reduce((sum, topic) => sum + topic.partitions.length, 0);
@@ -110,6 +116,7 @@ async function look(client: KafkaClient, { all, note = () => undefined, revive =
       ...brokerStateProblems(brokers, refused),
       ...(answer.kind === "leaderless" ? [answer.why] : brokerProblems(states)), // without a leader, brokers report only that
       ...(quorum === null ? [] : laggingVoters(quorum)),
+      ...diskProblems(disks),
       ...(reasons.length === 0 ? [] : [clientImpact(reasons, partitions)]),
     ];
     const topics = new Set(metadata.topics.map((topic) => topic.name ?? ""));
@@ -122,7 +129,9 @@ async function look(client: KafkaClient, { all, note = () => undefined, revive =
           `${counted(some.length, "partition")} of ${name} ${some.length === 1 ? "is" : "are"} moving to other brokers`,
       ),
       ...learnerNotes(quorum?.members ?? []),
-      ...diskNotes(disks),
+      ...diskAdvice(disks),
+      ...giveUpNotes(unhealthy),
+      ...diskNotes(directories),
       ...(await exposureNotes(clients)),
     ];
     const rows = brokers.map((one) => [one.id, one.address ?? "-", one.rack ?? "-", one.state]);
@@ -132,6 +141,7 @@ async function look(client: KafkaClient, { all, note = () => undefined, revive =
       table(["BROKER", "ADDRESS", "RACK", "STATE"], rows),
       "",
       ...(answer.kind === "undescribed" ? controllerText(metadata, states) : quorumText(quorum)),
+      ...disksText(disks),
       problems.length === 0
         ? `${counted(partitions, "partition")} of ${counted(topics.size, "topic")}, all healthy${missing.length === 0 ? "" : `, but ${missing.map((one) => one.stopped).join(" and ")}`}`
         : `not healthy: ${problems.join("; ")}`,
@@ -143,7 +153,17 @@ async function look(client: KafkaClient, { all, note = () => undefined, revive =
       ...notes.map((note) => `note: ${note}`),
     ].join("\n");
     const healthy = problems.length === 0;
-    const data = { clusterId: cluster.clusterId, healthy, problems, brokers, quorum, partitions, unhealthy, notes };
+    const data = {
+      clusterId: cluster.clusterId,
+      healthy,
+      problems,
+      brokers,
+      quorum,
+      partitions,
+      unhealthy,
+      disks,
+      notes,
+    };
     const mayPass =
       !healthy &&
       answer.kind !== "leaderless" &&
@@ -178,12 +198,13 @@ interface Seen {
   readonly hasQuorum: boolean;
   readonly settings: ReadonlyMap<string, Settings>;
   readonly damaged: ReadonlyMap<string, number>;
+  readonly troubleOf: ReturnType<typeof replicaTroubles>;
   readonly moving: Moving;
 }
 
 function unhealthyPartitions(
   { topics, brokers: alive }: MetadataResponse,
-  { brokers, hasQuorum, settings, damaged, moving }: Seen,
+  { brokers, hasQuorum, settings, damaged, troubleOf, moving }: Seen,
 ): readonly UnhealthyPartition[] {
   const states = {
     alive: new Set(alive.map((broker) => broker.nodeId)),
@@ -191,7 +212,7 @@ function unhealthyPartitions(
     registered: new Set(brokers.map((one) => one.id)),
     hasQuorum,
   };
-  return topics.flatMap(({ name, partitions }) => {
+  return topics.flatMap(({ name, isInternal, partitions }) => {
     const topic = name ?? "";
     const minIsr = Number(settings.get(topic)?.get("min.insync.replicas") ?? 1);
     const moves = moving.find((one) => one.name === name)?.partitions ?? [];
@@ -199,9 +220,11 @@ function unhealthyPartitions(
       const adding = moves.find(({ partitionIndex }) => partitionIndex === one.partitionIndex)?.addingReplicas ?? [];
       const replicas = one.replicaNodes.filter((id) => !adding.includes(id)); // a replica that is still being copied is not missed
       const damagedFrom = damaged.get(replicaKey(one.leaderId, name, one.partitionIndex));
+      const troubleOn = (broker: number) => troubleOf(broker, { name: topic, isInternal }, one.partitionIndex);
       const reasons = [
         damagedFrom === undefined ? null : damageReason(damagedFrom, one),
-        whyUnhealthy({ ...one, replicaNodes: replicas }, states, minIsr),
+        whyUnhealthy({ ...one, replicaNodes: replicas }, { ...states, troubleOn }, minIsr),
+        troubleOn(one.leaderId) === "no-room" ? LEADER_WITHOUT_ROOM : null,
       ].filter((reason) => reason !== null);
       if (reasons.length === 0) return [];
       const { partitionIndex: partition, leaderId: leader, isrNodes: isr } = one;

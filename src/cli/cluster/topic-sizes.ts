@@ -1,5 +1,6 @@
 /** How much of the brokers' disks each topic takes. */
 import type { DescribeLogDirsResponse } from "../../protocol/messages/35-describe-log-dirs.js";
+import { allowedBy } from "../access/missing-right.js";
 import { CliError, type KafkaClient, withConnections } from "../client/kafka-client.js";
 import { disksOf } from "./disk-notes.js";
 
@@ -18,7 +19,7 @@ export async function topicSizes(
 ): Promise<{ readonly sizes: ReadonlyMap<string, TopicSize>; readonly missing: readonly number[] }> {
   if (!(await client.may("describe")))
     throw new CliError(
-      'cannot show sizes: this user may not describe the cluster; an administrator can allow it with "kontiki acls add --allow USER --cluster --operation describe"',
+      `cannot show sizes: this user may not describe the cluster${allowedBy("--cluster --operation describe")}`,
     );
   return withConnections(client, async ({ clients, cluster }) => {
     const disks = await disksOf(clients);

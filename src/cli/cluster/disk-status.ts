@@ -1,0 +1,123 @@
+/** What `kontiki status` says of disks that are short of room or have failed: what follows from it, what takes the room, and what mends it. */
+import { table } from "../../base/table.js";
+import { errorName } from "../../protocol/errors.js";
+import type { DescribeLogDirsResponse } from "../../protocol/messages/35-describe-log-dirs.js";
+import { quoted, sizeText } from "../output/sizes.js";
+import { replicaKey } from "./broker-states.js";
+import { sizesIn } from "./topic-sizes.js";
+
+type Directory = DescribeLogDirsResponse["results"][number];
+type Disks = ReadonlyMap<number, DescribeLogDirsResponse>;
+
+/** As `kontiki status --json` prints it. */
+export interface DiskStatus {
+  readonly broker: number;
+  readonly folder: string;
+  /** "unknown": the broker is of an older build, or is not Kontiki. */
+  readonly state: "ample" | "near" | "reserve" | "none" | "failed" | "unknown";
+  readonly failure: string | null;
+  /** -1 where the broker does not say. */
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+  readonly reserveBytes: number;
+  readonly logBytes: number;
+  /** The largest first. */
+  readonly topics: readonly { readonly name: string; readonly bytes: number }[];
+}
+
+export type ReplicaTrouble = "no-room" | "failed-disk";
+
+const LARGEST = 3;
+const STATE_TEXTS = { near: "near its reserve", reserve: "below its reserve", none: "full", failed: "failed" } as const;
+
+export function diskStatuses(disks: Disks): readonly DiskStatus[] {
+  return [...disks].flatMap(([broker, { results }]) =>
+    results.map((directory) => {
+      const topics = Array.from(sizesIn([directory]), ([name, { diskBytes }]) => ({ name, bytes: diskBytes }));
+      return {
+        broker,
+        folder: directory.logDir,
+        state: stateOf(directory),
+        failure: directory.failure,
+        freeBytes: Number(directory.usableBytes),
+        totalBytes: Number(directory.totalBytes),
+        reserveBytes: Number(directory.reserveBytes),
+        logBytes: topics.reduce((sum, { bytes }) => sum + bytes, 0),
+        topics: topics.sort((a, b) => b.bytes - a.bytes).slice(0, LARGEST),
+      };
+    }),
+  );
+}
+
+function stateOf({ errorCode, level }: Directory): DiskStatus["state"] {
+  if (errorName(errorCode) === "KAFKA_STORAGE_ERROR") return "failed";
+  return (["ample", "near", "reserve", "none"] as const).find((one) => one === level) ?? "unknown";
+}
+
+export function diskProblems(disks: readonly DiskStatus[]): readonly string[] {
+  return disks.flatMap(({ broker, folder, state, failure, freeBytes, reserveBytes }) => {
+    const disk = `disk ${folder} of broker ${broker}`;
+    if (state === "failed") return [`${disk} has failed${failure === null ? "" : ` (${failure})`}`];
+    if (state === "none") return [`${disk} is full and takes no records, nor offsets of groups`];
+    if (state !== "reserve") return [];
+    return [`${disk} takes no records: ${sizeText(freeBytes)} free, and its reserve is ${sizeText(reserveBytes)}`];
+  });
+}
+
+/** Nothing while all disks are well. */
+export function disksText(disks: readonly DiskStatus[]): readonly string[] {
+  const rows = disks.flatMap(({ broker, folder, state, freeBytes, totalBytes, logBytes, topics }) => {
+    if (state === "ample" || state === "unknown") return [];
+    const sizes = [totalBytes, logBytes, freeBytes].map((bytes) =>
+      state === "failed" ? "-" : { figure: sizeText(bytes) },
+    );
+    const largest = topics.filter(({ bytes }) => bytes > 0).map(({ name, bytes }) => `${name} ${sizeText(bytes)}`);
+    return [[broker, folder, STATE_TEXTS[state], ...sizes, largest.join(", ") || "-"]];
+  });
+  return rows.length === 0
+    ? []
+    : [table(["BROKER", "DISK", "STATE", "SIZE", "LOGS", "FREE", "LARGEST TOPICS"], rows), ""];
+}
+
+export function diskAdvice(disks: readonly DiskStatus[]): readonly string[] {
+  const replace = ({ broker, folder }: DiskStatus) =>
+    `put an empty disk at ${folder} of broker ${broker}, then "kontiki disks replace ${broker} ${quoted(folder)}" fills it from the other replicas; if the old disk works again, restart the broker instead`;
+  const failed = disks.filter(({ state }) => state === "failed");
+  const short = disks.filter(({ state }) => state === "near" || state === "reserve" || state === "none");
+  return [...failed.map(replace), ...new Set(short.map(howToMakeRoom))];
+}
+
+function howToMakeRoom({ broker, folder, freeBytes, totalBytes, logBytes, topics }: DiskStatus): string {
+  const otherBytes = totalBytes - freeBytes - logBytes;
+  const largest = topics.find(({ name, bytes }) => bytes > 0 && !name.startsWith("__"))?.name;
+  if (otherBytes > logBytes || largest === undefined)
+    return `${sizeText(Math.max(0, otherBytes))} of disk ${folder} of broker ${broker} are not its logs: remove other files there, or enlarge the disk`;
+  if (largest.endsWith("-stray"))
+    return `to make room on broker ${broker}, delete the folder ${largest} in ${folder}, or enlarge the disk`;
+  return `to make room, enlarge the disk, or keep less of ${largest}: "kontiki topics alter ${largest} --config retention.ms=MILLISECONDS" or "retention.bytes=BYTES", which counts for each partition; "kontiki topics list --size" shows all topics`;
+}
+
+/** Why a replica cannot take records, as far as its disk is the reason. */
+export function replicaTroubles(
+  disks: Disks,
+): (
+  broker: number,
+  topic: { readonly name: string; readonly isInternal: boolean },
+  partition: number,
+) => ReplicaTrouble | null {
+  const states = new Map<string, DiskStatus["state"]>();
+  const withFailed = new Set<number>();
+  for (const [broker, { results }] of disks)
+    for (const directory of results) {
+      const state = stateOf(directory);
+      if (state === "failed") withFailed.add(broker);
+      for (const { name, partitions } of directory.topics)
+        for (const { partitionIndex, isFutureKey } of partitions)
+          if (!isFutureKey) states.set(replicaKey(broker, name, partitionIndex), state);
+    }
+  return (broker, { name, isInternal }, partition) => {
+    const state = states.get(replicaKey(broker, name, partition)) ?? (withFailed.has(broker) ? "failed" : "unknown");
+    if (state === "failed") return "failed-disk";
+    return state === "none" || (state === "reserve" && !isInternal) ? "no-room" : null;
+  };
+}
