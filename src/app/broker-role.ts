@@ -19,13 +19,15 @@ import type { BrokerServices } from "../broker/services.js";
 import type { Coordination } from "../coordination/coordination.js";
 import { MOVE_MS } from "../coordination/shutdown/controlled-shutdown.js";
 import { GroupCoordinator } from "../groups/coordinator.js";
-import { openLogDirectory } from "../log/directory/log-directory.js";
+import type { Reserve } from "../log/directory/room.js";
 import { observeBroker } from "../observe/broker-metrics.js";
 import { FetchSessions } from "../broker/fetch/sessions.js";
+import { openLogDirectories } from "../replication/log-directories.js";
 import { ReplicaManager } from "../replication/replica-manager.js";
 import type { ReplicasInspection } from "../replication/replicas.js";
-import { CORDONED } from "../metadata/cordon.js";
+import { CORDONED, coversAll } from "../metadata/cordon.js";
 import type { MetadataImage } from "../metadata/image.js";
+import { listOf } from "../metadata/setting-value.js";
 import { initCodecs } from "../records/codecs.js";
 import { TransactionCoordinator } from "../transactions/coordinator.js";
 import type { World } from "../world/world.js";
@@ -67,6 +69,13 @@ export interface BrokerRole {
 /** Memory that is kept for large requests, and the largest request that it is reused for. */
 const FRAMES = { keepMaxBytes: 32 * 1024 * 1024, largestBytes: 4 * 1024 * 1024 };
 
+/** The default is bounded, so that a large disk takes writes while many GB are free. A share that was set is obeyed. */
+function reserveOf(settings: BrokerSettings): Reserve {
+  const name = "kontiki.disk.reserve.percent";
+  const share = settings.number(name) / 100;
+  return settings.layers(name)[0]?.source === "default" ? { share } : { share, maxBytes: Infinity };
+}
+
 /**
  * @param coordination not started yet: the broker registers once its logs are open and it listens
  * @param onRecovery called with a function that returns the progress while logs are opened
@@ -80,9 +89,15 @@ export async function startBroker(
   await initCodecs();
   const { nodeId } = config;
   const incarnation = config.incarnation ?? world.random.uuid();
-  const directory = await openLogDirectory(world, { path: config.dataDirectory, nodeId, clusterId: null });
-  onRecovery(() => directory.recovery);
   const settings = new BrokerSettings(nodeId, config.settings, () => coordination.image);
+  const directories = await openLogDirectories(world, {
+    paths: config.dataDirectories,
+    nodeId,
+    clusterId: null,
+    reserve: () => reserveOf(settings),
+    cordoned: () => listOf(settings.text(CORDONED) ?? ""),
+  });
+  onRecovery(() => directories.recovery);
   const producerIds = new ProducerIds(coordination);
   const peers = new PeerLinks(world, {
     nodeId,
@@ -101,7 +116,8 @@ export async function startBroker(
     nodeId,
     incarnation,
     coordination,
-    directory,
+    directories,
+    directory: { path: config.dataDirectory },
     settings,
     defaults: settings.defaults,
     listener: config.interBrokerListener,
@@ -122,7 +138,10 @@ export async function startBroker(
   });
   coordination.onImage((image, previous) => {
     if (previous === null && image.clusterId !== "")
-      world.own(directory.adoptCluster(image.clusterId), "writing the cluster id to meta.properties");
+      world.own(
+        directories.each((one) => one.adoptCluster(image.clusterId)),
+        "writing the cluster id to meta.properties",
+      );
   });
   const quotas = new ClientQuotas(world.clock, quotaWindows(settings));
   const limits = connectionLimits({ world, settings }, config.listeners.length > 1 ? config.interBrokerListener : null);
@@ -189,17 +208,17 @@ export async function startBroker(
     ready = [];
   });
   coordination.start({
-    clusterId: directory.clusterId ?? "",
+    clusterId: directories.clusterId ?? "",
     nodeId,
     incarnation,
-    directories: [directory.directoryId],
+    directories: directories.online.map(({ directoryId }) => directoryId),
     listeners: advertised,
     nodePort: { host: inner?.host ?? "localhost", port: inner?.port ?? 0 },
     rack: config.rack,
-    cordoned: config.settings.list(CORDONED).length > 0,
+    cordoned: coversAll(config.settings.list(CORDONED), config.dataDirectories.length),
     ...(config.exposure?.isRefused === true ? { exposed: config.exposure.why } : {}),
-    previousBrokerEpoch: directory.previousBrokerEpoch,
-    cleanShutdown: directory.cleanShutdown,
+    previousBrokerEpoch: directories.online[0]?.previousBrokerEpoch ?? -1n,
+    cleanShutdown: directories.isComplete && directories.online.every(({ cleanShutdown }) => cleanShutdown),
   });
 
   return {
@@ -234,7 +253,7 @@ export async function startBroker(
       await closed;
       services.authenticator.close();
       await replicas.close();
-      await directory.close(coordination.brokerEpoch ?? -1n);
+      await directories.each((one) => one.close(coordination.brokerEpoch ?? -1n));
     },
   };
 }

@@ -23,7 +23,9 @@ export interface BrokerConfig {
   readonly interBrokerListener: string;
   /** TLS identity for connections to other brokers. */
   readonly peerTls: PeerTls;
+  /** The first of `dataDirectories`. */
   readonly dataDirectory: string;
+  readonly dataDirectories: readonly string[];
   /** Advertised where neither the listener nor advertised.listeners has a host. */
   readonly machineName: string;
   /** For listeners with `isDialled`; only a real process has it. */
@@ -68,6 +70,7 @@ export interface ListenerConfig {
   readonly isDialled?: true;
 }
 
+const DIRECTORIES_MAX = 64;
 /** In `cordoned.log.dirs`: all directories. */
 export const ALL_DIRECTORIES = "*";
 
@@ -231,15 +234,27 @@ function readBrokerListeners(
   return { listeners, interBrokerListener: inner, peerTls };
 }
 
-function readDirectories(settings: Settings): Pick<NodeConfig, "dataDirectory" | "metadataDirectory"> {
+function readDirectories(
+  settings: Settings,
+): Pick<NodeConfig, "dataDirectory" | "dataDirectories" | "metadataDirectory"> {
   const directories = [...new Set(settings.list(settings.has("log.dirs") ? "log.dirs" : "log.dir"))];
-  if (directories.length > 1) throw new SettingsError("log.dirs: only one directory is supported");
   const dataDirectory = directories[0] ?? "";
   const metadataDirectory = settings.text("metadata.log.dir") || dataDirectory;
-  checkFolder("log.dirs", dataDirectory);
+  for (const path of [dataDirectory, ...directories.slice(1)]) checkFolder("log.dirs", path);
+  checkApart(directories);
   checkFolder("metadata.log.dir", metadataDirectory);
   checkAmong(settings, "cordoned.log.dirs", "log.dirs", [...directories, ALL_DIRECTORIES]);
-  return { dataDirectory, metadataDirectory };
+  return { dataDirectory, dataDirectories: directories, metadataDirectory };
+}
+
+function checkApart(directories: readonly string[]): void {
+  if (directories.length > DIRECTORIES_MAX)
+    throw new SettingsError(`log.dirs has ${directories.length} folders: a node takes ${DIRECTORIES_MAX} at most`);
+  for (const outer of directories) {
+    const inner = directories.find((path) => path.startsWith(`${outer}/`) || path.startsWith(`${outer}\\`));
+    if (inner !== undefined)
+      throw new SettingsError(`log.dirs: ${inner} is inside ${outer}: give each disk a folder beside the others`);
+  }
 }
 
 /** Refuses paths with typical mistakes of settings files. */

@@ -50,8 +50,13 @@ function judge(settings: Settings, others: readonly EnvironmentSetting[]): reado
 /** Does this node belong to a cluster already? Earlier builds allowed this configuration, and an upgrade must not stop the node. */
 function hasRun(settings: Settings): boolean {
   const folders = settings.list(settings.has("log.dirs") ? "log.dirs" : "log.dir");
-  const clusterOf = (folder: string) =>
-    metaValues(readTextFile(`${folder}/${META_PROPERTIES}`) ?? "").get("cluster.id");
+  const clusterOf = (folder: string) => {
+    try {
+      return metaValues(readTextFile(`${folder}/${META_PROPERTIES}`) ?? "").get("cluster.id");
+    } catch {
+      return undefined; // its disk has failed, which the start reports
+    }
+  };
   return folders.some((folder) => (clusterOf(folder) ?? "") !== "");
 }
 

@@ -19,15 +19,21 @@ export function checkFolders(config: ProcessConfig): void {
     throw new LogDirectoryRefused(
       `${dataDirectory} holds the metadata of a cluster that needs no ZooKeeper: start this node without kontiki.coordination=zookeeper, or give it an empty folder with log.dirs`,
     );
+  const lookAtFirst = config.dataDirectories.length > 1 ? lookIfReadable : look;
   const refusal = ownershipProblem({
     node: nodeId,
-    data: look(dataDirectory),
-    metadata: look(metadataDirectory),
+    data: lookAtFirst(dataDirectory),
+    metadata: (config.roles.controller ? look : lookAtFirst)(metadataDirectory),
     above: [dataDirectory, metadataDirectory].map((path) => look(pathBeside(path, ".."))),
     quorum: config.roles.controller ? quorum : null,
     alone: config.coordinator === "raft" && isAlone(config),
   });
   if (refusal !== null) throw new LogDirectoryRefused(refusal);
+  for (const path of config.dataDirectories.slice(1)) {
+    const data = lookIfReadable(path);
+    const problem = ownershipProblem({ node: nodeId, data, metadata: data, above: [], quorum: null, alone: false });
+    if (problem !== null) throw new LogDirectoryRefused(problem);
+  }
 }
 
 function isAlone({ nodeId, roles, voters, mayBootstrap }: NodeConfig): boolean {
@@ -58,8 +64,18 @@ export function fewFiles(limit: number | null, logs: number): string | null {
   return `this process may have ${limit} files and connections open, and needs about ${needed} for ${logs} logs and their clients: ${MORE_FILES}`;
 }
 
-export function countLogs({ dataDirectory }: BrokerConfig): number {
-  return (listFolder(dataDirectory) ?? []).filter((name) => parseFolderName(name) !== null).length;
+export function countLogs({ dataDirectories }: BrokerConfig): number {
+  return dataDirectories.flatMap((path) => listFolder(path) ?? []).filter((name) => parseFolderName(name) !== null)
+    .length;
+}
+
+/** One disk of several may have failed: the broker starts without it. */
+function lookIfReadable(path: string): FolderView {
+  try {
+    return look(path);
+  } catch {
+    return { path, names: [], meta: null };
+  }
 }
 
 function look(path: string): FolderView {

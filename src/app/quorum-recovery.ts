@@ -69,7 +69,7 @@ function placeOf({ config, data }: Where): Place {
     throw new SettingsError(`node ${node.nodeId} is not a controller, and has no quorum data`);
   return {
     quorum: `${node.metadataDirectory}/quorum`,
-    folders: [node.metadataDirectory, node.dataDirectory],
+    folders: [node.metadataDirectory, ...node.dataDirectories],
     at: node.controllerAt(node.nodeId),
     segmentBytes: node.settings.number("kontiki.quorum.segment.bytes"),
   };

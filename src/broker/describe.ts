@@ -2,6 +2,7 @@
 import type { NodeId } from "../base/ids.js";
 import type { BrokerImage, MetadataImage, PartitionImage } from "../metadata/image.js";
 import { topicNameFault } from "../metadata/topic-name.js";
+import { conditionOf } from "../metadata/replica-condition.js";
 import { errorCode, type ErrorName } from "../protocol/errors.js";
 import { type Addressed, asDialled } from "./dialled-address.js";
 import type { BrokerServices } from "./services.js";
@@ -62,7 +63,7 @@ export function controllerOf(
 }
 
 /**
- * A partition in the fields of Metadata and DescribeTopicPartitions: the leader if a client can use it, else -1, and the replicas on brokers that are down.
+ * A partition in the fields of Metadata and DescribeTopicPartitions: the leader if a client can use it, else -1, and the replicas whose broker or disk is down.
  *
  * @param unreachable  the error for a leader without the client's listener
  */
@@ -88,7 +89,7 @@ export function partitionFields(
     leaderEpoch,
     replicaNodes: replicas,
     isrNodes: partition.isr,
-    offlineReplicas: replicas.filter((id) => !isAlive(id)),
+    offlineReplicas: replicas.filter((id) => !isAlive(id) || conditionOf(partition, id) === "offline"),
   };
 }
 

@@ -7,6 +7,7 @@
 import type { Epoch, NodeId, Uuid } from "../base/ids.js";
 import type { ClusterImage } from "../metadata/cluster-image.js";
 import type { ImageChanges, ListenerImage, MetadataImage } from "../metadata/image.js";
+import type { ReplicaCondition } from "../metadata/replica-condition.js";
 import type { AdminCommand, AdminReply, Refusal } from "./admin.js";
 import type { ProducerIdBlock } from "./decide/producer-ids.js";
 import type { ControlledShutdown } from "./shutdown/controlled-shutdown.js";
@@ -38,6 +39,8 @@ export interface Coordination {
 
   /** ISR changes by compare-and-set, KIP-497. Many partitions in a call; answered one by one, in order. "unknown" outcomes are retried by the caller. */
   alterIsr(changes: readonly IsrChange[]): Promise<readonly IsrOutcome[]>;
+  /** Reports replicas of this broker whose disk is full, has failed, or is well again. The outcome shows in the metadata; controllers of older builds ignore it. */
+  reportConditions(reports: readonly ConditionReport[]): Promise<void>;
   /** A block of producer ids of this broker's own. */
   allocateProducerIds(): Promise<({ readonly ok: true } & ProducerIdBlock) | Refusal>;
   /** Topics, settings, elections. Deadline in ms; REQUEST_TIMED_OUT means: may have happened. */
@@ -78,6 +81,10 @@ export interface Coordination {
 export interface TopicIdPartition {
   readonly topicId: Uuid;
   readonly partition: number;
+}
+
+export interface ConditionReport extends TopicIdPartition {
+  readonly condition: ReplicaCondition;
 }
 
 /** How far a replica's log goes. */

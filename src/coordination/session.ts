@@ -19,6 +19,7 @@ import { AdminCaller } from "./calls/admin-caller.js";
 import type { CallStream } from "./calls/call-stream.js";
 import type {
   BrokerRegistration,
+  ConditionReport,
   Coordination,
   IsrChange,
   IsrOutcome,
@@ -171,6 +172,10 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   async alterIsr(changes: readonly IsrChange[]): Promise<readonly IsrOutcome[]> {
     const response = await this.ask({ kind: "alter-isr", changes }, "alter-isr", REQUEST_MS);
     return "kind" in response ? response.outcomes : changes.map(() => ({ ok: false, error: "REQUEST_TIMED_OUT" }));
+  }
+
+  async reportConditions(conditions: readonly ConditionReport[]): Promise<void> {
+    await this.ask({ kind: "alter-isr", changes: [], conditions }, "alter-isr", REQUEST_MS);
   }
 
   async allocateProducerIds(): ReturnType<Coordination["allocateProducerIds"]> {

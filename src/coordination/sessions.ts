@@ -16,6 +16,7 @@ import { keepsRegistration } from "./decide/brokers.js";
 import type { DecideContext } from "./decide/context.js";
 import { decideIsr } from "./decide/isr.js";
 import { decideProducerIds } from "./decide/producer-ids.js";
+import { decideConditions } from "./decide/replica-conditions.js";
 import type { DecisionLog, Outcome } from "./decision-log.js";
 import type { BrokerLifecycle } from "./lifecycle/broker-lifecycle.js";
 import { fromOlder } from "./older-commands.js";
@@ -236,9 +237,13 @@ export class BrokerSessions {
         };
       }
       case "alter-isr": {
-        const { kind, changes } = request;
+        const { kind, changes, conditions } = request;
         if (broker.fenced) return { kind, outcomes: changes.map(() => ({ ok: false, error: "STALE_BROKER_EPOCH" })) };
-        const decided = await log.decide((image) => decideIsr(image, id, changes, context));
+        const decided = await log.decide((image) =>
+          conditions === undefined
+            ? decideIsr(image, id, changes, context)
+            : { records: decideConditions(image, id, conditions, context), reply: [] },
+        );
         return this.#map(decided, (outcomes) => ({ kind, outcomes }));
       }
       case "admin": {

@@ -7,7 +7,7 @@ import type { ErrorName } from "../protocol/errors.js";
 import type { RpcAddress } from "../world/rpc.js";
 import type { AdminCommand, AdminReply } from "./admin.js";
 import { WireError } from "./calls/envelope.js";
-import type { IsrChange, IsrOutcome, LogEnd } from "./coordination.js";
+import type { ConditionReport, IsrChange, IsrOutcome, LogEnd } from "./coordination.js";
 import type { Registering } from "./decide/brokers.js";
 import type { OlderCommand } from "./older-commands.js";
 import type { QuorumDescription, VoterCommand } from "./quorum-administration.js";
@@ -43,7 +43,12 @@ export type BrokerRequest =
   /** `applied`: where the feed on the same stream should begin. */
   | { readonly kind: "register"; readonly broker: Registering; readonly applied?: bigint }
   | ({ readonly kind: "heartbeat" } & Heartbeat)
-  | { readonly kind: "alter-isr"; readonly changes: readonly IsrChange[] }
+  /** `conditions` come in place of `changes`. Older builds ignore the field, where a request of another kind would end the session. */
+  | {
+      readonly kind: "alter-isr";
+      readonly changes: readonly IsrChange[];
+      readonly conditions?: readonly ConditionReport[];
+    }
   | { readonly kind: "admin"; readonly command: AdminCommand | OlderCommand | VoterCommand }
   | { readonly kind: "producer-ids" }
   | { readonly kind: "describe-quorum" }
@@ -152,7 +157,9 @@ function isValid(request: BrokerRequest): boolean {
         isWish(request.wish)
       );
     case "alter-isr":
-      return list(request.changes) && request.changes.every((change) => list(change.isr));
+      return (
+        list(request.changes) && request.changes.every((change) => list(change.isr)) && list(request.conditions ?? [])
+      );
     case "admin":
       return (
         typeof request.command === "object" && request.command !== null && Object.hasOwn(COMMANDS, request.command.kind)

@@ -1,6 +1,7 @@
 /** Which replicas of a broker have still to come back into their ISR: what a restarted broker waits for before the next one may stop. */
 import type { NodeId } from "../base/ids.js";
 import type { ClusterImage } from "./cluster-image.js";
+import { conditionOf } from "./replica-condition.js";
 
 export interface OutOfSyncReplicas {
   readonly count: number;
@@ -10,7 +11,7 @@ export interface OutOfSyncReplicas {
 
 /**
  * Partitions that this broker holds, that a live broker leads, and in whose ISR it is not. A partition without a leader is not waited for: there is nothing to catch up
- * with. A replica that a reassignment adds or removes belongs in no ISR yet, or no more.
+ * with. A replica that a reassignment adds or removes belongs in no ISR yet, or no more, and one on a failed disk cannot come back.
  */
 export function outOfSyncReplicas(image: ClusterImage, id: NodeId): OutOfSyncReplicas {
   const leads = new Set<number>(
@@ -23,8 +24,8 @@ export function outOfSyncReplicas(image: ClusterImage, id: NodeId): OutOfSyncRep
   let first: string | null = null;
   for (const topic of image.topics()) {
     for (const index of topic.columns.scan(id, (row) => row.holds && !row.inIsr && leads.has(row.leader), Infinity)) {
-      const { adding, removing } = topic.existing(index);
-      if (adding.includes(id) || removing.includes(id)) continue;
+      const p = topic.existing(index);
+      if (p.adding.includes(id) || p.removing.includes(id) || conditionOf(p, id) === "offline") continue;
       first ??= `${topic.name}-${index}`;
       count++;
     }

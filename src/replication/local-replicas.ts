@@ -2,13 +2,15 @@
  * The replicas on this broker and their logs: opens, configures, maintains and removes them. replica-assignments.ts decides which there are, and their roles.
  */
 import type { Epoch, NodeId, Uuid } from "../base/ids.js";
-import type { PartitionLog } from "../log/partition-log.js";
+import { folderName } from "../log/files/file-names.js";
+import type { LogDirectory, PartitionLog } from "../log/partition-log.js";
 import type { MetadataImage, PartitionImage } from "../metadata/image.js";
 import { effectiveTopicSettings } from "../metadata/topic-settings.js";
 import type { ErrorName } from "../protocol/errors.js";
 import { expiryOf } from "../world/expiry.js";
 import type { World } from "../world/world.js";
 import { DeferredTask } from "./deferred-task.js";
+import type { DirectorySlot } from "./disks/directory-slot.js";
 import { Lanes } from "./lanes.js";
 import { NonDurableReplicas } from "./non-durable-replicas.js";
 import { openLogs, openWithRetries } from "./open-logs.js";
@@ -32,15 +34,22 @@ export type FoundLeader =
 
 export type LostLog = { readonly topicId: Uuid; readonly partition: number };
 
+type NewLog = Parameters<LogDirectory["openLog"]>[0];
+
 export class LocalReplicas {
   readonly traffic = new Traffic();
   /** Orders the work on each partition. */
   readonly lanes: Lanes;
+  readonly nonDurable: NonDurableReplicas;
+  /** Called when a replica begins or ceases to wait for room for its log. */
+  onWaitForRoom: (which: LostLog) => void = () => undefined;
   readonly #held = new Map<string, Replica>();
   /** Logs that were found on the disk at the start, until the metadata assigns them. */
   readonly #found = new Map<string, PartitionLog>();
-  readonly #nonDurable: NonDurableReplicas;
-  #checkpoint: ReadonlyMap<string, number> = new Map();
+  /** Second copies of those, in other directories. */
+  readonly #duplicates: PartitionLog[] = [];
+  /** Keys of replicas whose log cannot be created for lack of room. */
+  readonly #waitingForRoom = new Set<string>();
   /** Writes the high watermarks some time after a replica has moved. */
   readonly #checkpointLater: DeferredTask;
   /** Retention and time-based rolling, while there are logs. */
@@ -52,20 +61,23 @@ export class LocalReplicas {
     readonly parts: ReplicaManagerParts,
     readonly signal: ReplicaSignal,
   ) {
-    const { settings, directory } = parts;
+    const { settings, directories } = parts;
     this.lanes = new Lanes(world);
-    this.#nonDurable = new NonDurableReplicas(world.disk, directory.path);
+    this.nonDurable = new NonDurableReplicas(directories);
     this.#checkpointLater = new DeferredTask(
       world,
       "checkpoint of high watermarks",
       () => settings.number("replica.high.watermark.checkpoint.interval.ms"),
-      () => directory.writeHighWatermarks(marksOf(this.all)),
+      () => this.#writeHighWatermarks(),
     );
     this.#maintainLater = new DeferredTask(
       world,
       "log maintenance",
       () => settings.number("log.retention.check.interval.ms"),
-      () => this.#maintain(),
+      async () => {
+        await this.#maintain();
+        if (this.#held.size > 0) this.#maintainLater.ask();
+      },
       expiryOf(world).checks,
     );
     signal.onAny(() => this.#checkpointLater.ask());
@@ -107,21 +119,53 @@ export class LocalReplicas {
 
   /** Opens all logs on the disk. @returns those that have lost synced records */
   async openLogs(): Promise<readonly LostLog[]> {
-    const { directory } = this.parts;
-    this.#checkpoint = await directory.readHighWatermarks();
-    await this.#nonDurable.load();
+    await this.nonDurable.load();
     const lost: LostLog[] = [];
-    await openLogs(
-      directory,
-      this.#rules("").log,
-      (topicId, partition) => !this.#nonDurable.has(keyOf(topicId, partition)),
-      (log) => {
-        this.#found.set(keyOf(log.topicId, log.partition), log);
-        if (log.recovery.lostBelowDurable || log.recovery.damagedAt !== null)
-          lost.push({ topicId: log.topicId, partition: log.partition });
-      },
+    await this.parts.directories.each((directory, slot) =>
+      openLogs(
+        directory,
+        this.#rules("").log,
+        (topicId, partition) => !this.nonDurable.has(keyOf(topicId, partition)),
+        (log) => {
+          if (slot.failure !== null) return;
+          const isDuplicate = this.#keepNewer(log);
+          if (isDuplicate || log.recovery.lostBelowDurable || log.recovery.damagedAt !== null)
+            lost.push({ topicId: log.topicId, partition: log.partition });
+        },
+      ),
     );
     return lost;
+  }
+
+  /** A directory that was offline, or not in `log.dirs`, may have an older copy of a log. Neither copy is relied on then. @returns whether there are two */
+  #keepNewer(log: PartitionLog): boolean {
+    const key = keyOf(log.topicId, log.partition);
+    const other = this.#found.get(key);
+    const isNewer = other === undefined || (log.lastEpoch - other.lastEpoch || log.end - other.end) > 0;
+    if (isNewer) this.#found.set(key, log);
+    if (other !== undefined) this.#duplicates.push(isNewer ? other : log);
+    return other !== undefined;
+  }
+
+  /** Stops the logs of a directory that has failed. @returns them */
+  abandonLogsOf(slot: DirectorySlot): readonly PartitionLog[] {
+    const logs = [...[...this.all].map(({ log }) => log), ...this.#found.values()];
+    const failed = logs.filter((log) => this.parts.directories.slotOf(log) === slot);
+    for (const log of failed) {
+      this.#found.delete(keyOf(log.topicId, log.partition));
+      slot.world.own(log.abandon(), "closing a log on a failed disk");
+    }
+    return failed;
+  }
+
+  /** Forgets a replica and leaves its log as it is. */
+  drop(replica: Replica): void {
+    this.#held.delete(replica.key);
+    replica.goOffline(replica.epoch as Epoch);
+  }
+
+  waitsForRoom(key: string): boolean {
+    return this.#waitingForRoom.has(key);
   }
 
   hasFound(topicId: Uuid, partition: number): boolean {
@@ -134,15 +178,22 @@ export class LocalReplicas {
       const partition = image.topicById(log.topicId)?.partition(log.partition);
       if (partition?.replicas.includes(self) === true) continue;
       this.#found.delete(key);
-      this.world.logger.warn(
-        { topic: log.topic, partition: log.partition },
-        "log is not assigned to this broker: moved to stray folder",
-      );
-      this.lanes.leave(key, log.topic, async () => {
-        await log.close();
-        await this.parts.directory.moveToStray(log.topic, log.partition);
-      });
+      this.#moveStray(log, "log is not assigned to this broker: moved to stray folder");
     }
+    for (const log of this.#duplicates.splice(0))
+      this.#moveStray(log, "log has a newer copy in another directory: moved to stray folder");
+  }
+
+  #moveStray(log: PartitionLog, why: string): void {
+    const { directories } = this.parts;
+    const { topic, partition } = log;
+    this.world.logger.warn({ topic, partition }, why);
+    this.lanes.leave(keyOf(log.topicId, partition), topic, async () => {
+      await directories.attend(
+        log,
+        log.close().then(() => directories.of(log).moveToStray(topic, partition)),
+      );
+    });
   }
 
   /** Called in the partition's lane. @returns null if the replica is no longer wanted */
@@ -152,15 +203,16 @@ export class LocalReplicas {
     const present = this.#held.get(key);
     if (present !== undefined) return present;
     await this.lanes.left(topic, index);
+    if (!isWanted()) return null; // its disk may have failed meanwhile
     const rules = this.#rules(topic);
     const found = this.#found.get(key);
     this.#found.delete(key);
     found?.configure(rules.log);
     const which = { topic, partition: index, topicId, settings: rules.log, durable: rules.durable };
-    const log =
-      found ?? (await openWithRetries(this.world, this.parts.directory, which, () => isWanted() && !this.#closed));
+    const log = found ?? (await this.#create(key, which, () => isWanted() && !this.#closed));
     if (log === null) return null;
-    const replica = new Replica(key, log, { ...rules, durable: true }, this.#checkpoint.get(`${topic}-${index}`) ?? 0, {
+    const { highWatermarks } = this.parts.directories.slotOf(log);
+    const replica = new Replica(key, log, { ...rules, durable: true }, highWatermarks.get(log.key) ?? 0, {
       signal: this.signal,
       onLost: () => this.parts.coordination.reportLost([{ topicId, partition: index }]),
       nowMs: () => this.world.clock.nowMs(),
@@ -172,20 +224,40 @@ export class LocalReplicas {
     return replica;
   }
 
+  /** A log that has never held a record here may as well be created on the next disk, if the chosen one fails. */
+  async #create(key: string, which: NewLog, isWanted: () => boolean): Promise<PartitionLog | null> {
+    const { directories } = this.parts;
+    const slot = await directories.place(folderName(which.topic, which.partition));
+    const onFull = () => {
+      this.#waitingForRoom.add(key);
+      this.onWaitForRoom(which);
+    };
+    const opening = openWithRetries(this.world, slot.directory as LogDirectory, which, isWanted, onFull); // it is online
+    const log = await directories.attend(slot, opening);
+    slot.opening--;
+    this.#waitingForRoom.delete(key);
+    if (slot.failure === null) return log;
+    return isWanted() ? this.#create(key, which, isWanted) : null;
+  }
+
   /** Called in the partition's lane, for a replica that is no longer assigned to this broker. */
   async remove(replica: Replica): Promise<void> {
-    this.#held.delete(replica.key);
-    replica.goOffline(replica.epoch as Epoch);
-    await replica.idle();
-    await this.parts.directory.deleteLog(replica.log);
+    const { directories } = this.parts;
+    const { log } = replica;
+    this.drop(replica);
+    log.stopWaiting();
+    await directories.attend(
+      log,
+      replica.idle().then(() => directories.of(log).deleteLog(log)),
+    );
   }
 
   /** Applies the topic's settings. Unsynced records are acknowledged only once the replica is listed in non-durable-replicas.ts. */
   configure(replica: Replica): void {
     const rules = this.#rules(replica.topic);
-    if (rules.durable || this.#nonDurable.has(replica.key)) return replica.configure(rules);
+    if (rules.durable || this.nonDurable.has(replica.key)) return replica.configure(rules);
     replica.configure({ ...rules, durable: true });
-    const listed = this.#nonDurable.add(replica.key).then(() => {
+    const listed = this.nonDurable.add(replica.key).then(() => {
       if (!this.#closed && this.#held.get(replica.key) === replica) replica.configure(this.#rules(replica.topic));
     });
     this.world.own(listed, "listing non-durable replicas");
@@ -202,9 +274,17 @@ export class LocalReplicas {
     for (const [key, replica] of [...this.#held]) {
       if (this.#closed) return;
       if (this.#held.get(key) === replica && !this.lanes.has(key))
-        await replica.log.maintain({ nowMs: this.world.clock.wallMs(), upTo: replica.highWatermark });
+        await this.parts.directories.attend(
+          replica.log,
+          replica.log.maintain({ nowMs: this.world.clock.wallMs(), upTo: replica.highWatermark }),
+        );
     }
-    if (this.#held.size > 0) this.#maintainLater.ask();
+  }
+
+  /** Each directory gets all, since logs move between them. */
+  #writeHighWatermarks(): Promise<void> {
+    const marks = marksOf(this.all);
+    return this.parts.directories.each((directory) => directory.writeHighWatermarks(marks));
   }
 
   /** Resolves when no log is busy, and the high watermarks are checkpointed. */
@@ -212,15 +292,15 @@ export class LocalReplicas {
     this.#closed = true;
     await Promise.all([this.#checkpointLater.close(), this.#maintainLater.close()]);
     await this.lanes.settled();
-    await Promise.all([...this.all].map((replica) => replica.idle()));
-    await this.parts.directory.writeHighWatermarks(marksOf(this.all));
+    await Promise.all([...this.all].map((replica) => this.parts.directories.attend(replica.log, replica.idle())));
+    await this.#writeHighWatermarks();
   }
 
   /** After `settle`. */
   async close(): Promise<void> {
     for (const replica of this.all) replica.goOffline(replica.epoch as Epoch);
-    await Promise.all([...this.all].map((replica) => replica.log.close()));
-    await Promise.all([...this.#found.values()].map((log) => log.close()));
+    const logs = [...[...this.all].map(({ log }) => log), ...this.#found.values(), ...this.#duplicates];
+    await Promise.all(logs.map((log) => this.parts.directories.attend(log, log.close())));
   }
 }
 

@@ -2,7 +2,7 @@
 import type { NodeId, Uuid } from "../base/ids.js";
 import type { MetadataImage } from "../metadata/image.js";
 
-/** Only those in the ISR or the ELR: they could be elected, and would lead with an empty log. Others fetch everything first, as for a topic that was created while this broker was down. */
+/** Only those in the ISR or the ELR: they could be elected, and would lead with an empty log. Others fetch everything first, as for a topic that was created while this broker was down. `has` is asked for each replica. */
 export function missingLogs(
   image: MetadataImage,
   id: NodeId,
@@ -12,7 +12,7 @@ export function missingLogs(
   for (const topic of image.topics()) {
     for (let i = 0; i < topic.partitionCount; i++) {
       const p = topic.partition(i);
-      if (p !== null && (p.isr.includes(id) || p.elr.includes(id)) && !has(topic.id, i))
+      if (p?.replicas.includes(id) === true && !has(topic.id, i) && (p.isr.includes(id) || p.elr.includes(id)))
         missing.push({ topicId: topic.id, partition: i });
     }
   }

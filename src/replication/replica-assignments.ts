@@ -4,8 +4,10 @@
  */
 import type { Epoch, NodeId, Uuid } from "../base/ids.js";
 import { replicationFactor, type ImageChanges, type MetadataImage, type PartitionImage } from "../metadata/image.js";
+import { conditionOf } from "../metadata/replica-condition.js";
 import { effectiveMinIsr } from "../metadata/topic-settings.js";
 import type { World } from "../world/world.js";
+import { ReplicaDisks } from "./disks/replica-disks.js";
 import type { FetcherManager } from "./follower/fetcher-manager.js";
 import type { IsrProposals } from "./leader/isr-proposals.js";
 import type { LocalReplicas } from "./local-replicas.js";
@@ -17,6 +19,7 @@ import { keyOf, type Replica } from "./replica.js";
 export type LeadershipListener = (partition: number, leadership: { readonly epoch: Epoch } | null) => void;
 
 export class ReplicaAssignments {
+  readonly disks: ReplicaDisks;
   readonly #listeners = new Map<string, LeadershipListener[]>();
   #registered = false;
   #reportedMissingIn: bigint | null = null; // the broker epoch in which missing logs were reported
@@ -28,7 +31,12 @@ export class ReplicaAssignments {
     readonly replicas: LocalReplicas,
     readonly fetchers: FetcherManager,
     readonly proposals: IsrProposals,
-  ) {}
+  ) {
+    this.disks = new ReplicaDisks(world, parts, replicas, fetchers, {
+      consider: (partition) => void (this.#stopped || this.#consider(partition)),
+      release: (replica) => this.#release(replica),
+    });
+  }
 
   onLeadership(topic: string, listener: LeadershipListener): void {
     const list = this.#listeners.get(topic) ?? [];
@@ -49,12 +57,14 @@ export class ReplicaAssignments {
     }
     if (changes.brokers.size > 0) this.#onBrokers(image, previous, changes.brokers);
     if (changes.configs.size > 0) this.#onSettings(changes.configs);
+    if (changes.brokers.size > 0 || changes.configs.size > 0) this.disks.reconsider();
   }
 
   /** Stops applying metadata, and stops the fetchers. */
   stop(): void {
     this.#stopped = true;
     this.fetchers.stop();
+    this.disks.reports.close();
   }
 
   /** Notifies the listeners that this broker leads no partition any more. */
@@ -68,7 +78,12 @@ export class ReplicaAssignments {
     const own = image.broker(nodeId);
     if (own === null || own.incarnation !== incarnation) return; // metadata from before this incarnation registered: none of its leader epochs is ours
     if (own.epoch === this.#reportedMissingIn) return; // the registration that reports the loss is on its way
-    const missing = missingLogs(image, nodeId, (topicId, partition) => this.replicas.hasFound(topicId, partition));
+    const missing = missingLogs(
+      image,
+      nodeId,
+      (topicId, partition) =>
+        this.replicas.hasFound(topicId, partition) || this.disks.mayBeOffline({ topicId, partition }),
+    );
     if (missing.length > 0) {
       this.#reportedMissingIn = own.epoch;
       this.world.logger.error(
@@ -116,22 +131,26 @@ export class ReplicaAssignments {
     const key = keyOf(partition.topicId, partition.index);
     const present = this.replicas.get(key);
     if (!partition.replicas.includes(nodeId)) {
+      this.disks.forget(key);
       if (present !== undefined) lanes.leave(key, present.topic, () => this.#remove(key));
       return;
     }
     const topic = coordination.image.topicById(partition.topicId);
-    if (topic === null) return;
+    if (topic === null || !this.disks.admits(partition)) return;
     if (present !== undefined && !present.busy && !lanes.has(key)) return this.#assign(present, partition);
     const newest = () => {
       const now = coordination.image.topicById(partition.topicId)?.partition(partition.index) ?? null;
-      return now?.replicas.includes(nodeId) === true ? now : null;
+      return now?.replicas.includes(nodeId) === true && !this.disks.isOffline(now.topicId, now.index) ? now : null;
     };
     void lanes.run(key, async () => {
       // A partition that has left the image meanwhile is not opened: it would wait for a folder that stays in use.
       const replica =
         newest() === null ? null : await this.replicas.open(topic.name, partition, () => newest() !== null);
       if (replica === null) return;
-      await replica.idle(); // the role cannot change during a truncation
+      await this.parts.directories.attend(replica.log, replica.idle()); // the role cannot change during a truncation
+      if (this.parts.directories.slotOf(replica.log).failure !== null) return;
+      this.disks.onReplicaRoom(replica);
+      this.disks.reports.check(replica);
       const now = newest();
       return now === null ? this.#remove(key) : this.#assign(replica, now);
     });
@@ -139,9 +158,15 @@ export class ReplicaAssignments {
 
   #assign(replica: Replica, partition: PartitionImage): void {
     if (partition.leaderEpoch < replica.epoch) return;
-    if (partition.leader === this.parts.nodeId) this.#lead(replica, partition);
-    else if (partition.leader === null) this.#goOffline(replica, partition);
-    else this.#follow(replica, partition, partition.leader);
+    const { nodeId } = this.parts;
+    replica.fullFollower = partition.isr.find((id) => id !== nodeId && conditionOf(partition, id) === "full") ?? null;
+    try {
+      if (partition.leader === this.parts.nodeId) this.#lead(replica, partition);
+      else if (partition.leader === null) this.#goOffline(replica, partition);
+      else this.#follow(replica, partition, partition.leader);
+    } catch (error) {
+      if (!this.parts.directories.absorbs(replica.log, error)) throw error;
+    }
   }
 
   #lead(replica: Replica, partition: PartitionImage): void {
@@ -200,14 +225,19 @@ export class ReplicaAssignments {
     const keys = this.replicas.keysOf(topicId);
     for (const key of keys) this.replicas.lanes.leave(key, name, () => this.#remove(key));
     this.replicas.traffic.forget(name);
+    this.disks.forgetTopic(topicId);
     this.world.logger.info({ topic: name, replicas: keys.size }, "topic deleted");
   }
 
   async #remove(key: string): Promise<void> {
     const replica = this.replicas.get(key);
     if (replica === undefined) return;
+    this.#release(replica);
+    await this.replicas.remove(replica);
+  }
+
+  #release(replica: Replica): void {
     this.fetchers.unfollow(replica);
     this.#endLeadership(replica);
-    await this.replicas.remove(replica);
   }
 }

@@ -7,12 +7,16 @@
  */
 import { assert } from "../base/assert.js";
 import type { Epoch, NodeId, Uuid } from "../base/ids.js";
+import type { Refusal } from "../coordination/admin.js";
 import type { Coordination } from "../coordination/coordination.js";
-import type { LogDirectory, ProducerState, TransactionEnd } from "../log/partition-log.js";
+import type { ProducerState, TransactionEnd } from "../log/partition-log.js";
 import type { BrokerDefaults } from "../metadata/setting-layers.js";
 import type { ErrorName } from "../protocol/errors.js";
 import type { World } from "../world/world.js";
 import { ReplicaCompaction } from "./compaction/replica-compaction.js";
+import { describeDirectories, type DirectoryDescription } from "./disks/describe-directories.js";
+import type { Replaced } from "./disks/replica-disks.js";
+import { fullBroker, noRoom } from "./disks/room-rules.js";
 import { FetcherManager } from "./follower/fetcher-manager.js";
 import type { PeerTls } from "./follower/replica-client.js";
 import { Appender, type Appended } from "./leader/append.js";
@@ -25,7 +29,8 @@ import { listOffset, type ListOffsetOptions, type ListOffsetOutcome } from "./le
 import { openTransactions, type OpenTransaction } from "./leader/open-transactions.js";
 import { CONFIRM_MS, Reader } from "./leader/read.js";
 import { TransactionGate } from "./leader/transaction-gate.js";
-import { LocalReplicas } from "./local-replicas.js";
+import { LocalReplicas, type FoundLeader } from "./local-replicas.js";
+import type { LogDirectories } from "./log-directories.js";
 import { Purgatory } from "./purgatory.js";
 import { ReplicaAssignments, type LeadershipListener } from "./replica-assignments.js";
 import { countReplicas } from "./replica-counts.js";
@@ -52,7 +57,9 @@ export interface ReplicaManagerParts {
   readonly nodeId: NodeId;
   readonly incarnation: Uuid;
   readonly coordination: Coordination;
-  readonly directory: LogDirectory;
+  readonly directories: LogDirectories;
+  /** The first of them, for metrics. */
+  readonly directory: { readonly path: string };
   readonly settings: ReplicaSettings;
   readonly defaults: BrokerDefaults;
   /** The inter-broker listener. */
@@ -108,7 +115,7 @@ export class ReplicaManager {
     const gate = new TransactionGate(parts.verifier ?? NO_TRANSACTIONS, () =>
       settings.flag("transaction.partition.verification.enable"),
     );
-    this.#appender = new Appender(world, this.#replicas, this.purgatory, gate, signal);
+    this.#appender = new Appender(world, this.#replicas, this.purgatory, gate, signal, parts);
     this.#reader = new Reader(
       world,
       this.#replicas,
@@ -116,6 +123,7 @@ export class ReplicaManager {
       () => coordination.confirmLease(CONFIRM_MS),
       new Throttle("leader", throttle),
       (id) => coordination.image.broker(id)?.epoch ?? null,
+      parts.directories,
     );
   }
 
@@ -140,7 +148,12 @@ export class ReplicaManager {
 
   /** AppendCopied of one partition. */
   appendCopied(item: ProduceItem, timeoutMs: number): Promise<CopyOutcome> {
-    return appendCopied(item, timeoutMs, this.#replicas, this.purgatory);
+    const refused = (message: string | null) =>
+      ({ error: "KAFKA_STORAGE_ERROR", message, start: -1, end: -1 }) as const;
+    const found = this.#replicas.findLeader(item.ref);
+    const full = found.ok && item.records !== null ? fullBroker(found.replica) : null;
+    if (full !== null) return Promise.resolve(refused(noRoom(full)));
+    return this.#onDisk(found, appendCopied(item, timeoutMs, this.#replicas, this.purgatory), refused(null));
   }
 
   /**
@@ -159,7 +172,8 @@ export class ReplicaManager {
 
   /** ListOffsets of one partition. */
   listOffset(which: PartitionRef, options: ListOffsetOptions): Promise<ListOffsetOutcome> {
-    return listOffset(this.#replicas.findLeader(which), options);
+    const found = this.#replicas.findLeader(which);
+    return this.#onDisk(found, listOffset(found, options), { error: "KAFKA_STORAGE_ERROR" });
   }
 
   /** OffsetForLeaderEpoch of one partition. */
@@ -169,21 +183,37 @@ export class ReplicaManager {
 
   /** DeleteRecords: waits until every live replica's start has moved, or the deadline. */
   deleteRecords(which: PartitionRef, options: DeleteOptions): Promise<DeleteOutcome> {
-    return deleteRecords(this.#replicas.findLeader(which), options, this.purgatory, this.parts.coordination);
+    const found = this.#replicas.findLeader(which);
+    const deleting = deleteRecords(found, options, this.purgatory, this.parts.coordination);
+    return this.#onDisk(found, deleting, { error: "KAFKA_STORAGE_ERROR", lowWatermark: -1n });
   }
 
-  /** The logs on this broker's disk, for DescribeLogDirs. */
-  async describeDirectory() {
-    const { directory } = this.parts;
-    const usage = await directory.usage();
-    const replicas = [...this.held].map((replica) => ({
-      topic: replica.topic,
-      partition: replica.partition,
-      bytes: replica.log.bytes,
-      lag: Math.max(0, replica.highWatermark - replica.log.end),
-      corruptFrom: replica.corruptFrom,
-    }));
-    return { path: directory.path, directoryId: directory.directoryId, ...usage, replicas };
+  /** The outcome of work on a leader's log, or `failed` if its disk fails. */
+  async #onDisk<T>(found: FoundLeader, work: Promise<T>, failed: T): Promise<T> {
+    return found.ok ? ((await this.directories.attend(found.replica.log, work)) ?? failed) : await work;
+  }
+
+  get directories(): LogDirectories {
+    return this.parts.directories;
+  }
+
+  /** Replicas whose disk has failed. */
+  get offlineCount(): number {
+    return this.#assignments.disks.offlineCount;
+  }
+
+  /** Each directory of `log.dirs` with its logs, for DescribeLogDirs. */
+  describeDirectories(): Promise<readonly DirectoryDescription[]> {
+    return describeDirectories(this.directories, () => this.held);
+  }
+
+  async describeDirectory(): Promise<DirectoryDescription> {
+    return (await this.describeDirectories())[0] as DirectoryDescription;
+  }
+
+  /** Takes an empty disk in place of a failed one, and fetches its replicas again. */
+  replaceDirectory(path: string): Promise<Replaced | Refusal> {
+    return this.#assignments.disks.replace(path);
   }
 
   /** Calls a coordinator back when this broker becomes leader of one of `topic`'s partitions, or stops leading it. */
@@ -195,7 +225,14 @@ export class ReplicaManager {
   leaderLog(topic: string, partition: number, epoch: Epoch): LeaderLog | null {
     const found = this.#replicas.findLeader({ topic, partition });
     return found.ok && found.replica.epoch === epoch
-      ? new LedPartitionLog(this.world, found.replica, epoch, this.purgatory, this.parts.verifier ?? NO_TRANSACTIONS)
+      ? new LedPartitionLog(
+          this.world,
+          found.replica,
+          epoch,
+          this.purgatory,
+          this.parts.verifier ?? NO_TRANSACTIONS,
+          this.directories,
+        )
       : null;
   }
 
@@ -272,6 +309,7 @@ export class ReplicaManager {
     this.#closed = true;
     this.#proposals.close();
     this.#assignments.stop();
+    for (const directory of this.directories.online) directory.stopWaiting();
     await this.compaction.close();
     await this.#replicas.settle();
     this.#assignments.resign();

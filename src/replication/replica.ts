@@ -49,6 +49,8 @@ export class Replica {
   readonly traffic: TopicTraffic;
 
   role: Role = { name: "offline", epoch: toEpoch(-1) };
+  /** Another member of the ISR, which has no room and cannot be done without. */
+  fullFollower: NodeId | null = null;
   /** A follower's high watermark; a leader's is in its view. */
   #mark: number;
   /** The latest that the leader sent in this leader epoch; -1 before the first. It may lie above the end of our disk. */

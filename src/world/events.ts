@@ -17,6 +17,10 @@ export const EVENTS = {
   "broker-fenced": "A broker has lost its session and been fenced. Its partitions get other leaders where possible.",
   "broker-drained-of-leaders": "A broker that is shutting down no longer leads any partition.",
   "broker-disk-stalled": "The disk of a broker hangs, and leadership of its partitions has moved to other brokers.",
+  "disk-failed": "A log directory of this broker is offline. The broker goes on with the others.",
+  "disk-replaced": "An empty disk has taken the place of a failed one, and its replicas are fetched again.",
+  "deleted-under-pressure": "A segment was deleted before its time, because its disk is near the reserve.",
+  "disk-pressure-remains": "A disk is near its reserve, and retention under pressure may delete nothing more.",
   "broker-silent":
     "A broker has missed heartbeats, and leadership of its partitions has moved to other brokers. If it stays silent, it is fenced soon.",
   "broker-resumed":

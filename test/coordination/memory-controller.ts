@@ -31,6 +31,8 @@ import {
 import { decideContext, type DecideContext, type Decision } from "../../src/coordination/decide/context.js";
 import { recoverRecords } from "../../src/coordination/decide/elections.js";
 import { foundingRecords } from "../../src/coordination/decide/founding.js";
+import type { ConditionReport } from "../../src/coordination/coordination.js";
+import { decideConditions } from "../../src/coordination/decide/replica-conditions.js";
 import { decideIsr } from "../../src/coordination/decide/isr.js";
 import { START, type Cursor } from "../../src/coordination/decide/partition-change.js";
 import { decideProducerIds } from "../../src/coordination/decide/producer-ids.js";
@@ -169,6 +171,12 @@ class MemoryCoordination implements Coordination {
   alterIsr(changes: readonly IsrChange[]): Promise<readonly IsrOutcome[]> {
     const { cluster } = this;
     return Promise.resolve(cluster.decide(decideIsr(cluster.image, this.id, changes, cluster.context)));
+  }
+
+  reportConditions(reports: readonly ConditionReport[]): Promise<void> {
+    const { cluster } = this;
+    cluster.decide({ records: decideConditions(cluster.image, this.id, reports, cluster.context), reply: null });
+    return Promise.resolve();
   }
 
   allocateProducerIds(): ReturnType<Coordination["allocateProducerIds"]> {

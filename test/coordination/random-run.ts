@@ -4,6 +4,7 @@ import { decideConfigs } from "../../src/coordination/decide/configs.js";
 import { decideElections, rebalanceRecords } from "../../src/coordination/decide/elections.js";
 import { decideIsr } from "../../src/coordination/decide/isr.js";
 import { decideReassignments } from "../../src/coordination/decide/reassign.js";
+import { decideConditions } from "../../src/coordination/decide/replica-conditions.js";
 import {
   decideCreatePartitions,
   decideCreateTopics,
@@ -18,6 +19,8 @@ export class RandomRun extends Model {
   /** Steps that may take members out of ISR and ELR for good: losses, and a changed minimum. */
   lossy = false;
   unclean = false;
+  /** Brokers also report full and failed disks. */
+  reportsDisks = false;
   #disks = new Array<number>(BROKERS).fill(0);
 
   override commit(records: readonly MetadataRecord[]): void {
@@ -32,7 +35,14 @@ export class RandomRun extends Model {
     const topic = topics[this.below(Math.max(1, topics.length))];
     const partition = topic === undefined ? 0 : this.below(topic.partitionCount);
     const { context, image } = this;
-    switch (this.below(15)) {
+    switch (this.below(this.reportsDisks ? 18 : 15)) {
+      case 15:
+      case 16:
+      case 17: {
+        const condition = (["online", "full", "offline"] as const)[this.below(3)] ?? "online";
+        if (topic === undefined || image.broker(nodeId(id))?.fenced !== false) return;
+        return this.commit(decideConditions(image, nodeId(id), [{ topicId: topic.id, partition, condition }], context));
+      }
       case 0:
         if (this.below(4) === 0) this.#disks[id] = (this.#disks[id] ?? 0) + 1;
         this.lossy = image.broker(nodeId(id))?.directories.includes(directory(id, this.#disks[id] ?? 0)) === false;

@@ -60,9 +60,10 @@ function bytesOf(image: ClusterImage): Buffer {
   return Buffer.concat([...snapshotBlocks(image)]);
 }
 
-test.each(Array.from({ length: 30 }, (_, i) => i + 1))("commands in any order keep the invariants, seed %i", (seed) => {
+test.each(Array.from({ length: 45 }, (_, i) => i + 1))("commands in any order keep the invariants, seed %i", (seed) => {
   const run = new Run({ "min.insync.replicas": String(1 + (seed % 3)) });
   run.draws = seed * 7919;
+  run.reportsDisks = seed > 30;
   const start = run.image;
   for (let i = 0; i < STEPS; i++) {
     const before = run.image;

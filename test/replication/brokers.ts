@@ -5,7 +5,7 @@
 import { jobs } from "../../src/app/jobs.js";
 import { epoch as toEpoch, nodeId, uuid, type NodeId, type Uuid } from "../../src/base/ids.js";
 import type { Coordination, IsrChange, IsrOutcome } from "../../src/coordination/coordination.js";
-import { openLogDirectory, type LogDirectory } from "../../src/log/directory/log-directory.js";
+import type { LogDirectory } from "../../src/log/directory/log-directory.js";
 import { BROKER_SETTINGS } from "../../src/metadata/broker-settings.js";
 import { ChangeLog } from "../../src/metadata/changes.js";
 import { ClusterImage } from "../../src/metadata/cluster-image.js";
@@ -18,6 +18,7 @@ import { noQuotas } from "../../src/broker/quotas/client-quotas.js";
 import { FetchSessions } from "../../src/broker/fetch/sessions.js";
 import type { ConnectionContext } from "../../src/broker/request-context.js";
 import type { FetchServices } from "../../src/broker/services.js";
+import { openLogDirectories } from "../../src/replication/log-directories.js";
 import { ReplicaManager } from "../../src/replication/replica-manager.js";
 import { decodeRequestHeader, encodeResponseFrame, FrameSplitter } from "../../src/protocol/frame.js";
 import { FetchRequest, FetchResponse } from "../../src/protocol/messages/01-fetch.js";
@@ -72,6 +73,9 @@ class HandCoordination implements Coordination {
   }
   reportLost(partitions: readonly { readonly topicId: Uuid; readonly partition: number }[]): void {
     this.lost.push(...partitions);
+  }
+  reportConditions(): Promise<void> {
+    return Promise.resolve();
   }
   reportEnds(ends: readonly unknown[]): void {
     this.ends.push(...ends);
@@ -166,7 +170,8 @@ export class HandCluster {
     const world: World = machine.start().world({ role: "broker", jobs });
     holdSyncs(world.disk, (path) => this.onSync(number, path));
     const incarnation = world.random.uuid();
-    const directory = await openLogDirectory(world, { path: "data", nodeId: id, clusterId: "cluster" });
+    const directories = await openLogDirectories(world, { paths: ["data"], nodeId: id, clusterId: "cluster" });
+    const directory = directories.online[0] as LogDirectory;
     const coordination = new HandCoordination(this, id);
     const settings = {
       number: (name: string) => this.settings.get(name) ?? Number(DEFAULTS.get(name)),
@@ -176,6 +181,7 @@ export class HandCluster {
       nodeId: id,
       incarnation,
       coordination,
+      directories,
       directory,
       settings,
       defaults: { brokerId: null, given: () => null },

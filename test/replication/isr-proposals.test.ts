@@ -49,7 +49,10 @@ class Bench {
     } as unknown as World; // what proposals use of it
     const coordination = {
       brokerEpoch: 1n,
-      image: { broker: (id: NodeId) => ({ epoch: this.epochOf(id), fenced: this.fenced.has(id), stopping: false }) },
+      image: {
+        topicById: () => null,
+        broker: (id: NodeId) => ({ epoch: this.epochOf(id), fenced: this.fenced.has(id), stopping: false }),
+      },
       alterIsr: (changes: readonly IsrChange[]) =>
         new Promise<readonly IsrOutcome[]>((answer) => this.calls.push({ changes, answer })),
     } as unknown as Coordination;

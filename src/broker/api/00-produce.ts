@@ -1,6 +1,7 @@
 /**
  * Produce, versions 3-13: appends record batches to partitions.
  *
+ *   v4  KAFKA_STORAGE_ERROR
  *   v5  the response has the log start offset
  *   v7  zstd (KIP-110)
  *   v8  errors of single records (KIP-467)
@@ -24,6 +25,7 @@ import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { HandlerResult } from "../services.js";
 
+const STORAGE_ERROR_SINCE = 4;
 const ZSTD_SINCE = 7;
 const ABORTABLE_SINCE = 11;
 const ADDS_PARTITIONS_SINCE = 12;
@@ -101,7 +103,9 @@ function responseOf(
     let entry = byTopic.get(key);
     if (entry === undefined) byTopic.set(key, (entry = { name, topicId, partitionResponses: [] }));
     for (const { index } of partitionData)
-      entry.partitionResponses.push(partitionResponse(index, outcomes[at++] ?? failed("UNKNOWN_SERVER_ERROR")));
+      entry.partitionResponses.push(
+        partitionResponse(index, outcomes[at++] ?? failed("UNKNOWN_SERVER_ERROR"), context.version),
+      );
   }
   const leaders = outcomes.flatMap(({ currentLeader }) => (currentLeader === null ? [] : [currentLeader.id]));
   const responses = [...byTopic.values()];
@@ -109,11 +113,12 @@ function responseOf(
   return { body: { responses, nodeEndpoints: leaderEndpoints(image, leaders, context.connection) } };
 }
 
-function partitionResponse(index: number, outcome: ProduceOutcome) {
+function partitionResponse(index: number, outcome: ProduceOutcome, version: number) {
   const { currentLeader } = outcome;
+  const isUnknown = outcome.error === "KAFKA_STORAGE_ERROR" && version < STORAGE_ERROR_SINCE; // and would not be retried
   return {
     index,
-    errorCode: errorCode(outcome.error),
+    errorCode: errorCode(isUnknown ? "NOT_LEADER_OR_FOLLOWER" : outcome.error),
     baseOffset: BigInt(outcome.baseOffset),
     logAppendTimeMs: BigInt(outcome.appendTimeMs),
     logStartOffset: BigInt(outcome.logStart),

@@ -3,6 +3,7 @@ import { NO_UUID, type NodeId } from "../../base/ids.js";
 import type { BrokerRegistration, TopicIdPartition } from "../coordination.js";
 import type { BrokerState, ClusterImage } from "../../metadata/cluster-image.js";
 import { replay } from "../../metadata/replay.js";
+import { isConditionId } from "../../metadata/replica-condition.js";
 import { isInternalTopic } from "../../metadata/topic-name.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import type { ErrorName } from "../../protocol/errors.js";
@@ -113,7 +114,7 @@ export function decideRegister(
     records.push(...block.records);
   }
   const wiped = old !== null && !isSameDisk(old, ask);
-  if (wiped || ask.lost.length > 0) {
+  if (wiped || ask.lost.length > 0 || hasConditions(image)) {
     const left = limit - rowCount(records);
     const from = at.phase === "loss" ? at.cursor : START;
     if (left === 0) return { records, reply: { ok: true, again: { phase: "loss", cursor: from } } };
@@ -139,27 +140,36 @@ export function decideRegister(
   return { records, reply: { ok: true, again: null } };
 }
 
+/** Has a replica of this cluster ever been reported as full or offline? */
+function hasConditions(image: ClusterImage): boolean {
+  return image.directories.ids.some(isConditionId);
+}
+
 function rowCount(records: readonly MetadataRecord[]): number {
   return records.reduce((sum, record) => sum + (record.kind === "partitions-changed" ? record.rows.length : 0), 0);
 }
 
 /**
  * A new disk leaves every ISR and ELR, and so does each partition whose recovery lost something. Where no replica is left eligible the partition waits until all replicas
- * have reported their log ends (elections.ts): the first to return may have less than another.
+ * have reported their log ends (elections.ts): the first to return may have less than another. What the broker has reported of its disks ends too: it may run
+ * an older build now, which would never take that back.
  */
 function lossBlock(image: ClusterImage, ask: Registering, wiped: boolean, turn: Turn, context: DecideContext): Block {
   const id = ask.nodeId;
   const lost = new Set(ask.lost.map((one) => `${one.topicId}/${one.partition}`));
   const [directory = NO_UUID] = ask.directories;
+  const all = wiped || hasConditions(image);
   return changeBlock(
     image,
-    { broker: id, wanted: (row) => row.holds && (wiped || row.inIsr || row.inElr), ...turn },
+    { broker: id, wanted: (row) => row.holds && (all || row.inIsr || row.inElr), ...turn },
     context,
     (p, rules) => {
-      if (!wiped && !lost.has(`${p.topicId}/${p.index}`)) return null;
-      const renamed = p.directories.map((old, i) => (wiped && p.replicas[i] === id ? directory : old));
+      const isLost = wiped || lost.has(`${p.topicId}/${p.index}`);
+      const renamed = p.directories.map((old, i) =>
+        p.replicas[i] === id && (wiped || isConditionId(old)) ? directory : old,
+      );
       const directories = same(renamed, p.directories) ? {} : { directories: renamed };
-      if (!p.isr.includes(id) && !p.elr.includes(id))
+      if (!isLost || (!p.isr.includes(id) && !p.elr.includes(id)))
         return changed(p, { isr: p.isr, elr: p.elr, leader: p.leader, ...directories });
       const isr = p.isr.filter((one) => one !== id);
       const elr = p.elr.filter((one) => one !== id);

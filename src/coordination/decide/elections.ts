@@ -5,6 +5,7 @@ import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { PartitionImage } from "../../metadata/image.js";
 import type { RowFacts } from "../../metadata/partition-columns.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
+import { conditionOf } from "../../metadata/replica-condition.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
 import { changed, changeEach, elected, topicRules } from "./partition-change.js";
 
@@ -67,6 +68,7 @@ function toPreferred(
   const [preferred] = p.replicas;
   if (preferred === undefined || p.leader === preferred) return "ELECTION_NOT_NEEDED";
   if (!p.isr.includes(preferred) || !isAlive(image, preferred)) return "PREFERRED_LEADER_NOT_AVAILABLE";
+  if (conditionOf(p, preferred) !== "online") return "PREFERRED_LEADER_NOT_AVAILABLE";
   return changed(p, { isr: p.isr, elr: p.elr, leader: preferred }) ?? "ELECTION_NOT_NEEDED";
 }
 

@@ -4,6 +4,7 @@ import type { IsrChange, IsrOutcome } from "../coordination.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { PartitionImage } from "../../metadata/image.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
+import { conditionOf } from "../../metadata/replica-condition.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
 import { changed, eligibleBeside, elected, topicRules, withoutMember, type TopicRules } from "./partition-change.js";
 import { finished } from "./reassign.js";
@@ -47,6 +48,7 @@ export function decideIsr(
       return p.isr.includes(id) ? sameIncarnation || brokerEpoch === -1n : sameIncarnation && isAlive(image, id);
     });
     if (!eligible) return refuse("INELIGIBLE_REPLICA");
+    if (isr.some((id) => !p.isr.includes(id) && conditionOf(p, id) !== "online")) return refuse("INELIGIBLE_REPLICA");
     const rules = topicRules(image, topic.name, context);
     const ordered = p.replicas.filter((id) => isr.includes(id));
     const row = changed(p, {

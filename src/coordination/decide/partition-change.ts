@@ -4,6 +4,7 @@ import type { ClusterImage } from "../../metadata/cluster-image.js";
 import { replicationFactor, type PartitionImage } from "../../metadata/image.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
 import type { RowFacts } from "../../metadata/partition-columns.js";
+import { conditionOf } from "../../metadata/replica-condition.js";
 import { effectiveMinIsr, topicSettingText } from "../../metadata/topic-settings.js";
 import type { DecideContext } from "./context.js";
 
@@ -57,13 +58,14 @@ export interface LeaderRules {
   readonly unclean: boolean;
 }
 
-/** The next leader, with its ISR and ELR: a replica of the ISR first, then of the ELR; no other one, unless an unclean election is asked for. */
+/** The next leader, with its ISR and ELR: a replica of the ISR first, then of the ELR; no other one, unless an unclean election is asked for. Never one whose disk has failed. */
 export function elected(
   p: PartitionImage,
   isr: readonly NodeId[],
   elr: readonly NodeId[],
-  rules: LeaderRules,
+  given: LeaderRules,
 ): NextPartition {
+  const rules = { ...given, alive: (id: NodeId) => given.alive(id) && conditionOf(p, id) !== "offline" };
   if (p.leader !== null && isr.includes(p.leader) && rules.alive(p.leader)) return { isr, elr, leader: p.leader };
   const fromIsr = p.replicas.find((id) => isr.includes(id) && rules.alive(id));
   if (fromIsr !== undefined) return { isr, elr, leader: fromIsr };

@@ -125,10 +125,11 @@ export class ReplicaCompaction {
     const { world } = this;
     const sinceMs = world.clock.nowMs();
     const limits = this.#limits(replica, await this.#replicatedBelow(replica));
-    const report = await replica.log.compaction.run(limits, {
+    const pass = replica.log.compaction.run(limits, {
       keysMaxBytes: this.parts.settings.number("log.cleaner.dedupe.buffer.size"),
       pace: (bytes) => this.#pace(bytes),
     });
+    const report = await this.parts.directories.attend(replica.log, pass);
     if (report === null) return false;
     const { topic, partition, key } = replica;
     this.lastEndedMs = world.clock.nowMs();

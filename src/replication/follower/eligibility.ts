@@ -1,7 +1,8 @@
-/** What the metadata says of a replica on this broker. It is checked before a replica deletes records. */
+/** What the metadata says of a replica on this broker. It is checked before a replica deletes records, or takes some from its reserve. */
 import type { Coordination } from "../../coordination/coordination.js";
 import type { NodeId } from "../../base/ids.js";
 import type { PartitionLog } from "../../log/partition-log.js";
+import { hasReserve, hasRoom } from "../disks/room-rules.js";
 
 type Which = Pick<PartitionLog, "topicId" | "partition">;
 
@@ -9,6 +10,12 @@ type Which = Pick<PartitionLog, "topicId" | "partition">;
 export function isElectable({ image }: Coordination, self: NodeId, { topicId, partition }: Which): boolean {
   const known = image.topicById(topicId)?.partition(partition);
   return known?.isr.includes(self) === true || known?.elr.includes(self) === true;
+}
+
+/** Does it append what it fetches? Without room only while it is in the ISR, where producers wait for it: the controller takes it out soon. */
+export function takesRecords({ image }: Coordination, self: NodeId, log: PartitionLog): boolean {
+  if (hasRoom(log)) return true;
+  return hasReserve(log) && image.topicById(log.topicId)?.partition(log.partition)?.isr.includes(self) === true;
 }
 
 /** The partition's latest leader epoch. Infinity until the metadata includes our registration: only then does it include every epoch in which an earlier process on this broker has led. */

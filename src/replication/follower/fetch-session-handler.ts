@@ -7,6 +7,7 @@ import type { NodeId } from "../../base/ids.js";
 import type { Coordination } from "../../coordination/coordination.js";
 import type { World } from "../../world/world.js";
 import type { Replica } from "../replica.js";
+import { takesRecords } from "./eligibility.js";
 import type { FollowerFetch, Listed } from "./fetch-messages.js";
 import type { FollowedPartition } from "./followed-partition.js";
 import type { FollowerThrottle } from "../throttle.js";
@@ -111,7 +112,7 @@ export class FetchSessionHandler {
       this.#changed.delete(one);
       if (next.do === "nothing") continue;
       const { key, log } = one.replica;
-      const maxBytes = Math.min(next.maxBytes, partitionMaxBytes);
+      const maxBytes = takesRecords(coordination, nodeId, log) ? Math.min(next.maxBytes, partitionMaxBytes) : 0; // it still needs the leader's log start
       if (next.maxBytes < Infinity) throttledLeft -= maxBytes;
       this.#sent.set(key, next.at);
       listed.push({ topicId: log.topicId, partition: log.partition, at: next.at, maxBytes });

@@ -10,16 +10,18 @@ import { BufferPool } from "../../base/buffer-pool.js";
 import { backoffMs } from "../../base/backoff.js";
 import { boundedDelayMs } from "../../base/bounded-delay.js";
 import type { NodeId } from "../../base/ids.js";
+import { isPromise } from "../../base/realm.js";
 import { ProtocolError } from "../../protocol/frame.js";
 import type { Timer } from "../../world/clock.js";
 import { NetworkFault } from "../../world/network.js";
+import type { LogDirectories } from "../log-directories.js";
 import type { ReplicaSignal } from "../replica-signal.js";
 import type { Replica } from "../replica.js";
 import type { FetchReply, PartitionReply } from "./fetch-messages.js";
 import { FetchSessionHandler, type FetchSessionParts } from "./fetch-session-handler.js";
 import { FollowedPartition } from "./followed-partition.js";
-import { UNCOUNTED, UNREADY_WAIT_MS } from "./next-fetch.js";
-import { processPartitionReply } from "./process-partition-reply.js";
+import { UNCOUNTED, UNREADY_WAIT_MS, type FetchPosition } from "./next-fetch.js";
+import { processPartitionReply, type Processed } from "./process-partition-reply.js";
 import { ConnectionLost, ReplicaClient, type PeerTls } from "./replica-client.js";
 
 const REDIAL = { firstMs: 10, maxMs: 500 };
@@ -43,6 +45,7 @@ export interface FetcherParts extends FetchSessionParts {
   readonly listener: string;
   readonly tls?: PeerTls;
   readonly signal: ReplicaSignal;
+  readonly directories: Pick<LogDirectories, "absorbs" | "attend">;
 }
 
 export class Fetcher {
@@ -232,7 +235,7 @@ export class Fetcher {
 
   /** Appends everything; the syncs run together. @returns what the next fetch waits for; null for nothing */
   #process(reply: FetchReply): Promise<void> | null {
-    const pending: Promise<void>[] = [];
+    const pending: Promise<unknown>[] = [];
     for (const one of reply.partitions) {
       const wait = this.#processOne(one);
       if (wait !== null) pending.push(wait);
@@ -244,7 +247,7 @@ export class Fetcher {
     return pending.length === 0 ? null : this.#syncedSoon(Promise.all(pending));
   }
 
-  #processOne(reply: PartitionReply): Promise<void> | null {
+  #processOne(reply: PartitionReply): Promise<unknown> | null {
     const { key } = reply;
     const one = this.#partitions.get(key);
     const sent = this.#session.sentPosition(key);
@@ -266,7 +269,7 @@ export class Fetcher {
       this.#session.listAgain(key);
       return null;
     }
-    const processed = processPartitionReply(this.parts, one, reply, sent);
+    const processed = this.#apply(one, reply, sent);
     if (processed === "delay") {
       one.onRejected(this.parts.world.logger, this.leader, reply.error);
       one.delay(this.parts.world.clock.nowMs());
@@ -274,8 +277,22 @@ export class Fetcher {
       return null;
     }
     one.onAccepted();
+    if (one.hasDropped) this.#session.forget(key);
     if (replica.busy) this.#session.listAgain(key); // its log is being truncated: it is listed again afterwards, even at the same offset
     return processed;
+  }
+
+  #apply(one: FollowedPartition, reply: PartitionReply, sent: FetchPosition): Processed {
+    const { directories } = this.parts;
+    const { log } = one.replica;
+    one.hasDropped = false;
+    try {
+      const processed = processPartitionReply(this.parts, one, reply, sent);
+      return isPromise(processed) ? directories.attend(log, processed) : processed;
+    } catch (error) {
+      if (!directories.absorbs(log, error)) throw error;
+      return null; // it is unfollowed at the end of this tick
+    }
   }
 
   #syncedSoon(synced: Promise<unknown>): Promise<void> {

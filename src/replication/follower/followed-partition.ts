@@ -8,6 +8,8 @@ import type { Replica } from "../replica.js";
 const DELAY_MS = 50;
 /** The delay after a first rejection: a new leader may learn of its election a moment later than its followers. */
 const FIRST_DELAY_MS = 5;
+/** How often a replica without room asks for the leader's log start. It is followed anew as soon as there is room. */
+const NO_ROOM_DELAY_MS = 500;
 /** A warning is logged after so many rejections in a row, which take about a second. */
 const REJECTIONS_PER_WARNING = 20;
 
@@ -16,6 +18,8 @@ export class FollowedPartition {
   delayedUntilMs = -Infinity;
   /** Since when it cannot be fetched: its log is not synced to the end, or is being truncated. Null while it can. */
   unreadySinceMs: number | null = null;
+  /** The records of the last response were not appended, for lack of room. */
+  hasDropped = false;
   #rejections = 0;
   #syncing: { readonly end: number; readonly done: () => void } | null = null;
   readonly #unsubscribe: () => void;
@@ -41,6 +45,12 @@ export class FollowedPartition {
   delay(nowMs: number): void {
     const forMs = this.#rejections === 0 ? DELAY_MS : Math.min(DELAY_MS, FIRST_DELAY_MS * 2 ** (this.#rejections - 1));
     this.delayedUntilMs = nowMs + forMs;
+  }
+
+  /** Records came, and were dropped. */
+  waitForRoom(nowMs: number): void {
+    this.delayedUntilMs = nowMs + NO_ROOM_DELAY_MS;
+    this.hasDropped = true;
   }
 
   /** Resolves when everything below `end` is synced, or the partition is no longer followed. */

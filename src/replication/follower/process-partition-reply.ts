@@ -3,7 +3,7 @@ import { epoch as toEpoch, offset as toOffset } from "../../base/ids.js";
 import { LogError } from "../../log/partition-log.js";
 import type { Replica } from "../replica.js";
 import { startWithinBatch } from "./start-within-batch.js";
-import { isElectable, newestLeaderEpoch } from "./eligibility.js";
+import { isElectable, newestLeaderEpoch, takesRecords } from "./eligibility.js";
 import type { PartitionReply } from "./fetch-messages.js";
 import type { FetchSessionParts } from "./fetch-session-handler.js";
 import type { FollowedPartition } from "./followed-partition.js";
@@ -11,7 +11,7 @@ import { onReply, type FollowerLog } from "./follower-steps.js";
 import type { FetchPosition } from "./next-fetch.js";
 
 /** What the next fetch waits for: a sync, a truncation, or nothing. "delay" leaves the partition out of fetches for a while. */
-export type Processed = Promise<void> | "delay" | null;
+export type Processed = Promise<unknown> | "delay" | null;
 
 /** @param sent the position that the fetch named */
 export function processPartitionReply(
@@ -52,7 +52,7 @@ export function processPartitionReply(
 }
 
 function append(
-  { world, throttle }: FetchSessionParts,
+  { world, throttle, coordination, nodeId }: FetchSessionParts,
   one: FollowedPartition,
   { records, highWatermark, logStart }: PartitionReply,
   sent: FetchPosition,
@@ -60,7 +60,9 @@ function append(
   const { replica } = one;
   const { log } = replica;
   let synced: Promise<void> | null = null;
-  if (records !== null && records.length > 0) {
+  const hasRecords = records !== null && records.length > 0;
+  if (hasRecords && !takesRecords(coordination, nodeId, log)) one.waitForRoom(world.clock.nowMs());
+  else if (hasRecords) {
     throttle.recordFetched(replica, records.length);
     try {
       log.appendAsFollower(records, { fetchEpoch: toEpoch(sent.epoch), highWatermark, nowMs: world.clock.wallMs() });

@@ -1,11 +1,15 @@
 /** Appends produced batches: rejects, validates, appends, and waits until they are replicated as `acks` requires (docs/guarantees.md). */
 import { isPromise } from "../../base/realm.js";
+import type { MetadataImage } from "../../metadata/image.js";
+import { conditionOf } from "../../metadata/replica-condition.js";
 import { isInternalTopic } from "../../metadata/topic-name.js";
 import type { ErrorName } from "../../protocol/errors.js";
 import { isExpensive, validateProduce, type ProduceRules, type Validated } from "../../records/validate.js";
 import { validateBatch } from "../../records/validate-job.js";
 import type { World } from "../../world/world.js";
+import { fullBroker, noRoom } from "../disks/room-rules.js";
 import type { FoundLeader, LocalReplicas } from "../local-replicas.js";
+import type { ReplicaManagerParts } from "../replica-manager.js";
 import type { Replica } from "../replica.js";
 import type { ProduceItem, ProduceOptions, ProduceOutcome } from "../replicas.js";
 import { isFailure } from "../traffic.js";
@@ -55,6 +59,7 @@ export class Appender {
     readonly waiting: Purgatory,
     readonly gate: TransactionGate,
     readonly signal: ReplicaSignal,
+    readonly parts: Pick<ReplicaManagerParts, "directories" | "coordination">,
   ) {
     this.#refused = new RefusedSequences(world.clock);
   }
@@ -145,7 +150,13 @@ export class Appender {
       return refused(current.error, null, [], current.currentLeader);
     }
     const { traffic, topicId } = current.replica;
-    const pending = this.#appendTo(current.replica, item, options, { checked, admission });
+    let pending: Pending;
+    try {
+      pending = this.#appendTo(current.replica, item, options, { checked, admission });
+    } catch (error) {
+      if (!this.parts.directories.absorbs(current.replica.log, error)) throw error;
+      pending = refused("KAFKA_STORAGE_ERROR", "the disk of this partition has failed");
+    }
     this.#refused.settle(item, topicId, pending.outcome.error);
     traffic.produceRequests++;
     if (isFailure(pending.outcome.error)) traffic.failedProduceRequests++;
@@ -161,7 +172,7 @@ export class Appender {
     const { role, traffic } = replica;
     if (role.name !== "leader") return refused("NOT_LEADER_OR_FOLLOWER", null, [], null);
     const refusal = refusedOutright(replica, options);
-    if (refusal !== null) return refusal;
+    if (refusal !== null) return explained(refusal, replica, this.parts.coordination.image);
     if (!admission.ok) return refused(admission.error, admission.message);
     if (item.records === null) return refused("INVALID_RECORD", "the request has no records");
 
@@ -228,15 +239,30 @@ function isHeavyBatch({ item: { records }, leader }: Batch): boolean {
 }
 
 /** Refusals that do not depend on the batch. */
-function refusedOutright({ role, topic }: Replica, options: ProduceOptions): Pending | null {
+function refusedOutright(replica: Replica, options: ProduceOptions): Pending | null {
+  const { role, topic } = replica;
   if (!options.internalTopics && isInternalTopic(topic))
     return refused("INVALID_TOPIC_EXCEPTION", `${topic} is an internal topic: only coordinators write to it`);
+  const full = fullBroker(replica);
+  if (full !== null) return refused("KAFKA_STORAGE_ERROR", noRoom(full));
   if (role.name === "leader" && options.acks === -1 && role.view.isr.length < role.view.minIsr)
     return refused(
       "NOT_ENOUGH_REPLICAS",
       `${role.view.isr.length} replicas are in sync, min.insync.replicas is ${role.view.minIsr}`,
     );
   return null;
+}
+
+/** Adds the reason to NOT_ENOUGH_REPLICAS, if that is a follower's disk. */
+function explained(refusal: Pending, { topicId, partition }: Replica, image: MetadataImage): Pending {
+  const { error, message } = refusal.outcome;
+  const p = error === "NOT_ENOUGH_REPLICAS" ? image.topicById(topicId)?.partition(partition) : null;
+  const id = p?.replicas.find((one) => conditionOf(p, one) !== "online");
+  if (p === null || p === undefined || id === undefined) return refusal;
+  return refused(
+    error,
+    `${message}: ${conditionOf(p, id) === "full" ? noRoom(id) : `a disk of broker ${id} has failed`}`,
+  );
 }
 
 /** Refused, or written to its file: the log no longer uses the request's bytes. */

@@ -5,6 +5,7 @@
 import { offset as toOffset, type NodeId } from "../../base/ids.js";
 import type { Coordination } from "../../coordination/coordination.js";
 import type { MetadataImage } from "../../metadata/image.js";
+import { conditionOf } from "../../metadata/replica-condition.js";
 import type { ErrorName } from "../../protocol/errors.js";
 import type { FoundLeader } from "../local-replicas.js";
 import type { Replica } from "../replica.js";
@@ -57,8 +58,9 @@ function lowWatermark(replica: Replica, image: MetadataImage): number {
   if (replica.role.name !== "leader") return -1;
   let low: number = replica.log.durableStart;
   const state = image.topicById(replica.topicId)?.partition(replica.partition);
-  const counts = (id: NodeId) =>
-    image.broker(id)?.fenced === false || state?.isr.includes(id) === true || state?.elr.includes(id) === true;
+  const isAlive = (id: NodeId) =>
+    image.broker(id)?.fenced === false && !(state && conditionOf(state, id) === "offline");
+  const counts = (id: NodeId) => isAlive(id) || state?.isr.includes(id) === true || state?.elr.includes(id) === true;
   for (const [id, follower] of replica.role.view.followers) if (counts(id)) low = Math.min(low, follower.logStart);
   return low;
 }

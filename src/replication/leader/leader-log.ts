@@ -7,8 +7,11 @@ import {
   type TransactionEnd,
   type VerificationGuard,
 } from "../../log/partition-log.js";
+import { isInternalTopic } from "../../metadata/topic-name.js";
 import type { World } from "../../world/world.js";
 import { isCorruption, onCorruption, readIntact } from "./corruption.js";
+import { hasReserve } from "../disks/room-rules.js";
+import type { LogDirectories } from "../log-directories.js";
 import type { Replica } from "../replica.js";
 import type { LeaderLogAppend, Outcome } from "../replicas.js";
 import type { Purgatory } from "../purgatory.js";
@@ -25,6 +28,7 @@ export class LedPartitionLog {
     readonly epoch: Epoch,
     readonly waiting: Purgatory,
     readonly verifier: TransactionVerifier,
+    readonly directories: Pick<LogDirectories, "absorbs">,
   ) {}
 
   get start(): Offset {
@@ -57,6 +61,8 @@ export class LedPartitionLog {
       const read = await readIntact(this.world, this.replica, plan, { from: at, sendsFiles: false });
       if (typeof read !== "string") return read;
     } catch (error) {
+      if (this.directories.absorbs(log, error))
+        throw new LogError("corrupt-batch", `the disk of ${log.key} has failed`, at);
       if (!isCorruption(error)) throw error;
       onCorruption(this.world, this.replica, error, at);
     }
@@ -87,7 +93,15 @@ export class LedPartitionLog {
     const { role, log } = this.replica;
     if (role.name !== "leader" || role.view.epoch !== this.epoch) return { ok: false, error: "NOT_LEADER_OR_FOLLOWER" };
     if (role.view.isr.length < role.view.minIsr) return { ok: false, error: "NOT_ENOUGH_REPLICAS" };
-    const result = append(log, this.world.clock.wallMs());
+    if (!hasReserve(log) || (this.replica.fullFollower !== null && isInternalTopic(log.topic)))
+      return { ok: false, error: "KAFKA_STORAGE_ERROR" };
+    let result: AppendResult;
+    try {
+      result = append(log, this.world.clock.wallMs());
+    } catch (error) {
+      if (!this.directories.absorbs(log, error)) throw error;
+      return { ok: false, error: "KAFKA_STORAGE_ERROR" };
+    }
     if (!result.ok) return { ok: false, error: result.error };
     if (this.replica.rules.durable) log.requestSync();
     this.replica.notifyMoved();

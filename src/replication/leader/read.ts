@@ -5,9 +5,10 @@ import { Coalesced } from "../../base/coalesced.js";
 import { isPromise } from "../../base/realm.js";
 import { LogError, type LentBytes, type ReadPlan } from "../../log/partition-log.js";
 import type { World } from "../../world/world.js";
-import { isCorruption, onCorruption, readIntact } from "./corruption.js";
+import { isCorruption, onCorruption, readIntact, type Read } from "./corruption.js";
 import { isCatchingUp, onFollowerFetch, divergence, type Divergence } from "./leader-view.js";
 import type { LocalReplicas } from "../local-replicas.js";
+import type { LogDirectories } from "../log-directories.js";
 import type { Replica } from "../replica.js";
 import type { FetchOutcome, FetchedPartition, FetchItem, FetchOptions } from "../replicas.js";
 import type { Throttle } from "../throttle.js";
@@ -47,6 +48,7 @@ export class Reader {
     confirm: () => Promise<boolean>,
     readonly throttle: Throttle,
     readonly registeredEpoch: (broker: NodeId) => bigint | null,
+    readonly directories: Pick<LogDirectories, "absorbs">,
   ) {
     this.#confirmed = new Coalesced(confirm);
   }
@@ -178,9 +180,24 @@ export class Reader {
     } catch (error) {
       if (error instanceof LogError && error.code === "offset-out-of-range")
         return failed("OFFSET_OUT_OF_RANGE", null, { replica });
-      if (!isCorruption(error)) throw error;
+      if (!isCorruption(error)) return failed(this.#diskError(replica, error), null);
       return failed(onCorruption(this.world, replica, error, toOffset(from)), null);
     }
+  }
+
+  #readRecords(replica: Replica, plan: ReadPlan, options: Parameters<typeof readIntact>[3]): Read | Promise<Read> {
+    try {
+      const read = readIntact(this.world, replica, plan, options);
+      return isPromise(read) ? read.catch((error: unknown) => this.#diskError(replica, error)) : read;
+    } catch (error) {
+      return this.#diskError(replica, error);
+    }
+  }
+
+  /** @throws the error, unless the broker goes on without this replica's disk */
+  #diskError({ log }: Replica, error: unknown): "KAFKA_STORAGE_ERROR" {
+    if (!this.directories.absorbs(log, error)) throw error;
+    return "KAFKA_STORAGE_ERROR";
   }
 
   /** All reads begin in this turn. A failed read is an error of its partition alone. */
@@ -192,7 +209,7 @@ export class Reader {
     const reads = initial.map((lookup, i) =>
       lookup.plan === null || lookup.plan.bytes === 0 || lookup.replica === null
         ? null
-        : readIntact(this.world, lookup.replica, lookup.plan, {
+        : this.#readRecords(lookup.replica, lookup.plan, {
             from: toOffset(Number(items[i]?.fetchOffset)),
             sendsFiles: options.sendsFiles === true,
           }),

@@ -1,0 +1,37 @@
+/**
+ * The replicas whose logs are on a failed disk. They are not created again on another one, which would fill it, until the disk is replaced. Then each is reported as lost, and gets
+ * a new log once the controller has taken note: the registration that reports it has a new broker epoch, so no leader takes the empty log for the old one (KIP-903).
+ */
+import type { NodeId } from "../../base/ids.js";
+import type { TopicIdPartition } from "../../coordination/coordination.js";
+import { waitsForEnds } from "../../coordination/decide/elections.js";
+import type { PartitionImage } from "../../metadata/image.js";
+
+export interface OfflineReplica extends TopicIdPartition {
+  /** Directories that may have its log, and are not replaced yet. Several, if they have failed before their logs were listed. */
+  paths: readonly string[];
+  /** The directory that has replaced the last of them. */
+  replacement: string | null;
+  /** The broker epoch in which it was reported as lost. */
+  reportedIn: bigint | null;
+}
+
+export type OfflineStep = "wait" | "report-lost" | "create";
+
+/**
+ * What to do next for such a replica. The last copy of a partition is not reported as lost because its disk was replaced: that needs `kontiki topics give-up`, or a restart.
+ *
+ * @param brokerEpoch of this broker's registration; null while the image does not show it
+ */
+export function nextStep(
+  one: OfflineReplica,
+  p: PartitionImage,
+  self: NodeId,
+  brokerEpoch: bigint | null,
+): OfflineStep {
+  const isGivenUp = p.replicas.length === 1 && waitsForEnds(p); // then any disk will do
+  if (brokerEpoch === null || (one.replacement === null && !isGivenUp)) return "wait";
+  if (one.reportedIn === null)
+    return (p.leader !== null && p.leader !== self) || waitsForEnds(p) ? "report-lost" : "wait";
+  return brokerEpoch === one.reportedIn || p.isr.includes(self) || p.elr.includes(self) ? "wait" : "create";
+}

@@ -1,0 +1,112 @@
+/** One disk of a broker fails, and is repaired or replaced. */
+import { afterEach, expect, test } from "vitest";
+import { nodeId } from "../../../src/base/ids.js";
+import { DiskCluster } from "./stage.js";
+
+let stage: DiskCluster;
+afterEach(async () => {
+  expect(stage.faults).toEqual([]);
+  await stage.end();
+});
+
+/** Disk /b of broker 2 fails under twelve partitions. @returns those that it had */
+async function failed(): Promise<readonly number[]> {
+  stage = await DiskCluster.make(3);
+  await stage.create("t", 12, 3);
+  await stage.write();
+  const lost = stage.held(2, "/b");
+  expect(lost).toHaveLength(6);
+  stage.volume(2, "/b").failed = true;
+  await stage.write();
+  await stage.until("they are offline", () => stage.withCondition(2, "offline").length === lost.length);
+  return lost;
+}
+
+test("its replicas leave the ISR, and the broker goes on with those of its other disk", async () => {
+  const lost = await failed();
+  for (const p of stage.partitions()) expect(p.isr.includes(nodeId(2)), `t-${p.index}`).toBe(!lost.includes(p.index));
+  const preferring = stage.partitions().filter((p) => p.replicas[0] === 2);
+  for (const p of preferring) expect(p.leader === 2).toBe(!lost.includes(p.index));
+  await stage.expectAllRecords();
+
+  await stage.create("later", 4, 3);
+  expect(stage.held(2, "/a", "later")).toHaveLength(4);
+  expect(await stage.replicas(2).describeDirectories()).toMatchObject([
+    { path: "/a", failure: null },
+    { path: "/b", failure: expect.stringContaining("failed") as string, replicas: [] },
+  ]);
+});
+
+test("an empty disk in its place is filled again; the old one is refused", async () => {
+  const lost = await failed();
+  expect(await stage.replicas(2).replaceDirectory("/b")).toMatchObject({ error: "KAFKA_STORAGE_ERROR" });
+  expect(await stage.replicas(2).replaceDirectory("/a")).toMatchObject({ error: "INVALID_REQUEST" });
+  expect(await stage.replicas(2).replaceDirectory("/c")).toMatchObject({ error: "LOG_DIR_NOT_FOUND" });
+  stage.volume(2, "/b").failed = false;
+  expect(await stage.replicas(2).replaceDirectory("/b")).toMatchObject({
+    message: expect.stringContaining("not empty") as string,
+  });
+
+  stage.cluster.node(2).machine.disk.replaceVolume("/b");
+  expect(await stage.replicas(2).replaceDirectory("/b/")).toMatchObject({ replicas: { length: 6 }, leaderless: [] });
+  await stage.inSync();
+  expect(stage.held(2, "/b")).toEqual(lost);
+  for (const { partition, log } of stage.replicas(2).held)
+    expect(log.durableEnd).toBe([...stage.replicas(1).held].find((one) => one.partition === partition)?.log.end);
+  await stage.write();
+  await stage.expectAllRecords();
+});
+
+test("a node starts without it, does not move its replicas to the other disk, and takes it back when it is repaired", async () => {
+  const lost = await failed();
+  await stage.restart(2);
+  await stage.write();
+  expect(stage.withCondition(2, "offline")).toEqual(lost);
+  expect(stage.held(2, "/a")).toHaveLength(6);
+
+  stage.volume(2, "/b").failed = false;
+  await stage.restart(2);
+  await stage.inSync();
+  expect(stage.held(2, "/b")).toEqual(lost);
+  expect(stage.withCondition(2, "online")).toHaveLength(12);
+  await stage.expectAllRecords();
+});
+
+test("a partition's only copy has no leader until its disk is back; a replacement does not begin it anew", async () => {
+  stage = await DiskCluster.make(1);
+  await stage.create("t", 2, 1);
+  await stage.create("u", 2, 1);
+  await stage.write();
+  const [onA, onB] = [stage.held(1, "/a")[0], stage.held(1, "/b")[0]];
+  const leaders = () => [stage.leaderOf("t", onA ?? -1), stage.leaderOf("t", onB ?? -1)];
+  stage.volume(1, "/b").failed = true;
+  await stage.replicas(1).describeDirectories();
+  await stage.until("it has no leader", () => leaders()[1] === null);
+  expect(leaders()).toEqual([1, null]);
+
+  stage.volume(1, "/b").failed = false;
+  await stage.restart(1);
+  await stage.inSync();
+  await stage.expectAllRecords();
+
+  stage.cluster.node(1).machine.disk.replaceVolume("/b");
+  stage.volume(1, "/b").failed = true;
+  await stage.replicas(1).describeDirectories();
+  await stage.until("it has no leader", () => leaders()[1] === null);
+  stage.volume(1, "/b").failed = false;
+  expect(await stage.replicas(1).replaceDirectory("/b")).toMatchObject({
+    replicas: [],
+    leaderless: expect.arrayContaining([{ topic: "t", partition: onB }]) as unknown,
+  });
+  await stage.sim.sleep(5_000);
+  expect(leaders()).toEqual([1, null]);
+});
+
+test("the last disk that fails ends the node", async () => {
+  stage = await DiskCluster.make(1);
+  stage.cluster.node(1).wanted = false;
+  for (const path of ["/a", "/b"]) stage.volume(1, path).failed = true;
+  void stage.replicas(1).describeDirectories();
+  await stage.until("it has ended", () => !stage.cluster.node(1).isUp);
+  expect(stage.sim.halts.splice(0)[0]?.reason).toBe("all log directories have failed");
+});
