@@ -9,3 +9,8 @@ export function machineMs(): number {
 export function machineMsOf(wallMs: number): number {
   return machineMs() - (Date.now() - wallMs);
 }
+
+/** Milliseconds since 1970, for a command that has no World. */
+export function wallMs(): number {
+  return Date.now();
+}

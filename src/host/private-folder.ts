@@ -82,7 +82,8 @@ export class PrivateFolder {
         if (!key.startsWith(prefix) || key === "lost+found") continue; // at the top of a volume, and only root may read it
         const found = await unlessGone(fs.stat(path.join(this.root, key)));
         if (found?.isDirectory() === true) await visit(`${key}/`);
-        else if (found?.isFile() === true) files.push({ key, bytes: found.size, modifiedMs: Math.floor(found.mtimeMs) });
+        else if (found?.isFile() === true)
+          files.push({ key, bytes: found.size, modifiedMs: Math.floor(found.mtimeMs) });
       }
     };
     await visit(prefix.slice(0, prefix.lastIndexOf("/") + 1));

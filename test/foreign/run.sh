@@ -3,11 +3,13 @@
 # skipped. Those of the first group share three nodes; when these have stopped, Kafka's own dump tool reads what they left on disk. The others start nodes of
 # their own and kill them.
 #
-#   test/foreign/run.sh [client...]     when none is named: kcat librdkafka confluent-js java java-4.4.0 groups tools dump copy-librdkafka control testcontainers image
+#   test/foreign/run.sh [client...]     when none is named: kcat librdkafka confluent-js java java-4.4.0 groups tools dump copy-librdkafka control testcontainers image s3
 #                                       by name only: copy-java copy-kafkajs copy-franz-go copy-sarama streams connect secure control-go
 #                                       migrate-copy migrate-mirror: from Apache Kafka, by `kontiki copy` and by MirrorMaker 2
 #                                       image-compose image-clients image-testcontainers: see image.sh
 #                                       apply: `kontiki apply` and `kontiki export`
+#                                       log-dirs: moves between the folders of log.dirs, by Kafka's tools
+#                                       s3-minio s3-seaweedfs: as s3, which tests backups on MinIO, and slow transfers and long lists too
 #                                       pipeline: Flume in, HBase out
 #                                       secure-CLIENT: kcat java librdkafka kafkajs platformatic franz-go or sarama alone
 #   KONTIKI_FOREIGN_NODES=kafka         asks Apache Kafka the same, to see whether a check is right
@@ -17,7 +19,7 @@ cd "$(dirname "$0")/../.."
 here=test/foreign
 clients=("$@")
 if [ ${#clients[@]} -eq 0 ]; then
-  clients=(kcat librdkafka confluent-js java java-4.4.0 groups tools dump copy-librdkafka control testcontainers image)
+  clients=(kcat librdkafka confluent-js java java-4.4.0 groups tools dump copy-librdkafka control testcontainers image s3)
   export COPY_KILLS=3 # of 5: a coordinator, a leader and the job
 fi
 [ -f dist/main.js ] || { echo "there is no build: npm run build"; exit 1; }
@@ -62,10 +64,12 @@ for client in "${clients[@]}"; do
     migrate-*) words=(migrate.sh "${client#migrate-}"); minutes=15 ;;
     streams | connect) minutes=10 ;;
     image) ;;
+    s3) minutes=10 ;; # the first time its server is fetched
+    s3-*) words=(s3.sh "${client#s3-}"); minutes=10 ;;
     image-*) words=(image.sh "${client#image-}"); minutes=15 ;;
     pipeline) minutes=20 ;; # the first time its jars are fetched
     control-go) words=(control.sh go); minutes=10 ;;
-    apply) minutes=10 ;;
+    apply | log-dirs) minutes=10 ;;
     control | testcontainers) ;;
     *) [ -z "$nodes" ] && start_nodes ;;
   esac

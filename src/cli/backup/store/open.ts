@@ -1,5 +1,5 @@
 /** Opens the store that a command line names. */
-import { absolutePath, homePath } from "../../../host/process.js";
+import { absolutePath, environment, homePath } from "../../../host/process.js";
 import { UsageError } from "../../errors.js";
 import { FolderStore } from "./folder.js";
 import type { StoreOptions } from "./options.js";
@@ -11,8 +11,15 @@ import type { Store } from "./store.js";
  * @param location a folder, or `s3://bucket/prefix`
  * @throws UsageError
  */
-export async function openStore(location: string, _options: StoreOptions = {}): Promise<Store> {
-  if (location.trim() === "" || /^[a-z][a-z\d+.-]+:\//i.test(location))
-    throw new UsageError("the place of a backup must be a folder");
+export async function openStore(location: string, options: StoreOptions = {}): Promise<Store> {
+  if (/^\s*s3:\/\//i.test(location)) {
+    const { openBucket } = await import("./s3/bucket.js");
+    return openBucket(location, options, environment());
+  }
+  // A mistyped URL must not become a folder named `s3:` in a container that is about to end. One letter is a drive.
+  if (location.trim() === "" || /^\s*([a-z][a-z\d+.-]+:[/\\]|s3(:|\/\/))/i.test(location))
+    throw new UsageError(
+      "the place of a backup must be a folder or s3://bucket/prefix; --s3-endpoint names the server",
+    );
   return new FolderStore(absolutePath(homePath(location)));
 }

@@ -2,7 +2,7 @@
  * Where backups are kept: objects with keys, in a folder or in a bucket.
  *
  *   openStore (open.ts) ──▶ folder.ts ──▶ host/private-folder.ts
- *                      └──▶ s3/       ──▶ host/http-client.ts
+ *                      └──▶ s3/bucket.ts ──▶ host/http-client.ts
  *
  * A key is names joined by `/`, none of them empty, `.` or `..`. No key may be the folder of another: `a` and `a/b`.
  * Calls may run at once. A store retries by itself what is worth it, so a StoreError is final.
@@ -59,11 +59,15 @@ const KEY_MAX_BYTES = 1024;
 /** The limit of most file systems. */
 const NAME_MAX_BYTES = 255;
 
+export function isKey(key: string): boolean {
+  const isName = (name: string) =>
+    !/^\.{0,2}$|[\p{Cc}\p{Cs}\\]/u.test(name) && Buffer.byteLength(name) <= NAME_MAX_BYTES;
+  return Buffer.byteLength(key) <= KEY_MAX_BYTES && key.split("/").every(isName);
+}
+
 /** Keys are also read from backups, and must not lead out of the store. @throws StoreError */
 export function checkKey(key: string): void {
-  const isName = (name: string) => !/^\.{0,2}$|[\p{Cc}\p{Cs}\\]/u.test(name) && Buffer.byteLength(name) <= NAME_MAX_BYTES;
-  if (Buffer.byteLength(key) > KEY_MAX_BYTES || !key.split("/").every(isName))
-    throw new StoreError("bad-key", `${JSON.stringify(key)} is not a valid name for a file of a backup`);
+  if (!isKey(key)) throw new StoreError("bad-key", `${JSON.stringify(key)} is not a valid name for a file of a backup`);
 }
 
 /** `get`, by a store's `stream`. */
