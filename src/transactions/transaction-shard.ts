@@ -196,7 +196,7 @@ export class TransactionShard implements CoordinatorShard {
   #writeMarkers(transactionalId: string): void {
     const ended = this.#transactions.get(transactionalId);
     assert(ended !== null && isEnding(ended), "a decision stands until it is completed");
-    const { producerId, producerEpoch, status, epochRises, partitions } = ended;
+    const { producerId, producerEpoch, status, epochRises, partitions, changedMs } = ended;
     const written = this.markers.write(
       {
         transactionalId,
@@ -206,6 +206,7 @@ export class TransactionShard implements CoordinatorShard {
         epochRises,
         partitions,
         coordinatorEpoch: this.log.epoch,
+        decidedMs: changedMs,
       },
       () => this.log.leading,
     );

@@ -3,6 +3,8 @@
  *
  *   v2 the transaction version: from 2 on the marker has the producer's next epoch (KIP-890, KIP-1228)
  *
+ * Our coordinators add the time of their decision in a tagged field, which becomes the timestamp of each marker: a restore to a time then keeps a transaction whole.
+ *
  * Needs CLUSTER_ACTION or ALTER on the cluster, or the session token of another broker. Each partition has its own error, which is NONE once the marker is committed. After a
  * timeout the marker may still be committed later: the sender retries, and a second marker changes nothing.
  */
@@ -33,8 +35,13 @@ export const writeTxnMarkers = handler("WriteTxnMarkers", async (services, reque
     return { partitionIndex, errorCode: errorCode(error) };
   };
   const markers = await Promise.all(
-    request.markers.map(async ({ topics, transactionResult, transactionVersion, ...rest }) => {
-      const end = { ...rest, commit: transactionResult, epochRises: transactionVersion >= EPOCH_RISES_SINCE };
+    request.markers.map(async ({ topics, transactionResult, transactionVersion, decidedMs, ...rest }) => {
+      const end = {
+        ...rest,
+        commit: transactionResult,
+        epochRises: transactionVersion >= EPOCH_RISES_SINCE,
+        ...(sender === "peer" && decidedMs >= 0n && { decidedMs: Number(decidedMs) }),
+      };
       const written = topics.map(async ({ name, partitionIndexes }) => ({
         name,
         partitions: await Promise.all(partitionIndexes.map((partition) => write(name, partition, end))),

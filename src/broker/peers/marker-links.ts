@@ -74,6 +74,7 @@ function requestOf(markers: readonly Marker[]) {
     topics: [...topics].map(([name, partitionIndexes]) => ({ name, partitionIndexes })),
     coordinatorEpoch: end.coordinatorEpoch,
     transactionVersion: end.epochRises ? EPOCH_RISES : CLASSIC,
+    decidedMs: BigInt(end.decidedMs ?? -1),
   }));
 }
 
