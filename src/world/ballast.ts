@@ -6,7 +6,7 @@ import { DiskFault, isFull, type Disk, type DiskFile } from "./disk.js";
 
 export const BALLAST = ".ballast";
 /** It is given up piece by piece, since whoever has filled the disk takes what is left over. */
-const PIECES = 16;
+const PIECES = 64;
 const BLOCK_BYTES = 4096;
 
 export class Ballast {

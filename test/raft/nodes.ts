@@ -25,9 +25,12 @@ export class TextMachine implements StateMachine {
     } else if (entry.payload.length > 0) throw new Error("no payload but of data");
   }
 
-  *snapshot(): IterableIterator<Uint8Array> {
-    const texts = [...this.texts];
-    for (let i = 0; i < texts.length; i += 10) yield Buffer.from(JSON.stringify(texts.slice(i, i + 10)));
+  /** No generator, which would look at the texts only when its first block is asked for. */
+  snapshot(): IterableIterator<Uint8Array> {
+    const blocks: Uint8Array[] = [];
+    for (let i = 0; i < this.texts.length; i += 10)
+      blocks.push(Buffer.from(JSON.stringify(this.texts.slice(i, i + 10))));
+    return blocks.values();
   }
 
   async restore(point: { readonly index: number }, blocks: AsyncIterable<Uint8Array>): Promise<void> {

@@ -1,0 +1,62 @@
+/** A disk that is full from a chosen call on, in the worst way: even renames, removals and writes in place find no room, as where files are copied on write. */
+import { override } from "../src/base/override.js";
+import { DiskFault, type DiskFile } from "../src/world/disk.js";
+import type { World } from "../src/world/world.js";
+
+export class FillingDisk {
+  /** Calls that may need room. */
+  calls = 0;
+  isFull = false;
+  /** The call that found it full first, for messages. */
+  struck: string | null = null;
+
+  constructor(readonly fullAt = Infinity) {}
+
+  /** @param options.removes removals succeed while it is full */
+  around(world: World, { removes } = { removes: true }): World {
+    const { disk } = world;
+    const checked = async (what: string, path: string, call: () => Promise<void>) => {
+      this.#admit(what, path);
+      await call();
+    };
+    return override(world, {
+      disk: override(disk, {
+        open: (path, options) => {
+          if (options?.create === true) this.#admit("create", path);
+          return this.#file(disk.open(path, options));
+        },
+        makeDirectory: (path) => checked("make", path, () => disk.makeDirectory(path)),
+        rename: (from, to) => checked("rename", from, () => disk.rename(from, to)),
+        unlink: (path) => (removes ? disk.unlink(path) : checked("unlink", path, () => disk.unlink(path))),
+        freeBytes: async (path) => (this.isFull ? 0 : disk.freeBytes(path)),
+        space: async (path) => ({ freeBytes: this.isFull ? 0 : await disk.freeBytes(path), totalBytes: 2 ** 30 }),
+      }),
+    });
+  }
+
+  #file(file: DiskFile): DiskFile {
+    return override(file, {
+      writeAt: (position, parts) => {
+        const bytes = Buffer.concat(parts);
+        const isLastOfIt = this.calls + 1 === this.fullAt && position >= file.size();
+        if (isLastOfIt) file.writeAt(position, [bytes.subarray(0, Math.floor(bytes.length * 0.6))]);
+        this.#admit("write", file.path);
+        file.writeAt(position, [bytes]);
+      },
+    });
+  }
+
+  #admit(what: string, path: string): void {
+    if (++this.calls === this.fullAt) {
+      this.isFull = true;
+      this.struck = `call ${this.calls}, ${what} ${path}`;
+    }
+    if (this.isFull) throw new DiskFault("full", path, "ENOSPC");
+  }
+}
+
+/** The calls at which a test strikes: all with FULL_DISK=all, else every `step`th from `first` on. */
+export function strikes(calls: number, first: number, step: number): readonly number[] {
+  const all = Array.from({ length: calls }, (_, i) => i + 1);
+  return process.env["FULL_DISK"] === "all" ? all : all.filter((at) => at % step === first % step);
+}
