@@ -10,6 +10,9 @@ import { dataGate, type PoolWork } from "./thread-pool.js";
 
 export type SyncClass = "raft" | "data";
 
+/** "space": the kernel knows it without the device, so a response does not show that the disk still works. */
+export type DiskWork = PoolWork | "space";
+
 export class DiskTraffic {
   readonly silence = new PendingCalls(() => realNowMs());
   /** Number of syncs. */
@@ -23,18 +26,20 @@ export class DiskTraffic {
   ) {}
 
   /** @param after runs when the work has ended, even if the World has halted meanwhile */
-  run<T>(kind: PoolWork, path: string, work: () => Promise<T>, after: () => void = () => undefined): Promise<T> {
+  run<T>(kind: DiskWork, path: string, work: () => Promise<T>, after: () => void = () => undefined): Promise<T> {
     return this.life.living(async () => {
       this.#running++;
       if (kind === "sync") this.syncs++;
-      this.silence.asked();
+      const silence = kind === "space" ? null : this.silence;
+      silence?.asked();
       try {
-        return await (this.syncClass === "raft" ? work() : dataGate.run(kind, () => this.#whileAlive(work)));
+        if (this.syncClass === "raft") return await work();
+        return await dataGate.run(kind === "space" ? "other" : kind, () => this.#whileAlive(work));
       } catch (error) {
         throw diskFault(error, path);
       } finally {
         this.#running--;
-        this.silence.answered();
+        silence?.answered();
         after();
         this.#settle();
       }

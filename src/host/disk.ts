@@ -9,7 +9,7 @@ import { HostFile } from "./disk-file.js";
 import { lockFile } from "./disk-lock.js";
 import { FileDescriptors } from "./file-descriptors.js";
 import { space } from "./disk-space.js";
-import { DiskTraffic, type SyncClass } from "./disk-traffic.js";
+import { DiskTraffic, type DiskWork, type SyncClass } from "./disk-traffic.js";
 import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "./disk-paths.js";
 import { fileQuirks, retryWhileOpen } from "./file-quirks.js";
 import type { Life } from "./life.js";
@@ -173,7 +173,7 @@ export class HostDisk implements Disk {
   }
 
   space(name: string): Promise<DiskSpace> {
-    return this.#run(name, space);
+    return this.#run(name, space, "space");
   }
 
   bootId(): Promise<string> {
@@ -182,7 +182,7 @@ export class HostDisk implements Disk {
     );
   }
 
-  #run<T>(name: string, work: (full: string) => Promise<T>, kind: "sync" | "other" = "other"): Promise<T> {
+  #run<T>(name: string, work: (full: string) => Promise<T>, kind: DiskWork = "other"): Promise<T> {
     // Waiting for a descriptor takes no thread, and does not count as a hung disk.
     return this.life.living(() => this.#room.soon(() => this.#traffic.run(kind, name, () => work(this.#at(name)))));
   }

@@ -86,7 +86,7 @@ export class LogPipe {
   }
 
   #mayTryAgain(error: unknown): boolean {
-    if (["EAGAIN", "EBUSY"].includes(errorCode(error))) return true;
+    if (["EAGAIN", "EBUSY", "ENOSPC", "EDQUOT"].includes(errorCode(error))) return true; // a file on a full disk is a slow reader
     this.#state = "reader gone";
     this.#queue = [];
     this.#rest = Buffer.alloc(0);

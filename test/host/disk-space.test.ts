@@ -1,6 +1,8 @@
 import { execFileSync } from "node:child_process";
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
+import { DiskTraffic } from "../../src/host/disk-traffic.js";
+import { Life } from "../../src/host/life.js";
 import { blockBytesByDf, blockBytesOf, space } from "../../src/host/disk-space.js";
 
 const EXT4 = 0xef53;
@@ -25,4 +27,13 @@ test.skipIf(process.platform === "win32")("it is what df says", async () => {
   const { freeBytes, totalBytes } = await space(tmpdir());
   expect(Math.abs(totalBytes - Number(totalKib) * 1024)).toBeLessThan(1 << 20);
   expect(Math.abs(freeBytes - Number(freeKib) * 1024)).toBeLessThan(1 << 30); // others write meanwhile
+});
+
+test("a disk whose sync hangs stays silent, however often its room is measured", async () => {
+  const traffic = new DiskTraffic(new Life(() => undefined), "raft");
+  void traffic.run("sync", "a file", () => new Promise(() => undefined));
+  await new Promise((resolve) => setTimeout(resolve, 20));
+  const before = traffic.silence.ms;
+  await traffic.run("space", ".", () => space(tmpdir()));
+  expect(traffic.silence.ms).toBeGreaterThan(Math.max(before, 15));
 });

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { nodeId, offset } from "../../src/base/ids.js";
+import { LogPipe } from "../../src/host/log-pipe.js";
 import { openLogDirectory } from "../../src/log/directory/log-directory.js";
 import { startQuorum } from "../../src/raft/driver.js";
 import { command, sleep, within } from "../chaos/commands.js";
@@ -56,6 +57,20 @@ async function until(what: string, holds: () => boolean): Promise<number> {
   expect(await within(20_000, () => holds() || null, 2), what).toBe(true);
   return Math.round(performance.now() - begunMs);
 }
+
+test("lines of a node whose output goes to the full disk are written when there is room", async (context) => {
+  const path = await mount("tmpfs");
+  if (path === null) return context.skip("tmpfs cannot be mounted here");
+  const file = fs.openSync(join(path, "node.log"), "a");
+  onTestFinished(() => fs.closeSync(file));
+  const pipe = new LogPipe(file);
+  await fill(path);
+  pipe.write("full\n");
+  await sleep(100);
+  fs.rmSync(join(path, "filler"));
+  pipe.write("room\n");
+  await until("both are there", () => fs.readFileSync(join(path, "node.log"), "utf8") === "full\nroom\n");
+});
 
 const CASES = KINDS.flatMap((kind) => ["with", "without"].map((ballast) => ({ kind, ballast })));
 
