@@ -46,8 +46,8 @@ export class LogState {
   /** Number of times that compaction has replaced segments. */
   swaps = 0;
   closed = false;
-  /** Files of segments that left the log, with reads possibly in progress. */
-  readonly leaving = new Set<PooledFile>();
+  /** Open files of no segment: of those that left the log, with reads possibly in progress, and the one that compaction writes. */
+  readonly leaving = new Set<Pick<PooledFile, "retire">>();
   /** Closed without saving: the folder is moved away, and another log may take its name; or there was no room. */
   abandoned = false;
 

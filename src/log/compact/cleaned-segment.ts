@@ -88,11 +88,9 @@ export class CleanedSegment {
     const { disk } = this.services;
     writeSmallFile(disk, this.#path(kind), bytes);
     const file = disk.open(this.#path(kind)); // it may be missing, if the folder was just moved away: that is no failed sync
-    try {
-      await this.#sync(file.path, file.sync());
-    } finally {
-      file.close();
-    }
+    const synced = file.sync();
+    file.close(); // at once: Windows moves no folder with an open file
+    await this.#sync(file.path, synced);
   }
 
   /** A full disk ends the pass. Any other failed sync is final, and halts the process. */

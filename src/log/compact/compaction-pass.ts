@@ -137,6 +137,8 @@ export class CompactionPass {
     await services.room.measure();
     checkRoom(services.room);
     const cleaned = new CleanedSegment(services, files, old[0]?.base ?? 0, state.indexIntervalBytes);
+    const open = { retire: () => cleaned.close() };
+    state.leaving.add(open);
     const goneMarkers = new Set<number>();
     let changed = old.length > 1;
     try {
@@ -160,6 +162,8 @@ export class CompactionPass {
       cleaned.close();
       if (this.#endOf(error) !== null && !state.abandoned) await cleaned.discard();
       throw error;
+    } finally {
+      state.leaving.delete(open);
     }
     this.#report.bytesBefore += before;
     this.#report.bytesAfter += changed ? cleaned.segment.bytes : before;

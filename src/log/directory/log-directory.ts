@@ -228,12 +228,12 @@ export class LogDirectory {
       const aside = await this.moveAside(own.key, "delete");
       this.#removals.add(() => this.disk.removeTree(`${this.path}/${aside}`), own.fileDeleteDelayMs);
     });
-    if (!isAside) await this.#removeInPlace(own.key);
+    if (!isAside) await this.removeInPlace(own.key);
     this.#logs.delete(own.key);
   }
 
   /** There is no room even for a longer name. Without its topic id, what a crash leaves of the folder is never opened. */
-  async #removeInPlace(key: string): Promise<void> {
+  async removeInPlace(key: string): Promise<void> {
     await unlinkDurably(this.disk, `${this.path}/${key}/${PARTITION_METADATA}`);
     await this.disk.removeTree(`${this.path}/${key}`);
     await this.#forget(key);
