@@ -71,7 +71,7 @@ export function pieceOf(
     if (header.baseOffset < end && end > at.from) throw new CliError(`the batch after offset ${end - 1} is corrupt`);
     end = header.lastOffset + 1;
     if (header.control || hidden.hides(header) || header.recordCount === 0) continue;
-    const kept = header.baseOffset < filled ? cutAt(filled, batch, header) : whole(batch, header);
+    const kept = header.baseOffset < filled ? cut(batch, header, { from: filled, to: end }) : whole(batch, header);
     if (kept.header.recordCount === 0) continue;
     const attributes = header.attributes & ~TRANSACTIONAL;
     batches.push(
@@ -112,14 +112,24 @@ interface Kept {
 
 const whole = (batch: Uint8Array, header: BatchHeader): Kept => ({ header, section: batch.subarray(HEADER_BYTES) });
 
-/** Without the records below `from`, where DeleteRecords has put the source's start: the one batch that is compressed again. */
-function cutAt(from: number, batch: Uint8Array, header: BatchHeader): Kept {
+/** Without the records from `to` on. */
+export function batchBelow(to: number, batch: Uint8Array, header: BatchHeader): Uint8Array {
+  const kept = cut(batch, header, { from: header.baseOffset, to });
+  return assembleBatch(kept.section, kept.header);
+}
+
+/** Only the offsets [from, to), as where DeleteRecords has put the source's start within a batch: it is compressed again. */
+function cut(
+  batch: Uint8Array,
+  header: BatchHeader,
+  { from, to }: { readonly from: number; readonly to: number },
+): Kept {
   const cursor = new RecordCursor(recordsSection(batch, header), header.recordCount);
   const out = new Section(cursor.section.length);
   let [recordCount, maxTimestamp] = [0, -1];
   while (cursor.next()) {
     const offsetDelta = header.baseOffset + cursor.offsetDelta - from;
-    if (offsetDelta < 0) continue;
+    if (offsetDelta < 0 || from + offsetDelta >= to) continue;
     const rest = cursor.section.subarray(cursor.restAt, cursor.recordEnd);
     out.varint(1 + varintBytes(cursor.timestampDelta) + varintBytes(offsetDelta) + rest.length);
     out.byte(cursor.section[cursor.bodyAt] ?? 0);
@@ -131,7 +141,7 @@ function cutAt(from: number, batch: Uint8Array, header: BatchHeader): Kept {
   }
   if (header.logAppendTime) maxTimestamp = header.maxTimestamp;
   return {
-    header: { ...header, baseOffset: from, lastOffsetDelta: header.lastOffset - from, recordCount, maxTimestamp },
+    header: { ...header, baseOffset: from, lastOffsetDelta: to - 1 - from, recordCount, maxTimestamp },
     section: compress(codecName(header.codec), out.view()),
   };
 }

@@ -16,7 +16,7 @@ const STABLE_SINCE = 7;
 const SEVERAL_GROUPS = 8;
 const TOPICS_BY_NAME = 9; // the last version that has names
 
-interface Committed extends TopicPartition {
+export interface Committed extends TopicPartition {
   readonly offset: number;
   readonly metadata: string | null;
 }
@@ -101,7 +101,7 @@ async function copyGroup(
 }
 
 /** Waits for transactions that are about to change them. */
-async function committedOf(coordinator: KafkaClient, groupId: string): Promise<readonly Committed[]> {
+export async function committedOf(coordinator: KafkaClient, groupId: string): Promise<readonly Committed[]> {
   const question = (version: number) => ({
     ...(version >= SEVERAL_GROUPS ? { groups: [{ groupId, topics: null }] } : { groupId, topics: null }),
     requireStable: version >= STABLE_SINCE,
@@ -120,7 +120,7 @@ async function committedOf(coordinator: KafkaClient, groupId: string): Promise<r
 }
 
 /** Without the source's leader epochs, by which a consumer would take the target's log for truncated. */
-async function commit(coordinator: KafkaClient, groupId: string, changes: readonly Committed[]): Promise<void> {
+export async function commit(coordinator: KafkaClient, groupId: string, changes: readonly Committed[]): Promise<void> {
   const topics = [...groupBy(changes, (one) => one.topic)].map(([name, some]) => ({
     name,
     partitions: some.map((one) => ({

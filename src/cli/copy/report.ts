@@ -80,7 +80,7 @@ function leftToDo({ partitions, groups }: Outcome): readonly string[] {
     ["the source has more records in", keys((one) => one.end < one.sourceStable)],
     ["an open transaction holds back records in", keys((one) => one.sourceStable < one.sourceEnd)],
     [
-      "the target's retention has deleted records that the source has; raise it and copy into a new topic, or accept that with --skip-missing:",
+      "the target's retention has deleted records that the source has, or is about to; raise it and copy into a new topic, or accept that with --skip-missing:",
       keys((one) => one.isShortened),
     ],
     ["consumers still read from the source in", named("active")],

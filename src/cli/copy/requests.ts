@@ -4,6 +4,7 @@ import type { Uuid } from "../../base/ids.js";
 import { errorName } from "../../protocol/errors.js";
 import { AppendCopiedRequest, AppendCopiedResponse } from "../../protocol/internal/append-copied.js";
 import { FetchRequest, FetchResponse } from "../../protocol/messages/01-fetch.js";
+import { baseOffsetAt, splitBatches } from "../../records/batch.js";
 import { allowedBy, errorOf, missingRight, refusalOf } from "../access/missing-right.js";
 import { CliError, type KafkaClient, Retriable } from "../client/kafka-client.js";
 import { partitionKey, type TopicPartition } from "../topic-partition.js";
@@ -54,6 +55,23 @@ export async function fetchCommitted(
   );
 }
 
+/** Of one partition, up to the high watermark: with aborted and open transactions. */
+export async function fetchStored(
+  client: KafkaClient,
+  { topic, topicId, partition }: Place,
+  wanted: { readonly offset: number; readonly maxBytes: number; readonly lastFetchedEpoch?: number },
+): Promise<Fetched> {
+  const { offset, maxBytes, lastFetchedEpoch = -1 } = wanted;
+  const partitions = [{ partition, fetchOffset: BigInt(offset), partitionMaxBytes: maxBytes, lastFetchedEpoch }];
+  const request = { maxWaitMs: 0, minBytes: 1, maxBytes, sessionEpoch: -1, topics: [{ topic, topicId, partitions }] };
+  const answer = await client.ask(FetchRequest, FetchResponse, { ...request, isolationLevel: 0, rackId: "" });
+  if (answer.errorCode !== 0) throw errorOf("cannot fetch", answer);
+  if (answer.throttleTimeMs > 0) await client.reach.clock.sleep(answer.throttleTimeMs);
+  const found = answer.responses[0]?.partitions[0];
+  if (found === undefined) throw new Retriable(`a quota withholds ${partitionKey({ topic, partition })}`);
+  return found;
+}
+
 /** Null without an error. Retention may have moved the log's start, so an offset out of range is worth another look. */
 export function fetchError(where: TopicPartition, { errorCode }: Fetched): CliError | null {
   if (errorCode === 0) return null;
@@ -72,8 +90,25 @@ export class AppendUnanswered extends Retriable {}
 /** @param sent `records` null: only asks. @returns for each the committed extent of its log afterwards, or why that is unknown */
 export async function appendCopied(
   client: KafkaClient,
-  sent: readonly (Place & { readonly records: Uint8Array | null })[],
+  sent: readonly Sent[],
 ): Promise<readonly (Extent | CliError)[]> {
+  const outcomes = [...(await appendOnce(client, sent))];
+  for (const [i, one] of sent.entries())
+    for (let rest = restOf(one.records, outcomes[i]); rest !== null; rest = restOf(rest, outcomes[i]))
+      outcomes.splice(i, 1, ...(await appendOnce(client, [{ ...one, records: rest }])));
+  return outcomes;
+}
+
+type Sent = Place & { readonly records: Uint8Array | null };
+
+/** A leader takes only the first batches where they begin many segments. @returns null if none is left, or none was taken */
+function restOf(records: Uint8Array | null, outcome: Extent | CliError | undefined): Uint8Array | null {
+  if (records === null || outcome === undefined || outcome instanceof CliError) return null;
+  const next = splitBatches(records).spans.find(({ position }) => baseOffsetAt(records, position) === outcome.end);
+  return next === undefined || next.position === 0 ? null : records.subarray(next.position);
+}
+
+async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<readonly (Extent | CliError)[]> {
   const answer = await client.askOwn(AppendCopiedRequest, AppendCopiedResponse, {
     timeoutMs: REPLICATION_MS,
     partitions: sent.map(({ topicId, partition, records }) => ({ topicId, partition, records })),

@@ -8,7 +8,7 @@ export interface SourceSetting {
 }
 
 /** These decide which records are kept or accepted, so they are also brought where the source has them from its brokers. */
-const ABOUT_RECORDS: readonly string[] = [
+export const ABOUT_RECORDS: readonly string[] = [
   "cleanup.policy",
   "compression.type",
   "delete.retention.ms",
@@ -34,4 +34,24 @@ export function settingsFor(source: readonly SourceSetting[], defaults: Values) 
 /** Settings about records that have another value in the target. */
 export function differences(source: readonly SourceSetting[], target: Values): readonly SourceSetting[] {
   return source.filter(({ name, value }) => ABOUT_RECORDS.includes(name) && value !== target.get(name));
+}
+
+/** Infinity: no limit. */
+export interface Retention {
+  readonly ms: number;
+  readonly bytes: number;
+}
+
+export function retentionOf(values: Values): Retention {
+  const limit = (name: string) => {
+    const value = Number(values.get(name) ?? -1);
+    return value < 0 || values.get("cleanup.policy")?.includes("delete") !== true ? Infinity : value;
+  };
+  return { ms: limit("retention.ms"), bytes: limit("retention.bytes") };
+}
+
+/** The target's limits that are below the source's. */
+export function shorterRetention(source: Values, target: Values): Retention {
+  const [theirs, own] = [retentionOf(source), retentionOf(target)];
+  return { ms: own.ms < theirs.ms ? own.ms : Infinity, bytes: own.bytes < theirs.bytes ? own.bytes : Infinity };
 }

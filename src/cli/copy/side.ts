@@ -11,14 +11,15 @@ import { partitionKey, type TopicPartition } from "../topic-partition.js";
 /** Longer than a failover takes: after that the request is retried, at this leader or the next. */
 export const REQUEST_MS = 15_000;
 
-type Role = "source" | "target";
+/** cluster: the only one of a command, which errors need not name. */
+type Role = "source" | "target" | "cluster";
 
 /** Names the cluster in an error, and the source's options in its advice. */
 export async function at<T>(role: Role, work: () => T | Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
-    if (error instanceof CliError && !/^(source|target): /.test(error.message)) {
+    if (role !== "cluster" && error instanceof CliError && !/^(source|target): /.test(error.message)) {
       const { message } = error;
       const own = message.replaceAll("--bootstrap", "--from").replaceAll("--command-config", "--from-config");
       error.message = `${role}: ${role === "source" ? own : message}`;
@@ -40,6 +41,10 @@ export class Side {
     readonly first: KafkaClient,
   ) {
     this.#cluster = new ClusterClient(first, this.#known);
+  }
+
+  get #prefix(): string {
+    return this.role === "cluster" ? "" : `${this.role}: `;
   }
 
   get clusterId(): string | null {
@@ -71,7 +76,7 @@ export class Side {
     const failed = (await this.describe(names, forMs)).find((one) => one.errorCode !== 0);
     if (failed === undefined) return;
     const name = failed.name ?? "";
-    throw errorOf(`${this.role}: topic ${name}`, failed, missingRight("Metadata", failed.errorCode, name));
+    throw errorOf(`${this.#prefix}topic ${name}`, failed, missingRight("Metadata", failed.errorCode, name));
   }
 
   topicId(topic: string): Uuid {
@@ -90,7 +95,7 @@ export class Side {
   /** Runs requests at the partition's leader, once. */
   atLeader<T>(where: TopicPartition, command: (leader: KafkaClient) => Promise<T>, lane = 0): Promise<T> {
     const leader = this.leaderOf(where);
-    if (leader < 0) return Promise.reject(new Retriable(`${this.role}: ${partitionKey(where)} has no leader`));
+    if (leader < 0) return Promise.reject(new Retriable(`${this.#prefix}${partitionKey(where)} has no leader`));
     return this.atBroker(leader, command, lane);
   }
 
@@ -105,7 +110,7 @@ export class Side {
     if (client?.ended === false) return client;
     if (this.#clients.get(key) !== known) return this.#connection(broker, key); // another caller has connected meanwhile
     const address = this.#metadata.brokers.get(broker);
-    if (this.#isClosed) throw new CliError("the copy has ended");
+    if (this.#isClosed) throw new CliError("the command has ended");
     if (address === undefined) throw new Retriable(`broker ${broker} is not available`);
     const connecting = connectAdvertised(this.first, address, REQUEST_MS);
     this.#clients.set(key, connecting);

@@ -10,7 +10,7 @@ import { didYouMeanTopic } from "../client/similar-names.js";
 import { TOPIC } from "../cluster/settings.js";
 import { originOf } from "./batches.js";
 import { appendCopied, AppendUnanswered } from "./requests.js";
-import { differences, settingsFor, type SourceSetting } from "./settings.js";
+import { differences, type Retention, settingsFor, shorterRetention, type SourceSetting } from "./settings.js";
 import type { Side } from "./side.js";
 
 const CREATE_MS = 25_000;
@@ -27,6 +27,8 @@ export interface CopiedTopic {
   readonly isCreated: boolean;
   /** The target had it already, with another retention or cleanup policy. */
   readonly hasOtherRetention: boolean;
+  /** The target's limits, where they are below the source's; else Infinity. */
+  readonly shorterRetention: Retention;
 }
 
 interface Both {
@@ -50,19 +52,23 @@ export async function prepareTopics(
   if (source.clusterId !== null && source.clusterId === target.clusterId)
     throw new CliError(`--from and --bootstrap name the same cluster, ${source.clusterId}`);
   await checkTarget(target);
-  const otherRetention = new Set<string>();
+  const otherRetention = new Map<string, Retention>();
   for (const topic of chosen) {
     const settings = await settingsOf(source, topic.name);
     const isCreated = !existing.has(topic.name) && (await create(both, topic, settings, replicas));
-    const differing = isCreated ? [] : await compare(both, topic, settings);
-    if (differing.some(({ name }) => /^(retention\.|cleanup\.policy)/.test(name))) otherRetention.add(topic.name);
+    const shorter = isCreated ? null : await compare(both, topic, settings);
+    if (shorter !== null) otherRetention.set(topic.name, shorter);
   }
   const all = chosen.map(({ name }) => name);
   await target.run(() => target.refresh(all));
   return chosen.map(({ name, partitions }) => {
     const sourceId = source.topicId(name);
     const origin = originOf(sourceId === NO_UUID ? `${source.clusterId} ${name}` : sourceId);
-    const found = { isCreated: !existing.has(name), hasOtherRetention: otherRetention.has(name) };
+    const found = {
+      isCreated: !existing.has(name),
+      hasOtherRetention: otherRetention.has(name),
+      shorterRetention: otherRetention.get(name) ?? { ms: Infinity, bytes: Infinity },
+    };
     return { name, partitions, sourceId, targetId: target.topicId(name), origin, ...found };
   });
 }
@@ -110,7 +116,7 @@ async function chooseTopics(source: Side, names: readonly string[] | null): Prom
 }
 
 /** A broker that answers the handshake and closes the connection at our request, twice in a row, does not know it. */
-async function checkTarget(target: Side): Promise<void> {
+export async function checkTarget(target: Side): Promise<void> {
   await target.run(async (client) => {
     if (client.broker.greeting.state === null)
       throw new CliError(
@@ -148,13 +154,15 @@ const describeAdvice = (errorCode: number, topic: string) =>
     ? allowedBy(`--topic ${topic} --operation describe-configs`)
     : "";
 
+/** @returns null if both keep records alike */
 async function compare({ target, warn }: Both, { name, partitions }: Chosen, source: readonly SourceSetting[]) {
   if (target.partitionCount(name) !== partitions) throw otherCount(name, partitions, target.partitionCount(name));
   const own = new Map((await settingsOf(target, name)).map((one) => [one.name, one.value]));
   const differing = differences(source, own);
   for (const one of differing)
     warn(`${name} keeps its ${one.name}=${own.get(one.name)} in the target; the source has ${one.value}`);
-  return differing;
+  const isOther = differing.some((one) => /^(retention\.|cleanup\.policy)/.test(one.name));
+  return isOther ? shorterRetention(new Map(source.map((one) => [one.name, one.value])), own) : null;
 }
 
 /** @returns false if it exists */

@@ -6,13 +6,17 @@ import { assert } from "../../base/assert.js";
 import type { Epoch } from "../../base/ids.js";
 import { isInternalTopic } from "../../metadata/topic-name.js";
 import type { ErrorName } from "../../protocol/errors.js";
-import { baseOffsetAt, recordCountAt, splitBatches } from "../../records/batch.js";
+import { baseOffsetAt, type BatchHeader, readBatchHeader, recordCountAt, splitBatches } from "../../records/batch.js";
 import { validateCopied } from "../../records/validate-copied.js";
 import type { LocalReplicas } from "../local-replicas.js";
 import type { Purgatory } from "../purgatory.js";
 import type { Replica } from "../replica.js";
 import type { ProduceItem } from "../replicas.js";
 import { acknowledgement } from "./append.js";
+
+/** Of one request: each costs files and syncs, on every replica. The client sends the rest once these are replicated. */
+const SEGMENTS_MAX = 32;
+const SEGMENT_OFFSETS_MAX = 0x7fffffff;
 
 export interface CopyOutcome {
   readonly error: ErrorName;
@@ -57,7 +61,7 @@ export async function appendCopied(
   return look() ?? waiting.until({ look, expired, keys: [replica.key], timeoutMs });
 }
 
-/** All batches or none. @returns null if they were appended */
+/** The batches up to the last one before too many new segments, or none. @returns null if they were appended */
 function append(
   replica: Replica,
   records: Uint8Array,
@@ -70,16 +74,30 @@ function append(
   const { spans } = splitBatches(records);
   if (spans.some(({ bytes }) => bytes > rules.log.segmentBytes))
     return copyRefused("RECORD_LIST_TOO_LARGE", `a batch is larger than segment.bytes, ${rules.log.segmentBytes}`);
+  const isNewSegment = segmentStarts(rules.log.segmentMs);
+  let segments = 0;
   for (const { position, bytes } of spans) {
+    if (isNewSegment(readBatchHeader(records, position)) && ++segments > SEGMENTS_MAX) break;
     const base = baseOffsetAt(records, position);
     const result = log.appendAsLeader(records.subarray(position, position + bytes), { ...at, origin: "client" });
     assert(result.ok && result.base === base, "a copied batch keeps its offsets");
     traffic.messagesIn += recordCountAt(records, position);
+    traffic.bytesIn += bytes;
   }
-  traffic.bytesIn += records.length;
   if (rules.durable) log.requestSync();
   replica.notifyMoved();
   return null;
+}
+
+/** Tells, batch by batch, which begin a segment by their offsets or their time, however small they are. */
+function segmentStarts(segmentMs: number): (header: BatchHeader) => boolean {
+  let [base, firstMs] = [-Infinity, -1];
+  return ({ baseOffset, lastOffset, maxTimestamp }) => {
+    const starts = lastOffset - base > SEGMENT_OFFSETS_MAX || (firstMs >= 0 && maxTimestamp - firstMs > segmentMs);
+    if (starts) base = baseOffset;
+    if (starts || firstMs < 0) firstMs = maxTimestamp;
+    return starts;
+  };
 }
 
 function copyRefused(error: ErrorName, message: string | null = null): CopyOutcome {

@@ -167,6 +167,13 @@ test("a copy is not complete if the target's shorter retention has deleted a par
   expect((await copied(both, { final: true, skipMissing: true })).exitCode).toBe(0);
 });
 
+test("nor if that retention is about to", async () => {
+  const both = await stage({ settings: { "log.retention.ms": -1 } }, { topics: { orders: {} } });
+  await both.producer.send({ topic: "orders", messages: [{ value: "old", timestamp: "1000" }] });
+  expect((await copied(both, { final: true })).exitCode).toBe(1);
+  expect(await valuesOf(both.target)).toEqual(["old"]);
+});
+
 test("groups go on where they were, are never put back, and can follow after the producers have moved", async () => {
   const both = await stage();
   const states = async (options = {}) =>

@@ -62,7 +62,7 @@ test.each(SEEDS)("source and target are equal, seed %i", async (seed) => {
 
   let isStopped = false;
   const copiers = [1, 2].map(() => copied({ source, target }, { follow: true, isStopped: () => isStopped }));
-  source.fail({ api: "Fetch", close: "mid-response", times: 2 });
+  await source.fail({ api: "Fetch", close: "mid-response", times: 2 }).whenStruck(); // so they have connected
   for (let round = 0; round < 3; round++) {
     const leader = (await target.partitions("orders"))[draw(PARTITIONS)]!.leader!;
     const fault = async () => {

@@ -9,11 +9,14 @@ import { addAcls } from "../../../src/cli/access/acls.js";
 import { rulesOf } from "../../../src/cli/access/rules.js";
 import { KafkaClient } from "../../../src/cli/client/kafka-client.js";
 import { copy } from "../../../src/cli/copy/copy.js";
+import { appendCopied } from "../../../src/cli/copy/requests.js";
 import { addresses } from "../../../src/cli/options.js";
 import { reachOf } from "../../../src/cli/run-command.js";
-import { AppendCopiedRequest } from "../../../src/protocol/internal/append-copied.js";
+import { AppendCopiedRequest, AppendCopiedResponse } from "../../../src/protocol/internal/append-copied.js";
+import { stampBase } from "../../../src/records/batch.js";
+import { buildBatch } from "../../../src/records/builder.js";
 import type { TestCluster } from "../../../src/testing.js";
-import { clientWorld } from "../../broker/client.js";
+import { clientWorld, withClient } from "../../broker/client.js";
 import { requestContext } from "../../broker/request-context.js";
 import { client, cluster, producerOf, until, valuesOf } from "../../testing/stage.js";
 import { bounds, copied } from "./stage.js";
@@ -85,4 +88,21 @@ test("the target compacts a copied log and lets it expire, and the copy continue
   expect(await bounds(target)).toEqual([{ start: 8, end: 8 }]);
   await expect(copied({ source, target })).rejects.toThrow("the target is empty and begins at offset 8");
   expect((await copied({ source, target }, { skipMissing: true })).exitCode).toBe(0);
+});
+
+test("one request begins only so many segments, and the client sends the rest", async () => {
+  const kafka = await cluster({ topics: { orders: { config: { "segment.ms": 1_000 } } } });
+  const batches = Array.from({ length: 80 }, (_, offset) => {
+    const batch = buildBatch([{ key: null, value: null, timestamp: Date.now() + offset * 2_000 }]);
+    stampBase(batch, 0, { offset, epoch: -1 });
+    return batch;
+  });
+  await withClient(kafka, async (one) => {
+    const place = { topicId: (await one.metadata(["orders"])).topics[0]!.topicId, partition: 0 };
+    const request = { timeoutMs: 5_000, partitions: [{ ...place, records: Buffer.concat(batches) }] };
+    const answer = await one.askOwn(AppendCopiedRequest, AppendCopiedResponse, request);
+    expect(answer?.partitions).toMatchObject([{ errorCode: 0, logEndOffset: 32n }]);
+    const rest = { ...place, topic: "orders", records: Buffer.concat(batches.slice(32)) };
+    expect(await appendCopied(one, [rest])).toEqual([{ start: 0, end: 80 }]);
+  });
 });
