@@ -82,6 +82,14 @@ export function duration(text: string): number {
   return ms;
 }
 
+/** The same without an upper limit, and never without a unit. @returns ms. @throws UsageError */
+export function longDuration(text: string): number {
+  const [, number, unit = ""] = /^\s*(\d+(?:\.\d+)?)\s*([a-z]+)\s*$/.exec(text) ?? [];
+  const ms = Math.round(Number(number) * (UNIT_MS[unit] ?? NaN));
+  if (!(ms > 0)) throw new UsageError("must be a duration, such as 36h, 30d or 8w");
+  return ms;
+}
+
 const PORT = 9092;
 
 /** `host:port,host:port`; the port may be left out, `PLAINTEXT://` may stand in front. @throws UsageError */
@@ -144,6 +152,23 @@ export function startAt(given: string): StartAt {
   if (sinceMs !== null) return { sinceMs, isLocal: moment?.[8] === undefined };
   throw new UsageError(
     "must be earliest (or beginning), latest, an offset, or a time such as 2026-12-31, 2026-12-31T23:59, 2026-12-31T23:59:59Z, -1h (s, m, h, d), or @1798761599 (seconds or milliseconds since 1970)",
+  );
+}
+
+export type Moment = Extract<StartAt, object>;
+
+/** The times of `startAt`. @throws UsageError */
+export function moment(text: string): Moment {
+  const sinceMs = /^\s*\d+\s*$/.test(text) ? timeOf(Number(text)) : null;
+  if (sinceMs !== null) return { sinceMs, isLocal: false };
+  try {
+    const found = startAt(text);
+    if (typeof found === "object" && ("agoMs" in found ? found.agoMs : found.sinceMs) < 8e15) return found;
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+  }
+  throw new UsageError(
+    "must be a time such as 2026-12-22T10:00, 2026-12-22T10:00:30+01:00, 2026-12-22T09:00Z, -2h (s, m, h, d), or @1798761599 (seconds or milliseconds since 1970)",
   );
 }
 

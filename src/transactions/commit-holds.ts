@@ -43,7 +43,7 @@ export class CommitHolds {
   /** Returns once there is no hold, or after the longest time of one. */
   async wait(): Promise<void> {
     const { clock } = this;
-    for (const untilMs = clock.nowMs() + HOLD_MAX_MS; this.isHeld && clock.nowMs() < untilMs; )
+    for (const untilMs = clock.nowMs() + HOLD_MAX_MS; this.isHeld && clock.nowMs() < untilMs;)
       await within(clock, untilMs - clock.nowMs(), new Promise<void>((resolve) => this.#waiting.push(resolve)), null);
   }
 

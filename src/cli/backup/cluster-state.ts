@@ -1,0 +1,50 @@
+/** What a backup has beside records and offsets: settings of topics and of the cluster, users, ACLs and quotas. */
+import { errorName } from "../../protocol/errors.js";
+import { ExportCredentialsRequest, ExportCredentialsResponse } from "../../protocol/internal/backup.js";
+import { allowedBy, refusalOf } from "../access/missing-right.js";
+import { observe } from "../apply/observe.js";
+import { CliError, type KafkaClient, Retriable } from "../client/kafka-client.js";
+import { ABOUT_RECORDS, type SourceSetting } from "../copy/settings.js";
+import type { Side } from "../copy/side.js";
+import type { StoredCluster } from "./manifest.js";
+import type { ClusterPart } from "./parts.js";
+
+/** Each topic's own settings, and those about records that it has from its brokers. A topic that was deleted meanwhile is left out. */
+export async function topicSettings(side: Side, topics: readonly { readonly name: string }[]) {
+  const names = new Set(topics.map(({ name }) => name));
+  const nothing = { users: false, acls: false, quotas: false, settings: false };
+  const state = await side.run((client) => observe(client, { configsOf: (name) => names.has(name), ...nothing }));
+  const found = new Map<string, readonly SourceSetting[]>();
+  for (const [topic, { config }] of state.topics) {
+    const all = [...config].map(([name, { value, isOwn }]) => ({ name, value, isOwn }));
+    if (all.length > 0)
+      found.set(
+        topic,
+        all.filter(({ name, isOwn }) => isOwn || ABOUT_RECORDS.includes(name)),
+      );
+  }
+  return found;
+}
+
+export async function readCluster(side: Side, parts: readonly ClusterPart[]) {
+  const [acls, quotas, settings] = [parts.includes("acls"), parts.includes("quotas"), parts.includes("settings")];
+  const state = await side.run((one) => observe(one, { configsOf: () => false, users: false, acls, quotas, settings }));
+  const shown = [...state.settings].flatMap(([name, value]) => (value === null ? [] : [[name, value] as const]));
+  const cluster: StoredCluster = {
+    users: parts.includes("users") ? await side.run(credentialsOf) : null,
+    acls: acls && state.hasAuthorizer ? state.acls : null,
+    quotas: quotas ? state.quotas : null,
+    settings: settings ? Object.fromEntries(shown) : null,
+  };
+  const hidden = [...state.settings].filter(([, value]) => value === null).map(([name]) => name);
+  return { cluster, hidden };
+}
+
+async function credentialsOf(client: KafkaClient): Promise<NonNullable<StoredCluster["users"]>> {
+  const answer = await client.askOwn(ExportCredentialsRequest, ExportCredentialsResponse, {});
+  if (answer === null) throw new Retriable("a broker has closed the connection");
+  if (answer.errorCode === 0) return answer.credentials;
+  const isDenied = errorName(answer.errorCode) === "CLUSTER_AUTHORIZATION_FAILED";
+  const advice = isDenied ? allowedBy("--cluster --operation alter --operation describe-configs") : "";
+  throw new CliError(`${refusalOf("cannot read the users", answer).message}${advice}; --without users leaves them out`);
+}

@@ -1,0 +1,44 @@
+/** Decides which backup a restore uses. Pure. */
+import { CliError } from "../../errors.js";
+import { timeText } from "../../options.js";
+import { didYouMean } from "../../client/similar-names.js";
+import { someNames } from "../../output/sizes.js";
+import type { Header } from "../manifest.js";
+
+export interface Wanted {
+  /** Null: all. */
+  readonly topics: readonly string[] | null;
+  readonly untilMs?: number | undefined;
+}
+
+/**
+ * The newest that has the topics. With a time, the first after it: retention and compaction have removed the least from that one.
+ * @param headers the oldest first
+ */
+export function chooseBackup(headers: readonly Header[], { topics, untilMs = Infinity }: Wanted) {
+  const has = (one: Header, name: string) => one.topics.some((topic) => topic.name === name);
+  const whole = headers.filter(({ scope }) => scope === null);
+  const usable =
+    topics !== null
+      ? headers.filter((one) => topics.every((name) => has(one, name)))
+      : whole.length > 0
+        ? whole
+        : headers;
+  const chosen = usable.find(({ pointMs }) => pointMs >= untilMs) ?? usable.at(-1);
+  if (chosen === undefined) {
+    const absent = topics?.find((name) => !headers.some((one) => has(one, name)));
+    if (absent === undefined) throw new CliError("no one backup has all these topics: restore them one by one");
+    const known = new Set(headers.flatMap((one) => one.topics.map(({ name }) => name)));
+    throw new CliError(`no backup has topic ${absent}${didYouMean(absent, [...known])}`);
+  }
+  const before = usable[usable.indexOf(chosen) - 1];
+  const ids = new Set(chosen.topics.map(({ id }) => id));
+  const gone = (before?.topics ?? []).filter(({ name, id }) => !ids.has(id) && topics?.includes(name) !== false);
+  const notes =
+    before === undefined || gone.length === 0
+      ? []
+      : [
+          `deleted, or made anew, since ${timeText(before.pointMs)}: ${someNames(gone.map(({ name }) => name))}; --backup ${before.id} has what was there`,
+        ];
+  return { chosen, notes };
+}

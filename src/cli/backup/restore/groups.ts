@@ -1,0 +1,83 @@
+/** The offsets of groups in a restore. */
+import { groupBy } from "../../../base/group-by.js";
+import { NO_UUID } from "../../../base/ids.js";
+import { OffsetCommitKey, OffsetCommitValue } from "../../../protocol/internal/offset-commit.js";
+import { decodeKey, decodeVersioned, OFFSET_COMMIT_KEY, prefixOf } from "../../../protocol/internal/prefix.js";
+import { ProtocolError } from "../../../protocol/schema.js";
+import { eachRecord, type RecordView } from "../../../records/record.js";
+import { commit, type Committed, committedOf } from "../../copy/groups.js";
+import type { Side } from "../../copy/side.js";
+import { membershipOf, withCoordinator } from "../../groups/coordinator.js";
+import { partitionKey } from "../../topic-partition.js";
+import { eachAtOnce } from "../at-once.js";
+import { type Manifest, OFFSETS_TOPIC, type StoredGroup } from "../manifest.js";
+import type { Store } from "../store/store.js";
+import { committedBatches, cutOf, mayLackKeys } from "./committed.js";
+
+/** Replays the commits up to that time, so those of a transaction count if its records do. `isExact` false: compaction has removed some, and offsets may be older. */
+export async function groupsAt(store: Store, manifest: Manifest, untilMs: number) {
+  const ids = new Map(manifest.topics.map(({ name, id }) => [name, id]));
+  const offsets = new Map<string, Committed & { readonly group: string }>();
+  const replay = ({ key, value }: RecordView) => {
+    if (key === null || prefixOf(key) > OFFSET_COMMIT_KEY) return;
+    const { group, topic, partition } = decodeKey(OffsetCommitKey, key);
+    const name = `${partition} ${topic} ${group}`;
+    const found = value && decodeVersioned(OffsetCommitValue, value, "read-last");
+    if (found === null || (found.topicId !== NO_UUID && found.topicId !== ids.get(topic))) offsets.delete(name);
+    else offsets.set(name, { group, topic, partition, offset: Number(found.offset), metadata: found.metadata });
+  };
+  let isExact = true;
+  await eachAtOnce(
+    manifest.logs.filter(({ topic }) => topic === OFFSETS_TOPIC),
+    async (log) => {
+      const cut = await cutOf(store, log, untilMs);
+      isExact &&= !mayLackKeys(cut);
+      for await (const { batches } of committedBatches(store, cut, log.start))
+        for (const { bytes } of batches)
+          for (const record of eachRecord(bytes))
+            try {
+              replay(record);
+            } catch (error) {
+              if (!(error instanceof ProtocolError)) throw error; // coordinators skip such a record too
+            }
+    },
+  );
+  const groups = [...groupBy([...offsets.values()], (one) => one.group)].map(([group, some]) => ({
+    group,
+    offsets: some,
+  }));
+  return { groups, isExact };
+}
+
+/** Those that have members in the target. */
+export async function activeGroups(side: Side, groups: readonly StoredGroup[]): Promise<readonly string[]> {
+  const active: string[] = [];
+  await eachAtOnce(groups, async ({ group }) => {
+    const { members } = await side.run((client) => withCoordinator(client, group, (at) => membershipOf(at, group)));
+    if (members.length > 0) active.push(group);
+  });
+  return active.sort();
+}
+
+/** kept: it has read on since an earlier run of this restore. active: it has members, and was left alone. */
+export type GroupState = "restored" | "kept" | "active";
+
+/** @param resumed topics that an earlier run had begun: there no offset is moved back */
+export async function restoreGroups(side: Side, groups: readonly StoredGroup[], resumed: ReadonlySet<string>) {
+  const states = new Map<string, GroupState>();
+  await eachAtOnce(groups, async ({ group, offsets }) => {
+    const state = await side.run((client) =>
+      withCoordinator(client, group, async (at): Promise<GroupState> => {
+        if ((await membershipOf(at, group)).members.length > 0) return "active";
+        const own = new Map((await committedOf(at, group)).map((one) => [partitionKey(one), one.offset]));
+        const changes = offsets.filter(
+          (one) => !resumed.has(one.topic) || (own.get(partitionKey(one)) ?? -1) <= one.offset,
+        );
+        if (changes.length > 0) await commit(at, group, changes);
+        return changes.length < offsets.length ? "kept" : "restored";
+      }),
+    );
+    states.set(group, state);
+  });
+  return groups.map(({ group, offsets }) => ({ group, offsets: offsets.length, state: states.get(group) }));
+}

@@ -1,0 +1,173 @@
+/** Finds out all that a restore is going to do, and refuses it before anything has changed. */
+import { counted } from "../../../base/counted.js";
+import { groupBy } from "../../../base/group-by.js";
+import type { Uuid } from "../../../base/ids.js";
+import { originOf } from "../../copy/batches.js";
+import type { Side } from "../../copy/side.js";
+import { TargetLog } from "../../copy/target-log.js";
+import { CliError } from "../../errors.js";
+import { timeText } from "../../options.js";
+import { someNames } from "../../output/sizes.js";
+import { partitionKey } from "../../topic-partition.js";
+import { eachAtOnce } from "../at-once.js";
+import { patiently } from "../leaders.js";
+import { isCompacted, type Manifest, OFFSETS_TOPIC, type StoredGroup, type StoredTopic } from "../manifest.js";
+import { CLUSTER_PARTS, type Part } from "../parts.js";
+import { within } from "../point.js";
+import type { Store } from "../store/store.js";
+import { type ClusterPlan, planCluster } from "./cluster.js";
+import { type Cut, cutOf, mayLackKeys } from "./committed.js";
+import { activeGroups, groupsAt } from "./groups.js";
+import { resumeAt } from "./log-restore.js";
+
+export interface RestoreOptions {
+  /** Null: all. */
+  readonly topics: readonly string[] | null;
+  readonly backup?: string | undefined;
+  readonly untilMs?: number | undefined;
+  /** The new name of the one topic. */
+  readonly as?: string | undefined;
+  readonly with?: readonly Part[] | undefined;
+  readonly without?: readonly Part[] | undefined;
+  readonly replicas?: number | undefined;
+  /** Deletes topics that are in the way. */
+  readonly replace?: boolean | undefined;
+  readonly sameRetention?: boolean | undefined;
+  readonly throttle?: number | undefined;
+  readonly dryRun?: boolean | undefined;
+}
+
+export interface TopicPlan {
+  readonly stored: StoredTopic;
+  /** In the target. */
+  readonly name: string;
+  readonly cuts: readonly Cut[];
+  /** What its batches are marked with: the same for the same records. */
+  readonly origin: number;
+  /** fill: it exists without records. resume: an earlier run has begun it. */
+  readonly action: "create" | "fill" | "resume" | "replace";
+  readonly existing: Uuid | null;
+}
+
+export interface Plan {
+  readonly manifest: Manifest;
+  /** Infinity: the backup's own point. */
+  readonly untilMs: number;
+  readonly topics: readonly TopicPlan[];
+  readonly groups: readonly StoredGroup[];
+  readonly cluster: readonly ClusterPlan[];
+  readonly notes: readonly string[];
+}
+
+export async function planRestore(
+  side: Side,
+  store: Store,
+  manifest: Manifest,
+  options: RestoreOptions,
+): Promise<Plan> {
+  const { header } = manifest;
+  const untilMs = (options.untilMs ?? Infinity) < header.pointMs ? (options.untilMs as number) : Infinity;
+  const notes = [...header.warnings];
+  if (options.untilMs !== undefined && options.untilMs > header.pointMs)
+    notes.push(`the backup ends at ${timeText(header.pointMs)}, before --until: later records are not in it`);
+  const wants = (part: Part, usually: boolean) =>
+    options.without?.includes(part) !== true && (usually || options.with?.includes(part) === true);
+
+  const all = manifest.topics.filter(({ name }) => name !== OFFSETS_TOPIC);
+  const absent = options.topics?.find((name) => !all.some((one) => one.name === name));
+  if (absent !== undefined) throw new CliError(`backup ${header.id} has no topic ${absent}`);
+  const chosen = wants("topics", true) ? all.filter(({ name }) => options.topics?.includes(name) !== false) : [];
+  const there = (await side.describe(null)).filter(({ isInternal }) => !isInternal);
+  const topics = await planTopics(side, store, {
+    manifest,
+    untilMs,
+    chosen,
+    options,
+    there: new Set(there.map(({ name }) => name)),
+  });
+  const thin = topics
+    .filter(({ stored, cuts }) => isCompacted(stored) && cuts.some(mayLackKeys))
+    .map(({ name }) => name);
+  if (thin.length > 0)
+    notes.push(
+      `${someNames(thin)}: compacted before the backup, so a key that changed after --until may be missing or have an older value`,
+    );
+
+  const history =
+    !wants("groups", options.as === undefined) || topics.length === 0
+      ? { groups: [], isExact: true }
+      : untilMs === Infinity
+        ? { groups: manifest.groups, isExact: true }
+        : await groupsAt(store, manifest, untilMs);
+  if (!history.isExact)
+    notes.push(
+      "the commits of groups were compacted before the backup: offsets may be older than at --until, or missing",
+    );
+  const ends = new Map(topics.flatMap(({ cuts }) => cuts.map(({ log, end }) => [partitionKey(log), { offset: end }])));
+  const groups = within(history.groups, ends).map(({ group, offsets }) => ({
+    group,
+    offsets: offsets.map((one) => ({ ...one, topic: options.as ?? one.topic })),
+  }));
+  const active = await activeGroups(side, groups);
+  if (active.length > 0)
+    throw new CliError(
+      `nothing was restored: consumers are running in ${someNames(active)}; stop them, or use --without groups`,
+    );
+
+  const isLiving = there.some(({ name }) => !topics.some((one) => one.name === name && one.action !== "replace"));
+  const parts = CLUSTER_PARTS.filter((part) => wants(part, options.topics === null && !isLiving));
+  const spared = CLUSTER_PARTS.filter(
+    (part) => wants(part, true) && !parts.includes(part) && Object.keys(manifest.cluster[part] ?? {}).length > 0,
+  );
+  if (options.topics === null && spared.length > 0)
+    notes.push(
+      `this cluster is in use, so it gets no ${spared.join(", ")}; --with ${spared.join(",")} adds those that it lacks`,
+    );
+  for (const part of parts)
+    if (manifest.cluster[part] === null && options.with?.includes(part) === true)
+      notes.push(`the backup has no ${part}`);
+  return { manifest, untilMs, topics, groups, cluster: await planCluster(side, manifest.cluster, parts), notes };
+}
+
+async function planTopics(
+  side: Side,
+  store: Store,
+  given: {
+    readonly manifest: Manifest;
+    readonly untilMs: number;
+    readonly chosen: readonly StoredTopic[];
+    readonly there: ReadonlySet<string | null>;
+    readonly options: RestoreOptions;
+  },
+): Promise<readonly TopicPlan[]> {
+  const { manifest, untilMs, options } = given;
+  const logs = groupBy(manifest.logs, (log) => log.topic);
+  const plans: TopicPlan[] = [];
+  const inTheWay: string[] = [];
+  for (const stored of given.chosen) {
+    const name = options.as ?? stored.name;
+    const origin = originOf(`${manifest.header.id} ${stored.id} ${untilMs}`);
+    const existing = given.there.has(name) ? side.topicId(name) : null;
+    const fits = existing !== null && side.partitionCount(name) === stored.partitions;
+    const cuts: Cut[] = [];
+    const ends: (number | null)[] = [];
+    await eachAtOnce(logs.get(stored.name) ?? [], async (log, lane) => {
+      const cut = (cuts[log.partition] = await cutOf(store, log, untilMs));
+      if (!fits) return;
+      const target = new TargetLog(side, { topic: name, partition: log.partition, topicId: existing }, origin, lane);
+      ends.push((await patiently(side, target.place, () => resumeAt(target, cut)))?.end ?? null);
+    });
+    const isInTheWay = existing !== null && (!fits || ends.includes(null));
+    if (isInTheWay)
+      inTheWay.push(
+        fits ? name : `${name} (${counted(side.partitionCount(name), "partition")}, not ${stored.partitions})`,
+      );
+    const action = existing === null ? "create" : isInTheWay ? "replace" : ends.some(Boolean) ? "resume" : "fill";
+    plans.push({ stored, name, cuts, origin, action, existing });
+  }
+  if (inTheWay.length > 0 && options.replace !== true)
+    throw new CliError(
+      `nothing was restored: this cluster has other records or partitions in ${someNames(inTheWay)}\n  --topic NAME --as NEW restores a topic beside the living one, --replace deletes that first\n  an interrupted restore goes on with the --backup and --until that it began with`,
+    );
+  return plans;
+}

@@ -1,0 +1,76 @@
+/** Connects the commands of backups to the store, the cluster and the terminal. */
+import type { HostWorld } from "../../host/world.js";
+import { initCodecs } from "../../records/codecs.js";
+import type { KafkaClient } from "../client/kafka-client.js";
+import type { ClusterOptions } from "../command-line.js";
+import { type Moment, timeText } from "../options.js";
+import { withProgress } from "../output/live-line.js";
+import type { CommandResult } from "../output/result.js";
+import { inWorld, show, withCluster } from "../run-command.js";
+import { type Line, Pace } from "./at-once.js";
+import { backup, type BackupOptions } from "./backup.js";
+import { listBackups, requireCatalog } from "./catalog.js";
+import { type Keep, prune } from "./prune.js";
+import type { RestoreOptions } from "./restore/plan.js";
+import { restore } from "./restore/restore.js";
+import { openStore } from "./store/open.js";
+import type { StoreOptions } from "./store/options.js";
+import type { Store } from "./store/store.js";
+import { verify } from "./verify.js";
+
+type Given = StoreOptions & Pick<ClusterOptions, "json">;
+type From = Given & { readonly from: string };
+
+async function withStore(location: string, given: Given, run: (store: Store, line: Line) => Promise<CommandResult>) {
+  const store = await openStore(location, given);
+  await show(given, await withProgress((line) => run(store, line)).finally(() => store.close()));
+}
+
+const offline = (given: From, run: (store: Store, world: HostWorld, line: Line) => Promise<CommandResult>) =>
+  withStore(given.from, given, (store, line) => inWorld((world) => run(store, world, line)));
+
+const online = (
+  location: string,
+  given: Given & ClusterOptions,
+  run: (client: KafkaClient, store: Store, line: Line) => Promise<CommandResult>,
+) =>
+  withStore(location, given, (store, line) => withCluster(given, "knowledge", (one) => run(one, store, line), inWorld));
+
+export function runBackup(given: Given & ClusterOptions & BackupOptions & Keep & { to: string; verify?: boolean }) {
+  return online(given.to, given, async (client, store, line) => {
+    const { text, data } = await backup(client, store, given, line);
+    const verified = given.verify === true ? await verify(store, [data.id], new Pace(client.reach.clock, line)) : null;
+    const exitCode = verified?.exitCode ?? 0;
+    const prunes = (given.keep ?? given.keepWithin) !== undefined && exitCode === 0 && data.warnings.length === 0;
+    const pruned = prunes ? await prune(store, client.reach, given) : null;
+    return {
+      text: [text, verified?.text, pruned?.text].filter(Boolean).join("\n"),
+      data: { ...data, verified: verified?.data ?? null, pruned: pruned?.data ?? null },
+      exitCode,
+    };
+  });
+}
+
+export const runList = (given: From) => offline(given, listBackups);
+
+export const runPrune = (given: From & Keep & { dryRun?: boolean }) =>
+  offline(given, (store, world) => prune(store, world, given));
+
+export function runVerify(given: From & { backup?: string; all?: boolean }) {
+  return offline(given, async (store, { clock }, line) => {
+    await initCodecs();
+    const { headers, damaged } = await requireCatalog(store);
+    const ids = [...headers.map(({ id }) => id), ...damaged].sort();
+    return verify(store, given.all === true ? ids : [given.backup ?? ids.at(-1) ?? ""], new Pace(clock, line));
+  });
+}
+
+export function runRestore(given: From & ClusterOptions & RestoreOptions & { until?: Moment }) {
+  return online(given.from, given, (client, store, line) => {
+    const { until } = given;
+    const untilMs = until && ("agoMs" in until ? Math.floor(client.reach.clock.wallMs() - until.agoMs) : until.sinceMs);
+    if (until !== undefined && "isLocal" in until && until.isLocal)
+      line.warn(`--until has no zone, so it is this machine's time: ${timeText(until.sinceMs)}`);
+    return restore(client, store, { ...given, untilMs }, line);
+  });
+}

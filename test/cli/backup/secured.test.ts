@@ -1,0 +1,101 @@
+/** Users, ACLs, quotas and settings through a backup, and who may use its APIs. */
+import { expect, onTestFinished, test } from "vitest";
+import { addAcls, listAcls } from "../../../src/cli/access/acls.js";
+import { alterQuotas, quotasOf } from "../../../src/cli/access/quotas.js";
+import { filtersOf } from "../../../src/cli/access/rules.js";
+import { backup } from "../../../src/cli/backup/backup.js";
+import { restore } from "../../../src/cli/backup/restore/restore.js";
+import { configure } from "../../../src/cli/backup/restore/topics.js";
+import { KafkaClient } from "../../../src/cli/client/kafka-client.js";
+import { Side } from "../../../src/cli/copy/side.js";
+import { errorName } from "../../../src/protocol/errors.js";
+import * as own from "../../../src/protocol/internal/backup.js";
+import type { TestCluster } from "../../../src/testing.js";
+import { clientWorld, portOf, withClient } from "../../broker/client.js";
+import { client, cluster, producerOf, valuesOf } from "../../testing/stage.js";
+import { emptyCluster, folderStore, silentLine } from "./stage.js";
+
+const settings = {
+  "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+  "super.users": "User:admin",
+};
+const { network, clock, random } = clientWorld();
+
+async function logIn(kafka: TestCluster, user: string, password: string) {
+  const security = {
+    file: "client.properties",
+    tls: null,
+    sasl: { mechanism: "SCRAM-SHA-512", user, password },
+  } as const;
+  const one = await KafkaClient.connect(
+    { network, clock, random, security },
+    [{ host: "127.0.0.1", port: portOf(kafka) }],
+    10_000,
+  );
+  onTestFinished(() => one.close());
+  return one;
+}
+
+const exported = (one: KafkaClient) => one.askOwn(own.ExportCredentialsRequest, own.ExportCredentialsResponse, {});
+const imported = (one: KafkaClient, credential: string) =>
+  one.askOwn(own.ImportCredentialsRequest, own.ImportCredentialsResponse, {
+    credentials: [{ user: "eve", mechanism: "SCRAM-SHA-256", credential }],
+  });
+const held = (one: KafkaClient, forMs: number) =>
+  one.askOwn(own.HoldCommitsRequest, own.HoldCommitsResponse, { forMs });
+const errorOf = async (asked: Promise<{ errorCode: number } | null>) => errorName((await asked)?.errorCode ?? -1);
+const RULE = { type: "cluster", pattern: "literal", name: "kafka-cluster", permission: "allow", host: "*" } as const;
+
+test("passwords, ACLs, quotas and settings come back, but not into a cluster that is in use", async () => {
+  const [source, store] = [await cluster({ settings, users: { admin: "old", alice: "secret" } }), await folderStore()];
+  const admin = await logIn(source, "admin", "old");
+  await addAcls(admin, [{ ...RULE, operation: "describe-configs", principal: "User:alice" }]);
+  await alterQuotas(admin, { user: "alice" }, { producer_byte_rate: 1_000 });
+  await configure(new Side("cluster", admin), null, new Map([["log.retention.ms", "7200000"]]));
+  await backup(admin, store, { topics: null }, silentLine());
+
+  const alice = await logIn(source, "alice", "secret");
+  for (const asked of [exported(alice), imported(alice, ""), held(alice, 10)])
+    expect(await errorOf(asked)).toBe("CLUSTER_AUTHORIZATION_FAILED");
+  expect(await errorOf(imported(admin, "salt=a,stored_key=b,server_key=c,iterations=4096"))).toBe(
+    "UNACCEPTABLE_CREDENTIAL",
+  );
+
+  const target = await emptyCluster({ settings, users: { admin: "new" }, topics: { other: {} } });
+  const there = await logIn(target, "admin", "new");
+  expect((await restore(there, store, { topics: null }, silentLine())).text).toContain(
+    "--with users,acls,quotas,settings",
+  );
+  await expect(logIn(target, "alice", "secret")).rejects.toThrow();
+  await restore(there, store, { topics: null, with: ["users", "acls", "quotas", "settings"] }, silentLine());
+  await logIn(target, "admin", "new");
+  expect(await quotasOf(await logIn(target, "alice", "secret"))).toEqual(await quotasOf(admin));
+  expect(await listAcls(there, filtersOf({}, "match"))).toEqual(await listAcls(admin, filtersOf({}, "match")));
+  expect(await target.settings("other")).toMatchObject({ "retention.ms": "7200000" });
+
+  await withClient(await emptyCluster(), async (open) => {
+    await expect(restore(open, store, { topics: null }, silentLine())).rejects.toThrow("has no authorizer");
+    await restore(open, store, { topics: null, without: ["acls"] }, silentLine());
+    expect(await exported(open)).toMatchObject({ credentials: [], errorMessage: expect.stringContaining("logged in") });
+  });
+});
+
+test("a commit waits for a hold, which ends with its connection or its time", async () => {
+  const kafka = await cluster();
+  const { producer } = await producerOf(client(kafka), { transactionalId: "till", idempotent: true });
+  const transaction = await producer.transaction();
+  await transaction.send({ topic: "orders", messages: [{ value: "a" }] });
+  const { committing } = await withClient(kafka, async (one) => {
+    expect(await errorOf(held(one, 1))).toBe("NONE");
+    await clock.sleep(50);
+    expect(await errorOf(held(one, 0))).toBe("REQUEST_TIMED_OUT");
+    expect(await errorOf(held(one, 10_000))).toBe("NONE");
+    const committing = transaction.commit();
+    await clock.sleep(100);
+    expect(await valuesOf(kafka)).toEqual([]);
+    return { committing };
+  });
+  const beganMs = clock.nowMs();
+  await committing;
+  expect(clock.nowMs() - beganMs).toBeLessThan(8_000);
+});
