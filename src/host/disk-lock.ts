@@ -77,7 +77,11 @@ async function lockByPath(file: string, short: string): Promise<HeldLock | null>
         fs.unlinkSync(short + own);
         return {
           release() {
-            fs.rmSync(file, { force: true });
+            try {
+              fs.rmSync(file, { force: true });
+            } catch {
+              // The disk has failed. The next holder removes the file, and the open socket would keep the disk from being unmounted.
+            }
             server.close();
           },
         };
