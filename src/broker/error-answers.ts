@@ -140,6 +140,14 @@ const RESPONSES: Responses = {
     results: resources.map((resource) => ({ ...resource, ...withMeaning(error) })),
   }),
   AlterConfigs: ofResources,
+  AlterReplicaLogDirs: ({ dirs }, { errorCode }) => ({
+    results: dirs
+      .flatMap(({ topics }) => topics)
+      .map(({ name, partitions }) => ({
+        topicName: name,
+        partitions: partitions.map((partitionIndex) => ({ partitionIndex, errorCode })),
+      })),
+  }),
   DescribeLogDirs: codeAlone,
   SaslAuthenticate: codeAndReason,
   CreatePartitions: ({ topics }, error) => ({ results: topics.map(({ name }) => ({ name, ...withReason(error) })) }),

@@ -33,6 +33,7 @@ import { createAcls } from "./api/30-create-acls.js";
 import { deleteAcls } from "./api/31-delete-acls.js";
 import { describeConfigs } from "./api/32-describe-configs.js";
 import { alterConfigs } from "./api/33-alter-configs.js";
+import { alterReplicaLogDirs } from "./api/34-alter-replica-log-dirs.js";
 import { describeLogDirs } from "./api/35-describe-log-dirs.js";
 import { saslAuthenticate } from "./api/36-sasl-authenticate.js";
 import { createPartitions } from "./api/37-create-partitions.js";
@@ -61,6 +62,7 @@ import { removeRaftVoter } from "./api/81-remove-raft-voter.js";
 import { exportCredentials, importCredentials } from "./backup/credentials.js";
 import { holdCommits } from "./backup/hold-commits.js";
 import { appendCopied } from "./copy/append-copied.js";
+import { replaceLogDir } from "./disks/replace-log-dir.js";
 import { traceSlow } from "./trace/trace-slow.js";
 
 const BY_NAME: { readonly [api in ApiName]: Handler } = {
@@ -94,6 +96,7 @@ const BY_NAME: { readonly [api in ApiName]: Handler } = {
   DeleteAcls: deleteAcls,
   DescribeConfigs: describeConfigs,
   AlterConfigs: alterConfigs,
+  AlterReplicaLogDirs: alterReplicaLogDirs,
   DescribeLogDirs: describeLogDirs,
   SaslAuthenticate: saslAuthenticate,
   CreatePartitions: createPartitions,
@@ -125,6 +128,7 @@ const BY_NAME: { readonly [api in ApiName]: Handler } = {
 const OWN: { readonly [api in OwnApiName]: Handler } = {
   TraceSlow: traceSlow,
   AppendCopied: appendCopied,
+  ReplaceLogDir: replaceLogDir,
   HoldCommits: holdCommits,
   ExportCredentials: exportCredentials,
   ImportCredentials: importCredentials,

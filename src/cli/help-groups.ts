@@ -8,7 +8,7 @@ const GROUPS: readonly (readonly [heading: string, commands: readonly string[]])
   ["A cluster as a file:", ["apply", "export"]],
   ["Health:", ["status", "check", "trace"]],
   ["Access:", ["users", "acls", "quotas"]],
-  ["Scale and repair:", ["brokers", "voters", "scale", "quorum"]],
+  ["Scale and repair:", ["brokers", "disks", "voters", "scale", "quorum"]],
   ["Test and measure:", ["control", "simulate", "compare", "lab"]],
   ["Shell:", ["completion", "help"]],
 ];

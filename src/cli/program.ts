@@ -11,6 +11,7 @@ import { consumeCommand } from "./commands/consume.js";
 import { controlCommand } from "./commands/control.js";
 import { copyCommand } from "./commands/copy.js";
 import { devCommand } from "./commands/dev.js";
+import { disksCommands } from "./commands/disks.js";
 import { groupsCommands } from "./commands/groups.js";
 import { labCommands } from "./commands/lab.js";
 import { nodeCommand } from "./commands/node.js";
@@ -51,6 +52,7 @@ const COMMANDS = [
   aclsCommands,
   quotasCommands,
   brokersCommands,
+  disksCommands,
   votersCommands,
   quorumCommands,
   scaleCommand,

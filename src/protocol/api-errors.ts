@@ -75,6 +75,7 @@ const OUR_ERRORS: { readonly [api in ApiName]: readonly Entry[] } = {
   DeleteAcls: RULES,
   DescribeConfigs: CONFIGS,
   AlterConfigs: [...CONFIGS, "INVALID_CONFIG"],
+  AlterReplicaLogDirs: ["CLUSTER_AUTHORIZATION_FAILED", "LOG_DIR_NOT_FOUND", "KAFKA_STORAGE_ERROR", "REPLICA_NOT_AVAILABLE", "UNKNOWN_TOPIC_OR_PARTITION", "INVALID_REPLICA_ASSIGNMENT"],
   DescribeLogDirs: ["CLUSTER_AUTHORIZATION_FAILED", "KAFKA_STORAGE_ERROR"],
   SaslAuthenticate: ["SASL_AUTHENTICATION_FAILED", "ILLEGAL_SASL_STATE"],
   CreatePartitions: [...DECIDED, ...TOPIC, "INVALID_PARTITIONS", "INVALID_REPLICA_ASSIGNMENT", "INVALID_REPLICATION_FACTOR", "REASSIGNMENT_IN_PROGRESS", since(3, "THROTTLING_QUOTA_EXCEEDED")],
@@ -121,6 +122,7 @@ const KAFKA_ONLY: { readonly [api in ApiName]?: readonly Entry[] } = {
   CreateAcls: ["NOT_CONTROLLER"],
   DeleteAcls: ["NOT_CONTROLLER"],
   AlterConfigs: ["NOT_CONTROLLER", "POLICY_VIOLATION"],
+  AlterReplicaLogDirs: ["INVALID_TOPIC_EXCEPTION"], // for a name that is too long for its future folder
   CreatePartitions: ["NOT_CONTROLLER", "POLICY_VIOLATION"],
   ElectLeaders: ["NOT_CONTROLLER"],
   IncrementalAlterConfigs: ["NOT_CONTROLLER", "POLICY_VIOLATION"],

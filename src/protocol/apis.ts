@@ -29,6 +29,7 @@ import { CreateAclsRequest, CreateAclsResponse } from "./messages/30-create-acls
 import { DeleteAclsRequest, DeleteAclsResponse } from "./messages/31-delete-acls.js";
 import { DescribeConfigsRequest, DescribeConfigsResponse } from "./messages/32-describe-configs.js";
 import { AlterConfigsRequest, AlterConfigsResponse } from "./messages/33-alter-configs.js";
+import { AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse } from "./messages/34-alter-replica-log-dirs.js";
 import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "./messages/35-describe-log-dirs.js";
 import { SaslAuthenticateRequest, SaslAuthenticateResponse } from "./messages/36-sasl-authenticate.js";
 import { CreatePartitionsRequest, CreatePartitionsResponse } from "./messages/37-create-partitions.js";
@@ -84,6 +85,7 @@ import {
   ImportCredentialsRequest,
   ImportCredentialsResponse,
 } from "./internal/backup.js";
+import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "./internal/replace-log-dir.js";
 import { TraceSlowRequest, TraceSlowResponse } from "./internal/trace-slow.js";
 import type { Infer, Input, Message } from "./schema.js";
 
@@ -122,6 +124,7 @@ export const APIS = [
   api("DeleteAcls", DeleteAclsRequest, DeleteAclsResponse),
   api("DescribeConfigs", DescribeConfigsRequest, DescribeConfigsResponse),
   api("AlterConfigs", AlterConfigsRequest, AlterConfigsResponse),
+  api("AlterReplicaLogDirs", AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse),
   api("DescribeLogDirs", DescribeLogDirsRequest, DescribeLogDirsResponse),
   api("SaslAuthenticate", SaslAuthenticateRequest, SaslAuthenticateResponse),
   api("CreatePartitions", CreatePartitionsRequest, CreatePartitionsResponse),
@@ -154,6 +157,7 @@ export type ApiName = (typeof APIS)[number]["name"];
 const OWN_APIS = [
   api("TraceSlow", TraceSlowRequest, TraceSlowResponse),
   api("AppendCopied", AppendCopiedRequest, AppendCopiedResponse),
+  api("ReplaceLogDir", ReplaceLogDirRequest, ReplaceLogDirResponse),
   api("HoldCommits", HoldCommitsRequest, HoldCommitsResponse),
   api("ExportCredentials", ExportCredentialsRequest, ExportCredentialsResponse),
   api("ImportCredentials", ImportCredentialsRequest, ImportCredentialsResponse),

@@ -43,6 +43,7 @@ export class LocalReplicas {
   readonly nonDurable: NonDurableReplicas;
   /** Called when a replica begins or ceases to wait for room for its log. */
   onWaitForRoom: (which: LostLog) => void = () => undefined;
+  onOpened: (replica: Replica) => void = () => undefined;
   readonly #held = new Map<string, Replica>();
   /** Logs that were found on the disk at the start, until the metadata assigns them. */
   readonly #found = new Map<string, PartitionLog>();
@@ -219,6 +220,7 @@ export class LocalReplicas {
       traffic: this.traffic.of(topic),
     });
     this.#held.set(key, replica);
+    this.onOpened(replica);
     this.#maintainLater.ask();
     if (!rules.durable) this.configure(replica);
     return replica;

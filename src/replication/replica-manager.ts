@@ -31,6 +31,7 @@ import { CONFIRM_MS, Reader } from "./leader/read.js";
 import { TransactionGate } from "./leader/transaction-gate.js";
 import { LocalReplicas, type FoundLeader } from "./local-replicas.js";
 import type { LogDirectories } from "./log-directories.js";
+import { LogMoves } from "./log-moves.js";
 import { Purgatory } from "./purgatory.js";
 import { ReplicaAssignments, type LeadershipListener } from "./replica-assignments.js";
 import { countReplicas } from "./replica-counts.js";
@@ -76,6 +77,8 @@ export class ReplicaManager {
   readonly purgatory: Purgatory;
   /** Compacts the logs of compacted topics, and reports its progress. */
   readonly compaction: ReplicaCompaction;
+  /** Moves replicas between the log directories. */
+  readonly moves: LogMoves;
   readonly #signal = new ReplicaSignal();
   readonly #replicas: LocalReplicas;
   readonly #fetchers: FetcherManager;
@@ -112,6 +115,15 @@ export class ReplicaManager {
       throttle: new FollowerThrottle(throttle, coordination),
     });
     this.#assignments = new ReplicaAssignments(world, parts, this.#replicas, this.#fetchers, this.#proposals);
+    const { disks } = this.#assignments;
+    this.moves = new LogMoves(world, {
+      ...parts,
+      replicas: this.#replicas,
+      image: () => coordination.image,
+      isOffline: (topicId, partition) => disks.isOffline(topicId, partition),
+      onMoved: (replica) => disks.onReplicaRoom(replica),
+    });
+    this.#replicas.onOpened = (replica) => this.moves.onOpened(replica);
     const gate = new TransactionGate(parts.verifier ?? NO_TRANSACTIONS, () =>
       settings.flag("transaction.partition.verification.enable"),
     );
@@ -130,6 +142,7 @@ export class ReplicaManager {
   /** Opens the logs on the disk before the broker registers, so that the registration reports lost ones. Then applies the metadata. */
   async start(): Promise<void> {
     const { coordination } = this.parts;
+    await this.moves.start();
     const lost = await this.#replicas.openLogs();
     if (lost.length > 0) {
       this.world.logger.error(
@@ -310,6 +323,7 @@ export class ReplicaManager {
     this.#proposals.close();
     this.#assignments.stop();
     for (const directory of this.directories.online) directory.stopWaiting();
+    await this.moves.close();
     await this.compaction.close();
     await this.#replicas.settle();
     this.#assignments.resign();

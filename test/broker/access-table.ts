@@ -111,6 +111,7 @@ export const ACCESS: { readonly [api in ApiName]: readonly Need[] } = {
   DeleteAcls: CLUSTER_ALTER,
   DescribeConfigs: ofSettings("describe-configs"),
   AlterConfigs: ofSettings("alter-configs"),
+  AlterReplicaLogDirs: CLUSTER_ALTER,
   DescribeLogDirs: CLUSTER_DESCRIBE,
   SaslAuthenticate: NO_RIGHT,
   CreatePartitions: [{ right: "alter topic", named: ["topics.name"] }],

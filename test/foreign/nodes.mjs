@@ -71,7 +71,7 @@ export class Nodes {
   #isKafka;
 
   /**
-   * @param more    settings beside those below, or in their place
+   * @param more    settings beside those below, or in their place; or a function that returns them for a node's id
    * @param listeners for clients; brokers reach each other at the first
    * @param clients what kafkajs needs to be let in there
    * @param kafka whether they are Apache Kafka's
@@ -89,7 +89,7 @@ export class Nodes {
     const clusterId = `K${randomBytes(16).toString("base64url").slice(1)}`; // no dash in front, that would be an option
     await Promise.all(
       nodes.ids.map(async (id) => {
-        writeSettings(nodes.#config(id), { ...nodes.#settings(id), ...more });
+        writeSettings(nodes.#config(id), { ...nodes.#settings(id), ...(typeof more === "function" ? more(id) : more) });
         if (kafka) await ended(java("kafka.tools.StorageTool", "format", "-t", clusterId, "-c", nodes.#config(id)));
       }),
     );

@@ -1,5 +1,5 @@
 /**
- * DescribeLogDirs, versions 1-5: the partitions in this broker's log directory, with their sizes.
+ * DescribeLogDirs, versions 1-5: this broker's log directories, and the partitions in each with their sizes.
  *
  *   v3  an error for the whole response
  *   v4  the volume's size (KIP-827)
@@ -8,48 +8,61 @@
  * Needs DESCRIBE on the cluster. Stray logs are listed under their folder's name, since nothing else shows that they take up space.
  */
 import { groupBy } from "../../base/group-by.js";
-import { CORDONED } from "../../metadata/cordon.js";
 import { errorCode } from "../../protocol/errors.js";
 import type { CompactionState } from "../../replication/compaction/replica-compaction.js";
 import { handler } from "../handler.js";
 
-export const describeLogDirs = handler("DescribeLogDirs", async (services, request, context) => {
+type Named = { readonly topic: string; readonly partition: number };
+
+const keyOf = ({ topic, partition }: Named) => `${topic}/${partition}`;
+
+export const describeLogDirs = handler("DescribeLogDirs", async ({ replicas }, request, context) => {
   if (!context.may("describe", "cluster")) return { body: { errorCode: errorCode("CLUSTER_AUTHORIZATION_FAILED") } };
-  const keyOf = (topic: string, partition: number) => `${topic}/${partition}`;
-  const named = request.topics?.flatMap(({ topic, partitions }) => partitions.map((one) => keyOf(topic, one)));
+  const named = request.topics?.flatMap(({ topic, partitions }) =>
+    partitions.map((partition) => keyOf({ topic, partition })),
+  );
   const wanted = named === undefined ? null : new Set(named);
-  const compaction = new Map(
-    Array.from(services.replicas.compaction.states(), (one) => [
-      keyOf(one.topic, one.partition),
-      [compactionFields(one)],
-    ]),
-  );
-  const { path, freeBytes, replicas, strays } = await services.replicas.describeDirectory();
-  const shown = replicas.filter((one) => wanted === null || wanted.has(keyOf(one.topic, one.partition)));
-  const topics = Array.from(
-    groupBy(shown, ({ topic }) => topic),
-    ([name, ones]) => ({
-      name,
-      partitions: ones.map(({ topic, partition, bytes, lag, corruptFrom }) => ({
-        partitionIndex: partition,
-        partitionSize: BigInt(bytes),
-        offsetLag: BigInt(lag),
-        damagedFrom: BigInt(corruptFrom ?? -1),
-        compaction: compaction.get(keyOf(topic, partition)) ?? [],
+  const isWanted = (one: Named) => wanted === null || wanted.has(keyOf(one));
+  const directories = await replicas.describeDirectories();
+  const compaction = new Map(Array.from(replicas.compaction.states(), (one) => [keyOf(one), [compactionFields(one)]]));
+  const moveFailures = new Map(Array.from(replicas.held, (one) => [keyOf(one), replicas.moves.failureOf(one)]));
+  const futures = groupBy([...replicas.moves.futures()].filter(isWanted), ({ path }) => path);
+
+  const results = directories.map(({ path: logDir, failure, ...directory }) => {
+    if (failure !== null) return { logDir, errorCode: errorCode("KAFKA_STORAGE_ERROR"), failure };
+    const logs = [
+      ...directory.replicas.filter(isWanted).map((one) => ({
+        ...logFields(one),
+        damagedFrom: BigInt(one.corruptFrom ?? -1),
+        compaction: compaction.get(keyOf(one)) ?? [],
+        moveFailure: moveFailures.get(keyOf(one)) ?? null,
       })),
-    }),
-  );
-  const others = strays.map(({ name, bytes }) => ({ name, partitions: [{ partitionSize: BigInt(bytes) }] }));
-  const usedBytes = [...replicas, ...strays].reduce((sum, { bytes }) => sum + bytes, 0);
-  const directory = {
-    logDir: path,
-    topics: wanted === null ? [...topics, ...others] : topics,
-    totalBytes: BigInt(freeBytes + usedBytes),
-    usableBytes: BigInt(freeBytes),
-    isCordoned: services.settings.text(CORDONED) !== "",
-  };
-  return { body: { results: [directory] } };
+      ...(futures.get(logDir) ?? []).map((one) => ({ ...logFields(one), isFutureKey: true })),
+    ];
+    const topics = Array.from(
+      groupBy(logs, ({ topic }) => topic),
+      ([name, partitions]) => ({ name, partitions }),
+    );
+    const strays = directory.strays.map(({ name, bytes }) => ({
+      name,
+      partitions: [{ partitionSize: BigInt(bytes) }],
+    }));
+    return {
+      logDir,
+      topics: wanted === null ? [...topics, ...strays] : topics,
+      totalBytes: BigInt(directory.totalBytes),
+      usableBytes: BigInt(directory.freeBytes),
+      isCordoned: replicas.directories.isCordoned(logDir),
+      level: directory.level,
+      reserveBytes: BigInt(directory.reserveBytes),
+    };
+  });
+  return { body: { results } };
 });
+
+function logFields({ topic, partition, bytes, lag }: Named & { readonly bytes: number; readonly lag: number }) {
+  return { topic, partitionIndex: partition, partitionSize: BigInt(bytes), offsetLag: BigInt(lag) };
+}
 
 function compactionFields({ cleanBytes, dirtyBytes, heldBytes, heldBy, failed }: CompactionState) {
   return {

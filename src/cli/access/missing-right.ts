@@ -26,6 +26,8 @@ export const FIRST_RIGHTS = {
   DescribeAcls: "describe cluster",
   CreateAcls: "alter cluster",
   DeleteAcls: "alter cluster",
+  AlterReplicaLogDirs: "alter cluster",
+  DescribeLogDirs: "describe cluster",
   DescribeClientQuotas: "describe-configs cluster",
   AlterClientQuotas: "alter-configs cluster",
   DescribeUserScramCredentials: "describe cluster",

@@ -231,7 +231,7 @@ export async function withClusterClient<T>(
 export function partitionSizes(directories: DescribeLogDirsResponse["results"]): ReadonlyMap<string, number> {
   const sizes = new Map<string, number>();
   for (const { name: topic, partitions } of directories.flatMap(({ topics }) => topics))
-    for (const { partitionIndex: partition, partitionSize } of partitions)
-      sizes.set(partitionKey({ topic, partition }), Number(partitionSize));
+    for (const { partitionIndex: partition, partitionSize, isFutureKey } of partitions)
+      if (!isFutureKey) sizes.set(partitionKey({ topic, partition }), Number(partitionSize));
   return sizes;
 }

@@ -2,7 +2,7 @@
 import type { AlterOptions } from "../cluster/topics.js";
 import { type Command, count, parsed, repeatable, repeated, replicaCount, throttleOption } from "../command-line.js";
 import { UsageError } from "../errors.js";
-import { nodeIds } from "../options.js";
+import { nodeIds, numberRanges } from "../options.js";
 import { withProgress } from "../output/live-line.js";
 
 type Setting = readonly [name: string, value: string];
@@ -14,6 +14,12 @@ const settings = repeated(
     return [text.slice(0, cut), text.slice(cut + 1)];
   }),
 );
+
+const partitionList = parsed((text) => {
+  const numbers = numberRanges(text);
+  if (numbers === null) throw new UsageError("must be numbers of partitions, such as 0 or 0,3-5");
+  return numbers;
+});
 
 export function topicsCommands(program: Command): void {
   const topics = program
@@ -27,8 +33,10 @@ export function topicsCommands(program: Command): void {
     .option("--internal", "Include internal topics")
     .option("--size", "Show the bytes on disk, the largest topic first")
     .examples("kontiki topics list", "kontiki topics list --size", "kontiki topics list --internal --json")
-    .onCluster("knowledge", async (client, { internal = false, size = false }: { internal?: boolean; size?: boolean }) =>
-      (await import("../cluster/topics.js")).listTopics(client, { internal, size }),
+    .onCluster(
+      "knowledge",
+      async (client, { internal = false, size = false }: { internal?: boolean; size?: boolean }) =>
+        (await import("../cluster/topics.js")).listTopics(client, { internal, size }),
     );
 
   topics
@@ -79,18 +87,39 @@ export function topicsCommands(program: Command): void {
 
   topics
     .command("move <name>")
-    .summary("Move a topic to other brokers")
-    .description("Move the replicas of a topic to other brokers while clients write and read it.")
+    .summary("Move a topic to other brokers or disks")
+    .description(
+      "Move the replicas of a topic to other brokers, or to another disk of their brokers, while clients write and read it.",
+    )
     .option("--to <ids>", "Brokers that will hold the topic, such as 1,2,3 or 1-3", parsed(nodeIds))
     .option("--replicas <count>", "Replicas of each partition (default: as many as now)", replicaCount)
+    .option("--disk <folder>", "Folder in log.dirs that will hold the replicas, on the brokers that have them")
+    .option("--broker <ids>", "With --disk: only on these brokers (default: all)", parsed(nodeIds))
+    .option("--partition <numbers>", "With --disk: only these partitions, such as 0,3-5 (default: all)", partitionList)
     .addOption(throttleOption())
     .option("--cancel", "Cancel the moves that are in progress")
     .option("--no-wait", "Do not wait until the move is complete")
     .overrides("--cancel", "--replicas", "--throttle")
-    .examples("kontiki topics move orders --to 4-6 --throttle 50MiB")
+    .examples(
+      "kontiki topics move orders --to 4-6 --throttle 50MiB",
+      "kontiki topics move orders --disk /mnt/disk-b --broker 2",
+    )
     .preparedOnCluster("decision", (name: string, options: MoveGiven) => {
       const { to = null, replicas = null, throttle = null, cancel = false, wait } = options;
-      if ((to === null) !== cancel) throw new UsageError("give either the new brokers, as in --to 1,2,3, or --cancel");
+      const { disk: folder = null, broker: brokers = null, partition: partitions = null } = options;
+      if (folder === null && (brokers ?? partitions) !== null)
+        throw new UsageError("--broker and --partition need --disk");
+      if (folder !== null && (to !== null || replicas !== null || cancel))
+        throw new UsageError("--disk cannot be used with --to, --replicas or --cancel");
+      if (folder !== null)
+        return async (client) => {
+          const { moveToDisk } = await import("../disks/move.js");
+          return withProgress((line) =>
+            moveToDisk(client, name, { ...line, folder, brokers, partitions, throttle, wait }),
+          );
+        };
+      if ((to === null) !== cancel)
+        throw new UsageError("give either the new brokers, as in --to 1,2,3, or --cancel; or --disk for another disk");
       return async (client) => {
         const { moveTopic } = await import("../reassign/move-topic.js");
         return withProgress((line) => moveTopic(client, name, { ...line, to, replicas, throttle, wait }));
@@ -107,6 +136,9 @@ interface CreateGiven {
 interface MoveGiven {
   readonly to?: readonly number[];
   readonly replicas?: number;
+  readonly disk?: string;
+  readonly broker?: readonly number[];
+  readonly partition?: readonly number[];
   readonly throttle?: number;
   readonly cancel?: boolean;
   readonly wait: boolean;

@@ -5,6 +5,7 @@ import { type ClusterClient, withClusterClient } from "../client/cluster-client.
 import { CliError, type KafkaClient } from "../client/kafka-client.js";
 import { describeSettings, TOPIC } from "../cluster/settings.js";
 import { accepted } from "../cluster/topics.js";
+import { cancelDiskMoves } from "../disks/move.js";
 import type { CommandResult } from "../output/result.js";
 import { beforeOf, cancelReassignment, reassign, type ReassignOptions } from "./reassign.js";
 import type { Move } from "./placement.js";
@@ -33,11 +34,15 @@ export async function moveTopic(client: KafkaClient, name: string, options: Move
 
 async function cancelMove(cluster: ClusterClient, name: string): Promise<CommandResult> {
   const moving = (await cluster.moving()).filter(({ topic }) => topic === name);
-  if (moving.length === 0) throw new CliError(`topic ${name} is not moving`);
-  await cancelReassignment(cluster, moving);
+  if (moving.length > 0) await cancelReassignment(cluster, moving);
+  const replicas = await cancelDiskMoves(cluster, name);
+  if (moving.length + replicas.length === 0) throw new CliError(`topic ${name} is not moving`);
+  const back = (count: number, noun: string, where: string) =>
+    count === 0 ? [] : `${counted(count, noun)} of ${name} ${count === 1 ? "is" : "are"} back on the former ${where}`;
+  const cancelled = [back(moving.length, "partition", "brokers"), back(replicas.length, "replica", "disks")].flat();
   return {
-    text: `${counted(moving.length, "partition")} of ${name} ${moving.length === 1 ? "is" : "are"} back on the former brokers; partitions that have moved already stay where they are`,
-    data: { name, done: true, partitions: moving.map(({ partition }) => ({ partition, replicas: null })) },
+    text: `${cancelled.join(", ")}; partitions that have moved already stay where they are`,
+    data: { name, done: true, partitions: moving.map(({ partition }) => ({ partition, replicas: null })), replicas },
   };
 }
 
