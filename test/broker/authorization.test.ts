@@ -144,7 +144,9 @@ function servicesOf(reached: string[]): BrokerServices {
       endTransaction: (which: object) => Promise.resolve(ofPartition(which).error),
       describeProducers: (which: object) => ({ ...ofPartition(which), ok: true, value: [PRODUCER] }),
       compaction: { states: () => [] },
-      describeDirectory: () => Promise.resolve({ path: "/", freeBytes: 0, strays: [], replicas: [] }),
+      held: [],
+      moves: { futures: () => [], move: (which: object) => Promise.resolve(ofPartition(which)) },
+      describeDirectories: () => Promise.resolve([]),
     },
     groups: {
       find: () => ({ error: "COORDINATOR_NOT_AVAILABLE", message: "" }),
@@ -304,6 +306,7 @@ const TABLE: readonly (readonly [string, number, object, readonly (readonly Righ
       ["IncrementalAlterConfigs", 1, question, [needs("alter-configs")], [denied]],
     ] as const;
   }),
+  ["AlterReplicaLogDirs", 2, { dirs: [{ topics: [{ name: "t", partitions: [0] }] }] }, [on("alter")], [CLUSTER]],
   ["DescribeLogDirs", 4, { topics: null }, [on("describe")], [CLUSTER]],
   ["CreatePartitions", 3, { topics: [{ name: "t", count: 2 }] }, [["alter topic t"]], [TOPIC]],
   ["ElectLeaders", 2, { topicPartitions: [{ topic: "t", partitions: [0] }] }, [on("alter")], [CLUSTER, CLUSTER]],
