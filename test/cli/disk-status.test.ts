@@ -6,7 +6,7 @@ import {
   disksText,
   replicaTroubles,
 } from "../../src/cli/cluster/disk-status.js";
-import { clientImpact, LEADER_WITHOUT_ROOM, whyUnhealthy } from "../../src/cli/cluster/health.js";
+import { clientImpact, NO_ROOM, whyUnhealthy } from "../../src/cli/cluster/health.js";
 import { sizesIn } from "../../src/cli/cluster/topic-sizes.js";
 import { errorCode } from "../../src/protocol/errors.js";
 import { DescribeLogDirsResponse } from "../../src/protocol/messages/35-describe-log-dirs.js";
@@ -77,7 +77,7 @@ test("a replica that lacks room or its disk is not said to catch up", () => {
   expect(why("orders", -1, [2])).toBe("no leader: its disk has failed on broker 2");
   expect(why("small", 3, [1, 3])).toBe("broker 2 is catching up");
   expect(why("__consumer_offsets", 3, [2, 3])).toContain("broker 1 is catching up");
-  expect(clientImpact([LEADER_WITHOUT_ROOM, "broker 1 is out of room"], 4)).toBe(
+  expect(clientImpact([NO_ROOM, "broker 1 is out of room"], 4)).toBe(
     "1 of 4 partitions cannot be written until there is room; 1 of 4 partitions is under-replicated",
   );
 });

@@ -24,7 +24,8 @@ const SILENT_LEADER = `leader is ${NOT_ANSWERING}`;
 const BELOW_MIN_ISR = "too few in-sync replicas for acks=all";
 /** Only the controller removes a lost broker from an ISR, and acks=all waits for the whole ISR. */
 const STUCK_ISR = "acks=all waits until the quorum has a leader";
-export const LEADER_WITHOUT_ROOM = "the leader has no room";
+/** Such a replica stays in the ISR where too few others have room, and its leader refuses producers. */
+export const NO_ROOM = "no room on a replica in sync";
 const DAMAGED = "damaged records";
 const ONLY_COPY = "no other replica is in sync";
 /** Reasons that last only for a moment after a start. */
@@ -114,8 +115,8 @@ export function clientImpact(reasons: readonly string[], partitions: number): st
     ...(refusing === 0 ? [] : [`${refusing} cannot be written with acks=all`]),
   ];
   const damaged = reasons.filter((one) => one.includes(DAMAGED)).length;
-  const lacking = reasons.filter((one) => !one.startsWith(DAMAGED) && one !== LEADER_WITHOUT_ROOM).length;
-  const full = reasons.filter((one) => one.includes(LEADER_WITHOUT_ROOM)).length;
+  const lacking = reasons.filter((one) => !one.startsWith(DAMAGED) && one !== NO_ROOM).length;
+  const full = reasons.filter((one) => one.includes(NO_ROOM)).length;
   const able =
     full > 0 || reasons.some(mayStopWriters)
       ? []
@@ -146,7 +147,7 @@ const NAMED_TOPICS = 3;
 /** One line for each reason, those that stop clients first: a broker that is down is one reason, however many partitions it had. */
 export function reasonsTable(unhealthy: readonly UnhealthyPartition[]): string {
   const weight = (reason: string) =>
-    stopsReaders(reason) ? 2 : stopsWriters(reason) || reason.includes(LEADER_WITHOUT_ROOM) ? 1 : 0;
+    stopsReaders(reason) ? 2 : stopsWriters(reason) || reason.includes(NO_ROOM) ? 1 : 0;
   const reasons = [...groupBy(unhealthy, ({ reason }) => reason)];
   reasons.sort(([a, ones], [b, others]) => weight(b) - weight(a) || others.length - ones.length);
   const rows = reasons.map(([reason, ones]) => {

@@ -21,7 +21,7 @@ import {
   damageReason,
   giveUpNotes,
   isPassing,
-  LEADER_WITHOUT_ROOM,
+  NO_ROOM,
   partitionsTable,
   reasonsTable,
   type UnhealthyPartition,
@@ -224,7 +224,7 @@ function unhealthyPartitions(
       const reasons = [
         damagedFrom === undefined ? null : damageReason(damagedFrom, one),
         whyUnhealthy({ ...one, replicaNodes: replicas }, { ...states, troubleOn }, minIsr),
-        troubleOn(one.leaderId) === "no-room" ? LEADER_WITHOUT_ROOM : null,
+        one.isrNodes.some((id) => troubleOn(id) === "no-room") ? NO_ROOM : null,
       ].filter((reason) => reason !== null);
       if (reasons.length === 0) return [];
       const { partitionIndex: partition, leaderId: leader, isrNodes: isr } = one;

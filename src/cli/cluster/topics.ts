@@ -25,7 +25,7 @@ const OWN = 1;
 /** Settings that are shown in any case. */
 const SHOWN: readonly string[] = ["kontiki.acks.durable", "min.insync.replicas"];
 
-const LISTED = ["TOPIC", "PARTITIONS", "REPLICAS", "UNHEALTHY"];
+const LISTED = ["TOPIC", "PARTITIONS", "REPLICAS", "UNHEALTHY"] as const;
 
 export async function listTopics(
   client: KafkaClient,
