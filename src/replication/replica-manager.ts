@@ -17,6 +17,7 @@ import { ReplicaCompaction } from "./compaction/replica-compaction.js";
 import { describeDirectories, type DirectoryDescription } from "./disks/describe-directories.js";
 import type { Replaced } from "./disks/replica-disks.js";
 import { fullBroker, noRoom } from "./disks/room-rules.js";
+import { DiskPressure } from "./disk-pressure.js";
 import { FetcherManager } from "./follower/fetcher-manager.js";
 import type { PeerTls } from "./follower/replica-client.js";
 import { Appender, type Appended } from "./leader/append.js";
@@ -79,6 +80,8 @@ export class ReplicaManager {
   readonly compaction: ReplicaCompaction;
   /** Moves replicas between the log directories. */
   readonly moves: LogMoves;
+  /** Makes room on disks that are near their reserve. */
+  readonly pressure: DiskPressure;
   readonly #signal = new ReplicaSignal();
   readonly #replicas: LocalReplicas;
   readonly #fetchers: FetcherManager;
@@ -108,6 +111,7 @@ export class ReplicaManager {
     this.#replicas = new LocalReplicas(world, parts, signal);
     this.compaction = new ReplicaCompaction(world, parts, () => this.held);
     signal.onAny((replica) => replica.rules.log.cleanupCompact && this.compaction.consider());
+    this.pressure = new DiskPressure(world, { ...parts, replicas: this.#replicas, signal });
     this.#fetchers = new FetcherManager({
       ...parts,
       world,
@@ -324,6 +328,7 @@ export class ReplicaManager {
     this.#assignments.stop();
     for (const directory of this.directories.online) directory.stopWaiting();
     await this.moves.close();
+    await this.pressure.close();
     await this.compaction.close();
     await this.#replicas.settle();
     this.#assignments.resign();

@@ -1,0 +1,222 @@
+/**
+ * Keeps the disks from filling up. When one comes near its reserve, ordinary retention runs at once. If that is not enough, the oldest segments of topics with
+ * `kontiki.retention.under.pressure=delete` are deleted: log/delete/under-pressure.ts chooses them. Leaders and followers do it alike, each for its own disk.
+ */
+import { offset } from "../base/ids.js";
+import {
+  segmentsToClose,
+  segmentsToDelete,
+  yieldsToPressure,
+  ACTIVE_SHARE,
+  type Doomed,
+  type PressedLog,
+} from "../log/delete/under-pressure.js";
+import type { Room } from "../log/directory/room.js";
+import type { LogDirectory } from "../log/partition-log.js";
+import { UNDER_PRESSURE } from "../metadata/setting-layers.js";
+import { isInternalTopic } from "../metadata/topic-name.js";
+import { topicSettingText } from "../metadata/topic-settings.js";
+import type { World } from "../world/world.js";
+import { DeferredTask } from "./deferred-task.js";
+import type { LocalReplicas } from "./local-replicas.js";
+import type { ReplicaManagerParts } from "./replica-manager.js";
+import type { ReplicaSignal } from "./replica-signal.js";
+import type { Replica } from "./replica.js";
+
+/** While room stays short: a change of a topic's retention takes effect so soon. */
+const RETRY_MS = 250;
+/** With very many logs the pause is so many times as long as a round took. */
+const REST_FACTOR = 20;
+const REST_MAX_MS = 10_000;
+/** Active segments are looked at before a producer of this speed could fill their share of the disk. */
+const FAST_BYTES_PER_MS = 500_000;
+const CLOSE_CHECK_MAX_MS = 30_000;
+/** Some file systems report the room of a removed file seconds later. For so long it counts as free, or more would be deleted for it. */
+const SETTLE_MS = 10_000;
+
+export interface PressureParts extends Pick<ReplicaManagerParts, "coordination" | "defaults" | "directories"> {
+  readonly replicas: Pick<LocalReplicas, "all" | "get" | "lanes">;
+  readonly signal: ReplicaSignal;
+}
+
+/** What was deleted before its time in one folder of `log.dirs`. */
+export interface PressureCounts {
+  segments: number;
+  bytes: number;
+}
+
+export class DiskPressure {
+  /** By path. */
+  readonly deleted = new Map<string, PressureCounts>();
+  readonly #disks = new Map<Room, PressedDisk>();
+
+  constructor(world: World, parts: PressureParts) {
+    parts.directories.onOnline((directory) => {
+      const counts = this.deleted.get(directory.path) ?? { segments: 0, bytes: 0 };
+      this.deleted.set(directory.path, counts);
+      this.#disks.set(directory.room, new PressedDisk(world, parts, directory, counts));
+    });
+    parts.signal.onAny((replica) => this.#disks.get(replica.log.room)?.onMove());
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#disks.values()].map((disk) => disk.close()));
+  }
+}
+
+type Yielding = PressedLog & { readonly replica: Replica };
+
+class PressedDisk {
+  readonly #room: Room;
+  readonly #closeLater: DeferredTask;
+  readonly #relieveNow: DeferredTask;
+  readonly #relieveLater: DeferredTask;
+  #isRelieving = false;
+  #roundMs = 0;
+  /** What the logs and the free room came to together before files were removed. */
+  #settling = { capacityBytes: 0, untilMs: -Infinity };
+  #hasWarned = false;
+  #closed = false;
+
+  constructor(
+    readonly world: World,
+    readonly parts: PressureParts,
+    readonly directory: LogDirectory,
+    readonly counts: PressureCounts,
+  ) {
+    const room = (this.#room = directory.room);
+    const { directories } = parts;
+    const task = (what: string, delayMs: () => number, work: () => Promise<void>) =>
+      new DeferredTask(world, what, delayMs, async () => {
+        if (directories.online.includes(directory)) await directories.attend(directory, work());
+      });
+    const closeCheckMs = () => Math.min(CLOSE_CHECK_MAX_MS, (room.totalBytes * ACTIVE_SHARE) / FAST_BYTES_PER_MS);
+    const restMs = () => Math.max(RETRY_MS, Math.min(REST_MAX_MS, REST_FACTOR * this.#roundMs));
+    const relieve = () => this.#relieve();
+    this.#closeLater = task("closing segments early", closeCheckMs, () => this.#closeSegments());
+    this.#relieveNow = task("retention under pressure", () => 0, relieve);
+    this.#relieveLater = task("retention under pressure", restMs, relieve);
+    room.onChange(() => (room.level === "ample" ? (this.#hasWarned = false) : this.#relieveNow.ask()));
+  }
+
+  /** A replica has got records, settings or a role. Without that, and without a change of the level, no timer runs. */
+  onMove(): void {
+    this.#closeLater.ask();
+    if (this.#room.level !== "ample") this.#relieveLater.ask();
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    await Promise.all([this.#closeLater, this.#relieveNow, this.#relieveLater].map((task) => task.close()));
+  }
+
+  async #closeSegments(): Promise<void> {
+    const { reserveBytes, totalBytes } = this.#room;
+    if (reserveBytes === 0) return;
+    await Promise.all(segmentsToClose(this.#yielding(), totalBytes).map(({ replica }) => replica.log.closeSegment()));
+  }
+
+  async #relieve(): Promise<void> {
+    if (this.#room.level === "ample") return;
+    // Without its lease a broker may not know yet that a topic is to be kept.
+    if (this.#isRelieving || !this.parts.coordination.leased) return this.#relieveLater.ask();
+    this.#isRelieving = true;
+    const { clock } = this.world;
+    await this.#measure();
+    if (clock.nowMs() >= this.#settling.untilMs)
+      this.#settling = { capacityBytes: this.#logBytes() + this.#room.freeBytes, untilMs: clock.nowMs() + SETTLE_MS };
+    const beganMs = clock.nowMs();
+    for (const replica of this.#replicas())
+      if (this.#isIdle(replica)) await replica.log.maintain({ nowMs: clock.wallMs(), upTo: replica.highWatermark });
+    const roundMs = clock.nowMs() - beganMs;
+    await this.#closeSegments();
+    const isAtFloor = await this.#deleteOldest();
+    this.#isRelieving = false;
+    this.#roundMs = isAtFloor ? roundMs : 0;
+    if (isAtFloor) this.#warn();
+    else this.#relieveLater.ask();
+  }
+
+  /** @returns true if more room is wanted, and nothing more may be deleted */
+  async #deleteOldest(): Promise<boolean> {
+    const { totalBytes } = this.#room;
+    for (;;) {
+      await this.#measure();
+      const { level, freeBytes, nearBytes } = this.#room;
+      const wantedBytes = nearBytes - Math.max(freeBytes, this.#settling.capacityBytes - this.#logBytes());
+      if (level === "ample" || wantedBytes <= 0 || !this.parts.coordination.leased) return false;
+      const before = this.counts.segments;
+      for (const doomed of segmentsToDelete(this.#yielding(), { totalBytes, wantedBytes })) await this.#delete(doomed);
+      if (this.counts.segments === before) return true;
+    }
+  }
+
+  async #delete({ log: { replica }, segment }: Doomed<Yielding>): Promise<void> {
+    const { log } = replica;
+    // The segment before it took a while: settings and logs may have changed.
+    if (!this.#isIdle(replica) || !this.#yields(replica) || log.segments[0] !== segment) return;
+    const from = log.start;
+    await log.deleteBelow(offset(segment.next));
+    if (log.start <= from) return;
+    const { bytes, next: to, lastAppendMs } = segment;
+    this.counts.segments++;
+    this.counts.bytes += bytes;
+    const ageMs = Math.max(0, Math.round(this.world.clock.wallMs() - lastAppendMs));
+    this.world.logger.warn(
+      { event: "deleted-under-pressure", log: log.key, path: this.directory.path, from, to, bytes, ageMs },
+      `disk is near its reserve: oldest segment deleted before its time (${UNDER_PRESSURE}=delete)`,
+    );
+  }
+
+  #warn(): void {
+    if (this.#hasWarned || this.#closed) return;
+    this.#hasWarned = true;
+    const { freeBytes, reserveBytes } = this.#room;
+    this.world.logger.warn(
+      {
+        event: "disk-pressure-remains",
+        path: this.directory.path,
+        freeBytes,
+        reserveBytes,
+        logBytes: this.#logBytes(),
+      },
+      'disk is near its reserve, and nothing more may be deleted: "kontiki status" shows what takes the room',
+    );
+  }
+
+  /** Files that are about to be removed anyway are no reason to delete records. */
+  async #measure(): Promise<void> {
+    await this.directory.finishRemovals();
+    await this.#room.measure();
+  }
+
+  #replicas(): readonly Replica[] {
+    return [...this.parts.replicas.all].filter(({ log }) => log.room === this.#room);
+  }
+
+  #logBytes(): number {
+    return this.#replicas().reduce((sum, { log }) => sum + log.bytes, 0);
+  }
+
+  #yielding(): readonly Yielding[] {
+    return this.#replicas()
+      .filter((replica) => replica.log.bytes > 0 && this.#isIdle(replica) && this.#yields(replica))
+      .map((replica) => ({ replica, segments: replica.log.segments, upTo: replica.lastStable }));
+  }
+
+  #yields({ topic, rules }: Replica): boolean {
+    const { coordination, defaults } = this.parts;
+    return (
+      yieldsToPressure(rules.log) &&
+      !isInternalTopic(topic) &&
+      topicSettingText(coordination.image, topic, UNDER_PRESSURE, defaults) === "delete"
+    );
+  }
+
+  /** Still here, and not being truncated, moved or removed. */
+  #isIdle(replica: Replica): boolean {
+    const { replicas } = this.parts;
+    const isHere = !this.#closed && replicas.get(replica.key) === replica && replica.log.room === this.#room;
+    return isHere && !replica.busy && !replicas.lanes.has(replica.key);
+  }
+}
