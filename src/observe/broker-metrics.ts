@@ -12,9 +12,9 @@ import { countReplicas, type ReplicaCounts } from "../replication/replica-counts
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { TopicTraffic } from "../replication/traffic.js";
 import { labelText, samples, type Labels, type MetricType, type Read } from "../world/meter.js";
-import { within } from "../world/within.js";
 import { observeAuthentication } from "./authentication-metrics.js";
 import { observeCompaction } from "./compaction-metrics.js";
+import { observeDisks } from "./disk-metrics.js";
 import { EndOffsets } from "./end-offsets.js";
 import { observeGroups } from "./group-metrics.js";
 import { observePartitions } from "./partition-metrics.js";
@@ -39,7 +39,6 @@ const TRAFFIC: readonly { readonly name: string; readonly help: string; readonly
 ];
 /** As Kafka has them. */
 const QUANTILES = ["0.50", "0.75", "0.95", "0.98", "0.99", "0.999"] as const;
-const DISK_MS = 500;
 
 export interface ObservedBroker {
   readonly services: BrokerServices;
@@ -62,12 +61,17 @@ export function observeBroker(broker: ObservedBroker): void {
   observeReplicas(broker);
   observeRequests(broker);
   observeQuotas(meter, services.quotas, world.clock);
-  observeDisk(broker);
+  observeDisks(world, replicas);
   observeTraffic(broker);
   observePartitions(meter, { replicas: () => replicas.held, image: () => coordination.image, byPartition });
   observeCompaction(meter, replicas.compaction, {
     clock: world.clock,
-    directory: replicas.parts.directory.path,
+    directories: replicas.directories.slots.map(({ path }) => path),
+    directoryOf: ({ topic, partition }) => {
+      const topicId = coordination.image.topic(topic)?.id;
+      const replica = topicId === undefined ? undefined : replicas.replica(topicId, partition);
+      return replica === undefined ? null : replicas.directories.of(replica.log).path;
+    },
     byPartition,
   });
   observeGroups(meter, {
@@ -120,11 +124,6 @@ function observeAsKafka({ services, listeners, address }: ObservedBroker): void 
     "Open connections of clients and followers.",
     () => samples(listeners.map(({ name, connectionCount }) => [{ listener: name }, connectionCount])),
   );
-  meter.observe(
-    "kafka_log_logmanager_offlinelogdirectorycount",
-    "Always 0: a node whose log directory fails stops.",
-    () => samples([[{}, 0]]),
-  );
 }
 
 function observeReplicas({ services, replicas }: ObservedBroker): void {
@@ -152,24 +151,6 @@ function observeReplicas({ services, replicas }: ObservedBroker): void {
   );
   observe("isrshrinks_total", "ISR shrinks of partitions led here.", () => replicas.traffic.total().isrShrinks);
   observe("isrexpands_total", "ISR expansions of partitions led here.", () => replicas.traffic.total().isrExpands);
-}
-
-function observeDisk({ services, replicas }: ObservedBroker): void {
-  const { clock, disk, meter } = services.world;
-  let asked: Promise<number | null> | null = null; // a disk that hangs is asked once
-  meter.observe("kontiki_disk_free_bytes", "Bytes that are free on the volume of the logs.", async () => {
-    asked ??= disk
-      .freeBytes(replicas.parts.directory.path)
-      .catch(() => null)
-      .finally(() => (asked = null));
-    const free = await within(clock, DISK_MS, asked, null);
-    return free === null ? null : samples([[{}, free]]);
-  });
-  meter.observe("kontiki_disk_log_bytes", "Bytes of all logs on this node.", () => {
-    let bytes = 0;
-    for (const { log } of replicas.held) bytes += log.bytes;
-    return samples([[{}, bytes]]);
-  });
 }
 
 function observeTraffic({ services, replicas }: ObservedBroker): void {

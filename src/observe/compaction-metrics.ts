@@ -6,7 +6,9 @@ import { samples, type Meter, type Scrape } from "../world/meter.js";
 
 export interface CompactionOptions {
   readonly clock: Pick<Clock, "nowMs">;
-  readonly directory: string;
+  /** The folders of `log.dirs`. */
+  readonly directories: readonly string[];
+  readonly directoryOf: (log: CompactionState) => string | null;
   /** False: sums by topic. */
   readonly byPartition: () => boolean;
 }
@@ -15,24 +17,20 @@ export function observeCompaction(meter: Meter, compaction: ReplicaCompaction, o
   observeCleaner(meter, compaction);
   const standings = () => [...compaction.states()];
   const failed = (scrape: Scrape) => scrape.share(standings).filter((one) => one.failed !== null);
-  const manager = (name: string, help: string, read: (scrape: Scrape) => number, labels = {}) =>
-    meter.observe(`kafka_log_logcleanermanager_${name}`, help, (scrape) => samples([[labels, read(scrape)]]));
-  const where = { logdirectory: options.directory };
-  manager(
-    "uncleanable_partitions_count",
-    "Logs whose compaction has failed.",
-    (scrape) => failed(scrape).length,
-    where,
-  );
-  manager(
-    "uncleanable_bytes",
-    "Bytes of those logs.",
-    (scrape) =>
-      failed(scrape).reduce(
-        (sum, { cleanBytes, dirtyBytes, heldBytes }) => sum + cleanBytes + dirtyBytes + heldBytes,
-        0,
+  const manager = (name: string, help: string, read: (scrape: Scrape) => number) =>
+    meter.observe(`kafka_log_logcleanermanager_${name}`, help, (scrape) => samples([[{}, read(scrape)]]));
+  const uncleanable = (name: string, help: string, of: (logs: readonly CompactionState[]) => number) =>
+    meter.observe(`kafka_log_logcleanermanager_uncleanable_${name}`, help, (scrape) =>
+      samples(
+        options.directories.map((path) => [
+          { logdirectory: path },
+          of(failed(scrape).filter((one) => options.directoryOf(one) === path)),
+        ]),
       ),
-    where,
+    );
+  uncleanable("partitions_count", "Logs whose compaction has failed.", (logs) => logs.length);
+  uncleanable("bytes", "Bytes of those logs.", (logs) =>
+    logs.reduce((sum, { cleanBytes, dirtyBytes, heldBytes }) => sum + cleanBytes + dirtyBytes + heldBytes, 0),
   );
   manager("max_dirty_percent", "The dirty part of the dirtiest log.", (scrape) =>
     Math.round(100 * scrape.share(standings).reduce((most, one) => Math.max(most, dirtyRatio(one)), 0)),

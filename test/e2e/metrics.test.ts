@@ -126,7 +126,7 @@ test("every metric that the chart's rules and its dashboard use is served", asyn
     [...rules, ...panels.flatMap(({ targets }) => targets.map(({ expr }) => expr))].flatMap(metricsIn),
   );
   const served = new Set((await all()).map(({ name }) => name));
-  expect(rules).toHaveLength(12);
+  expect(rules).toHaveLength(15);
   expect(used.size).toBeGreaterThan(20);
   expect([...used].filter((name) => !served.has(name))).toEqual(["up"]); // that one is Prometheus' own
 });

@@ -22,7 +22,8 @@ const scrape = (compaction: Partial<ReplicaCompaction>, each = true) =>
   scrapeOf((meter) =>
     observeCompaction(meter, compaction as ReplicaCompaction, {
       clock: { nowMs: () => 5_000 },
-      directory: "/data",
+      directories: ["/data"],
+      directoryOf: () => "/data",
       byPartition: () => each,
     }),
   );

@@ -56,12 +56,35 @@ groups:
           runbook: 'The log of the active controller names the partitions. Compare important data with its source, and set unclean.leader.election.enable=false to prevent it.'
 
       - alert: KontikiDiskNearlyFull
-        expr: kontiki_disk_free_bytes{job="JOB"} / (kontiki_disk_free_bytes{job="JOB"} + kontiki_disk_log_bytes{job="JOB"}) < 0.15
+        expr: kontiki_log_dir_free_bytes{job="JOB"} / (kontiki_log_dir_free_bytes{job="JOB"} + kontiki_log_dir_log_bytes{job="JOB"}) < 0.15
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The volume of {{ $labels.pod }} has {{ $value | humanizePercentage }} left'
-          runbook: 'Enlarge the volume, or lower retention.ms or retention.bytes of the largest topics on the dashboard. A node whose disk is full stops.'
+          summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.pod }} has {{ $value | humanizePercentage }} left'
+          runbook: 'Enlarge the volume, or lower retention.ms or retention.bytes of the largest topics, which kontiki topics list --size shows. Near its reserve old records are deleted early, or producers are refused.'
+
+      - alert: KontikiDiskFull
+        expr: kontiki_log_dir_full{job="JOB"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.pod }} is below its reserve and takes no records'
+          runbook: 'kontiki status shows what takes the room. Enlarge the volume, lower the retention of a topic, or delete one; writes return without a restart.'
+
+      - alert: KontikiDeletedUnderPressure
+        expr: sum by (pod, logdirectory) (increase(kontiki_deleted_under_pressure_bytes_total{job="JOB"}[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.pod }} has deleted {{ $value | humanize1024 }}B of records before their time within an hour, to keep {{ $labels.logdirectory }} from filling up'
+          runbook: 'The event deleted-under-pressure in its log names the partitions. Enlarge the volume, or set retention.bytes. kontiki.retention.under.pressure=keep protects a topic.'
+
+      - alert: KontikiDiskFailed
+        expr: kafka_log_logmanager_logdirectoryoffline{job="JOB"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.pod }} has failed'
+          runbook: 'Other brokers lead its partitions. Mount an empty volume there and run kontiki disks replace, as kontiki status shows; if the old one works again, delete the pod.'
 
       - alert: KontikiDiskHangs
         expr: kontiki_disk_silent_seconds{job="JOB"} > 10

@@ -106,9 +106,10 @@ async function flipBit(scene: Scene, { nodes: [id = 0], with: drawn }: Fault): P
 
 async function fill({ cluster }: Scene, { nodes: [id = 0], forMs }: Fault): Promise<string> {
   const node = cluster.node(id);
-  const from = node.lineCount;
   const free = await node.disk.fill();
-  const told = await within(FULL_MS, () => node.line(from, /ENOSPC|no-space/), 100);
+  const isFull = async () =>
+    /^kontiki_log_dir_full\{.*\} 1$/m.test((await (await node.http("/metrics"))?.text()) ?? "");
+  const told = await within(FULL_MS, async () => ((await isFull()) ? true : null), 100);
   await sleep(forMs);
   free();
   await serve(cluster, [id]);
@@ -143,7 +144,6 @@ export const DAMAGE_FAULTS: readonly FaultInjector[] = [
     name: "full-disk",
     lane: "damage",
     needs: ["disk images"],
-    fells: true,
     forMs: [0, 4_000],
     afterMs: 5_000,
     nodes: one,
