@@ -17,8 +17,9 @@ export class Disk {
 
   constructor(
     folder: string,
-    id: number,
+    id: number | string,
     readonly fileSystem: FileSystem | null,
+    readonly bytes = IMAGE_BYTES,
   ) {
     this.path = join(folder, `node-${id}`);
     this.#image = join(folder, `node-${id}.img`);
@@ -29,10 +30,10 @@ export class Disk {
     if (this.fileSystem === null) return;
     rmSync(this.#image, { force: true });
     writeFileSync(this.#image, "");
-    truncateSync(this.#image, IMAGE_BYTES);
+    truncateSync(this.#image, this.bytes);
     await (this.fileSystem === "xfs"
       ? command("mkfs.xfs", ["-q", this.#image])
-      : command("mkfs.ext4", ["-q", "-F", "-m", "0", this.#image]));
+      : command("mkfs.ext4", ["-q", "-F", "-m", "0", "-b", "4096", this.#image]));
     await this.mount();
   }
 

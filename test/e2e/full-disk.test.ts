@@ -1,0 +1,187 @@
+/** Real nodes on real file systems that fill up or fail. The first test always runs; the others with KONTIKI_DISKS=all. They print how soon writes return. */
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { listTopics } from "../../src/cli/cluster/topics.js";
+import { COORDINATORS, until } from "./cluster.js";
+import { type Layout, MIB, SmallCluster, whyNoSmallDisks } from "./small-disks.js";
+
+const KEEP = { "kontiki.retention.under.pressure": "keep" };
+const ALL = [1, 2, 3];
+/** The promise is a second; a machine that runs other tests gets more. */
+const RETURN_MS = 5_000;
+
+let running: SmallCluster | null = null;
+beforeEach(async ({ skip }) => {
+  const why = await whyNoSmallDisks();
+  if (why !== null) skip(why);
+});
+afterEach(async () => {
+  await running?.close();
+  running = null;
+});
+
+const start = async (layout: Layout) => (running = await SmallCluster.start(layout));
+
+function expectSoon(what: string, { ms }: { readonly ms: number }): void {
+  console.log(`${what}: ${ms} ms`);
+  expect(ms, what).toBeLessThan(RETURN_MS);
+}
+
+const logStart = async (cluster: SmallCluster, topic: string) =>
+  Number((await cluster.admin((admin) => admin.fetchTopicOffsets(topic)))[0]?.low);
+
+async function fillAllAtOnce(layout: Layout): Promise<void> {
+  const cluster = await start(layout);
+  const kept = await cluster.topic("kept", ALL, KEEP);
+  const refusal = await kept.fill();
+  expect(refusal.error).toBe("KAFKA_STORAGE_ERROR");
+  expect(refusal.message).toMatch(/reserve|room/);
+
+  const { text, exitCode } = await cluster.status();
+  console.log(text, refusal.message);
+  expect(exitCode).toBe(2);
+  expect(text).toMatch(/below its reserve .* kept [\d.]+ MiB/);
+  expect(text).toContain("1 of 1 partition cannot be written until there is room");
+  expect(text).toContain("kontiki topics alter kept");
+  const sizes = await cluster.ask((client) => listTopics(client, { internal: false, size: true }));
+  expect(sizes.text).toMatch(/^kept .* MiB .* MiB$/m);
+  await kept.expectKept();
+
+  const logs = await cluster.topic("logs", ALL);
+  await cluster.admin((admin) => admin.deleteTopics({ topics: ["kept"] }));
+  expectSoon("all three full, a topic deleted", await logs.insist());
+
+  const { refusals } = await logs.insist(cluster.disk(1).bytes * 1.25);
+  console.log(`more than a disk written with the defaults: refused ${refusals} times`);
+  await cluster.healthy();
+  for (const id of ALL) expect(cluster.events(id, "disk-pressure-remains").length).toBeGreaterThan(0);
+  expect(ALL.flatMap((id) => cluster.events(id, "deleted-under-pressure"))[0]).toContain('"log":"logs-0"');
+  const from = await logStart(cluster, "logs");
+  expect(from).toBeGreaterThan(0);
+  expect(from).toBeLessThan(logs.acknowledged.size * 0.8);
+  await logs.expectKept(from);
+  cluster.expectAllRunning();
+}
+
+test("all disks filled by a producer: it waits, the rest goes on, and with the defaults they do not fill", () =>
+  fillAllAtOnce({ nodes: 3 }));
+
+describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", () => {
+  test("the same with ZooKeeper", () => fillAllAtOnce({ nodes: 3, coordination: "zookeeper" }));
+
+  test("the same on XFS", async ({ skip }) => {
+    const why = await whyNoSmallDisks("xfs");
+    if (why !== null) skip(why);
+    await fillAllAtOnce({ nodes: 3, fileSystem: "xfs" });
+  });
+
+  test.each(["a producer", "another writer"])(
+    "filled by %s on a leader, a follower and the active controller in turn",
+    async (by) => {
+      const cluster = await start({ nodes: 3 });
+      for (const role of ["leader", "follower", "controller"]) {
+        const controller = await cluster.controller();
+        const [leader = 0, follower = 0] = ALL.filter((id) => id !== controller);
+        const full = role === "leader" ? leader : role === "follower" ? follower : controller;
+        const writer = await cluster.topic(role, [leader, follower, controller], KEEP);
+        await writer.insist(MIB);
+        const giveBack = by === "a producer" ? cluster.leaveFree(full, 12 * MIB) : await cluster.disk(full).fill();
+        expectSoon(`${role} filled by ${by}, 16 MiB written meanwhile`, await writer.insist(16 * MIB));
+        const others = ALL.filter((id) => id !== full);
+        await until(10_000, "it is out", async () => (await cluster.partition(role)).isr.join() === others.join());
+        const { text } = await cluster.status();
+        console.log(text);
+        expect(text).toContain(`broker ${full} is out of room`);
+        await (await cluster.topic(`${role}-meanwhile`, others)).insist();
+        await writer.expectKept();
+
+        giveBack();
+        await cluster.healthy();
+        await writer.insist(MIB);
+        await writer.expectKept();
+        await cluster.admin((admin) => admin.deleteTopics({ topics: [role] }));
+        await until(70_000, "the topic's room is free", () => ALL.every((id) => cluster.freeBytes(id) > 40 * MIB));
+        cluster.expectAllRunning();
+      }
+    },
+    400_000,
+  );
+
+  test("all disks filled by another writer: nothing is deleted for it, and reads and elections go on", async () => {
+    const cluster = await start({ nodes: 3 });
+    const controller = await cluster.controller();
+    const logs = await cluster.topic("logs", [controller, ...ALL.filter((id) => id !== controller)]);
+    await logs.insist(10 * MIB);
+    await logs.expectKept();
+    const giveBacks = await Promise.all(ALL.map((id) => cluster.disk(id).fill()));
+    expect((await logs.fill()).error).toBe("KAFKA_STORAGE_ERROR");
+    const { text } = await cluster.status();
+    console.log(text);
+    expect(text).toContain("are not its logs: remove other files there");
+
+    const { leader } = await cluster.partition("logs");
+    await cluster.processes.kill(leader);
+    await until(30_000, "another leads", async () => ![leader, -1].includes((await cluster.partition("logs")).leader));
+    expect(await logStart(cluster, "logs")).toBe(0);
+    cluster.processes.launch(leader);
+    await cluster.processes.ready();
+
+    for (const giveBack of giveBacks) giveBack();
+    expectSoon("all three filled by another writer, its files removed", await logs.insist());
+    await cluster.healthy();
+    await logs.expectKept();
+    cluster.expectAllRunning();
+  });
+
+  test("one node: writes return after DeleteRecords, less retention, and a start on a disk without a byte", async () => {
+    const cluster = await start({ nodes: 1 });
+    const kept = await cluster.topic("kept", [1], { ...KEEP, "segment.bytes": String(4 * MIB) });
+    const alter = async (setting: string) =>
+      expect(await cluster.processes.command("topics", "alter", "kept", "--config", setting)).toMatchObject({
+        code: 0,
+      });
+    await kept.fill();
+    const partitions = [{ partition: 0, offset: "300" }];
+    await cluster.admin((admin) => admin.deleteTopicRecords({ topic: "kept", partitions }));
+    expectSoon("DeleteRecords", await kept.insist());
+
+    await kept.fill();
+    await cluster.processes.stop(1);
+    await cluster.disk(1).fill();
+    cluster.processes.launch(1);
+    await cluster.processes.ready();
+    expect((await kept.write(() => false)).error).toBe("KAFKA_STORAGE_ERROR");
+    await alter(`retention.bytes=${16 * MIB}`);
+    expectSoon("less retention", await kept.insist());
+    await kept.expectKept(await logStart(cluster, "kept"));
+    cluster.expectAllRunning();
+  });
+
+  test.each(COORDINATORS)("with %s, one of a node's two disks fails and is replaced", async (coordination) => {
+    const cluster = await start({ nodes: 3, disksEach: 2, coordination });
+    const writers = [];
+    for (const name of ["a", "b", "c", "d"]) writers.push(await cluster.topic(name, ALL, KEEP));
+    for (const writer of writers) await writer.insist(2 * MIB);
+    const disk = cluster.disk(1, 1); // the first has the metadata log
+    await disk.losePower();
+    for (const writer of writers) expectSoon(`disk failed, topic ${writer.topic}`, await writer.insist(MIB));
+    const leaders = await Promise.all(writers.map(async ({ topic }) => (await cluster.partition(topic)).leader));
+    expect(leaders.filter((id) => id === 1)).toHaveLength(2);
+    const { text } = await cluster.status();
+    console.log(text);
+    expect(text).toContain("its disk has failed on broker 1");
+    expect(text).toContain(`"kontiki disks replace 1 ${disk.path}"`);
+
+    await disk.wipe();
+    expect(await cluster.processes.command("disks", "replace", "1", disk.path)).toMatchObject({ code: 0 });
+    await cluster.healthy();
+    cluster.expectAllRunning();
+    for (const id of [2, 3]) {
+      await cluster.processes.stop(id);
+      cluster.processes.launch(id);
+      await cluster.processes.ready();
+      await cluster.healthy();
+    }
+    for (const { topic } of writers) expect((await cluster.partition(topic)).leader).toBe(1);
+    for (const writer of writers) await writer.expectKept();
+  });
+});
