@@ -51,14 +51,14 @@ test("nothing is said of disks with room, nor of those of brokers that do not re
 test("status names each disk in trouble, what takes its room, and what mends it; near is not unhealthy", () => {
   const disks = diskStatuses(TROUBLED);
   expect(diskProblems(disks)).toEqual([
-    "disk /a of broker 1 takes no records: 9 MiB free, and its reserve is 10 MiB",
+    "disk /a of broker 1 has reached its reserve of 10 MiB and takes no records",
     "disk /my disk of broker 2 has failed (EIO)",
   ]);
   expect(disksText(disks)[0]?.split("\n")).toEqual([
-    "BROKER  DISK      STATE                 SIZE    LOGS    FREE  LARGEST TOPICS",
-    "     1  /a        below its reserve  100 MiB  86 MiB   9 MiB  orders 80 MiB, __consumer_offsets 5 MiB, small 1 MiB",
-    "     2  /my disk  failed                   -       -       -  -",
-    "     3  /a        near its reserve   100 MiB   5 MiB  15 MiB  orders 5 MiB",
+    "BROKER  DISK      STATE                SIZE    LOGS    FREE  LARGEST TOPICS",
+    "     1  /a        at its reserve    100 MiB  86 MiB   9 MiB  orders 80 MiB, __consumer_offsets 5 MiB, small 1 MiB",
+    "     2  /my disk  failed                  -       -       -  -",
+    "     3  /a        near its reserve  100 MiB   5 MiB  15 MiB  orders 5 MiB",
   ]);
   expect(diskAdvice(disks)).toEqual([
     expect.stringContaining(`"kontiki disks replace 2 '/my disk'"`),

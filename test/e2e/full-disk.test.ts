@@ -39,7 +39,7 @@ async function fillAllAtOnce(layout: Layout): Promise<void> {
   const { text, exitCode } = await cluster.status();
   console.log(text, refusal.message);
   expect(exitCode).toBe(2);
-  expect(text).toMatch(/below its reserve .* kept [\d.]+ MiB/);
+  expect(text).toMatch(/at its reserve .* kept [\d.]+ MiB/);
   expect(text).toContain("1 of 1 partition cannot be written until there is room");
   expect(text).toContain("kontiki topics alter kept");
   const sizes = await cluster.ask((client) => listTopics(client, { internal: false, size: true }));

@@ -28,7 +28,7 @@ export interface DiskStatus {
 export type ReplicaTrouble = "no-room" | "failed-disk";
 
 const LARGEST = 3;
-const STATE_TEXTS = { near: "near its reserve", reserve: "below its reserve", none: "full", failed: "failed" } as const;
+const STATE_TEXTS = { near: "near its reserve", reserve: "at its reserve", none: "full", failed: "failed" } as const;
 
 export function diskStatuses(disks: Disks): readonly DiskStatus[] {
   return [...disks].flatMap(([broker, { results }]) =>
@@ -55,12 +55,12 @@ function stateOf({ errorCode, level }: Directory): DiskStatus["state"] {
 }
 
 export function diskProblems(disks: readonly DiskStatus[]): readonly string[] {
-  return disks.flatMap(({ broker, folder, state, failure, freeBytes, reserveBytes }) => {
+  return disks.flatMap(({ broker, folder, state, failure, reserveBytes }) => {
     const disk = `disk ${folder} of broker ${broker}`;
     if (state === "failed") return [`${disk} has failed${failure === null ? "" : ` (${failure})`}`];
     if (state === "none") return [`${disk} is full and takes no records, nor offsets of groups`];
     if (state !== "reserve") return [];
-    return [`${disk} takes no records: ${sizeText(freeBytes)} free, and its reserve is ${sizeText(reserveBytes)}`];
+    return [`${disk} has reached its reserve of ${sizeText(reserveBytes)} and takes no records`];
   });
 }
 
