@@ -117,7 +117,6 @@ export async function startBroker(
     incarnation,
     coordination,
     directories,
-    directory: { path: config.dataDirectory },
     settings,
     defaults: settings.defaults,
     listener: config.interBrokerListener,

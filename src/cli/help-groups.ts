@@ -6,6 +6,7 @@ const GROUPS: readonly (readonly [heading: string, commands: readonly string[]])
   ["Run nodes:", ["dev", "revive", "node", "stop", "zookeeper"]],
   ["Topics and records:", ["topics", "produce", "consume", "groups", "transactions", "copy"]],
   ["A cluster as a file:", ["apply", "export"]],
+  ["Backups:", ["backup", "restore"]],
   ["Health:", ["status", "check", "trace"]],
   ["Access:", ["users", "acls", "quotas"]],
   ["Scale and repair:", ["brokers", "disks", "voters", "scale", "quorum"]],

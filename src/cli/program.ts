@@ -3,6 +3,7 @@ import { exit } from "../host/process.js";
 import { Command, configureHelp, USAGE } from "./command-line.js";
 import { aclsCommands } from "./commands/acls.js";
 import { applyCommands } from "./commands/apply.js";
+import { backupCommands } from "./commands/backup.js";
 import { brokersCommands } from "./commands/brokers.js";
 import { checkCommand } from "./commands/check.js";
 import { compareCommand } from "./commands/compare.js";
@@ -45,6 +46,7 @@ const COMMANDS = [
   produceCommand,
   consumeCommand,
   copyCommand,
+  backupCommands,
   groupsCommands,
   transactionsCommands,
   traceCommands,

@@ -60,8 +60,6 @@ export interface ReplicaManagerParts {
   readonly incarnation: Uuid;
   readonly coordination: Coordination;
   readonly directories: LogDirectories;
-  /** The first of them, for metrics. */
-  readonly directory: { readonly path: string };
   readonly settings: ReplicaSettings;
   readonly defaults: BrokerDefaults;
   /** The inter-broker listener. */
@@ -222,10 +220,6 @@ export class ReplicaManager {
   /** Each directory of `log.dirs` with its logs, for DescribeLogDirs. */
   describeDirectories(): Promise<readonly DirectoryDescription[]> {
     return describeDirectories(this.directories, () => this.held);
-  }
-
-  async describeDirectory(): Promise<DirectoryDescription> {
-    return (await this.describeDirectories())[0] as DirectoryDescription;
   }
 
   /** Takes an empty disk in place of a failed one, and fetches its replicas again. */

@@ -17,6 +17,8 @@ export const EVENTS = {
   "broker-fenced": "A broker has lost its session and been fenced. Its partitions get other leaders where possible.",
   "broker-drained-of-leaders": "A broker that is shutting down no longer leads any partition.",
   "broker-disk-stalled": "The disk of a broker hangs, and leadership of its partitions has moved to other brokers.",
+  "disk-full": "A log directory has reached its reserve: producers are refused, or other brokers lead in its place.",
+  "disk-has-room": "A log directory that was full takes records again.",
   "disk-failed": "A log directory of this broker is offline. The broker goes on with the others.",
   "disk-replaced": "An empty disk has taken the place of a failed one, and its replicas are fetched again.",
   "deleted-under-pressure": "A segment was deleted before its time, because its disk is near the reserve.",

@@ -206,7 +206,7 @@ describe("brokers that replicate", () => {
     await cluster.start(3);
     await cluster.until(() => cluster.broker(3).manager.inspect().partitions.length === 0, "3 knows nothing of it");
     const { manager } = cluster.broker(3);
-    const strays = async () => (await manager.describeDirectory()).strays.length;
+    const strays = async () => (await manager.describeDirectories())[0]?.strays.length;
     while ((await strays()) === 0) await cluster.sim.sleep(5); // until 3 has set it aside
     expect(await strays()).toBe(1);
     const fresh = cluster.topic("t", RF3);

@@ -182,7 +182,6 @@ export class HandCluster {
       incarnation,
       coordination,
       directories,
-      directory,
       settings,
       defaults: { brokerId: null, given: () => null },
       listener: "PLAINTEXT",
