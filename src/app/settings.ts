@@ -1,4 +1,5 @@
 /** Settings by Kafka's names. They are validated at the start: an invalid one stops the node, with a message that says how to fix it. */
+import { nearestOf } from "../base/similar-names.js";
 import {
   BROKER_SETTINGS,
   isFor,
@@ -9,7 +10,7 @@ import {
 import { brokenRelations, adjustedDefaults } from "../metadata/setting-relations.js";
 import { listOf, readValue } from "../metadata/setting-value.js";
 import { COORDINATION, coordinatorIn, quorumBesideZooKeeper, withoutZooKeeper } from "./coordinator-settings.js";
-import { isGuarded, isPlugged, nearestOf, ofListener, prefixesOf } from "./setting-names.js";
+import { isGuarded, isPlugged, ofListener, prefixesOf } from "./setting-names.js";
 
 export class SettingsError extends Error {
   override readonly name = "SettingsError";

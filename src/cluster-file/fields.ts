@@ -1,5 +1,5 @@
 /** Takes a tree apart, and says what was expected where it has another shape. All functions throw a Mistake. */
-import { nearestOf } from "../app/setting-names.js";
+import { didYouMean } from "../base/similar-names.js";
 import { type Entry, Mistake, type Tree } from "./yaml.js";
 
 /** `client-id`, `clientId` and `CLIENT_ID` are one word. */
@@ -54,10 +54,9 @@ function unknownText({ key, value }: Entry, names: readonly string[]): string {
   if (before !== undefined) return `write a colon and a space after ${before}`;
   if (value.kind === "empty" && names.includes("password"))
     return "a name without a value: put a password with a comma in quotes"; // the name may be a part of it
-  const near = nearestOf(key, names);
   const isSetting = key.includes(".") && names.includes("config");
   const advice = isSetting ? "settings belong under config" : `expected ${names.join(", ")}`;
-  return `unknown name ${key}; ${near === null ? advice : `did you mean ${near}?`}`;
+  return `unknown name ${key}${didYouMean(key, names) || `; ${advice}`}`;
 }
 
 /** Of `{orders: {…}}`, and of the list `[{name: orders, …}, prices]`. */

@@ -1,5 +1,6 @@
 /** What has to change so that a cluster is as its file says. */
 import { counted } from "../base/counted.js";
+import { nearestOf } from "../base/similar-names.js";
 import type { Acl } from "../security/acl/acl.js";
 import { ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from "../security/scram.js";
 import { aclKey } from "./acls.js";
@@ -124,9 +125,18 @@ function deletions(file: ClusterFile, { topics }: ClusterState): readonly Findin
   if (file.topics.length === 0)
     return [{ line: null, message: "it names no topic, so --delete-topics would delete all: is this the whole file?" }];
   const named = new Set(file.topics.map(({ name }) => name));
+  const created = new Map(file.topics.filter(({ name }) => !topics.has(name)).map(({ name, line }) => [name, line]));
   return [...topics]
     .filter(([name, { isInternal }]) => !isInternal && !name.startsWith("_") && !named.has(name))
-    .map(([name, { replicas }]) => ({ kind: "delete-topic", line: null, name, partitions: replicas.length }));
+    .map(([name, { replicas }]): Finding => {
+      // From both sides, since a short name is similar to fewer names than a long one.
+      const typed = [...created.keys()].find((one) => (nearestOf(one, [name]) ?? nearestOf(name, [one])) !== null);
+      if (typed === undefined) return { kind: "delete-topic", line: null, name, partitions: replicas.length };
+      return {
+        line: created.get(typed) ?? null,
+        message: `topic ${typed} would be created and ${name} deleted; did you mean ${name}? If both are intended, apply the file without --delete-topics first`,
+      };
+    });
 }
 
 function userFindings(user: WantedUser, { users }: ClusterState, { stalePasswords }: PlanOptions): readonly Finding[] {

@@ -1,5 +1,5 @@
 /** Settings of topics and brokers in a file. Only their form is checked here: ranges, and names that this build does not know, are up to the cluster. */
-import { nearestOf } from "../app/setting-names.js";
+import { nearestOf } from "../base/similar-names.js";
 import { BROKER_SETTINGS, brokerSetting } from "../metadata/broker-settings.js";
 import { listOf, readValue, type ValueRule } from "../metadata/setting-value.js";
 import { TOPIC_SETTINGS, topicSetting } from "../metadata/topic-settings.js";

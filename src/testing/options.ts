@@ -1,5 +1,5 @@
 /** Checks what a test passes in: most are written in JavaScript, where a wrong name would silently do nothing. */
-import { nearestOf } from "../app/setting-names.js";
+import { didYouMean } from "../base/similar-names.js";
 import { TOPIC_SETTINGS, topicSetting } from "../metadata/topic-settings.js";
 import type { Settings, TestClusterOptions } from "./types.js";
 
@@ -87,11 +87,9 @@ export function checkOneOf(what: string, given: string | undefined, known: reado
 
 /** To follow "there is no X". */
 export function alternatives(name: string, known: readonly string[]): string {
-  const nearest = nearestOf(String(name), known);
-  if (nearest !== null) return `; did you mean ${nearest}?`;
-  return known.length === 0 || known.length > 10
-    ? ""
-    : `; there ${known.length === 1 ? "is" : "are"}: ${known.join(", ")}`;
+  const isListed = known.length > 0 && known.length <= 10;
+  const list = isListed ? `; there ${known.length === 1 ? "is" : "are"}: ${known.join(", ")}` : "";
+  return didYouMean(String(name), known) || list;
 }
 
 function checkSettings(what: string, given: Settings = {}, example: string): void {

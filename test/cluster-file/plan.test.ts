@@ -64,6 +64,23 @@ test("--delete-topics spares internal topics and those of tools, and refuses a f
   expect(plan("topics: {}", state, true)).toMatchObject({ changes: [], refusals: [{ line: null }] });
 });
 
+test.each([
+  ["ordres", "orders"],
+  ["Orders", "orders"],
+  ["shop_orders", "shop.orders"],
+  ["log", "logs"],
+])("--delete-topics takes a new topic %s for a misspelling of %s, until it exists", (typed, real) => {
+  const file = `topics:\n  - other\n  - ${typed}`;
+  const { changes, refusals } = plan(file, cluster({ [real]: topic(), unrelated: topic() }), true);
+  expect(refusals).toEqual([{ line: 3, message: expect.stringContaining(`did you mean ${real}?`) as string }]);
+  expect(changes.filter(({ kind }) => kind === "delete-topic")).toMatchObject([{ name: "unrelated" }]);
+  expect(plan(file, cluster({ [real]: topic() })).refusals).toEqual([]);
+  expect(plan(file, cluster({ [real]: topic(), [typed]: topic(), other: topic() }), true)).toMatchObject({
+    changes: [{ kind: "delete-topic", name: real }],
+    refusals: [],
+  });
+});
+
 test("a new mechanism sets the password for those that the user has, too", () => {
   const users = new Map([["a", [{ mechanism: "SCRAM-SHA-256", iterations: 8_192 }]]]);
   expect(plan("users: {a: {password: x, mechanisms: SCRAM-SHA-512}}", cluster({}, { users })).changes).toMatchObject([

@@ -1,6 +1,7 @@
 /** `kontiki users`: users that log in with a password. The cluster gets only salted hashes, and never returns them. */
 import { counted } from "../../base/counted.js";
 import { table } from "../../base/table.js";
+import { didYouMean } from "../../base/similar-names.js";
 import { errorName } from "../../protocol/errors.js";
 import {
   DescribeUserScramCredentialsRequest,
@@ -18,7 +19,6 @@ import {
   type ScramMechanism,
 } from "../../security/scram.js";
 import { CliError, type KafkaClient } from "../client/kafka-client.js";
-import { didYouMean } from "../client/similar-names.js";
 import type { CommandResult } from "../output/result.js";
 import { refusalOf } from "./missing-right.js";
 

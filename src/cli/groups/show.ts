@@ -2,12 +2,13 @@
 import { groupBy } from "../../base/group-by.js";
 import { counted } from "../../base/counted.js";
 import { table } from "../../base/table.js";
+import { didYouMean } from "../../base/similar-names.js";
 import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/messages/16-list-groups.js";
 import { errorOf } from "../access/missing-right.js";
 import { silenceText } from "../client/advertised.js";
 import { answered } from "../client/faults.js";
 import { CliError, type KafkaClient } from "../client/kafka-client.js";
-import { didYouMean, visibleTopics } from "../client/similar-names.js";
+import { visibleTopics } from "../client/similar-names.js";
 import { withAllBrokers } from "../client/retry.js";
 import { gather } from "../gather.js";
 import type { CommandResult } from "../output/result.js";

@@ -1,5 +1,5 @@
 /** Checks a fault as a user has written it, who may have no types to help. */
-import { nearestOf } from "../../app/setting-names.js";
+import { nearestOf } from "../../base/similar-names.js";
 import { possibleErrors } from "../../protocol/api-errors.js";
 import { APIS, type ApiName } from "../../protocol/apis.js";
 import type { ErrorName } from "../../protocol/errors.js";
