@@ -9,8 +9,9 @@ import { addBitnamiStores } from "../../src/app/image/bitnami.js";
 import { imageSettings } from "../../src/app/image/image-settings.js";
 import { processConfig } from "../../src/app/process-config.js";
 import { readScramUser } from "../../src/cli/image/start-scripts.js";
-import { ToolArguments } from "../../src/cli/image/tool-arguments.js";
+import { insteadOfZooKeeper, ToolArguments } from "../../src/cli/image/tool-arguments.js";
 import { exists } from "../../src/host/container.js";
+import { defaultReplicationFactor } from "../../src/metadata/default-replication-factor.js";
 
 const ROOT = join(__dirname, "../..");
 const text = (path: string) => readFileSync(join(ROOT, path), "utf8");
@@ -70,9 +71,36 @@ test("topics to create", () => {
 test("Bitnami's users need a password each, which may have quotes", () => {
   const sasl = { KAFKA_CFG_LISTENERS: "SASL_PLAINTEXT://:9092", KAFKA_CLIENT_USERS: "a,b" };
   expect(() => load({ ...sasl, KAFKA_CLIENT_PASSWORDS: "x" })).toThrow("give a password for each user");
-  const { settings } = load({ ...sasl, KAFKA_CLIENT_PASSWORDS: 'x,y"\\z' });
-  const users = processConfig(settings).listeners[0]?.security.sasl?.plainUsers;
-  expect(Object.fromEntries(users ?? [])).toEqual({ a: "x", b: 'y"\\z' });
+  const { settings, users } = load({ ...sasl, KAFKA_CLIENT_PASSWORDS: 'x,y"\\z' });
+  expect(Object.fromEntries(users.map(({ name, password }) => [name, password]))).toEqual({ a: "x", b: 'y"\\z' });
+  expect(processConfig(settings).listeners[0]?.security.sasl?.plainUsers).toBeNull(); // PLAIN asks the cluster too
+});
+
+test("the only voter gives internal topics a replica on each broker that has joined it, and obeys a given factor", () => {
+  const voter = { KAFKA_LISTENERS: "PLAINTEXT://:9092,CONTROLLER://:9093", KAFKA_CONTROLLER_QUORUM_VOTERS: "1@a:9093" };
+  const replicasWith = (brokers: number, more = {}) => {
+    const { settings } = load({ ...voter, ...more });
+    const expected = settings.number("kontiki.brokers.expected");
+    return ["offsets.topic", "transaction.state.log"].map((topic) =>
+      defaultReplicationFactor(Array<object>(brokers).fill({}), {
+        factor: settings.number(`${topic}.replication.factor`),
+        expected,
+      }),
+    );
+  };
+  expect([1, 2, 3, 4].flatMap((brokers) => replicasWith(brokers))).toEqual([1, 1, 2, 2, 3, 3, 3, 3]);
+  expect(replicasWith(1, { KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "3" })).toEqual([3, 3]);
+  expect(replicasWith(1, { KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "1" })).toEqual([1, 1]);
+  expect(replicasWith(1, { KONTIKI_BROKERS_EXPECTED: "3" })).toEqual([3, 3]);
+});
+
+test("--zookeeper stands for the broker of the container only if it names that broker's ZooKeeper", () => {
+  const own = { KAFKA_ZOOKEEPER_CONNECT: "zk1:2181,zk2:2181/shop" };
+  expect(insteadOfZooKeeper("zk2/shop/", undefined, own)).toContain("the broker of this container");
+  for (const other of ["zk1:2181", "zk1:2181/test", "zk1:2182/shop", "zk3:2181/shop", ""])
+    expect(() => insteadOfZooKeeper(other, undefined, own)).toThrow("use --bootstrap-server");
+  expect(() => insteadOfZooKeeper("zk1:2181", undefined, {})).toThrow("use --bootstrap-server");
+  expect(() => insteadOfZooKeeper("zk1:2181/shop", "kafka:9092", own)).toThrow("give only --bootstrap-server");
 });
 
 test("Bitnami's variables that no listener can honour are named, and an empty one asks for certificates", () => {

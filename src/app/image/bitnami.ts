@@ -5,7 +5,7 @@ import { listOf } from "../../metadata/setting-value.js";
 import { SCRAM_MECHANISMS } from "../../security/scram.js";
 import { SettingsError } from "../settings.js";
 import type { Environment, Values } from "./defaults.js";
-import type { InitialUser } from "./initial-state.js";
+import type { InitialUser } from "./initial-users.js";
 
 /** Read here, so no warning calls them ignored. */
 export const BITNAMI_VARIABLES = /^KAFKA_(CLIENT_(USERS|PASSWORDS)|CERTIFICATE_PASSWORD|TLS_(TYPE|CLIENT_AUTH))$/;
@@ -34,7 +34,7 @@ export function bitnamiWarnings(values: Values, environment: Environment): reado
   ];
 }
 
-/** Adds the users of PLAIN to the settings. @returns those of SCRAM. @throws SettingsError */
+/** They become users of the cluster, for PLAIN too: a JAAS configuration would keep a password valid that an administrator has removed. @throws SettingsError */
 export function addBitnamiUsers(values: Values, environment: Environment): readonly InitialUser[] {
   const listed = (variable: string) => (environment[variable] ?? "").split(/[\s,;]+/).filter((one) => one !== "");
   const [names, passwords] = [listed("KAFKA_CLIENT_USERS"), listed("KAFKA_CLIENT_PASSWORDS")];
@@ -47,15 +47,9 @@ export function addBitnamiUsers(values: Values, environment: Environment): reado
   const odd = names.find((name) => /["'=]/.test(name));
   if (odd !== undefined) throw new SettingsError(`KAFKA_CLIENT_USERS: ${odd}: a name cannot have quotes or =`);
   if (!values.has(MECHANISMS)) values.set(MECHANISMS, ["PLAIN", ...SCRAM_MECHANISMS].join(","));
-  const users = names.map((name, i) => ({ name, password: passwords[i] ?? "" }));
-  const quoted = (text: string) => `"${text.replace(/["\\]/g, "\\$&")}"`;
-  const options = users.map(({ name, password }) => `user_${name}=${quoted(password)}`).join(" ");
-  for (const [listener] of listeners) {
-    const setting = `listener.name.${listener}.plain.sasl.jaas.config`;
-    if (!values.has(setting))
-      values.set(setting, `org.apache.kafka.common.security.plain.PlainLoginModule required ${options};`);
-  }
-  return users.flatMap((user) => SCRAM_MECHANISMS.map((mechanism) => ({ ...user, mechanism })));
+  return names.flatMap((name, i) =>
+    SCRAM_MECHANISMS.map((mechanism) => ({ name, password: passwords[i] ?? "", mechanism })),
+  );
 }
 
 /** @throws SettingsError */

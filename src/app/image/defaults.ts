@@ -8,6 +8,7 @@ export type Values = Map<string, string>;
 const MAP = "listener.security.protocol.map";
 const VOTERS = "controller.quorum.voters";
 const CONTROLLERS = "controller.listener.names";
+const INTERNAL_FACTORS = ["offsets.topic.replication.factor", "transaction.state.log.replication.factor"] as const;
 
 /** Where volumes are mounted for other images, and the data directory that they have there. */
 const DATA_FOLDERS: readonly (readonly [mount: string, data: string])[] = [
@@ -33,12 +34,11 @@ export function addDefaults(values: Values, environment: Environment, mounts: re
   addClientListeners(values, environment);
   if (values.has("zookeeper.connect") && !values.has("process.roles")) fill("kontiki.coordination", "zookeeper");
   const hasZooKeeper = values.get("kontiki.coordination")?.trim().toLowerCase() === "zookeeper";
-  if (!hasZooKeeper) addQuorum(values);
+  const isAlone = hasZooKeeper ? !hasId || !expectsThree(environment) : addQuorum(values);
   const hasSeveral = ["kontiki.quorum.size", "default.replication.factor"].some((one) => Number(values.get(one)) > 2);
-  if (!hasSeveral && (hasZooKeeper ? !hasId || !expectsThree(environment) : isSingle(values))) {
-    fill("offsets.topic.replication.factor", "1");
-    fill("transaction.state.log.replication.factor", "1");
-  }
+  if (isAlone && !hasSeveral) for (const factor of INTERNAL_FACTORS) fill(factor, "1");
+  else if (!hasZooKeeper && !hasSeveral && isOnlyVoter(values) && !asksForReplicas(values))
+    fill("kontiki.brokers.expected", "1"); // other brokers may join it: internal topics get a replica on each, up to three
   if (values.get("transaction.state.log.replication.factor")?.trim() === "1")
     fill("transaction.state.log.min.isr", "1");
 }
@@ -81,8 +81,8 @@ function addClientListeners(values: Values, environment: Environment): void {
     values.set("advertised.listeners", `PLAINTEXT://${host}:${shownPort || port}`);
 }
 
-/** A node that names its controller's listener may be one of several, so it has to name the voters too. */
-function addQuorum(values: Values): void {
+/** A node that names its controller's listener may be one of several, so it has to name the voters too. @returns whether no other node can reach the quorum */
+function addQuorum(values: Values): boolean {
   if (!values.has("process.roles")) values.set("process.roles", "broker,controller");
   if (!values.has(CONTROLLERS)) values.set(CONTROLLERS, "CONTROLLER");
   const name = listOf(values.get(CONTROLLERS) ?? "")[0] ?? "";
@@ -92,18 +92,22 @@ function addQuorum(values: Values): void {
   const hasQuorum = [VOTERS, "controller.quorum.bootstrap.servers", "kontiki.quorum.size"].some((one) =>
     values.has(one),
   );
-  if (hasQuorum || isNamed(listeners) || !rolesOf(values).includes("controller")) return;
+  if (hasQuorum || isNamed(listeners) || !rolesOf(values).includes("controller")) return false;
   let port = 9093;
   while (listeners.some((one) => one.endsWith(`:${port}`))) port++;
   values.set("listeners", [...listeners, `${name}://127.0.0.1:${port}`].join(","));
   values.set(VOTERS, `${(values.get("node.id") ?? values.get("broker.id") ?? "").trim()}@127.0.0.1:${port}`);
   const protocols = listOf(values.get(MAP) ?? "");
   if (values.has(MAP) && !isNamed(protocols)) values.set(MAP, [...protocols, `${name}:PLAINTEXT`].join(","));
+  return true;
 }
 
 const rolesOf = (values: Values) => listOf(values.get("process.roles") ?? "");
 
-function isSingle(values: Values): boolean {
+const asksForReplicas = (values: Values) =>
+  [...INTERNAL_FACTORS, "default.replication.factor"].some((one) => Number(values.get(one)) > 1);
+
+function isOnlyVoter(values: Values): boolean {
   const voters = listOf(values.get(VOTERS) ?? values.get("controller.quorum.bootstrap.servers") ?? "");
   return voters.length === 1 && rolesOf(values).length === 2;
 }

@@ -4,7 +4,8 @@ import { processConfig } from "../process-config.js";
 import { isSettingName, SettingsError, type SettingsReport } from "../settings.js";
 import { addBitnamiStores, addBitnamiUsers, BITNAMI_VARIABLES, bitnamiWarnings } from "./bitnami.js";
 import { addDefaults, type Environment } from "./defaults.js";
-import { type InitialState, type InitialUser, topicsToCreate } from "./initial-state.js";
+import { type InitialState, topicsToCreate } from "./initial-state.js";
+import type { InitialUser } from "./initial-users.js";
 
 export interface Container {
   readonly environment: Environment;

@@ -1,21 +1,14 @@
-/** Topics and users that a container is to have from its start. What exists is left as it is. */
+/** Topics and users that a container is to have from its start. Topics that exist are left as they are. */
 import { errorMessage } from "../../base/realm.js";
 import { resultAt } from "../../broker/admin.js";
 import { alterSecurity } from "../../broker/alter-security.js";
 import type { BrokerServices } from "../../broker/services.js";
-import type { NewTopic, SecurityAlteration } from "../../coordination/admin.js";
+import type { NewTopic } from "../../coordination/admin.js";
 import { topicNameFault } from "../../metadata/topic-name.js";
-import { SALT_SECRET } from "../../security/sasl/users.js";
-import * as scram from "../../security/scram.js";
 import type { BrokerRole } from "../broker-role.js";
 import { SettingsError } from "../settings.js";
 import type { Environment } from "./defaults.js";
-
-export interface InitialUser {
-  readonly name: string;
-  readonly password: string;
-  readonly mechanism: scram.ScramMechanism;
-}
+import { type InitialUser, userAlterations } from "./initial-users.js";
 
 export interface InitialState {
   readonly topics: readonly NewTopic[];
@@ -27,7 +20,6 @@ const ATTEMPT_MS = 10_000;
 /** For other brokers, which topics with several replicas need. */
 const WAIT_MS = 600_000;
 const WARN_EVERY_MS = 30_000;
-const SECRET_BYTES = 32;
 
 /** `KAFKA_CREATE_TOPICS=orders:3:1,prices:1:1:compact`, as in wurstmeister's image. @throws SettingsError */
 export function topicsToCreate(environment: Environment): readonly NewTopic[] {
@@ -75,7 +67,7 @@ export async function createInitialState(broker: BrokerRole, state: InitialState
 /** @returns what is still missing, and why */
 async function attempt(services: BrokerServices, state: InitialState): Promise<readonly string[]> {
   const { coordination } = services;
-  const users = userAlterations(services, state.users);
+  const users = userAlterations(coordination.image, state.users, services.world.random);
   const outcomes = [...(await alterSecurity(coordination, users))];
   const topics = state.topics.filter(({ name }) => coordination.image.topic(name) === null);
   if (topics.length > 0) {
@@ -86,27 +78,4 @@ async function attempt(services: BrokerServices, state: InitialState): Promise<r
   return outcomes.flatMap(({ error, message }, i) =>
     error === "NONE" || error === "TOPIC_ALREADY_EXISTS" ? [] : [`${names[i]}: ${message ?? error}`],
   );
-}
-
-function userAlterations({ coordination, world }: BrokerServices, users: readonly InitialUser[]): SecurityAlteration[] {
-  const missing = users.filter(({ name }) => coordination.image.config("user", name).size === 0);
-  const changeOf = ({ mechanism, password }: InitialUser) => {
-    const hashing = {
-      salt: scram.saltFrom(world.random.bytes(scram.SALT_DRAW_BYTES)),
-      iterations: scram.ITERATIONS.min,
-    };
-    const saltedPassword = scram.saltPassword(mechanism, password, hashing);
-    return {
-      name: mechanism,
-      value: scram.credentialText(scram.credentialOf(mechanism, { ...hashing, saltedPassword })),
-    };
-  };
-  const alterations = [...new Set(missing.map(({ name }) => name))].map((name): SecurityAlteration => ({
-    type: "user",
-    name,
-    changes: missing.filter((one) => one.name === name).map(changeOf),
-  }));
-  if (missing.length === 0 || coordination.image.config("user", "").has(SALT_SECRET)) return alterations;
-  const value = Buffer.from(world.random.bytes(SECRET_BYTES)).toString("base64");
-  return [...alterations, { type: "user", name: "", changes: [{ name: SALT_SECRET, value }] }];
 }

@@ -1,4 +1,5 @@
 /** Stand-ins for Kafka's tools, as far as health checks and containers that create topics use them. Exit codes are Kafka's; of the output only lists of topics are. */
+import { environment } from "../../host/process.js";
 import { ITERATIONS } from "../../security/scram.js";
 import { addressText } from "../../world/address.js";
 import { type KafkaClient, Retriable } from "../client/kafka-client.js";
@@ -7,8 +8,9 @@ import * as topics from "../cluster/topics.js";
 import { type ClusterOptions, Command, configureHelp } from "../command-line.js";
 import { CliError } from "../errors.js";
 import { INT32_MOST, wholeNumber } from "../options.js";
+import { note } from "../output/note.js";
 import { runUnconnected } from "../run-command.js";
-import { type Syntax, ToolArguments } from "./tool-arguments.js";
+import { insteadOfZooKeeper, type Syntax, ToolArguments } from "./tool-arguments.js";
 
 /** As Kafka's tools: scripts rely on it to wait for a broker. */
 const WAIT_MS = 60_000;
@@ -20,8 +22,9 @@ const FILES: readonly string[] = ["command-config", "producer.config", "consumer
 const read = (given: readonly string[], syntax: Syntax) =>
   new ToolArguments(given, { ...syntax, valued: [...syntax.valued, ...SERVERS, ...FILES, "zookeeper"] });
 
-/** With `--zookeeper` the broker of this container is asked. */
 function clusterOf(line: ToolArguments): ClusterOptions {
+  const zookeeper = line.one("zookeeper");
+  if (zookeeper !== undefined) note(insteadOfZooKeeper(zookeeper, line.one(...SERVERS), environment()));
   const [servers = "localhost:9092", file] = [line.one(...SERVERS), line.one(...FILES)];
   const bootstrap = servers.replace(/\w+:\/\//g, "").replace(/(^|,):/g, "$1localhost:");
   return { bootstrap, ...(file === undefined ? {} : { commandConfig: file }) };

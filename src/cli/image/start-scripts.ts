@@ -1,6 +1,7 @@
 /** Stand-ins for the scripts that prepare and start Kafka and ZooKeeper in other images. */
 import { imageSettings } from "../../app/image/image-settings.js";
-import { createInitialState, type InitialUser } from "../../app/image/initial-state.js";
+import { createInitialState } from "../../app/image/initial-state.js";
+import type { InitialUser } from "../../app/image/initial-users.js";
 import { readProperties } from "../../app/properties.js";
 import { runNode } from "../../app/run-node.js";
 import { exists, mountPoints, takePrivateFile, appendPrivateFile } from "../../host/container.js";

@@ -1,4 +1,5 @@
 /** The command lines of Kafka's tools. */
+import type { Environment } from "../../app/image/defaults.js";
 import { UsageError } from "../errors.js";
 
 export interface Syntax {
@@ -64,4 +65,29 @@ export class ToolArguments {
       `${what} is not supported by the image's stand-in for Kafka's tool: use "${this.syntax.instead}"`,
     );
   }
+}
+
+/**
+ * The tools speak to brokers only. Old health checks name the ZooKeeper of their own container's broker, which is asked instead.
+ *
+ * @returns a note that says so. @throws UsageError for any other ZooKeeper: the command would change the wrong cluster
+ */
+export function insteadOfZooKeeper(given: string, servers: string | undefined, environment: Environment): string {
+  if (servers !== undefined) throw new UsageError("--zookeeper and --bootstrap-server: give only --bootstrap-server");
+  const own = ensembleOf(environment["KAFKA_CFG_ZOOKEEPER_CONNECT"] ?? environment["KAFKA_ZOOKEEPER_CONNECT"] ?? "");
+  const named = ensembleOf(given);
+  if (named.path !== own.path || !named.servers.some((one) => own.servers.includes(one)))
+    throw new UsageError(
+      `--zookeeper ${given} is not the KAFKA_ZOOKEEPER_CONNECT of this container, and the tool speaks to brokers only: use --bootstrap-server HOST:PORT`,
+    );
+  return `--zookeeper ${given}: asking the broker of this container instead`;
+}
+
+function ensembleOf(text: string): { readonly servers: readonly string[]; readonly path: string } {
+  const [hosts = "", ...path] = text.trim().split("/");
+  const servers = hosts
+    .toLowerCase()
+    .split(/[\s,]+/)
+    .filter((one) => one !== "");
+  return { servers: servers.map((one) => one.replace(/:2181$/, "")), path: path.filter(Boolean).join("/") };
 }
