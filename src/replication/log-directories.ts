@@ -10,6 +10,7 @@ import type { ErrorName } from "../protocol/errors.js";
 import { DiskFault } from "../world/disk.js";
 import type { World } from "../world/world.js";
 import { DirectorySlot, type SlotOptions } from "./disks/directory-slot.js";
+import { noteFailure, takeNotes } from "./disks/failure-notes.js";
 import { place } from "./disks/placement.js";
 
 /** A log knows its directory by the room that they share. */
@@ -215,12 +216,16 @@ export class LogDirectories {
         { event: "disk-failed", path, detail: errorMessage(cause) },
         'log directory is offline: other brokers lead its partitions. Mount an empty disk there and run "kontiki disks replace", or repair it and restart this node',
       );
+      if (slot.directory !== null) this.world.own(noteFailure(this, slot), "noting the failure of a disk");
       for (const listener of this.#failureListeners) listener(slot);
     });
   }
 
   async #open(slot: DirectorySlot): Promise<void> {
-    await this.attend(slot, slot.open());
+    await this.attend(
+      slot,
+      takeNotes(this, slot).then(() => slot.open()),
+    );
     if (slot.directory !== null) this.#byRoom.set(slot.directory.room, slot);
   }
 }

@@ -102,6 +102,18 @@ test("a partition's only copy has no leader until its disk is back; a replacemen
   expect(leaders()).toEqual([1, null]);
 });
 
+test("the other disk keeps a note of the failure, so that the next start writes again what is only in the page cache", async () => {
+  await failed();
+  const notes = async () =>
+    (await stage.replicas(2).world.disk.list("/a")).filter(({ name }) => name.startsWith("sync-failed."));
+  expect(await notes()).toHaveLength(1);
+  await stage.restart(2);
+  expect(await notes()).toHaveLength(1);
+  stage.volume(2, "/b").failed = false;
+  await stage.restart(2);
+  expect(await notes()).toEqual([]);
+});
+
 test("the last disk that fails ends the node", async () => {
   stage = await DiskCluster.make(1);
   stage.cluster.node(1).wanted = false;
