@@ -28,8 +28,8 @@ export class LogState {
   end: number;
   writtenEnd: number;
   durableEnd: number;
-  /** From here on this process has verified each batch. */
-  readonly checkedFrom: number;
+  /** From here on this process has verified each batch, and not long ago. */
+  checkedFrom: number;
   /** Unreadable ranges, in order. */
   damaged: readonly DamagedRange[];
   /** The epoch checkpoint is out of date. */

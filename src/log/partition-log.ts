@@ -33,6 +33,7 @@ import { abortedIn, type AbortedTransaction } from "./producers/transactions.js"
 import { readLater, readNow } from "./read/log-reads.js";
 import { planRead, type PlanOptions } from "./read/read-plan.js";
 import { findMaxTimestamp, findTimestamp } from "./read/timestamps.js";
+import { LogRepair } from "./recover/log-repair.js";
 import type { RecoveredLog } from "./recover/recovery.js";
 import type { Segment } from "./segment.js";
 import type { AppendResult, FollowerAppend, LeaderAppend, LentBytes, LogSettings, ReadPlan } from "./types.js";
@@ -59,6 +60,7 @@ export class PartitionLog implements CheckpointedLog {
   /** What recovery found when this process opened the folder. */
   readonly recovery: RecoveryReport;
   readonly compaction: LogCompaction;
+  readonly repair: LogRepair;
   /** For compact/ and move/. */
   readonly parts: CompactionParts & { readonly appender: LogAppender; readonly logStart: LogStart };
   readonly #services: DirectoryServices;
@@ -89,6 +91,7 @@ export class PartitionLog implements CheckpointedLog {
     this.#truncation = new Truncation(services, state, files, writer, logStart, lane);
     this.parts = { services, state, files, writer, lane, appender, logStart, alone: (work) => lane.whileOpen(work) };
     this.compaction = new LogCompaction(this.parts);
+    this.repair = new LogRepair(this.parts, this.compaction);
     state.check();
   }
 
@@ -314,6 +317,7 @@ export class PartitionLog implements CheckpointedLog {
     return this.#lane.unlessWaiting(async () => {
       const { active, producers, settings } = this.#state;
       const { room } = this.#services;
+      this.repair.age();
       producers.expire(options.nowMs, settings.producerExpirationMs);
       const ageMs = options.nowMs - (active.firstAppendMs ?? options.nowMs);
       if (active.bytes > 0 && ageMs > settings.segmentMs && !room.isFull) this.#appender.roll();

@@ -98,6 +98,16 @@ export interface ReadPlan {
   readonly isEmpty: boolean;
   /** Not verified since they were read from the disk: their checksums are verified before they are returned. */
   readonly fromDisk: boolean;
+  /** To verify what no checksum covers; null without batches. */
+  readonly stamps: PlanStamps | null;
+}
+
+export interface PlanStamps {
+  /** The base offset of the first batch. */
+  readonly first: number;
+  /** The plan ends where an index says, unverified. */
+  readonly isRough: boolean;
+  readonly epochs: { accepts(base: number, last: number, epoch: number): boolean };
 }
 
 export interface LentBytes {

@@ -114,6 +114,8 @@ export const lastOffsetAt = (bytes: Uint8Array, position = 0): number =>
 export const attributesAt = (bytes: Uint8Array, position = 0): number =>
   asBuffer(bytes).readInt16BE(position + ATTRIBUTES);
 export const recordCountAt = (bytes: Uint8Array, position = 0): number => asBuffer(bytes).readInt32BE(position + COUNT);
+export const leaderEpochAt = (bytes: Uint8Array, position = 0): number => asBuffer(bytes).readInt32BE(position + EPOCH);
+export const crcAt = (bytes: Uint8Array, position = 0): number => asBuffer(bytes).readUInt32BE(position + CRC);
 export const magicAt = (bytes: Uint8Array, position = 0): number => asBuffer(bytes).readInt8(position + MAGIC_AT);
 
 /** The checksum does not cover base offset and leader epoch, so a leader sets them in place. */

@@ -66,6 +66,8 @@ type View = SegmentView & { readonly segment: Segment };
 export class LogCompaction {
   /** When the next tombstone or marker expires, by the wall clock. */
   #dueMs = Infinity;
+  /** Resolves when the last pass has ended. */
+  idle: Promise<unknown> = Promise.resolve();
 
   constructor(readonly parts: CompactionParts) {}
 
@@ -91,7 +93,9 @@ export class LogCompaction {
     const { segments } = this.#compactable(limits, dirtyFrom);
     if ((segments.at(-1)?.next ?? 0) <= dirtyFrom && this.#dueMs > limits.nowMs) return null;
     const { cuts } = state;
-    const report = await new CompactionPass(this.parts, { segments, dirtyFrom }, limits, tools).run();
+    const pass = new CompactionPass(this.parts, { segments, dirtyFrom }, limits, tools).run();
+    this.idle = pass.catch(() => undefined); // the caller has the failure
+    const report = await pass;
     this.#dueMs = report.awaited > 0 || report.ended !== null ? limits.nowMs + RETRY_MS : (report.dueMs ?? Infinity);
     if (report.ended === null && !state.closed && state.cuts === cuts)
       await ifRoom(() => services.checkpoints.saveCleaned(state.key, report.indexedTo)); // else a pass after a restart indexes more than it must

@@ -7,14 +7,23 @@ import type { DerivedFiles } from "../files/derived-files.js";
 import type { LogLane } from "../log-lane.js";
 import type { LogState } from "../log-state.js";
 import type { LogWriter } from "../append/log-writer.js";
-import { segmentName } from "../files/file-names.js";
-import { LogError } from "../types.js";
-import { placeIn, segmentOf } from "../read/read-plan.js";
+import { segmentName, SUSPECT } from "../files/file-names.js";
+import { markFolder } from "../files/small-files.js";
+import { scanStart, segmentOf } from "../read/place.js";
+import { scanIntact } from "../recover/intact-scan.js";
 import { rebuildProducers, resumeSegment } from "../recover/rebuild.js";
 import type { LogStart } from "./log-start.js";
 import { Segment } from "../segment.js";
 import { quarantine, unusedName } from "../recover/quarantine.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
+
+/** The batches that stay end at `position` of `segment`, and at `end`, which is at most `to`. */
+interface CutPoint {
+  readonly to: number;
+  readonly segment: Segment;
+  readonly position: number;
+  readonly end: number;
+}
 
 export class Truncation {
   constructor(
@@ -26,33 +35,34 @@ export class Truncation {
     readonly lane: LogLane,
   ) {}
 
+  /** If it finds damage below `wanted` that was not known, it only marks that: the controller has to hear of it before committed records go. */
   async truncateTo(wanted: number): Promise<void> {
     const state = this.state;
     await this.lane.patiently(() => this.writer.settle());
-    const to = this.#damagedFrom(wanted) ? this.#reachable(wanted) : wanted;
+    const point = await this.#cutPoint(wanted);
+    const { to } = point;
+    if (to < wanted && !this.#damagedFrom(state.start)) {
+      state.markDamaged(to);
+      return this.lane.patiently(() => markFolder(this.services.disk, this.files.folder, SUSPECT));
+    }
     const copiesAgain = this.#mustCopyAgain(to);
-    if (to < state.end) await (copiesAgain || this.#keepsNothing(to) ? this.#empty(state.start) : this.#cut(to));
+    if (to < state.end) await (copiesAgain || point.end <= state.start ? this.#empty(state.start) : this.#cut(point));
     if (state.epochs.truncateFromEnd(copiesAgain ? state.end : to)) state.epochsDirty = true; // also when nothing was cut (KAFKA-10706)
     await this.lane.patiently(() => this.files.saveEpochs(state));
   }
 
-  /**
-   * The offset up to which batch headers are readable. Damage found while the log was in use has no placeholder yet. The last batch before it may have the wrong length, so it
-   * is truncated too.
-   */
-  #reachable(to: number): number {
-    const { indexes, walk } = this.services;
-    const segment = this.state.segments[segmentOf(this.state.segments, to)];
-    assert(segment !== undefined, "a log has a segment");
-    let last = segment.base;
-    try {
-      const begin = indexes.of(segment, this.state.indexIntervalBytes).offsets.positionBefore(to);
-      for (let more = walk.begin(segment.file, begin, segment.written); more && walk.last < to; more = walk.next())
-        last = walk.base;
-      return to;
-    } catch (error) {
-      if (error instanceof LogError) return last;
-      throw error;
+  /** Verifies the batches that a cut relies on: those since the last snapshot of producers. If one is damaged, the cut is made there. */
+  async #cutPoint(to: number): Promise<CutPoint> {
+    const { segments, start, end, active } = this.state;
+    if (to >= end) return { to, segment: active, position: active.written, end };
+    if (to <= start) return { to, segment: active, position: 0, end: start };
+    const from = Math.min(to - 1, Math.max(-1, ...this.files.snapshots.filter((at) => at <= to)));
+    for (let i = segmentOf(segments, from); ; i++) {
+      const segment = segments[i] as Segment;
+      const begin = scanStart(this.state, segment, from);
+      const stop = await scanIntact(this.state, segment, begin, ({ lastOffset }) => lastOffset < to);
+      if (stop.isDamaged && stop.base < to) return this.#cutPoint(Math.max(stop.base, start));
+      if (i === segmentOf(segments, to)) return { to, segment, position: stop.position, end: stop.base };
     }
   }
 
@@ -62,15 +72,6 @@ export class Truncation {
     this.state.epochsDirty = true;
     await this.#empty(start);
     await this.lane.patiently(() => this.files.saveEpochs(this.state));
-  }
-
-  /** No complete batch between the log start and `to` would remain. */
-  #keepsNothing(to: number): boolean {
-    if (to <= this.state.start) return true;
-    const first = this.state.segments[segmentOf(this.state.segments, this.state.start)];
-    assert(first !== undefined, "a log has a segment");
-    const place = placeIn(this.state, first, this.state.start);
-    return place === null || place.last >= to;
   }
 
   /**
@@ -92,13 +93,13 @@ export class Truncation {
     return true;
   }
 
-  async #cut(to: number): Promise<void> {
+  async #cut(point: CutPoint): Promise<void> {
+    const { to } = point;
     const { indexes, disk } = this.services;
     const quarantined = this.#damagedFrom(to);
-    const base = this.state.segments[segmentOf(this.state.segments, to)]?.base ?? 0;
-    await this.lane.patiently(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, base));
+    await this.lane.patiently(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, point.segment.base));
     // In memory within one turn, so that no reader sees a part of the change.
-    const { segment, gone } = this.#cutMemory(to);
+    const { segment, gone } = this.#cutMemory(point);
     // On disk the newest segment first: a crash leaves a shorter log without holes.
     await this.files.removeSnapshots((at) => at > this.state.end);
     segment.file.removePlaceholders(segment.written);
@@ -119,6 +120,7 @@ export class Truncation {
       folder: this.files.folder,
       snapshots: this.files.snapshots,
       segments: this.state.segments,
+      indexIntervalBytes: this.state.indexIntervalBytes,
       upTo: this.state.end,
       nowMs: this.services.world.clock.wallMs(),
     };
@@ -127,12 +129,9 @@ export class Truncation {
   }
 
   /** Keeps complete batches below `to`. */
-  #cutMemory(to: number): { readonly segment: Segment; readonly gone: Segment[] } {
+  #cutMemory({ to, segment, position: size }: CutPoint): { readonly segment: Segment; readonly gone: Segment[] } {
     const { indexes, walk } = this.services;
-    const keep = segmentOf(this.state.segments, to);
-    const segment = this.state.segments[keep];
-    assert(segment !== undefined, "a log has a segment");
-    const size = to <= segment.base ? 0 : (placeIn(this.state, segment, to)?.position ?? segment.written);
+    const keep = this.state.segments.indexOf(segment);
     const known = indexes.of(segment, this.state.settings.indexIntervalBytes);
     indexes.forget(segment);
     segment.sealed = false;

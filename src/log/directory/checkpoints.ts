@@ -65,7 +65,8 @@ export class Checkpoints {
     const saver = (name: string, offsets: ReadonlyMap<string, number>) => {
       const save: Coalesced = new Coalesced(async () => {
         try {
-          await writeFileAtomically(room.disk, `${room.path}/${name}`, encodeCheckpoint(offsets));
+          const bytes = encodeCheckpoint(offsets, { isSealed: name === LOG_STARTS });
+          await writeFileAtomically(room.disk, `${room.path}/${name}`, bytes);
           this.#owed.delete(save);
         } catch (error) {
           this.#owed.add(save);

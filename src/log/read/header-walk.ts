@@ -1,12 +1,14 @@
 /**
- * Steps from batch header to batch header in the page cache, with one pread per chunk, so that a read can be planned synchronously. Only for data that
- * was checked before: an invalid header is later damage.
+ * Steps from batch header to batch header in the page cache, with one pread per chunk, so that a read can be planned synchronously. It only checks the
+ * framing: ordered-walk.ts verifies the offsets.
  */
 import {
   HEADER_BYTES,
+  LOG_OVERHEAD_BYTES,
   MAGIC,
   baseOffsetAt,
   lastOffsetAt,
+  leaderEpochAt,
   magicAt,
   readBatchHeader,
   recordCountAt,
@@ -53,8 +55,23 @@ export class HeaderWalk {
     return sizeAt(this.#scratch, this.position - this.#chunkAt);
   }
 
+  get epoch(): number {
+    return leaderEpochAt(this.#scratch, this.position - this.#chunkAt);
+  }
+
   get isEmpty(): boolean {
-    return recordCountAt(this.#scratch, this.position - this.#chunkAt) === 0;
+    return this.bytes === HEADER_BYTES && recordCountAt(this.#scratch, this.position - this.#chunkAt) === 0;
+  }
+
+  /** The base offset of the batch after this one, unchecked; Infinity at the end. */
+  get nextBase(): number {
+    const position = this.position + this.bytes;
+    if (position >= this.#end) return Infinity;
+    if (position + LOG_OVERHEAD_BYTES <= this.#chunkAt + this.#chunkBytes)
+      return baseOffsetAt(this.#scratch, position - this.#chunkAt);
+    const bytes = Buffer.alloc(LOG_OVERHEAD_BYTES);
+    this.#file?.readAt(position, bytes);
+    return baseOffsetAt(bytes);
   }
 
   get header(): BatchHeader {

@@ -5,6 +5,7 @@ import { segmentName } from "../files/file-names.js";
 import { readSmallFile, syncFile, writeTail } from "../files/small-files.js";
 import { OFFSET_ENTRY_BYTES, OffsetIndex } from "./offset-index.js";
 import type { HeaderWalk } from "./header-walk.js";
+import { OrderedWalk } from "./ordered-walk.js";
 import { Segment, type Indexes } from "../segment.js";
 import { LogError } from "../types.js";
 import { TIME_ENTRY_BYTES, TimeIndex, type TimeEntry } from "./time-index.js";
@@ -14,6 +15,7 @@ const CACHE_MAX_BYTES = 16 * 1024 * 1024;
 export class IndexFiles {
   readonly #cache = new Map<Segment, Indexes>(); // the longest unused first
   #cachedBytes = 0;
+  readonly #confirmed = new WeakSet<TimeEntry>();
 
   constructor(
     readonly disk: Disk,
@@ -64,12 +66,14 @@ export class IndexFiles {
 
   /**
    * Verifies the largest timestamp with the batch that has it, and rebuilds the indexes if that disagrees: index files have no checksum, and retention must not delete by a
-   * flipped bit.
+   * flipped bit, nor a search skip a segment.
    */
   confirmMax(segment: Segment, indexIntervalBytes: number): void {
     const max = this.maxOf(segment, indexIntervalBytes);
     try {
-      if (max === null || segment.pinned !== null || this.#hasTime(segment, max, indexIntervalBytes)) return;
+      if (max === null || segment.pinned !== null || this.#confirmed.has(max)) return;
+      const { offsets } = this.of(segment, indexIntervalBytes);
+      if (new OrderedWalk(this.walk, segment).hasTime(offsets, max)) return void this.#confirmed.add(max);
       this.forget(segment);
       segment.pinned = this.#rebuild(segment, indexIntervalBytes);
     } catch (error) {
@@ -79,13 +83,6 @@ export class IndexFiles {
     segment.saved = { offsets: 0, times: 0 };
     segment.max = segment.pinned.times.last;
     if (this.writeIfRoom(segment)) segment.pinned = null;
-  }
-
-  #hasTime(segment: Segment, { timestampMs, offset }: TimeEntry, indexIntervalBytes: number): boolean {
-    const from = Math.min(this.of(segment, indexIntervalBytes).offsets.positionBefore(offset), segment.written);
-    for (let more = this.walk.begin(segment.file, from, segment.written); more; more = this.walk.next())
-      if (this.walk.last >= offset) return this.walk.last === offset && this.walk.header.maxTimestamp === timestampMs;
-    return false;
   }
 
   /** Null if a file is missing or inconsistent. */
@@ -129,11 +126,22 @@ export class IndexFiles {
     await syncFile(this.disk, pathOf(segment, "timeindex"));
   }
 
-  /** By the batch headers, as a segment that takes them now would index them. */
-  #rebuild({ base, file, written }: Segment, indexIntervalBytes: number): Indexes {
-    const rebuilt = new Segment(base, file, { next: base, bytes: 0 });
-    for (let more = this.walk.begin(file, 0, written); more; more = this.walk.next())
-      rebuilt.accept(this.walk.header, indexIntervalBytes);
+  /** By the batch headers, as a segment that takes them now would index them. A damaged one ends it: reads find that, and the rest may be as young as the file. */
+  #rebuild(segment: Segment, indexIntervalBytes: number): Indexes {
+    const rebuilt = new Segment(segment.base, segment.file, { next: segment.base, bytes: 0 });
+    const walk = new OrderedWalk(this.walk, segment);
+    try {
+      for (let more = walk.begin(null); more; more = walk.next()) {
+        walk.confirm();
+        rebuilt.accept(this.walk.header, indexIntervalBytes);
+      }
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error;
+      rebuilt.max = {
+        timestampMs: Math.max(rebuilt.max?.timestampMs ?? 0, segment.lastAppendMs),
+        offset: rebuilt.next,
+      };
+    }
     return rebuilt.seal();
   }
 }

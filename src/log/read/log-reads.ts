@@ -31,7 +31,8 @@ export function readNow(plan: ReadPlan, pool: BufferPool, sendsFiles: boolean): 
     }
     parts.push(part);
   }
-  return checked(plan, lend(pool, buffers, parts, inFiles));
+  const lent = lend(pool, buffers, parts, inFiles);
+  return inFiles.length > 0 ? lent : checked(plan, lent);
 }
 
 /** Through the thread pool. All reads start in this turn, while the files exist. */
@@ -59,20 +60,15 @@ export async function readLater(plan: ReadPlan, pool: BufferPool): Promise<LentB
 }
 
 function checked(plan: ReadPlan, lent: LentBytes): LentBytes {
-  if (!plan.fromDisk) return lent;
-  let from = 0; // each segment begins with a whole batch
-  let next: number | undefined;
   try {
-    for (const { file, bytes } of plan.ranges) {
-      const count = Math.ceil(bytes / READ_MAX_BYTES);
-      next = checkBatches(lent.parts.slice(from, from + count), file.path, next, plan.next);
-      from += count;
-    }
+    let left = plan.stamps === null ? plan.bytes : checkBatches(lent.parts, plan, plan.stamps);
+    if (left === plan.bytes) return lent;
+    const parts = lent.parts.map((part) => part.subarray(0, Math.max(0, (left -= part.length) + part.length)));
+    return { parts: parts.filter((part) => part.length > 0), release: lent.release };
   } catch (error) {
     lent.release();
     throw error;
   }
-  return lent;
 }
 
 function lend(

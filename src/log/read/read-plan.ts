@@ -4,6 +4,9 @@ import { damagedError } from "../recover/damaged-range.js";
 import type { LogState } from "../log-state.js";
 import { LogError, type FileRange, type ReadPlan } from "../types.js";
 import type { Segment } from "../segment.js";
+import { EpochCheck } from "./epoch-check.js";
+import { OrderedWalk } from "./ordered-walk.js";
+import { placeIn, segmentOf, type Place } from "./place.js";
 
 export interface PlanOptions {
   readonly maxBytes: number;
@@ -81,13 +84,22 @@ export function planRead(log: LogState, from: number, options: PlanOptions): Rea
     from < upTo && options.skipsEmpty === true ? planBatches(log, from, upTo, { ...options, skipsEmpty: false }) : null;
   if (empty !== null) return { ...empty, full: false, isEmpty: true };
   const at = offset(from);
-  return { ranges: [], bytes: 0, begin: at, next: at, full: false, isEmpty: true, fromDisk: false };
+  return { ranges: [], bytes: 0, begin: at, next: at, full: false, isEmpty: true, fromDisk: false, stamps: null };
 }
 
 /** Null if no wanted batch begins below `upTo`. */
 function planBatches(log: LogState, from: number, upTo: number, options: PlanOptions): ReadPlan | null {
   const inTail = log.tail.find(from);
-  return inTail >= 0 ? planTail(log, inTail, from, upTo, options) : planSegments(log, from, upTo, options);
+  if (inTail >= 0) return planTail(log, inTail, from, upTo, options);
+  try {
+    return planSegments(log, from, upTo, options);
+  } catch (error) {
+    // The batches before a damaged header are served first.
+    const at = error instanceof LogError ? (error.at ?? from) : from;
+    const before = at > from && at < upTo ? planBatches(log, from, at, options) : null;
+    if (before === null) throw error;
+    return before;
+  }
 }
 
 function planTail(log: LogState, found: number, from: number, upTo: number, options: PlanOptions): ReadPlan | null {
@@ -123,7 +135,8 @@ function planTail(log: LogState, found: number, from: number, upTo: number, opti
     next: offset(next),
     full: isFull(log, ranges, { bytes: total, next }, options),
     isEmpty: false,
-    fromDisk: false,
+    fromDisk: from < log.checkedFrom,
+    stamps: { first: begin, isRough: false, epochs: new EpochCheck(log) },
   };
 }
 
@@ -132,6 +145,7 @@ function planSegments(log: LogState, from: number, upTo: number, options: PlanOp
   let begin = -1; // of the first batch that is wanted
   let total = 0;
   let next = from;
+  let isRough = false;
   let i = segmentOf(log.segments, from);
   const hotFrom = hotSegment(log.segments);
   for (; i < log.segments.length; i++) {
@@ -140,8 +154,6 @@ function planSegments(log: LogState, from: number, upTo: number, options: PlanOp
     const skipsEmpty = begin < 0 && options.skipsEmpty === true;
     const place = placeIn(log, segment, Math.max(next, segment.base), skipsEmpty);
     if (place === null) continue;
-    if (place.last >= segment.next)
-      throw new LogError("corrupt-batch", `batch after offset ${next} claims to end at ${place.last + 1}`, next);
     if (place.base >= upTo) break;
     if (begin < 0) begin = place.base;
     const room = options.maxBytes - total;
@@ -155,6 +167,7 @@ function planSegments(log: LogState, from: number, upTo: number, options: PlanOp
     ranges.push({ file: segment.file, position: place.position, bytes: end - place.position, hot: i >= hotFrom });
     total += end - place.position;
     next = after;
+    isRough = stop.isRough === true;
     if (total >= options.maxBytes || end < segment.written) break;
   }
   if (begin < 0) return null;
@@ -168,6 +181,7 @@ function planSegments(log: LogState, from: number, upTo: number, options: PlanOp
     full: isFull(log, ranges, { bytes: total, next }, options),
     isEmpty: false,
     fromDisk: from < log.checkedFrom || ranges.some((range) => !range.hot),
+    stamps: { first: begin, isRough, epochs: new EpochCheck(log) },
   };
 }
 
@@ -178,28 +192,6 @@ function isFull(
   options: PlanOptions,
 ): boolean {
   return read.bytes >= options.maxBytes || read.next < options.upTo || ranges[0]?.file !== log.segments.at(-1)?.file;
-}
-
-interface Place {
-  readonly position: number;
-  readonly bytes: number;
-  readonly base: number;
-  readonly last: number;
-}
-
-/** The first written batch of a segment that ends at or after `from`; with `skipsEmpty` the first of those that has records. */
-export function placeIn(log: LogState, segment: Segment, from: number, skipsEmpty = false): Place | null {
-  if (segment.written === 0) return null;
-  const { indexes, walk } = log.services;
-  const begin =
-    from <= segment.base
-      ? 0
-      : Math.min(indexes.of(segment, log.indexIntervalBytes).offsets.positionBefore(from), segment.written);
-  for (let more = walk.begin(segment.file, begin, segment.written); more; more = walk.next()) {
-    if (walk.last >= from && !(skipsEmpty && walk.isEmpty))
-      return { position: walk.position, bytes: walk.bytes, base: walk.base, last: walk.last };
-  }
-  return null;
 }
 
 /**
@@ -213,35 +205,29 @@ function stopIn(
   segment: Segment,
   place: Place,
   { room, upTo, roughNext }: { readonly room: number; readonly upTo: number; readonly roughNext: boolean },
-): { readonly position: number; readonly next: number } {
+): { readonly position: number; readonly next: number; readonly isRough?: true } {
   const limit = Math.min(segment.written, place.position + Math.max(0, room));
   const end = Math.min(segment.next, log.writtenEnd);
   if (limit === segment.written && end <= upTo) return { position: limit, next: end };
-  const { indexes, walk } = log.services;
+  const { indexes, walk: batch } = log.services;
   const { offsets } = indexes.of(segment, log.indexIntervalBytes);
   const last = offsets.batchBefore(limit);
-  if (roughNext && last.position > place.position && last.offset < upTo && limit - last.position <= ROUGH_BYTES)
-    return { position: last.position, next: last.offset };
-  const begin = Math.max(place.position, Math.min(last.position, offsets.positionBefore(upTo)));
+  const isBehind = last.position >= place.position + place.bytes && last.offset > place.last;
+  if (roughNext && isBehind && last.offset < Math.min(upTo, end) && limit - last.position <= ROUGH_BYTES)
+    return { position: last.position, next: last.offset, isRough: true };
+  const walk = new OrderedWalk(batch, segment);
+  const entry = offsets.batchBefore(Math.min(last.position, offsets.positionBefore(upTo - 1)));
+  if (entry.position <= place.position || !walk.beginAt(entry))
+    walk.beginAt({ position: place.position, offset: place.last });
   let next = -1;
-  for (let more = walk.begin(segment.file, begin, segment.written); more; more = walk.next()) {
-    if (walk.base >= upTo || walk.position + walk.bytes > limit)
-      return { position: walk.position, next: next < 0 ? walk.base : next };
-    next = walk.last + 1;
-  }
-  return { position: segment.written, next: next < 0 ? end : next };
-}
-
-/** Index of the last segment that begins at or before `from`; 0 when all begin later. */
-export function segmentOf(segments: readonly Segment[], from: number): number {
-  let low = 0;
-  let high = segments.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((segments[middle] as Segment).base <= from) low = middle + 1;
-    else high = middle;
-  }
-  return Math.max(0, low - 1);
+  do {
+    if (batch.base >= upTo || batch.position + batch.bytes > limit)
+      return { position: batch.position, next: next < 0 ? batch.base : next };
+    next = batch.last + 1;
+  } while (next < upTo && walk.next());
+  if (next < upTo) return { position: segment.written, next };
+  walk.confirm();
+  return { position: batch.position + batch.bytes, next };
 }
 
 function hotSegment(segments: readonly Segment[]): number {

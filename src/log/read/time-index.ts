@@ -75,6 +75,11 @@ export class TimeIndex {
 
   /** Every record at or before the returned offset is earlier than `timestampMs`; the base without an entry. */
   offsetBefore(timestampMs: number): number {
+    return this.entryBefore(timestampMs)?.offset ?? this.base;
+  }
+
+  /** The last entry that is earlier than `timestampMs`. */
+  entryBefore(timestampMs: number): TimeEntry | null {
     let low = 0;
     let high = this.#count;
     while (low < high) {
@@ -82,7 +87,7 @@ export class TimeIndex {
       if ((this.#times[middle] ?? 0) < timestampMs) low = middle + 1;
       else high = middle;
     }
-    return low === 0 ? this.base : this.base + (this.#relatives[low - 1] ?? 0);
+    return low === 0 ? null : this.entry(low - 1);
   }
 
   truncate(belowOffset: number): void {

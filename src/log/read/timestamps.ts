@@ -1,20 +1,21 @@
 /** Finds records by time: the time index gives the start, batch headers the batch, and only that batch is read. */
 import { epoch, offset } from "../../base/ids.js";
-import { HEADER_BYTES } from "../../records/batch.js";
+import { isIntact } from "../../records/batch.js";
 import { readRecords } from "../../records/record.js";
 import type { LogState } from "../log-state.js";
-import { damagedError, isPlaceholder } from "../recover/damaged-range.js";
-import { checkBatches } from "./checksums.js";
-import type { TimestampHit } from "../types.js";
-import { scanSegment, type FoundBatch } from "../recover/batch-scan.js";
+import type { FoundBatch } from "../recover/batch-scan.js";
+import { damagedError, isPlaceholder, unlessDamaged } from "../recover/damaged-range.js";
+import { scanIntact, type ScanPoint } from "../recover/intact-scan.js";
 import type { Segment } from "../segment.js";
+import { LogError, type TimestampHit } from "../types.js";
+import { OrderedWalk } from "./ordered-walk.js";
+import { scanStart } from "./place.js";
 
 /** First record at or after the log's start and below `upTo` that is not earlier than `timestampMs`. */
 export async function findTimestamp(log: LogState, timestampMs: number, upTo: number): Promise<TimestampHit | null> {
   for (const segment of [...log.segments]) {
     if (segment.base >= upTo) return null;
-    const max = log.services.indexes.maxOf(segment, log.indexIntervalBytes);
-    if (max === null || max.timestampMs < timestampMs) continue;
+    if (maxOf(log, segment) < Math.max(0, timestampMs)) continue;
     const hit = await findInSegment(log, segment, timestampMs, upTo);
     if (hit !== null) return hit;
   }
@@ -26,16 +27,22 @@ export async function findMaxTimestamp(log: LogState, upTo: number): Promise<Tim
   let best: { readonly segment: Segment; readonly timestampMs: number } | null = null;
   for (const segment of [...log.segments]) {
     if (segment.base >= upTo) break;
-    let timestampMs = log.services.indexes.maxOf(segment, log.indexIntervalBytes)?.timestampMs ?? -1;
+    let timestampMs = maxOf(log, segment);
     if (segment.next > upTo || segment.base < log.start) timestampMs = await maxBetween(log, segment, upTo);
     if (timestampMs >= 0 && timestampMs > (best?.timestampMs ?? -1)) best = { segment, timestampMs };
   }
   return best === null ? null : findInSegment(log, best.segment, best.timestampMs, upTo);
 }
 
+/** -1 without any. */
+function maxOf({ services: { indexes }, indexIntervalBytes }: LogState, segment: Segment): number {
+  indexes.confirmMax(segment, indexIntervalBytes);
+  return indexes.maxOf(segment, indexIntervalBytes)?.timestampMs ?? -1;
+}
+
 async function maxBetween(log: LogState, segment: Segment, upTo: number): Promise<number> {
   let max = -1;
-  await scanSegment(segment, log.services.buffers, (header) => {
+  await scan(log, segment, scanStart(log, segment, log.start), (header) => {
     if (header.baseOffset >= upTo) return false;
     if (header.lastOffset >= log.start) max = Math.max(max, header.maxTimestamp);
     return true;
@@ -49,25 +56,38 @@ async function findInSegment(
   timestampMs: number,
   upTo: number,
 ): Promise<TimestampHit | null> {
-  const { indexes, buffers } = log.services;
-  const { offsets, times } = indexes.of(segment, log.indexIntervalBytes);
-  let from = offsets.positionBefore(times.offsetBefore(timestampMs));
-  while (from < segment.written) {
+  const earlier = earlierThan(log, segment, timestampMs);
+  for (let from = scanStart(log, segment, Math.max(earlier, log.start)); ;) {
     const found: FoundBatch[] = [];
-    const visit = (header: FoundBatch["header"], position: number): boolean => {
+    await scan(log, segment, from, (header, position) => {
       if (header.baseOffset >= upTo) return false;
       if (header.lastOffset < log.start || header.maxTimestamp < timestampMs) return true;
       found.push({ position, header });
       return false;
-    };
-    await scanSegment(segment, buffers, visit, from);
+    });
     const [batch] = found;
     if (batch === undefined) return null;
     const hit = await findInBatch(log, segment, batch, timestampMs, upTo);
     if (hit !== null) return hit;
-    from = batch.position + batch.header.bytes; // no record in it matches, or those that do are out of range
+    from = { position: batch.position + batch.header.bytes, base: batch.header.lastOffset + 1 }; // no record in it matches, or those that do are out of range
+    if (from.position >= segment.written) return null;
   }
-  return null;
+}
+
+/** An offset up to which all records of the segment are earlier. The time index has no checksum, so its entry counts only if the batch agrees. */
+function earlierThan(log: LogState, segment: Segment, timestampMs: number): number {
+  const { offsets, times } = log.services.indexes.of(segment, log.indexIntervalBytes);
+  const entry = times.entryBefore(timestampMs);
+  const walk = new OrderedWalk(log.services.walk, segment);
+  return entry !== null && unlessDamaged(() => walk.hasTime(offsets, entry)) === true ? entry.offset : -1;
+}
+
+/** @throws LogError "corrupt-batch": the answer may lie in the damaged batch */
+async function scan(log: LogState, segment: Segment, from: ScanPoint, visit: Parameters<typeof scanIntact>[3]) {
+  const { cuts } = log;
+  const { base, isDamaged } = await scanIntact(log, segment, { ...from, passesKnown: true }, visit);
+  if (isDamaged && log.cuts === cuts)
+    throw new LogError("corrupt-batch", `${segment.file.path} has a corrupt batch at ${base}`, base);
 }
 
 async function findInBatch(
@@ -85,8 +105,7 @@ async function findInBatch(
     return first < upTo ? { timestampMs: header.maxTimestamp, offset: offset(first), epoch: leader } : null;
   }
   const batch = Buffer.allocUnsafe(header.bytes);
-  if ((await segment.file.read(position, batch)) < batch.length || header.bytes < HEADER_BYTES) return null;
-  checkBatches([batch], segment.file.path);
+  if ((await segment.file.read(position, batch)) < batch.length || !isIntact(batch, 0, batch.length)) return null; // truncated since the scan
   for (const record of readRecords(batch)) {
     if (record.timestamp < timestampMs || record.offset < log.start) continue;
     return record.offset < upTo

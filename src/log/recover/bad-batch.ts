@@ -4,12 +4,14 @@
  *   nothing that was acknowledged             a torn tail: it is truncated
  *   a batch, and power has failed since       most likely a group commit that reached the disk in part: it is truncated, with a copy beside the log in case it was acknowledged
  *   a batch, or offsets known to be in use    damage: it stays where it is
+ *
+ * A last batch with the right checksum was written whole, whatever its other fields say: it counts as if a batch followed.
  */
 import type { BufferPool } from "../../base/buffer-pool.js";
-import { HEADER_BYTES, sizeAt } from "../../records/batch.js";
+import { HEADER_BYTES, baseOffsetAt, lastOffsetAt, sizeAt } from "../../records/batch.js";
 import type { DiskFile } from "../../world/disk.js";
 import { PLACEHOLDER_BYTES } from "./damaged-range.js";
-import { findIntactBatch, type NextSegment, type FoundBatch } from "./batch-scan.js";
+import { findIntactBatch, wholeBatchAt, type NextSegment, type FoundBatch } from "./batch-scan.js";
 
 export interface BadBatch {
   readonly file: DiskFile;
@@ -27,19 +29,21 @@ export interface Known {
   readonly durable: number;
   /** The page cache has all that was written. */
   readonly cacheIsWhole: boolean;
+  /** Compaction may have left gaps below it. */
+  readonly compactedTo: number;
 }
 
 export type Verdict =
   | { readonly is: "tail"; readonly doubtful: boolean }
-  /** The log continues with the offset `next`, at `position`. */
-  | { readonly is: "damage"; readonly next: number; readonly position: number; readonly timestampMs: number };
+  /** The log continues with the offset `next`, at `position`. No damaged record is later than `timestampMs`; null if unknown. */
+  | { readonly is: "damage"; readonly next: number; readonly position: number; readonly timestampMs: number | null };
 
 export async function classifyBadBatch(
   buffers: BufferPool,
   bad: BadBatch,
-  { following, durable, cacheIsWhole }: Known,
+  { following, durable, cacheIsWhole, compactedTo }: Known,
 ): Promise<Verdict> {
-  const behind = await findBehind(buffers, bad, following);
+  const behind = await findBehind(buffers, bad, following, compactedTo);
   const inUse = following?.base ?? (durable > bad.base ? durable : null);
   if (behind !== null && (inUse !== null || cacheIsWhole))
     return {
@@ -48,14 +52,22 @@ export async function classifyBadBatch(
       position: behind.position,
       timestampMs: behind.header.baseTimestamp,
     };
+  const whole = behind === null ? await wholeBatchAt(bad.file, bad.position, bad.size) : null;
   if (inUse !== null)
     return {
       is: "damage",
       next: inUse,
       position: Math.max(bad.size, bad.position + PLACEHOLDER_BYTES),
-      timestampMs: -1,
+      timestampMs: whole?.maxTimestamp ?? null,
     };
-  return { is: "tail", doubtful: behind !== null };
+  if (whole !== null && cacheIsWhole)
+    return {
+      is: "damage",
+      next: bad.base + whole.lastOffsetDelta + 1,
+      position: bad.size,
+      timestampMs: whole.maxTimestamp,
+    };
+  return { is: "tail", doubtful: behind !== null || whole !== null };
 }
 
 /** The first intact batch after it. The position by its own size is tried first, since its records may contain bytes of a valid batch. */
@@ -63,6 +75,7 @@ async function findBehind(
   buffers: BufferPool,
   bad: BadBatch,
   following: NextSegment | null,
+  compactedTo: number,
 ): Promise<FoundBatch | null> {
   const header = Buffer.alloc(HEADER_BYTES);
   const size = (await bad.file.read(bad.position, header)) < HEADER_BYTES ? 0 : sizeAt(header);
@@ -70,5 +83,10 @@ async function findBehind(
   const search = async (from: number) =>
     from > bad.size ? null : findIntactBatch(bad.file, buffers, { from, to: bad.size, minOffset: bad.base, following });
   const next = size < HEADER_BYTES ? null : await search(beside);
-  return next?.position === beside ? next : search(bad.position + 1);
+  if (next?.position !== beside) return search(bad.position + 1);
+  // Of two batches that overlap between gaps, either may have the wrong offset.
+  const [base, last] = [baseOffsetAt(header), lastOffsetAt(header)];
+  const isEither =
+    base >= bad.base && last >= next.header.baseOffset && last < Math.min(compactedTo, following?.base ?? Infinity);
+  return isEither ? search(beside + next.header.bytes) : next;
 }

@@ -5,6 +5,7 @@ import {
   HEADER_BYTES,
   MAGIC,
   baseOffsetAt,
+  leaderEpochAt,
   readBatchHeader,
   sizeAt,
   type BatchHeader,
@@ -37,6 +38,15 @@ export interface ScanOptions {
   readonly following?: NextSegment | null;
   /** From this offset on batches have no gaps, which verifies their base offset: the checksum does not cover it. Infinity if the log may be compacted. */
   readonly contiguousFrom?: number;
+  /** A batch behind a gap may reach `contiguousFrom` only if it begins at or below this offset. */
+  readonly compactedTo?: number;
+  /** Verifies a leader epoch by another source, and by the next batch where that is needed. Null: it knows nothing of this batch. */
+  readonly isEpochRight?: (
+    header: BatchHeader,
+    next: () => Promise<NextSegment | null>,
+  ) => Promise<boolean> | boolean | null;
+  /** Its checksum is not verified. */
+  readonly isExempt?: (header: BatchHeader) => boolean;
   /** Verifies complete batches, and the header fields that no checksum covers. */
   readonly checksums: boolean;
 }
@@ -72,20 +82,25 @@ export async function scanBatches(
       if (header.bytes < HEADER_BYTES) return { position, reason: "bad-length" };
       if (header.magic !== MAGIC) return { position, reason: "bad-magic" };
       if (header.bytes > left) return { position, reason: "incomplete" };
-      const gap = header.baseOffset > Math.max(minOffset, options.contiguousFrom ?? Infinity);
+      const isBehindGap = header.baseOffset > minOffset;
       if (
         header.baseOffset < minOffset ||
-        gap ||
+        (isBehindGap && !mayFollowGap(header, options)) ||
         header.lastOffsetDelta < 0 ||
         header.lastOffset >= (options.following?.base ?? Infinity)
       )
         return { position, reason: "bad-offset" };
-      const leaps = header.baseOffset > minOffset || header.leaderEpoch !== epoch;
-      if (options.checksums && leaps && !(await fits(file, position, header, { ...options, epoch })))
-        return { position, reason: "bad-header" };
+      if (options.checksums) {
+        const known = options.isEpochRight?.(header, () => nextOf(file, position + header.bytes, options)) ?? null;
+        if (known !== null && known !== true && !(await known)) return { position, reason: "bad-header" };
+        const doubts = { offset: isBehindGap, epoch: known === null && header.leaderEpoch !== epoch };
+        if ((doubts.offset || doubts.epoch) && !(await fits(file, position, header, { ...options, epoch, doubts })))
+          return { position, reason: "bad-header" };
+      }
       epoch = header.leaderEpoch;
       if (options.checksums || header.control) await hold(Math.min(header.bytes, READ_MAX_BYTES));
-      if (options.checksums && !(await isIntactAt(file, { window, windowAt, windowBytes }, position, header)))
+      const isSummed = options.checksums && options.isExempt?.(header) !== true;
+      if (isSummed && !(await isIntactAt(file, { window, windowAt, windowBytes }, position, header)))
         return { position, reason: "bad-checksum" };
       if (!visit(header, position, window, position - windowAt)) return { position, reason: "stopped" };
       position += header.bytes;
@@ -94,6 +109,18 @@ export async function scanBatches(
   } finally {
     buffers.give(window);
   }
+}
+
+function mayFollowGap({ baseOffset, lastOffset }: BatchHeader, options: ScanOptions): boolean {
+  return lastOffset < (options.contiguousFrom ?? Infinity) || baseOffset <= (options.compactedTo ?? 0);
+}
+
+/** Base offset and leader epoch of the batch at `position`, unchecked. */
+async function nextOf(file: DiskFile, position: number, { to, following }: ScanOptions): Promise<NextSegment | null> {
+  if (position >= to) return following ?? null;
+  const bytes = Buffer.alloc(HEADER_BYTES);
+  if ((await file.read(position, bytes)) < HEADER_BYTES) return null;
+  return { base: baseOffsetAt(bytes), epoch: leaderEpochAt(bytes) };
 }
 
 /** Visits the batches of a segment that were written, from the position `from` on, without checksums. */
@@ -110,16 +137,19 @@ async function fits(
   file: DiskFile,
   position: number,
   { bytes, lastOffset, leaderEpoch }: BatchHeader,
-  around: Pick<ScanOptions, "to" | "following"> & { readonly epoch: number },
+  around: Pick<ScanOptions, "to" | "following"> & {
+    readonly epoch: number;
+    readonly doubts: { readonly offset: boolean; readonly epoch: boolean };
+  },
 ): Promise<boolean> {
   const window = Buffer.alloc(HEADER_BYTES);
   const at = position + bytes;
   const between = (next: number) =>
-    next < 0 || around.epoch > next || (leaderEpoch >= around.epoch && leaderEpoch <= next);
+    !around.doubts.epoch || next < 0 || around.epoch > next || (leaderEpoch >= around.epoch && leaderEpoch <= next);
   if (at === around.to) return between(around.following?.epoch ?? -1);
   if (at + window.length > around.to || (await file.read(at, window)) < window.length) return true;
   const next = readBatchHeader(window);
-  if (next.baseOffset > lastOffset && between(next.leaderEpoch)) return true;
+  if ((!around.doubts.offset || next.baseOffset > lastOffset) && between(next.leaderEpoch)) return true;
   return (
     next.bytes < HEADER_BYTES ||
     at + next.bytes > around.to ||
@@ -149,6 +179,15 @@ async function isIntactAt(file: DiskFile, held: Window, position: number, header
   return sum === header.crc;
 }
 
+/** The header of the batch in [position, to), if all that its checksum covers is intact. The other fields are as found. */
+export async function wholeBatchAt(file: DiskFile, position: number, to: number): Promise<BatchHeader | null> {
+  const window = Buffer.alloc(HEADER_BYTES);
+  if (to - position < HEADER_BYTES || (await file.read(position, window)) < HEADER_BYTES) return null;
+  const header = { ...readBatchHeader(window), bytes: to - position };
+  const held = { window, windowAt: position, windowBytes: HEADER_BYTES };
+  return (await isIntactAt(file, held, position, header)) ? header : null;
+}
+
 export interface FoundBatch {
   readonly position: number;
   readonly header: BatchHeader;
@@ -172,7 +211,8 @@ export async function findIntactBatch(
         const intact =
           header.lastOffset < (options.following?.base ?? Infinity) &&
           (await isIntactAt(file, { window, windowAt: at, windowBytes: bytes }, position, header));
-        if (intact && (await fits(file, position, header, { ...options, epoch: -1 }))) return { position, header };
+        if (intact && (await fits(file, position, header, { ...options, epoch: -1, doubts: BOTH })))
+          return { position, header };
       }
       at += bytes - HEADER_BYTES + 1;
       if (bytes < window.length) return null;
@@ -183,6 +223,7 @@ export async function findIntactBatch(
   }
 }
 
+const BOTH = { offset: true, epoch: true } as const;
 const MAGIC_AT = 16;
 const ATTRIBUTES_AT = 21;
 

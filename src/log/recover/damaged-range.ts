@@ -58,6 +58,16 @@ export function damagedError(where: string, { base, next }: DamagedRange): LogEr
   return new LogError("corrupt-batch", `${where} is damaged from ${base} to ${next}`, base);
 }
 
+/** Null if it meets a damaged batch. */
+export function unlessDamaged<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof LogError && error.code === "corrupt-batch") return null;
+    throw error;
+  }
+}
+
 /** Copies placeholders over `into`, which was read from `position` on. @returns the number of valid bytes */
 export function overlayPlaceholders(
   placeholders: readonly Placeholder[],

@@ -10,7 +10,7 @@ import type { Producers } from "../producers/producer-state.js";
 import { resumeSegment } from "./rebuild.js";
 import type { RecoveryOptions } from "./recovery.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
-import { scanBatches, type NextSegment } from "./batch-scan.js";
+import { scanBatches, type NextSegment, type ScanOptions } from "./batch-scan.js";
 import type { Segment } from "../segment.js";
 import { readMarker, type AbortedTransaction } from "../producers/transactions.js";
 
@@ -59,6 +59,8 @@ export interface Cut {
 export class LogScan {
   readonly #damaged: DamagedRange[] = [];
   #damagedAt: number | null = null;
+  /** The last intact batch. */
+  #before: NextSegment | null = null;
 
   constructor(
     readonly services: DirectoryServices,
@@ -105,10 +107,11 @@ export class LogScan {
   /** Reads one segment's batches, past damaged ranges. @returns whether all of it stays, or what kind of tail is truncated */
   async #scan(segment: Segment, size: number, following: NextSegment | null): Promise<"whole" | "tail" | "doubtful"> {
     const { buffers } = this.services;
-    const { from, limit, durable } = this.range;
-    const contiguousFrom = Math.max(durable, this.range.compactedTo);
+    const { from, limit, durable, compactedTo } = this.range;
+    const contiguousFrom = Math.max(durable, compactedTo);
     const visit = (header: BatchHeader, _position: number, bytes: Buffer, at: number): boolean => {
       if (header.baseOffset >= limit) return false;
+      this.#before = { base: header.baseOffset, epoch: header.leaderEpoch };
       segment.accept(header, this.options.settings.indexIntervalBytes);
       if (header.baseOffset >= from) this.#take(header, bytes, at);
       return true;
@@ -121,6 +124,8 @@ export class LogScan {
         from: segment.bytes,
         to: size,
         minOffset: segment.next,
+        compactedTo,
+        isEpochRight: this.#isEpochRight,
         following,
         contiguousFrom,
         checksums: true,
@@ -132,17 +137,29 @@ export class LogScan {
       const verdict = await classifyBadBatch(
         buffers,
         { file: segment.file, position, base, size },
-        { following, durable, cacheIsWhole: this.range.cacheIsWhole },
+        { following, durable, cacheIsWhole: this.range.cacheIsWhole, compactedTo },
       );
       if (verdict.is === "tail" && !verdict.doubtful) return "tail";
       const next = verdict.is === "tail" ? Infinity : Math.min(verdict.next, limit);
       if (next > (this.options.start ?? 0)) this.#damagedAt ??= base;
       if (verdict.is === "tail") return "doubtful";
-      this.#keep(segment, { base, next }, { bytes: verdict.position - position, timestampMs: verdict.timestampMs });
+      const timestampMs = verdict.timestampMs ?? segment.lastAppendMs;
+      this.#keep(segment, { base, next }, { bytes: verdict.position - position, timestampMs });
       if (next === limit) return "tail";
     }
     return "whole";
   }
+
+  /** The checkpoint has the epochs of all batches below the recovery point. It has no checksum: two batches in a row that agree with each other outweigh it. */
+  readonly #isEpochRight: NonNullable<ScanOptions["isEpochRight"]> = ({ baseOffset, leaderEpoch }, next) => {
+    const { noted, durable } = this.range;
+    const listed = baseOffset < durable ? noted.epochAt(baseOffset) : -1;
+    if (listed < 0) return null;
+    if (listed === leaderEpoch) return true;
+    const isWitness = (other: NextSegment | null) =>
+      other?.epoch === leaderEpoch && noted.epochAt(other.base) !== leaderEpoch;
+    return isWitness(this.#before) || next().then(isWitness);
+  };
 
   /** Continues after a damaged range. Only the epoch checkpoint knows which leader epochs began in it. */
   #keep(segment: Segment, place: DamagedRange, of: { readonly bytes: number; readonly timestampMs: number }): void {

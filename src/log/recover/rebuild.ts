@@ -5,7 +5,10 @@ import { OffsetIndex } from "../read/offset-index.js";
 import { decodeSnapshot, restoreBatches } from "../producers/producer-snapshot.js";
 import { Producers } from "../producers/producer-state.js";
 import type { HeaderWalk } from "../read/header-walk.js";
-import { scanSegment } from "./batch-scan.js";
+import { OrderedWalk } from "../read/ordered-walk.js";
+import { scanStart } from "../read/place.js";
+import { unlessDamaged } from "./damaged-range.js";
+import { scanSegment, type Visit } from "./batch-scan.js";
 import type { Indexes, Segment } from "../segment.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { readSmallFile } from "../files/small-files.js";
@@ -25,18 +28,25 @@ export function resumeSegment(
   place: { readonly from: number; readonly size: number },
 ): number {
   if (indexes !== null && place.from > segment.base && place.size > 0) {
-    indexes.offsets.truncate({ offset: place.from, position: place.size });
-    const last = indexes.offsets.count === 0 ? null : indexes.offsets.entry(indexes.offsets.count - 1);
-    try {
-      if (last !== null && walk.begin(segment.file, last.position, place.size) && walk.last === last.offset) {
-        const base = walk.base;
-        if (walk.begin(segment.file, 0, place.size)) segment.firstTimestampMs = walk.header.maxTimestamp;
-        indexes.times.truncate(last.offset + 1);
+    const { offsets, times } = indexes;
+    offsets.truncate({ offset: place.from, position: place.size });
+    const last = offsets.count === 0 ? null : offsets.entry(offsets.count - 1);
+    const ordered = new OrderedWalk(walk, {
+      base: segment.base,
+      file: segment.file,
+      next: Infinity,
+      written: place.size,
+    });
+    if (last !== null && ordered.beginAt(last)) {
+      const base = walk.base;
+      times.truncate(last.offset + 1);
+      const max = times.last;
+      // Damaged batches below are found when they are read.
+      if (max === null || (unlessDamaged(() => ordered.hasTime(offsets, max)) ?? true)) {
+        if (unlessDamaged(() => ordered.begin(null)) === true) segment.firstTimestampMs = walk.header.maxTimestamp;
         segment.resume(indexes, { position: last.position, next: base });
         return last.position;
       }
-    } catch {
-      // The index points to no batch: it is rebuilt from the first byte, and the scan reports any damage.
     }
   }
   segment.resume(
@@ -69,6 +79,7 @@ export interface ProducersAt {
   readonly folder: string;
   readonly snapshots: readonly number[];
   readonly segments: readonly Segment[];
+  readonly indexIntervalBytes: number;
   readonly upTo: number;
   readonly nowMs: number;
 }
@@ -83,12 +94,14 @@ export async function rebuildProducers(services: DirectoryServices, at: Producer
   };
   for (const segment of at.segments) {
     if (segment.next <= offset || segment.written === 0) continue;
-    await scanSegment(segment, services.buffers, (header, _position, bytes, begin) => {
+    const { position } = scanStart({ services, indexIntervalBytes: at.indexIntervalBytes }, segment, offset);
+    const visit: Visit = (header, _position, bytes, begin) => {
       if (header.baseOffset >= at.upTo) return false;
       if (header.baseOffset < offset || header.producerId < 0n) return true;
       producers.apply(header, header.control ? readMarker(bytes, begin, header.bytes) : null, at.nowMs);
       return true;
-    });
+    };
+    await scanSegment(segment, services.buffers, visit, position);
   }
   return producers;
 }
