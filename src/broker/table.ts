@@ -63,6 +63,7 @@ import { exportCredentials, importCredentials } from "./backup/credentials.js";
 import { holdCommits } from "./backup/hold-commits.js";
 import { appendCopied } from "./copy/append-copied.js";
 import { replaceLogDir } from "./disks/replace-log-dir.js";
+import { giveUpPartition } from "./give-up/give-up-partition.js";
 import { traceSlow } from "./trace/trace-slow.js";
 
 const BY_NAME: { readonly [api in ApiName]: Handler } = {
@@ -129,6 +130,7 @@ const OWN: { readonly [api in OwnApiName]: Handler } = {
   TraceSlow: traceSlow,
   AppendCopied: appendCopied,
   ReplaceLogDir: replaceLogDir,
+  GiveUpPartition: giveUpPartition,
   HoldCommits: holdCommits,
   ExportCredentials: exportCredentials,
   ImportCredentials: importCredentials,

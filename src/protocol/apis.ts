@@ -86,6 +86,7 @@ import {
   ImportCredentialsResponse,
 } from "./internal/backup.js";
 import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "./internal/replace-log-dir.js";
+import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "./internal/give-up-partition.js";
 import { TraceSlowRequest, TraceSlowResponse } from "./internal/trace-slow.js";
 import type { Infer, Input, Message } from "./schema.js";
 
@@ -158,6 +159,7 @@ const OWN_APIS = [
   api("TraceSlow", TraceSlowRequest, TraceSlowResponse),
   api("AppendCopied", AppendCopiedRequest, AppendCopiedResponse),
   api("ReplaceLogDir", ReplaceLogDirRequest, ReplaceLogDirResponse),
+  api("GiveUpPartition", GiveUpPartitionRequest, GiveUpPartitionResponse),
   api("HoldCommits", HoldCommitsRequest, HoldCommitsResponse),
   api("ExportCredentials", ExportCredentialsRequest, ExportCredentialsResponse),
   api("ImportCredentials", ImportCredentialsRequest, ImportCredentialsResponse),

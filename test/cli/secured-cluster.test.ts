@@ -13,6 +13,8 @@ import { KafkaClient } from "../../src/cli/client/kafka-client.js";
 import { check } from "../../src/cli/cluster/check.js";
 import { status } from "../../src/cli/cluster/status.js";
 import { createTopic, listTopics } from "../../src/cli/cluster/topics.js";
+import { errorCode } from "../../src/protocol/errors.js";
+import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "../../src/protocol/internal/give-up-partition.js";
 import { clientWorld } from "../broker/client.js";
 
 const folder = mkdtempSync(join(tmpdir(), "kontiki-secured-"));
@@ -144,4 +146,12 @@ test("a command without a login, and one that asks for what is not offered", asy
       topics,
     ),
   ).rejects.toThrow("does not offer OAUTHBEARER but PLAIN, SCRAM-SHA-256, SCRAM-SHA-512: change sasl.mechanism in");
+});
+
+test("only who may alter the cluster sees what a partition has lost, or gives it up", async () => {
+  await give("frank", "new", "one");
+  const look = (client: KafkaClient) =>
+    client.askOwn(GiveUpPartitionRequest, GiveUpPartitionResponse, { topic: "none", partition: 0 });
+  expect((await as("frank", "one", "PLAIN", look))?.errorCode).toBe(errorCode("CLUSTER_AUTHORIZATION_FAILED"));
+  expect((await asAdmin(look))?.errorCode).toBe(errorCode("UNKNOWN_TOPIC_OR_PARTITION"));
 });

@@ -4,6 +4,7 @@ import { type Command, count, parsed, repeatable, repeated, replicaCount, thrott
 import { UsageError } from "../errors.js";
 import { nodeIds, numberRanges } from "../options.js";
 import { withProgress } from "../output/live-line.js";
+import { giveUpCommand } from "./give-up.js";
 
 type Setting = readonly [name: string, value: string];
 
@@ -125,6 +126,8 @@ export function topicsCommands(program: Command): void {
         return withProgress((line) => moveTopic(client, name, { ...line, to, replicas, throttle, wait }));
       };
     });
+
+  giveUpCommand(topics);
 }
 
 interface CreateGiven {

@@ -27,6 +27,8 @@ export interface LeaderReply {
   readonly logStart: number;
   /** The base offset of the first batch; null without records. */
   readonly first: number | null;
+  /** Its leader epoch. */
+  readonly firstEpoch?: number | null;
   readonly highWatermark: number;
 }
 
@@ -59,6 +61,10 @@ export function onReply(log: FollowerLog, reply: LeaderReply): FollowerStep {
     return log.isCorrupt && log.isElectable
       ? { do: "delay" }
       : { do: "truncate", to: truncationPoint(log, reply.diverging) };
+  // The leader has not reached our last epoch at this offset, so a flipped bit has raised it.
+  const { firstEpoch = null } = reply;
+  if (firstEpoch !== null && firstEpoch >= 0 && firstEpoch < log.lastEpoch)
+    return setAside(log, Math.max(log.start, Math.min(log.end, log.endOfEpoch(firstEpoch).end)));
   // DeleteRecords may move a start into a batch, and batches come whole (KAFKA-6975).
   if (log.start === log.end && reply.first !== null && reply.first < log.start) return { do: "start-within-batch" };
   // A response may be empty because it was full: then it does not show that the leader can read these records.

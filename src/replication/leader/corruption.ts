@@ -1,10 +1,12 @@
 /**
  * Reads from the log, and handles batches that the disk has corrupted. These are never served; the intact ones around them are. If other replicas are in sync,
  * the corruption is reported to the controller, which elects one of them. This replica fetches the batches again once the new leader has shown that it has them
- * (follower-steps.ts). If it has the only copy, the log stays as it is and readers get an error.
+ * (follower-steps.ts). If it has the only copy, the log stays as it is and readers get an error, until an operator gives the batches up.
  */
 import { offset as toOffset, type Offset } from "../../base/ids.js";
 import { LogError, type LentBytes, type ReadPlan } from "../../log/partition-log.js";
+import type { LostRange } from "../../log/recover/log-repair.js";
+import { DiskFault, isFull } from "../../world/disk.js";
 import type { World } from "../../world/world.js";
 import type { Replica } from "../replica.js";
 
@@ -25,10 +27,16 @@ export function readIntact(
     if (!isCorruption(error)) throw error;
     const damage = onCorruption(world, replica, error, from);
     const { at } = error;
-    if (at === undefined || at <= from) return damage;
-    const whole = log.plan(from, { maxBytes: plan.bytes, upTo: at as Offset, wholeFirstBatch: true });
-    const { parts, release } = log.readNow(whole);
-    return { parts, release, next: whole.next };
+    if (at === undefined || at <= from || log.isClosed) return damage;
+    try {
+      const whole = log.plan(from, { maxBytes: plan.bytes, upTo: at as Offset, wholeFirstBatch: true });
+      if (whole.bytes === 0) return damage;
+      const { parts, release } = log.readNow(whole);
+      return { parts, release, next: whole.next };
+    } catch (again) {
+      if (again instanceof LogError) return damage; // the next read says where
+      throw again;
+    }
   };
   if (plan.ranges.some((range) => !range.hot)) return log.read(plan).then(done, failed);
   try {
@@ -44,12 +52,54 @@ export function isCorruption(error: unknown): error is LogError {
 
 /** @param from the requested offset: the corruption is there, unless the error names another place */
 export function onCorruption(world: World, replica: Replica, { message, at }: LogError, from: Offset): CorruptionError {
-  const { topic, partition, role } = replica;
+  const { topic, partition, role, log } = replica;
+  const place = toOffset(Math.max(at ?? from, log.start)); // a header below the start may be in the way
   const repairs = role.name === "leader" ? role.view.isr.length > 1 : role.name === "follower"; // compaction reads on followers too
   if (replica.shouldLogCorruption())
     world.logger.error({ topic, partition, detail: message, repairs }, "batch on disk has a wrong checksum");
-  replica.noteCorruption(toOffset(at ?? from));
+  replica.noteCorruption(place);
   if (!repairs) return "CORRUPT_MESSAGE";
-  world.own(replica.reportCorruption(toOffset(at ?? from)), "reporting corruption");
+  world.own(replica.reportCorruption(place), "reporting corruption");
   return "KAFKA_STORAGE_ERROR";
+}
+
+/**
+ * Before a replica leads in `epoch`. A later epoch in its log is a flipped bit that only the metadata shows. The other replicas would truncate their intact copy of that batch
+ * for this leader, so it reports the damage and waits for the next election.
+ */
+export function mayLead(world: World, replica: Replica, epoch: number): boolean {
+  const { topic, partition, log } = replica;
+  if (log.lastEpoch <= epoch) return true;
+  const fields = { topic, partition, epoch, found: log.lastEpoch };
+  const at = log.repair.dropEpochsAbove(epoch);
+  world.logger.error({ ...fields, damagedAt: at }, "log has a leader epoch that no leader has had");
+  if (at !== null) world.own(replica.reportCorruption(at), "reporting corruption");
+  return at === null;
+}
+
+/** What giving up the damage of a leader's log would lose; nothing for another replica. */
+export async function damageOf(replica: Replica): Promise<readonly LostRange[]> {
+  if (replica.role.name !== "leader" || replica.corruptFrom === null) return [];
+  return replica.log.repair.find(replica.corruptFrom).catch((error: unknown) => {
+    if (error instanceof LogError || error instanceof DiskFault) return []; // closed meanwhile
+    throw error;
+  });
+}
+
+/** @returns why it was not done; null if it was */
+export async function giveUpDamage(
+  world: World,
+  replica: Replica,
+  ranges: readonly LostRange[],
+): Promise<string | null> {
+  try {
+    await replica.log.repair.giveUp(replica.corruptFrom);
+  } catch (error) {
+    if (isFull(error)) return "the disk has no room for a copy of the damaged segment";
+    if (error instanceof LogError || error instanceof DiskFault) return error.message;
+    throw error;
+  }
+  replica.forgetCorruption();
+  world.logger.warn({ topic: replica.topic, partition: replica.partition, ranges }, "damaged records were given up");
+  return null;
 }

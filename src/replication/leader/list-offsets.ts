@@ -1,6 +1,7 @@
 /** ListOffsets of one partition: by timestamp, or by one of Kafka's special timestamps. */
 import type { ErrorName } from "../../protocol/errors.js";
-import { isCorruption } from "./corruption.js";
+import type { World } from "../../world/world.js";
+import { isCorruption, onCorruption } from "./corruption.js";
 import type { FoundLeader } from "../local-replicas.js";
 import type { Isolation } from "../replicas.js";
 
@@ -23,7 +24,11 @@ const EARLIEST_LOCAL = -4n;
 const LATEST_TIERED = -5n;
 const EARLIEST_PENDING_UPLOAD = -6n;
 
-export async function listOffset(found: FoundLeader, options: ListOffsetOptions): Promise<ListOffsetOutcome> {
+export async function listOffset(
+  world: World,
+  found: FoundLeader,
+  options: ListOffsetOptions,
+): Promise<ListOffsetOutcome> {
   if (!found.ok) return refuse(found.error);
   const { replica } = found;
   if (replica.role.name !== "leader") return refuse("NOT_LEADER_OR_FOLLOWER");
@@ -56,10 +61,10 @@ export async function listOffset(found: FoundLeader, options: ListOffsetOptions)
   if (timestamp === LATEST_TIERED || timestamp === EARLIEST_PENDING_UPLOAD) return nothing;
   const finding = timestamp === MAX_TIMESTAMP ? log.findMaxTimestamp(end) : log.findTimestamp(Number(timestamp), end);
   const hit = await finding.catch((error: unknown) => {
-    if (isCorruption(error)) return "damaged" as const;
-    throw error;
+    if (!isCorruption(error)) throw error;
+    return replica.epoch === epoch ? onCorruption(world, replica, error, log.start) : "NOT_LEADER_OR_FOLLOWER";
   });
-  if (hit === "damaged") return refuse("CORRUPT_MESSAGE");
+  if (typeof hit === "string") return refuse(hit);
   if (hit === null) return isBehind ? refuse("OFFSET_NOT_AVAILABLE") : nothing;
   return { error: "NONE", timestamp: BigInt(hit.timestampMs), offset: BigInt(hit.offset), epoch: hit.epoch };
 }

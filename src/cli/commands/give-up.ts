@@ -1,0 +1,48 @@
+/** `kontiki topics give-up`. */
+import { type Command, integerBetween } from "../command-line.js";
+import { UsageError } from "../errors.js";
+import { numberRanges } from "../options.js";
+import { type Ask, typedYes } from "../output/confirm.js";
+import { printLine } from "../output/note.js";
+import { partitionKey, type TopicPartition } from "../topic-partition.js";
+
+interface Given {
+  readonly firstOffset?: number;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+}
+
+export function giveUpCommand(topics: Command): void {
+  topics
+    .command("give-up <partitions...>")
+    .summary("Give up lost records, so that a partition works again")
+    .description(
+      "Give up the records of a partition whose last copy is lost or damaged for good, so that it works again. Shows what is lost, and asks.",
+    )
+    .option(
+      "--first-offset <offset>",
+      "Offset of the first new record (default: far above all known ones)",
+      integerBetween(0, Number.MAX_SAFE_INTEGER),
+    )
+    .option("--dry-run", "Only show what is lost")
+    .option("--yes", "Do not ask for confirmation")
+    .examples("kontiki topics give-up orders:3 --dry-run", "kontiki topics give-up orders:3,5-7 prices:0")
+    .preparedOnCluster("decision", (named: readonly string[], { firstOffset, dryRun, yes }: Given) => {
+      const partitions = [...new Map(named.flatMap(partitionsIn).map((one) => [partitionKey(one), one])).values()];
+      const shown: Ask = (text) => Promise.resolve(printLine(`${text}\n`)).then(() => true);
+      const options = {
+        firstOffset: firstOffset ?? null,
+        ask: dryRun === true ? null : yes === true ? shown : typedYes,
+      };
+      return async (client) => (await import("../give-up/give-up.js")).giveUp(client, partitions, options);
+    });
+}
+
+/** @throws UsageError for a topic without partitions: none is given up that was not named */
+function partitionsIn(text: string): readonly TopicPartition[] {
+  const [, topic, ranges = ""] = /^([^:]+):(.+)$/.exec(text) ?? [];
+  const partitions = numberRanges(ranges);
+  if (topic === undefined || partitions === null)
+    throw new UsageError(`${text}: name a topic and its partitions, such as orders:3 or orders:0,2-5`);
+  return partitions.map((partition) => ({ topic, partition }));
+}
