@@ -40,6 +40,15 @@ export type AdminCommand =
       readonly type: "preferred" | "unclean";
       readonly partitions: readonly { readonly topic: string; readonly partition: number }[] | null;
     }
+  /** Gives up what only lost replicas had, unless the partition has changed since `partitionEpoch`. `keep` null: a new, empty replica leads. */
+  | {
+      readonly kind: "give-up";
+      readonly topicId: Uuid;
+      readonly partition: number;
+      readonly partitionEpoch: number;
+      readonly keep: NodeId | null;
+      readonly firstNewOffset: number;
+    }
   /** The broker is gone for good: it gets no more replicas. */
   | { readonly kind: "unregister-broker"; readonly broker: NodeId }
   /** At once, or refused by the nodes that do not know the level: feature-upgrade.ts. */

@@ -1,6 +1,6 @@
 /**
  * Commands as nodes send them below feature level 3: fields of a command that older controllers know and answer with no result, since one of a kind that they do not know would
- * end the broker's session.
+ * end the broker's session. "give-up" is sent so at every level.
  */
 import type { NodeId } from "../base/ids.js";
 import { OWN_RECORDS_LEVEL } from "../metadata/older-records.js";
@@ -11,6 +11,7 @@ export type OlderCommand =
       readonly unregister?: NodeId;
       readonly upgrade?: true;
       readonly level?: number;
+      readonly giveUp?: CommandOf<"give-up">;
     })
   | (CommandOf<"incremental-alter-configs"> & { readonly security?: readonly SecurityAlteration[] });
 
@@ -19,8 +20,9 @@ const UNNAMED_LEVEL = 2;
 
 /** @param featureLevel of the cluster */
 export function toOlder(command: AdminCommand, featureLevel: number): AdminCommand | OlderCommand {
-  if (featureLevel >= OWN_RECORDS_LEVEL) return command;
   const nothing = { kind: "reassign-partitions", partitions: [], factorMayChange: true } as const;
+  if (command.kind === "give-up") return { ...nothing, giveUp: command };
+  if (featureLevel >= OWN_RECORDS_LEVEL) return command;
   switch (command.kind) {
     case "unregister-broker":
       return { ...nothing, unregister: command.broker };
@@ -43,6 +45,7 @@ export function fromOlder(command: AdminCommand | OlderCommand): AdminCommand {
     return { kind: "raise-feature-level", level: command.level ?? UNNAMED_LEVEL };
   if ("unregister" in command && command.unregister !== undefined)
     return { kind: "unregister-broker", broker: command.unregister };
+  if ("giveUp" in command && command.giveUp !== undefined) return command.giveUp;
   if ("security" in command && command.security !== undefined)
     return { kind: "alter-security", alterations: command.security };
   return command;

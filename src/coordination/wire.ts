@@ -201,6 +201,7 @@ const COMMANDS: { readonly [kind in (AdminCommand | VoterCommand)["kind"]]: true
   "elect-leaders": true,
   "alter-security": true,
   "unregister-broker": true,
+  "give-up": true,
   "raise-feature-level": true,
   "add-voter": true,
   "remove-voter": true,

@@ -3,12 +3,15 @@
  * order of the feed. No replica leads in an epoch from before this incarnation's registration.
  */
 import type { Epoch, NodeId, Uuid } from "../base/ids.js";
+import { firstNewOffset } from "../metadata/given-up.js";
 import { replicationFactor, type ImageChanges, type MetadataImage, type PartitionImage } from "../metadata/image.js";
 import { conditionOf } from "../metadata/replica-condition.js";
 import { effectiveMinIsr } from "../metadata/topic-settings.js";
 import type { World } from "../world/world.js";
 import { ReplicaDisks } from "./disks/replica-disks.js";
 import type { FetcherManager } from "./follower/fetcher-manager.js";
+import { mayLead } from "./leader/corruption.js";
+import { skipLostOffsets } from "./leader/given-up.js";
 import type { IsrProposals } from "./leader/isr-proposals.js";
 import type { LocalReplicas } from "./local-replicas.js";
 import { missingLogs } from "./missing-logs.js";
@@ -173,6 +176,7 @@ export class ReplicaAssignments {
     const { topic, role } = replica;
     const epoch = partition.leaderEpoch;
     if (role.name === "leader" && role.view.epoch === epoch) return replica.onIsr(partition);
+    if (!mayLead(this.world, replica, epoch)) return this.#goOffline(replica, partition);
     this.fetchers.unfollow(replica);
     replica.lead(
       this.parts.nodeId,
@@ -180,6 +184,7 @@ export class ReplicaAssignments {
       this.#minIsr(topic, replicationFactor(partition)),
       this.world.clock.nowMs(),
     );
+    skipLostOffsets(this.world, replica, firstNewOffset(this.parts.coordination.image, topic, replica.partition));
     this.world.logger.info(
       {
         event: "leader-elected",

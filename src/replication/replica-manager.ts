@@ -188,7 +188,7 @@ export class ReplicaManager {
   /** ListOffsets of one partition. */
   listOffset(which: PartitionRef, options: ListOffsetOptions): Promise<ListOffsetOutcome> {
     const found = this.#replicas.findLeader(which);
-    return this.#onDisk(found, listOffset(found, options), { error: "KAFKA_STORAGE_ERROR" });
+    return this.#onDisk(found, listOffset(this.world, found, options), { error: "KAFKA_STORAGE_ERROR" });
   }
 
   /** OffsetForLeaderEpoch of one partition. */

@@ -143,6 +143,12 @@ export class Replica {
     if (this.#corruptAt === null || this.#corruptAt < this.log.start || at < this.#corruptAt) this.#corruptAt = at;
   }
 
+  /** The damaged records were given up. */
+  forgetCorruption(): void {
+    this.#corruptAt = null;
+    this.#reportedInEpoch = -1;
+  }
+
   /** True once in an interval: clients retry the same corrupt batch 20 times a second. */
   shouldLogCorruption(): boolean {
     const nowMs = this.parts.nowMs();

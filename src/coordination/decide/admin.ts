@@ -6,6 +6,7 @@ import { decideConfigs } from "./configs.js";
 import type { DecideContext, Decision } from "./context.js";
 import { decideElections } from "./elections.js";
 import { decideFeatureUpgrade } from "./feature-upgrade.js";
+import { decideGiveUp } from "./give-up.js";
 import { decideReassignments } from "./reassign.js";
 import { decideAlterSecurity } from "./security.js";
 import { decideCreatePartitions, decideCreateTopics, decideDeleteTopics } from "./topics.js";
@@ -34,6 +35,8 @@ export function decideAdmin(
       return decideAlterSecurity(image, command, context);
     case "unregister-broker":
       return decideUnregister(image, command.broker, context);
+    case "give-up":
+      return decideGiveUp(image, command, context);
     case "raise-feature-level":
       return decideFeatureUpgrade(image, command.level, context);
     case "elect-leaders":

@@ -55,6 +55,7 @@ export function piecesOf(command: AdminCommand): readonly Piece[] {
       return command.partitions === null
         ? [whole(command)]
         : cut(command.partitions, partitionKey, (partitions) => ({ ...command, partitions }));
+    case "give-up":
     case "unregister-broker":
     case "raise-feature-level":
       return [whole(command)];

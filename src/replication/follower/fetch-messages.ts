@@ -3,7 +3,7 @@ import type { Uuid } from "../../base/ids.js";
 import { errorName, type ErrorName } from "../../protocol/errors.js";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01-fetch.js";
 import type { Input } from "../../protocol/schema.js";
-import { baseOffsetAt, LOG_OVERHEAD_BYTES } from "../../records/batch.js";
+import { HEADER_BYTES, leaderEpochAt, baseOffsetAt, LOG_OVERHEAD_BYTES } from "../../records/batch.js";
 import type { LeaderReply } from "./follower-steps.js";
 import type { FetchPosition } from "./next-fetch.js";
 
@@ -84,6 +84,7 @@ export function fromMessage(response: FetchResponse): FetchReply {
         diverging: endOffset >= 0n ? { epoch, end: Number(endOffset) } : null,
         logStart: Number(one.logStartOffset),
         first: firstOffsetOf(one.records),
+        firstEpoch: one.records === null || one.records.length < HEADER_BYTES ? null : leaderEpochAt(one.records),
         highWatermark: Number(one.highWatermark),
         records: one.records,
       });

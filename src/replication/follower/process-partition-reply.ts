@@ -36,7 +36,10 @@ export function processPartitionReply(
         { ...where, to: step.to, epoch: reply.diverging?.epoch },
         "truncated: log diverges from the leader's",
       );
-      return replica.exclusively(() => log.truncateTo(toOffset(step.to)));
+      return replica.exclusively(async () => {
+        await log.truncateTo(toOffset(step.to));
+        if (replica.isCorrupt) await replica.reportCorruption(log.intact.end); // found on the way: nothing was cut
+      });
     case "set-aside":
       world.logger.warn(
         { ...where, damagedAt: step.from },
