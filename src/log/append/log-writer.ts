@@ -170,6 +170,7 @@ export class LogWriter implements SyncTarget {
         write.segment.file.writeAt(write.position, write.parts);
       });
       this.services.room.written(write.bytes);
+      this.services.room.measureIfStale();
       room -= write.bytes;
       this.#unsyncedBytes += write.bytes;
       this.#groupBytes += write.bytes;

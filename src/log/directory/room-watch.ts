@@ -21,7 +21,7 @@ import {
 } from "./room.js";
 
 const POLL_MS = { near: 1000, reserve: 200, none: 200 } as const;
-/** An append has the disk measured if the numbers are older. */
+/** A write has the disk measured if the numbers are older. */
 const STALE_MS = 1000;
 const STRIDE_MIN_BYTES = 64 * 1024;
 const STRIDE_MAX_BYTES = 64 * 1024 * 1024;
@@ -33,6 +33,7 @@ export class RoomWatch implements Room {
   freeBytes = 0;
   totalBytes = 0;
   reserveBytes = 0;
+  nearBytes = 0;
   /** The disk has refused a call. Queued batches wait, and so does whatever can: the rest of the ballast is for what cannot. */
   isFull = false;
   readonly ballast: Ballast;
@@ -61,10 +62,6 @@ export class RoomWatch implements Room {
     this.disk = withBallast(world.disk, world.clock, { ballast, isBulk, onFull: () => this.#refused() });
   }
 
-  get nearBytes(): number {
-    return nearBytesOf(this.reserveBytes);
-  }
-
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
@@ -80,9 +77,12 @@ export class RoomWatch implements Room {
     this.freeBytes = Math.max(0, this.freeBytes - bytes);
     if (this.freeBytes < this.nearBytes) this.#decide();
     this.#strideBytes -= bytes;
-    if (this.#strideBytes > 0 && this.world.clock.nowMs() < this.#staleAtMs) return;
-    this.#strideBytes = this.#staleAtMs = Infinity;
-    this.#measureSoon();
+    if (this.#strideBytes <= 0) this.#measureSoon();
+  }
+
+  /** Called with each write, and not with each batch: the clock has its price. */
+  measureIfStale(): void {
+    if (this.world.clock.nowMs() >= this.#staleAtMs) this.#measureSoon();
   }
 
   /** So much of what was taken has left a write queue. */
@@ -105,6 +105,7 @@ export class RoomWatch implements Room {
   }
 
   #measureSoon(): void {
+    this.#strideBytes = this.#staleAtMs = Infinity; // until it is done
     this.world.own(this.measure(), "measuring the room on the disk");
   }
 
@@ -116,6 +117,7 @@ export class RoomWatch implements Room {
     else if (this.isFull && (await this.ballast.probe(freeBytes - lacked))) this.isFull = !this.ballast.isWhole;
     this.totalBytes = totalBytes;
     this.reserveBytes = reserveBytesOf(totalBytes, this.reserve());
+    this.nearBytes = nearBytesOf(this.reserveBytes);
     const taken = lacked + this.#queuedBytes + (this.#writtenBytes - before);
     this.freeBytes = this.isFull ? 0 : Math.max(0, freeBytes - taken);
     this.#decide();
