@@ -31,6 +31,8 @@ const PRODUCER_ID = 43;
 const PRODUCER_EPOCH = 51;
 const BASE_SEQUENCE = 53;
 const COUNT = 57;
+/** For code that reads or writes single fields of many headers. */
+export const FIELD_AT = { length: LENGTH, epoch: EPOCH, magic: MAGIC_AT, crc: CRC, lastDelta: LAST_DELTA } as const;
 
 export const CODECS = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
 export type CodecName = (typeof CODECS)[number];
@@ -115,7 +117,6 @@ export const attributesAt = (bytes: Uint8Array, position = 0): number =>
   asBuffer(bytes).readInt16BE(position + ATTRIBUTES);
 export const recordCountAt = (bytes: Uint8Array, position = 0): number => asBuffer(bytes).readInt32BE(position + COUNT);
 export const leaderEpochAt = (bytes: Uint8Array, position = 0): number => asBuffer(bytes).readInt32BE(position + EPOCH);
-export const crcAt = (bytes: Uint8Array, position = 0): number => asBuffer(bytes).readUInt32BE(position + CRC);
 export const magicAt = (bytes: Uint8Array, position = 0): number => asBuffer(bytes).readInt8(position + MAGIC_AT);
 
 /** The checksum does not cover base offset and leader epoch, so a leader sets them in place. */

@@ -152,7 +152,7 @@ test("a broker that is gone for good is unregistered, with its remaining replica
     "TOPIC   PARTITIONS  TO DO",
     "orders           2  kontiki topics move orders --to 1,2 --replicas 2",
     "alone            1  kontiki topics move alone --to 1,2",
-    "note: only broker 3 has all records of alone-0: start it again with its disk and move them first, or delete the topic if the disk is lost",
+    'note: only broker 3 has all records of alone-0: start it again with its disk and move them first, or if the disk is lost see "kontiki topics give-up --help"',
     'note: node 3 is still a voter of the metadata quorum: "kontiki voters remove 3" removes it',
   ]);
   expect((await run(listBrokers)).data).toMatchObject([

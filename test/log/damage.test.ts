@@ -4,7 +4,7 @@ import { epoch, offset } from "../../src/base/ids.js";
 import { LogError, type PartitionLog } from "../../src/log/partition-log.js";
 import { splitBatches } from "../../src/records/batch.js";
 import { MemoryDisk } from "./memory-disk.js";
-import { append, drawsFrom, headersOf, Incarnation, NOW, openLog, readAll, synced, turns } from "./world.js";
+import { append, batch, drawsFrom, headersOf, Incarnation, NOW, openLog, readAll, synced, turns } from "./world.js";
 
 const SETTINGS = { segmentBytes: 1500, indexIntervalBytes: 200 };
 
@@ -217,4 +217,19 @@ describe("a damaged log is kept whole", () => {
       expect(readAll(log).equals(Buffer.concat(all.map((one) => one.bytes)))).toBe(true);
     },
   );
+});
+
+test("a read of several MiB is verified where a header lies across two of its parts", async () => {
+  const disk = new MemoryDisk();
+  const log = await openLog(await new Incarnation(disk).open(), { segmentBytes: 1 << 24 });
+  const sizeOf = (valueBytes: number) => batch({ valueBytes }).length;
+  const valueBytes = 2 ** 20 - 10 - (sizeOf(1_000_000) - 1_000_000);
+  for (const bytes of [valueBytes, 100, 100]) append(log, { valueBytes: bytes });
+  await synced(log);
+  log.parts.state.checkedFrom = log.end;
+  const path = "data/t-0/00000000000000000000.log";
+  expect(splitBatches(disk.file(path)).spans[1]?.position).toBe(2 ** 20 - 10);
+  expect(readAll(log, 0, 1 << 22).equals(disk.file(path))).toBe(true);
+  disk.damage(path, (content) => content.fill(9, 2 ** 20 + 5, 2 ** 20 + 6)); // its epoch
+  expect(() => readAll(log, 0, 1 << 22)).toThrow("corrupt batch at 1");
 });

@@ -142,6 +142,6 @@ function aloneNotes(left: readonly RemainingReplicas[], id: number): readonly st
   const alone = left.flatMap(({ topic, alone }) => alone.map((partition) => partitionKey({ topic, partition })));
   if (alone.length === 0) return [];
   return [
-    `note: only broker ${id} has all records of ${alone.join(", ")}: start it again with its disk and move them first, or delete the topic if the disk is lost`,
+    `note: only broker ${id} has all records of ${alone.join(", ")}: start it again with its disk and move them first, or if the disk is lost see "kontiki topics give-up --help"`,
   ];
 }

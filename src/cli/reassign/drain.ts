@@ -85,7 +85,7 @@ export function drainMoves({ brokers, partitions }: ClusterState, leaving: Reado
   const leaderless = touched.filter(({ leader }) => leader < 0);
   if (leaderless.length > 0)
     throw new CliError(
-      `${someNames(leaderless.map(partitionKey))} cannot move without a leader: start the brokers that hold ${leaderless.length === 1 ? "it" : "them"} ("kontiki status" shows which), or delete the topic`,
+      `${someNames(leaderless.map(partitionKey))} cannot move without a leader: start the brokers that hold ${leaderless.length === 1 ? "it" : "them"} ("kontiki status" shows which), or see "kontiki topics give-up --help"`,
     );
   const candidates = brokers.filter(({ id, isUp, isCordoned }) => isUp && !isCordoned && !leaving.has(id));
   const planned = planDrain(partitions, candidates, leaving);

@@ -205,7 +205,7 @@ export function blockedText(
   if (sources.length > 0)
     return waits(
       sources,
-      `is down and has records that no other broker has: start it again with its disk, or delete the topic with "kontiki topics delete ${topic}" if the disk is lost`,
+      `is down and has records that no other broker has: start it again with its disk, or if the disk is lost see "kontiki topics give-up --help"`,
     );
   if (down.length > 0)
     return waits(down, `is down: start it again, or cancel the move with "kontiki topics move ${topic} --cancel"`);

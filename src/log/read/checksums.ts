@@ -1,16 +1,6 @@
 /** Verifies the batches of a read: the fields that no checksum covers always, and checksums if they come from the disk. */
 import { crc32c } from "../../base/crc32c.js";
-import {
-  CHECKSUM_FROM,
-  HEADER_BYTES,
-  MAGIC,
-  baseOffsetAt,
-  crcAt,
-  lastOffsetAt,
-  leaderEpochAt,
-  magicAt,
-  sizeAt,
-} from "../../records/batch.js";
+import { CHECKSUM_FROM, FIELD_AT, HEADER_BYTES, LOG_OVERHEAD_BYTES, MAGIC } from "../../records/batch.js";
 import { LogError, type PlanStamps, type ReadPlan } from "../types.js";
 
 /**
@@ -27,18 +17,21 @@ export function checkBatches(parts: readonly Uint8Array[], plan: ReadPlan, stamp
   let goodBytes = 0;
   let goodNext = next;
   while (bytes.left >= HEADER_BYTES) {
-    const { header, at } = bytes.peek();
-    const base = baseOffsetAt(header, at);
+    // This runs for each batch of each fetch: a DataView is several times faster than a Buffer's methods.
+    const at = bytes.peek();
+    const { header } = bytes;
+    const base = header.getInt32(at) * 2 ** 32 + header.getUint32(at + 4);
     if (base < next) break;
     goodBytes = plan.bytes - bytes.left;
     goodNext = next;
-    const last = lastOffsetAt(header, at);
-    const size = sizeAt(header, at);
+    const last = base + header.getInt32(at + FIELD_AT.lastDelta);
+    const size = LOG_OVERHEAD_BYTES + header.getInt32(at + FIELD_AT.length);
     if (goodBytes === 0 && base !== next) break;
-    if (magicAt(header, at) !== MAGIC || size < HEADER_BYTES || size > bytes.left) break;
-    if (last < base || last >= plan.next || !stamps.epochs.accepts(base, last, leaderEpochAt(header, at))) break;
+    if (header.getInt8(at + FIELD_AT.magic) !== MAGIC || size < HEADER_BYTES || size > bytes.left) break;
+    if (last < base || last >= plan.next || !stamps.epochs.accepts(base, last, header.getInt32(at + FIELD_AT.epoch)))
+      break;
     bytes.skip(plan.fromDisk ? CHECKSUM_FROM : size);
-    if (plan.fromDisk && bytes.sum(size - CHECKSUM_FROM) !== crcAt(header, at)) break;
+    if (plan.fromDisk && bytes.sum(size - CHECKSUM_FROM) !== header.getUint32(at + FIELD_AT.crc)) break;
     if (base === next || (bytes.left === 0 && !stamps.isRough)) {
       goodBytes += size;
       goodNext = last + 1;
@@ -54,8 +47,13 @@ function pathAt({ ranges }: ReadPlan, position: number): string {
   return ranges.find(({ bytes }) => (end += bytes) > position)?.file.path ?? "a segment";
 }
 
+const NO_HEADER: DataView = new DataView(new ArrayBuffer(0));
+
 class Pieces {
   left: number;
+  /** After `peek`. */
+  header = NO_HEADER;
+  #viewed: Uint8Array | null = null;
   #part = 0;
   #at = 0;
 
@@ -63,12 +61,16 @@ class Pieces {
     this.left = parts.reduce((sum, part) => sum + part.length, 0);
   }
 
-  /** The next header in one buffer, copied only if it is split. */
-  peek(): { readonly header: Uint8Array; readonly at: number } {
-    const here = this.parts[this.#part] ?? new Uint8Array(0);
-    if (here.length - this.#at >= HEADER_BYTES) return { header: here, at: this.#at };
-    const rest = [here.subarray(this.#at), ...this.parts.slice(this.#part + 1)];
-    return { header: Buffer.concat(rest, HEADER_BYTES), at: 0 };
+  /** Puts the next header into `header`, copied only if it is split. @returns its position there */
+  peek(): number {
+    const here = this.parts[this.#part] as Uint8Array; // a header is left
+    const isSplit = here.length - this.#at < HEADER_BYTES;
+    const bytes = isSplit
+      ? Buffer.concat([here.subarray(this.#at), ...this.parts.slice(this.#part + 1)], HEADER_BYTES)
+      : here;
+    if (bytes !== this.#viewed) this.header = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#viewed = bytes;
+    return isSplit ? 0 : this.#at;
   }
 
   skip(count: number): void {

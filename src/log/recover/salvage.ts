@@ -2,7 +2,15 @@
  * Rewrites a damaged segment of an only copy, which an operator has given up. Intact batches keep their offsets, and empty ones take the place of the others. A batch whose
  * checksum is right is kept too, if its neighbours say what its other fields must be. The new segment replaces the old one as in compaction, so a crash leaves one or the other.
  */
-import { HEADER_BYTES, LOG_OVERHEAD_BYTES, MAGIC, sizeAt, splitBatches, stampBase } from "../../records/batch.js";
+import {
+  FIELD_AT,
+  HEADER_BYTES,
+  LOG_OVERHEAD_BYTES,
+  MAGIC,
+  sizeAt,
+  splitBatches,
+  stampBase,
+} from "../../records/batch.js";
 import type { DiskFile } from "../../world/disk.js";
 import { CleanedSegment } from "../compact/cleaned-segment.js";
 import type { CompactionParts } from "../compact/log-compaction.js";
@@ -87,17 +95,14 @@ async function replacementOf({ epochs, start }: LogState, file: DiskFile, one: F
   if (one.keptAt !== null) {
     const batch = await read(file, one.from, one.to - one.from);
     stampBase(batch, 0, { offset: one.keptAt, epoch: epochAt(one.keptAt) });
-    batch.writeInt32BE(batch.length - LOG_OVERHEAD_BYTES, LENGTH_AT);
-    batch.writeInt8(MAGIC, MAGIC_AT);
+    batch.writeInt32BE(batch.length - LOG_OVERHEAD_BYTES, FIELD_AT.length);
+    batch.writeInt8(MAGIC, FIELD_AT.magic);
     return [batch];
   }
   // Followers learn from the batches where each leader epoch begins.
   const within = epochs.entries.map((entry) => entry.start).filter((at) => at > one.base && at < one.next);
   return [one.base, ...within].flatMap((base, i) => emptyBatches({ base, next: within[i] ?? one.next }, epochAt(base)));
 }
-
-const LENGTH_AT = 8;
-const MAGIC_AT = 16;
 
 async function copyBatches(
   file: DiskFile,
