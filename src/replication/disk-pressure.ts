@@ -76,6 +76,7 @@ class PressedDisk {
   /** What the logs and the free room came to together before files were removed. */
   #settling = { capacityBytes: 0, untilMs: -Infinity };
   #hasWarned = false;
+  #wasFull = false;
   #closed = false;
 
   constructor(
@@ -96,7 +97,21 @@ class PressedDisk {
     this.#closeLater = task("closing segments early", closeCheckMs, () => this.#closeSegments());
     this.#relieveNow = task("retention under pressure", () => 0, relieve);
     this.#relieveLater = task("retention under pressure", restMs, relieve);
-    room.onChange(() => (room.level === "ample" ? (this.#hasWarned = false) : this.#relieveNow.ask()));
+    room.onChange(() => this.#onLevel());
+    this.#onLevel();
+  }
+
+  #onLevel(): void {
+    const { level, freeBytes, reserveBytes } = this.#room;
+    if (level === "ample") this.#hasWarned = false;
+    else this.#relieveNow.ask();
+    const isFull = level === "reserve" || level === "none";
+    if (isFull === this.#wasFull) return;
+    this.#wasFull = isFull;
+    const { logger } = this.world;
+    const facts = { path: this.directory.path, freeBytes, reserveBytes };
+    if (isFull) logger.warn({ event: "disk-full", ...facts }, "disk has reached its reserve: it takes no records");
+    else logger.info({ event: "disk-has-room", ...facts }, "disk takes records again");
   }
 
   /** A replica has got records, settings or a role. Without that, and without a change of the level, no timer runs. */

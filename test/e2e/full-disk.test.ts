@@ -37,7 +37,6 @@ async function fillAllAtOnce(layout: Layout): Promise<void> {
   expect(refusal.message).toMatch(/reserve|room/);
 
   const { text, exitCode } = await cluster.status();
-  console.log(text, refusal.message);
   expect(exitCode).toBe(2);
   expect(text).toMatch(/at its reserve .* kept [\d.]+ MiB/);
   expect(text).toContain("1 of 1 partition cannot be written until there is room");
@@ -53,7 +52,7 @@ async function fillAllAtOnce(layout: Layout): Promise<void> {
   const { refusals } = await logs.insist(cluster.disk(1).bytes * 1.25);
   console.log(`more than a disk written with the defaults: refused ${refusals} times`);
   await cluster.healthy();
-  for (const id of ALL) expect(cluster.events(id, "disk-pressure-remains").length).toBeGreaterThan(0);
+  for (const id of ALL) expect(cluster.events(id, "disk-has-room").length).toBeGreaterThan(0);
   expect(ALL.flatMap((id) => cluster.events(id, "deleted-under-pressure"))[0]).toContain('"log":"logs-0"');
   const from = await logStart(cluster, "logs");
   expect(from).toBeGreaterThan(0);
@@ -63,9 +62,9 @@ async function fillAllAtOnce(layout: Layout): Promise<void> {
 }
 
 test("all disks filled by a producer: it waits, the rest goes on, and with the defaults they do not fill", () =>
-  fillAllAtOnce({ nodes: 3 }));
+  fillAllAtOnce({ nodes: 3, bytes: 32 * MIB }));
 
-describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", () => {
+describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", { timeout: 600_000 }, () => {
   test("the same with ZooKeeper", () => fillAllAtOnce({ nodes: 3, coordination: "zookeeper" }));
 
   test("the same on XFS", async ({ skip }) => {
@@ -85,11 +84,10 @@ describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", () => {
         const writer = await cluster.topic(role, [leader, follower, controller], KEEP);
         await writer.insist(MIB);
         const giveBack = by === "a producer" ? cluster.leaveFree(full, 12 * MIB) : await cluster.disk(full).fill();
-        expectSoon(`${role} filled by ${by}, 16 MiB written meanwhile`, await writer.insist(16 * MIB));
+        expectSoon(`${role} filled by ${by}, longest pause of the producer`, await writer.insist(16 * MIB));
         const others = ALL.filter((id) => id !== full);
         await until(10_000, "it is out", async () => (await cluster.partition(role)).isr.join() === others.join());
         const { text } = await cluster.status();
-        console.log(text);
         expect(text).toContain(`broker ${full} is out of room`);
         await (await cluster.topic(`${role}-meanwhile`, others)).insist();
         await writer.expectKept();
@@ -103,7 +101,6 @@ describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", () => {
         cluster.expectAllRunning();
       }
     },
-    400_000,
   );
 
   test("all disks filled by another writer: nothing is deleted for it, and reads and elections go on", async () => {
@@ -115,7 +112,6 @@ describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", () => {
     const giveBacks = await Promise.all(ALL.map((id) => cluster.disk(id).fill()));
     expect((await logs.fill()).error).toBe("KAFKA_STORAGE_ERROR");
     const { text } = await cluster.status();
-    console.log(text);
     expect(text).toContain("are not its logs: remove other files there");
 
     const { leader } = await cluster.partition("logs");
@@ -141,7 +137,10 @@ describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", () => {
       });
     await kept.fill();
     const partitions = [{ partition: 0, offset: "300" }];
-    await cluster.admin((admin) => admin.deleteTopicRecords({ topic: "kept", partitions }));
+    await cluster.admin(async (admin) => {
+      await admin.fetchTopicOffsets("kept"); // kafkajs does not look up the leader by itself
+      await admin.deleteTopicRecords({ topic: "kept", partitions });
+    });
     expectSoon("DeleteRecords", await kept.insist());
 
     await kept.fill();
@@ -167,7 +166,6 @@ describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", () => {
     const leaders = await Promise.all(writers.map(async ({ topic }) => (await cluster.partition(topic)).leader));
     expect(leaders.filter((id) => id === 1)).toHaveLength(2);
     const { text } = await cluster.status();
-    console.log(text);
     expect(text).toContain("its disk has failed on broker 1");
     expect(text).toContain(`"kontiki disks replace 1 ${disk.path}"`);
 

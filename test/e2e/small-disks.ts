@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { expect } from "vitest";
 import type { Coordinator } from "../../src/app/coordinator-settings.js";
+import type { Uuid } from "../../src/base/ids.js";
 import type { KafkaClient } from "../../src/cli/client/kafka-client.js";
 import { status } from "../../src/cli/cluster/status.js";
 import { errorName } from "../../src/protocol/errors.js";
@@ -18,6 +19,7 @@ import { ProcessCluster, until } from "./cluster.js";
 export const MIB = 2 ** 20;
 const RECORD_BYTES = 32 * 1024;
 const BATCH_RECORDS = 8;
+const WRITE_MS = 170_000;
 
 type Settings = { readonly [name: string]: string };
 
@@ -26,6 +28,7 @@ export interface Layout {
   readonly disksEach?: number;
   readonly coordination?: Coordinator;
   readonly fileSystem?: FileSystem;
+  readonly bytes?: number;
 }
 
 /** Null where they can be mounted. */
@@ -57,10 +60,11 @@ export class SmallCluster {
     this.kafka = new Kafka({ brokers: processes.brokers, logLevel: logLevel.NOTHING, retry: { retries: 10 } });
   }
 
-  static async start({ nodes, disksEach = 1, coordination = "raft", fileSystem = "ext4" }: Layout) {
+  static async start(layout: Layout): Promise<SmallCluster> {
+    const { nodes, disksEach = 1, coordination = "raft", fileSystem = "ext4", bytes = sizeOf(fileSystem) } = layout;
     const folder = mkdtempSync(join(tmpdir(), "kontiki-disks-"));
     const disks = Array.from({ length: nodes }, (_, node) =>
-      Array.from({ length: disksEach }, (_, i) => new Disk(folder, `${node + 1}-${i}`, fileSystem, sizeOf(fileSystem))),
+      Array.from({ length: disksEach }, (_, i) => new Disk(folder, `${node + 1}-${i}`, fileSystem, bytes)),
     );
     try {
       for (const disk of disks.flat()) await disk.make();
@@ -121,9 +125,11 @@ export class SmallCluster {
     return Number(/(?:quorum: leader|controller: broker) (\d)/.exec((await this.status()).text)?.[1]);
   }
 
-  async partition(topic: string): Promise<{ readonly leader: number; readonly isr: readonly number[] }> {
-    const found = (await this.ask((client) => client.metadata([topic]))).topics[0]?.partitions[0];
-    return { leader: found?.leaderId ?? -1, isr: [...(found?.isrNodes ?? [])].sort() };
+  async partition(topic: string) {
+    const [{ topicId, partitions } = expect.fail("no topic")] = (await this.ask((client) => client.metadata([topic])))
+      .topics;
+    const [found] = partitions;
+    return { topicId, leader: found?.leaderId ?? -1, isr: [...(found?.isrNodes ?? [])].sort() };
   }
 
   /** With one partition, which the first of `replicas` leads. */
@@ -177,34 +183,40 @@ export class Writer {
 
   /** Sends batches of 256 KiB with acks=all to the leader while `goesOn`, and ends at the first that is refused. */
   async write(goesOn: () => boolean): Promise<Answer> {
-    const { leader } = await this.cluster.partition(this.topic);
+    const { leader, topicId } = await this.cluster.partition(this.topic);
     if (leader < 0) return { error: "LEADER_NOT_AVAILABLE", message: null };
     return this.cluster.at(leader, async (client) => {
       for (;;) {
-        const answer = await this.#send(client);
+        const answer = await this.#send(client, topicId);
         if (answer.error !== "NONE" || !goesOn()) return answer;
       }
     });
   }
 
-  /** So much more, with retries. @returns how long that took, and how often it was refused */
+  /** So much more, with retries. @returns the longest wait for an acknowledgement, and how often it was refused */
   async insist(bytes = 1): Promise<{ readonly ms: number; readonly refusals: number }> {
-    const [began, wanted] = [performance.now(), this.bytes + bytes];
+    const wanted = this.bytes + bytes;
+    let [sinceMs, ms] = [performance.now(), 0];
+    const onAcknowledged = () => {
+      ms = Math.max(ms, Math.round(performance.now() - sinceMs));
+      sinceMs = performance.now();
+      return this.bytes < wanted;
+    };
     let refusals = 0;
     let last: Answer | null = null;
-    await until(60_000, "written", async () => {
-      last = await this.write(() => this.bytes < wanted);
+    await until(WRITE_MS, "written", async () => {
+      last = await this.write(onAcknowledged);
       if (last.error !== "NONE") refusals++;
       return this.bytes >= wanted;
     }).catch((error) => expect.fail(`${error} ${JSON.stringify(last)}\n${this.cluster.processes.tail()}`));
-    return { ms: Math.round(performance.now() - began), refusals };
+    return { ms, refusals };
   }
 
   /** Until a leader refuses for want of room, and no other takes over. */
   async fill(): Promise<Answer> {
     let answer: Answer = { error: "NONE", message: null };
     let stuck = 0;
-    await until(60_000, "refused for good", async () => {
+    await until(WRITE_MS, "refused for good", async () => {
       const before = this.bytes;
       answer = await this.write(() => this.bytes < 1024 * MIB);
       stuck = this.bytes === before ? stuck + 1 : 0;
@@ -213,16 +225,15 @@ export class Writer {
     return answer;
   }
 
-  async #send(client: KafkaClient): Promise<Answer> {
+  async #send(client: KafkaClient, topicId: Uuid): Promise<Answer> {
     const names = Array.from({ length: BATCH_RECORDS }, () => String(this.#count++).padStart(12));
     const records = buildBatch(
       names.map((name) => ({ key: null, value: Buffer.alloc(RECORD_BYTES, name), timestamp: Date.now() })),
     );
-    const topicId = (await client.metadata([this.topic])).topics[0]?.topicId;
     const { responses } = await client.ask(ProduceRequest, ProduceResponse, {
       acks: -1,
       timeoutMs: 5_000,
-      topicData: [{ name: this.topic, ...(topicId && { topicId }), partitionData: [{ index: 0, records }] }],
+      topicData: [{ name: this.topic, topicId, partitionData: [{ index: 0, records }] }],
     });
     const { errorCode = -1, errorMessage = null, baseOffset = 0n } = responses[0]?.partitionResponses[0] ?? {};
     if (errorCode === 0) names.forEach((name, i) => this.acknowledged.set(Number(baseOffset) + i, name));

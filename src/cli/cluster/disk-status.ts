@@ -57,7 +57,8 @@ function stateOf({ errorCode, level }: Directory): DiskStatus["state"] {
 export function diskProblems(disks: readonly DiskStatus[]): readonly string[] {
   return disks.flatMap(({ broker, folder, state, failure, reserveBytes }) => {
     const disk = `disk ${folder} of broker ${broker}`;
-    if (state === "failed") return [`${disk} has failed${failure === null ? "" : ` (${failure})`}`];
+    if (state === "failed")
+      return [`${disk} has failed${failure === null ? "" : ` (${failure.replace(/^failed: /, "")})`}`];
     if (state === "none") return [`${disk} is full and takes no records, nor offsets of groups`];
     if (state !== "reserve") return [];
     return [`${disk} has reached its reserve of ${sizeText(reserveBytes)} and takes no records`];
