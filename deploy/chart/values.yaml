@@ -30,6 +30,8 @@ controller:
   storage:
     size: 10Gi
     className: "" # the cluster's default if empty
+    # More volumes for each node's partitions: [{name: b, size: 1Ti, className: hdd}]; size and class are those above if left out. The volume above holds the metadata.
+    additional: [] # to change this list in a running release see "Several disks" in deploy/README.md
 
 # Nodes 100, 101, 102, ...: brokers only. At least one is needed if controllers are not combined.
 broker:
@@ -38,6 +40,7 @@ broker:
   storage:
     size: 50Gi
     className: ""
+    additional: []
 
 # Kafka settings for all nodes: {log.retention.hours: 24}. A change restarts the nodes, one at a time.
 config: {}
@@ -108,11 +111,41 @@ scaling:
   rebalanceOnScaleUp: false # true: new brokers get partitions at once
   throttle: 50MiB # per second, for moving partitions
   wait: 4m # how long to wait for new nodes and for an unhealthy cluster; keep it below Helm's --timeout, or Helm does not show the reason
-  # For these Jobs and `helm test`:
+  # For these Jobs and `helm test`; all but resources for backups too:
   resources: {} # small requests and the nodes' limits if empty
   podAnnotations: {} # override those of the nodes
   podLabels: {}
   sidecarQuitUrl: "" # called at the end if a service mesh's proxy would keep the pod running: http://localhost:15020/quitquitquit for Istio
+
+# A CronJob that runs `kontiki backup`, see docs/backup.md. Set s3.url or existingClaim. No node restarts for these values.
+backup:
+  enabled: false
+  schedule: "17 2 * * *"
+  timeZone: "" # such as Europe/Oslo; that of Kubernetes' control plane if empty
+  suspend: false # true: no backup starts, for instance until a new cluster is restored
+  existingClaim: "" # a PersistentVolumeClaim that you create
+  s3:
+    url: "" # s3://bucket/prefix
+    endpoint: "" # at Amazon https://s3.REGION.amazonaws.com
+    region: "" # that of Amazon's endpoint, or else us-east-1, if empty
+    addressing: "" # path or virtual; if empty, virtual at Amazon and else path
+    secret: "" # a Secret with a credentials file as AWS's tools read it, whose profile is `default`
+    credentialsKey: credentials # the file's key in that Secret
+    caSecret: "" # trust the ca.crt of this Secret
+    roleArn: "" # in place of a Secret: a role that trusts the service account FULLNAME-backup
+    stsEndpoint: "" # for the role; at Amazon https://sts.REGION.amazonaws.com
+    audience: sts.amazonaws.com # of the service account's token
+  topics: [] # all if empty
+  # After each good backup, those that neither of these keeps are removed. With 0 and "" none is.
+  keep: 7 # the newest ones
+  keepWithin: "" # such as 30d
+  verify: false # true: each backup is read back whole
+  throttle: "" # per second, such as 50MiB
+  deadlineSeconds: 82800 # a backup that takes longer is stopped; 0: never
+  resources:
+    requests: {cpu: 100m, memory: 512Mi}
+    limits: {memory: 1Gi}
+  extraEnv: []
 
 pdb:
   maxUnavailable: 1

@@ -196,12 +196,15 @@ export const SCENARIOS = {
           "jsonpath={.spec.volumes[?(@.persistentVolumeClaim)].persistentVolumeClaim.claimName}",
         )
       ).trim();
+      const before = await identities(cluster);
       await fault("fill", `pvc/${claim}`);
       await sleep(20_000);
       await client.flows();
       await fault("unfill", `pvc/${claim}`);
-      const ms = await timed(() => cluster.ready(3, 600_000));
-      return `whole again ${seconds(ms)} after there was room; ${clientText(await client.finish())}`;
+      const status = () => k("exec", "kontiki-controller-0", "--", "kontiki", "status"); // fails unless healthy
+      const ms = await timed(() => until("the cluster is healthy", 120_000, status));
+      same("pods", before, await identities(cluster));
+      return `no restart; whole again ${seconds(ms)} after there was room; ${clientText(await client.finish())}`;
     },
   },
   recovery: {

@@ -4,6 +4,8 @@
 {{- include "kontiki.checkImage" . -}}
 {{- include "kontiki.checkAmounts" . -}}
 {{- include "kontiki.checkSecurity" . -}}
+{{- include "kontiki.checkVolumes" . -}}
+{{- include "kontiki.checkBackup" . -}}
 {{- if and (not .Values.controller.combined) (lt (int .Values.broker.replicas) 1) -}}
 {{- fail "broker.replicas: with controller.combined=false there is no broker: set it to 1 or more, 3 for replication" -}}
 {{- end -}}
@@ -67,14 +69,14 @@
 
 {{/* Units that are easily confused: m is a thousandth, M a million. */}}
 {{- define "kontiki.checkAmounts" -}}
-{{- range $name, $resources := dict "controller" .Values.controller.resources "broker" .Values.broker.resources "scaling" .Values.scaling.resources -}}
+{{- range $name, $resources := dict "controller" .Values.controller.resources "broker" .Values.broker.resources "scaling" .Values.scaling.resources "backup" (.Values.backup | default dict).resources -}}
 {{- range $kind, $wanted := $resources -}}
 {{- $cpu := toString (dig "cpu" "" $wanted) -}}
 {{- if regexMatch "[A-Za-ln-z]" $cpu -}}
 {{- fail (printf "%s.resources.%s.cpu: %s is more than any machine has: write 500m for half a CPU, 2 for two" $name $kind $cpu) -}}
 {{- end -}}
 {{- $memory := toString (dig "memory" "" $wanted) -}}
-{{- if and (ne $name "scaling") (regexMatch "^([0-9.]+m|[0-9]{1,8}|[0-9]{1,5}(k|Ki)|[0-9]{1,2}(M|Mi))$" $memory) -}}
+{{- if and (has $name (list "controller" "broker")) (regexMatch "^([0-9.]+m|[0-9]{1,8}|[0-9]{1,5}(k|Ki)|[0-9]{1,2}(M|Mi))$" $memory) -}}
 {{- fail (printf "%s.resources.%s.memory: %s is too little for a node, which needs 256Mi; Mi means 1,048,576 bytes, m a thousandth of a byte" $name $kind $memory) -}}
 {{- end -}}
 {{- range $what, $amount := omit $wanted "cpu" -}}
@@ -85,9 +87,10 @@
 {{- end -}}
 {{- end -}}
 {{- range $pool := list "controller" "broker" -}}
-{{- $size := (index $.Values $pool).storage.size -}}
-{{- if regexMatch "^([0-9.]+m|[0-9]{1,6})$" $size -}}
-{{- fail (printf "%s.storage.size: %s is too small for a disk: write %sGi for gibibytes" $pool $size (trimSuffix "m" $size)) -}}
+{{- range $i, $volume := include "kontiki.volumes" (dict "root" $ "pool" $pool) | fromJsonArray -}}
+{{- if regexMatch "^([0-9.]+m|[0-9]{1,6})$" .wanted -}}
+{{- fail (printf "%s.storage%s.size: %s is too small for a disk: write %sGi for gibibytes" $pool (ternary "" (printf ".additional[%d]" (sub $i 1)) (eq $i 0)) .wanted (trimSuffix "m" .wanted)) -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

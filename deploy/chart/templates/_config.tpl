@@ -45,7 +45,7 @@ listener.security.protocol.map={{ join "," $protocols }}
 controller.listener.names=CONTROLLER
 kontiki.quorum.address={{ include "kontiki.fullname" .root }}-controller-{id}.{{ include "kontiki.domain" .root }}:9093
 kontiki.http.listener=:8080
-log.dirs=/data/node
+log.dirs={{ include "kontiki.logDirs" . }}
 {{- if eq $values.rack.from "podLabel" }}
 broker.rack={zone}
 {{- else if eq $values.rack.from "value" }}

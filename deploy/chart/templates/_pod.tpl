@@ -4,7 +4,6 @@
 {{- $values := $root.Values -}}
 {{- $pool := index $values .pool -}}
 {{- $name := printf "%s-%s" (include "kontiki.fullname" $root) .pool -}}
-{{- $storage := include "kontiki.storage" . | fromYaml -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -24,13 +23,15 @@ spec:
       app.kubernetes.io/component: {{ .pool }}
   template: {{- include "kontiki.pod" . | nindent 4 }}
   volumeClaimTemplates:
-    - metadata: {name: data}
+    {{- range include "kontiki.volumes" . | fromJsonArray }}
+    - metadata: {name: {{ .name }}}
       spec:
         accessModes: [ReadWriteOnce]
-        {{- with $storage.className }}
+        {{- with .className }}
         storageClassName: {{ toYaml . }}
         {{- end }}
-        resources: {requests: {storage: {{ $storage.size }}}}
+        resources: {requests: {storage: {{ .size }}}}
+    {{- end }}
 {{- end -}}
 
 {{- define "kontiki.pod" -}}
@@ -136,7 +137,9 @@ spec:
       resources: {{- toYaml . | nindent 8 }}
       {{- end }}
       volumeMounts:
-        - {name: data, mountPath: /data}
+        {{- range include "kontiki.volumes" . | fromJsonArray }}
+        - {name: {{ .name }}, mountPath: {{ .mountPath }}}
+        {{- end }}
         - {name: tmp, mountPath: /tmp}
         - {name: config, mountPath: /etc/kontiki, readOnly: true}
         - {name: members, mountPath: /etc/kontiki-members, readOnly: true}
@@ -191,22 +194,4 @@ topologySpreadConstraints:
     labelSelector:
       matchLabels: {{- $labels | nindent 8 }}
 {{- end }}
-{{- end -}}
-
-{{/*
-The volume claim templates of a StatefulSet are immutable, and Kubernetes would refuse the whole upgrade. So an existing one keeps them, and NOTES.txt shows how to enlarge its
-volumes. If Helm only renders templates, lookups are empty, and the values apply.
-*/}}
-{{- define "kontiki.storage" -}}
-{{- $wanted := (index .root.Values .pool).storage -}}
-{{- $live := lookup "apps/v1" "StatefulSet" .root.Release.Namespace (printf "%s-%s" (include "kontiki.fullname" .root) .pool) -}}
-{{- $size := $wanted.size -}}
-{{- $shared := .root.Values.global | default dict -}}
-{{- $class := $wanted.className | default $shared.defaultStorageClass | default $shared.storageClass | default "" -}}
-{{- range dig "spec" "volumeClaimTemplates" list $live -}}
-{{- $size = .spec.resources.requests.storage -}}
-{{- $class = dig "spec" "storageClassName" "" . -}}
-{{- end -}}
-size: {{ $size | quote }}
-className: {{ $class | quote }}
 {{- end -}}

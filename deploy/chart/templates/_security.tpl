@@ -185,6 +185,11 @@ running, and not if Helm only renders templates.
 {{- range $name, $user := .Values.users -}}
 {{- with $user.passwordFrom }}{{ $wanted = append $wanted (dict "value" (printf "users.%s.passwordFrom" $name) "name" .secret "keys" (list (.key | default "password"))) }}{{ end -}}
 {{- end -}}
+{{- $s3 := (.Values.backup | default dict).s3 | default dict -}}
+{{- if and $s3.url .Values.backup.enabled -}}
+{{- $wanted = append $wanted (dict "value" "backup.s3.secret" "name" $s3.secret "keys" (list ($s3.credentialsKey | default "credentials"))) -}}
+{{- $wanted = append $wanted (dict "value" "backup.s3.caSecret" "name" $s3.caSecret "keys" (list "ca.crt")) -}}
+{{- end -}}
 {{- range $wanted -}}
 {{- if .name -}}
 {{- $secret := lookup "v1" "Secret" $.Release.Namespace .name -}}

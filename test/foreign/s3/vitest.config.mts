@@ -12,7 +12,7 @@ const lines = {
 
 export default defineConfig({
   test: {
-    include: ["test/foreign/s3/*.checks.ts"],
+    include: ["test/foreign/s3/*.checks.{ts,mjs}"],
     testTimeout: 120_000,
     hookTimeout: 120_000,
     fileParallelism: false,

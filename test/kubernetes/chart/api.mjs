@@ -14,7 +14,7 @@ const KINDS = {
     ServiceAccount: "serviceaccounts",
   },
   "apps/v1": { StatefulSet: "statefulsets" },
-  "batch/v1": { Job: "jobs" },
+  "batch/v1": { CronJob: "cronjobs", Job: "jobs" },
   "networking.k8s.io/v1": { NetworkPolicy: "networkpolicies" },
   "policy/v1": { PodDisruptionBudget: "poddisruptionbudgets" },
 };

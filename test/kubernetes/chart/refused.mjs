@@ -32,11 +32,27 @@ export const SLIPS = [
   "auth.acl.superUsers[0]=admin",
   "listeners.internal.tls=true",
   "listeners.internal.protocol=TLS",
+  "broker.storage.additional[0].size=1Ti",
+  "broker.storage.additional[0].name=Disk_2",
+  "backup.schedule=nightly",
+  "backup.keepWithin=30",
+  "backup.s3.url=bucket/prefix",
+  "backup.s3.endpoint=https://id:key@127.0.0.1",
 ];
+
+const S3 = "backup.enabled=true,backup.s3.url=s3://shop,backup.s3.endpoint=http://127.0.0.1";
 
 /** What is asked for, and what the answer has to say. */
 export const WISHES = [
   ["acls[0].allow=shop", /set auth\.acl\.enabled=true/],
+  ["backup.enabled=true", /set either backup\.s3\.url/],
+  [`${S3},backup.existingClaim=a`, /set either backup\.s3\.url/],
+  ["backup.enabled=true,backup.s3.url=s3://shop", /backup\.s3\.endpoint: set/],
+  [S3, /backup\.s3\.secret: name a Secret/],
+  [`${S3},backup.s3.roleArn=arn:r`, /backup\.s3\.stsEndpoint: set/],
+  ["controller.storage.additional[0].name=b,controller.storage.additional[1].name=b", /two volumes have the name b/],
+  ["broker.storage.additional[0].name=b,broker.storage.additional[0].size=9m", /additional\[0\]\.size: 9m .* 9Gi/],
+  ["controller.combined=false,broker.replicas=1,controller.storage.additional[0].name=b", /hold no partitions/],
   ["controller.replicas=2", /1, 3, 5, 7/],
   ["controller.replicas=4", /1, 3, 5, 7/],
   ["controller.combined=false", /broker\.replicas/],

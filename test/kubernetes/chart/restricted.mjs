@@ -10,11 +10,13 @@ const VOLUMES = new Set([
   "secret",
 ]);
 
-/** The pod that an object makes; null where it makes none. */
-export function podOf(object) {
-  if (object.kind === "Pod") return object.spec;
-  return object.spec?.template?.spec ?? null;
+/** Metadata and spec of the pod that an object makes; null where it makes none. */
+export function templateOf(object) {
+  if (object.kind === "Pod") return object;
+  return (object.spec?.jobTemplate ?? object).spec?.template ?? null;
 }
+
+export const podOf = (object) => templateOf(object)?.spec ?? null;
 
 /** @returns what is wrong, a line each */
 export function violations(pod) {

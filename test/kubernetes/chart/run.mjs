@@ -7,9 +7,11 @@ import { join, relative, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { apiServer } from "./api.mjs";
 import { checkApplied } from "./applied.mjs";
+import { checkBackup } from "./backup.mjs";
+import { checkDisks } from "./disks.mjs";
 import { SLIPS, WISHES } from "./refused.mjs";
 import { layOutElsewhere } from "./processors.mjs";
-import { commandsOf, podOf, violations } from "./restricted.mjs";
+import { commandsOf, podOf, templateOf, violations } from "./restricted.mjs";
 import { releasedValues } from "./released.mjs";
 import { commandsKnown, externalOf, layOut, readSettingsOf, startNode } from "./settings.mjs";
 import { checkTeams } from "./teams.mjs";
@@ -175,7 +177,7 @@ await check(
 );
 await check("each selector finds pods of its release, and only nodes", () =>
   [...rendered].flatMap(([use, objects]) => {
-    const labels = (object) => (object.spec.template ?? object).metadata.labels;
+    const labels = (object) => templateOf(object).metadata.labels;
     const made = objects.filter((object) => podOf(object) !== null);
     return objects
       .filter((object) => ["Service", "PodDisruptionBudget"].includes(object.kind))
@@ -416,6 +418,10 @@ await check("a Secret that is not there, or lacks a key, is named before anythin
     ["tls.existingSecret=a,tls.caSecret=c", /tls\.caSecret: Secret c has no ca\.crt/],
     ["auth.adminSecret=b", /auth\.adminSecret: Secret b has no password/],
     ["users.u.passwordFrom.secret=b", /users\.u\.passwordFrom: Secret b has no password/],
+    [
+      "backup.enabled=true,backup.s3.url=s3://shop,backup.s3.endpoint=http://127.0.0.1,backup.s3.secret=b",
+      /backup\.s3\.secret: Secret b has no credentials/,
+    ],
     ["secrets={a,d}", /secrets: there is no Secret d/],
   ];
   const found = await Promise.all(
@@ -490,5 +496,7 @@ await checkApplied({
   folder: app.folder,
   objectsWith: async (...pairs) => objectsOf(await render(4, ...USES["ci/applied.yaml"], ...set(...pairs))),
 });
+await checkDisks({ check, chart, folder: app.folder, objectsOf, rendered });
+await checkBackup({ check, folder: app.folder, rendered });
 app.remove();
 end();

@@ -172,9 +172,9 @@ function clientFile(work, set, objects, placed) {
 }
 
 /**
- * A cluster of one: other addresses and another folder, and all else as the chart has it.
+ * A cluster of one: other addresses, folders below another root, and all else as the chart has it.
  * @param metrics names that it has to serve
- * @param more further checks; gets a function that runs a command there, and a folder
+ * @param more further checks; gets a function that runs a command there, a folder, and the address
  */
 export async function startNode(folder, objects, metrics = [], more = () => []) {
   const work = mkdtempSync(join(tmpdir(), "kontiki-node-"));
@@ -184,6 +184,7 @@ export async function startNode(folder, objects, metrics = [], more = () => []) 
   const placed = withSecrets(work);
   const client = clientFile(work, set, objects, placed);
   const protocol = client === null ? "PLAINTEXT" : /^security\.protocol=(.*)$/m.exec(readFileSync(client, "utf8"))[1];
+  const [, folders] = /^log\.dirs=(.*)$/m.exec(mountedFiles(set, objects).get("/etc/kontiki/node.properties"));
   writeFileSync(
     here,
     [
@@ -192,7 +193,7 @@ export async function startNode(folder, objects, metrics = [], more = () => []) 
       `advertised.listeners=${protocol}://127.0.0.1:${port + 1}`,
       `inter.broker.listener.name=${protocol}`,
       `kontiki.http.listener=127.0.0.1:${port + 2}`,
-      `log.dirs=${work}/data`,
+      `log.dirs=${folders.replace(/(^|,)\//g, `$1${work}/`)}`,
     ].join("\n"),
   );
   const files = [...saveSettings(work, set, objects, placed), here].flatMap((file) => ["--config", file]);
@@ -223,7 +224,7 @@ export async function startNode(folder, objects, metrics = [], more = () => []) 
     const page = await fetch(`http://127.0.0.1:${port + 2}/metrics`).then((answer) => answer.text());
     return [
       ...metrics.filter((name) => !page.includes(`\n${name}{`)).map((name) => `there is no metric ${name}`),
-      ...(await more((words, last) => run(folder, [...words, ...reach, ...last]), work)),
+      ...(await more((words, last) => run(folder, [...words, ...reach, ...last]), work, bootstrap)),
       ...(stdout === "a record\n" ? [] : [`read back: ${stdout}`]),
       ...secret.map((one) => `what it printed holds ${one}`),
     ];

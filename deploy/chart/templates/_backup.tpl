@@ -1,0 +1,91 @@
+{{/* The pod of a hook, with what a backup needs in addition. The way to the cluster and to S3 is in variables, so that a copy with another command can restore. */}}
+{{- define "kontiki.backupPod" -}}
+{{- $backup := .Values.backup -}}
+{{- $arguments := list "backup" "create" "--to" (include "kontiki.backupLocation" .) -}}
+{{- range $backup.topics }}{{ $arguments = concat $arguments (list "--topic" .) }}{{ end -}}
+{{- with $backup.keep }}{{ $arguments = concat $arguments (list "--keep" (int . | toString)) }}{{ end -}}
+{{- with $backup.keepWithin }}{{ $arguments = concat $arguments (list "--keep-within" .) }}{{ end -}}
+{{- with $backup.throttle }}{{ $arguments = concat $arguments (list "--throttle" .) }}{{ end -}}
+{{- if $backup.verify }}{{ $arguments = append $arguments "--verify" }}{{ end -}}
+{{- $own := include "kontiki.backupAccess" . | fromYaml -}}
+{{- $pod := include "kontiki.commandPod" (dict "root" . "component" "backup" "arguments" $arguments "env" (concat $own.env ($backup.extraEnv | default list))) | fromYaml -}}
+{{- $container := first $pod.containers -}}
+{{- $_ := set $pod "serviceAccountName" (printf "%s-backup" (include "kontiki.fullname" .)) -}}
+{{- if $backup.existingClaim }}{{ $_ := merge $pod.securityContext (include "kontiki.diskGroup" . | fromYaml) }}{{ end -}}
+{{- $_ := set $container "resources" ($backup.resources | default dict) -}}
+{{- range $own.volumes -}}
+{{- $_ := set $container "volumeMounts" (append ($container.volumeMounts | default list) (pick . "name" "mountPath" "readOnly")) -}}
+{{- $_ := set $pod "volumes" (append ($pod.volumes | default list) (omit . "mountPath" "readOnly")) -}}
+{{- end -}}
+{{- toYaml $pod -}}
+{{- end -}}
+
+{{- define "kontiki.backupLocation" -}}
+{{- if .Values.backup.existingClaim }}/backup/{{ include "kontiki.fullname" . }}{{ else }}{{ .Values.backup.s3.url }}{{ end -}}
+{{- end -}}
+
+{{/* Variables, and volumes with their mount paths. */}}
+{{- define "kontiki.backupAccess" -}}
+{{- $s3 := .Values.backup.s3 | default dict -}}
+env:
+  - {name: KONTIKI_BOOTSTRAP, value: {{ include "kontiki.bootstrap" . | quote }}}
+  {{- if $s3.url }}
+  {{- range $name, $value := dict "AWS_ENDPOINT_URL_S3" $s3.endpoint "AWS_REGION" $s3.region "KONTIKI_S3_ADDRESSING" $s3.addressing "AWS_ROLE_ARN" $s3.roleArn "AWS_ENDPOINT_URL_STS" $s3.stsEndpoint }}
+  {{- with $value }}
+  - {name: {{ $name }}, value: {{ quote . }}}
+  {{- end }}
+  {{- end }}
+  {{- if $s3.secret }}
+  - {name: AWS_SHARED_CREDENTIALS_FILE, value: /etc/kontiki-s3/{{ $s3.credentialsKey | default "credentials" }}}
+  {{- end }}
+  {{- if $s3.caSecret }}
+  - {name: AWS_CA_BUNDLE, value: /etc/kontiki-s3-ca/ca.crt}
+  {{- end }}
+  {{- if $s3.roleArn }}
+  - {name: AWS_WEB_IDENTITY_TOKEN_FILE, value: /etc/kontiki-s3-token/token}
+  {{- end }}
+  {{- end }}
+volumes:
+  {{- with .Values.backup.existingClaim }}
+  - {name: backup, mountPath: /backup, persistentVolumeClaim: {claimName: {{ quote . }}}}
+  {{- else }}
+  {{- range $name, $secret := dict "s3" $s3.secret "s3-ca" $s3.caSecret }}
+  {{- with $secret }}
+  - {name: {{ $name }}, mountPath: /etc/kontiki-{{ $name }}, readOnly: true, secret: {secretName: {{ quote . }}}}
+  {{- end }}
+  {{- end }}
+  {{- if $s3.roleArn }}
+  - name: s3-token
+    mountPath: /etc/kontiki-s3-token
+    readOnly: true
+    projected: {sources: [{serviceAccountToken: {path: token, audience: {{ $s3.audience | default "sts.amazonaws.com" | quote }}, expirationSeconds: 3600}}]}
+  {{- end }}
+  {{- end }}
+{{- end -}}
+
+{{/* A CronJob that cannot work would fail at night, unnoticed. */}}
+{{- define "kontiki.checkBackup" -}}
+{{- $backup := .Values.backup | default dict -}}
+{{- $s3 := $backup.s3 | default dict -}}
+{{- if $backup.enabled -}}
+{{- if eq (empty $s3.url) (empty $backup.existingClaim) -}}
+{{- fail "backup: set either backup.s3.url, such as s3://bucket/prefix, or backup.existingClaim, the name of a PersistentVolumeClaim" -}}
+{{- end -}}
+{{- if $s3.url -}}
+{{- if not $s3.endpoint -}}
+{{- fail "backup.s3.endpoint: set the URL of the S3 server, which at Amazon is https://s3.REGION.amazonaws.com" -}}
+{{- end -}}
+{{- if and $s3.secret $s3.roleArn -}}
+{{- fail "backup.s3: set either secret or roleArn" -}}
+{{- end -}}
+{{- $names := list -}}
+{{- range $backup.extraEnv }}{{ $names = append $names .name }}{{ end -}}
+{{- if not (or $s3.secret $s3.roleArn (has "AWS_ACCESS_KEY_ID" $names)) -}}
+{{- fail "backup.s3.secret: name a Secret with an AWS credentials file, or set backup.s3.roleArn; deploy/README.md shows both" -}}
+{{- end -}}
+{{- if and $s3.roleArn (not $s3.stsEndpoint) -}}
+{{- fail "backup.s3.stsEndpoint: set the URL that exchanges the pod's token for keys, which at Amazon is https://sts.REGION.amazonaws.com" -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
