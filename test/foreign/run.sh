@@ -9,7 +9,7 @@
 #                                       image-compose image-clients image-testcontainers: see image.sh
 #                                       apply: `kontiki apply` and `kontiki export`
 #                                       log-dirs: moves between the folders of log.dirs, by Kafka's tools
-#                                       s3-minio s3-seaweedfs: as s3, which tests backups on MinIO, and slow transfers and long lists too
+#                                       s3-minio s3-seaweedfs: as s3, which tests backups on MinIO, with all checks of the store
 #                                       pipeline: Flume in, HBase out
 #                                       secure-CLIENT: kcat java librdkafka kafkajs platformatic franz-go or sarama alone
 #   KONTIKI_FOREIGN_NODES=kafka         asks Apache Kafka the same, to see whether a check is right

@@ -42,7 +42,7 @@ async function proxied(tuning: Tuning = {}) {
   };
 }
 
-storeContract(() => open());
+if (IS_ALL) storeContract(() => open());
 
 if (IS_ALL)
   test("a list of more than one page is whole, and has nothing of a neighbour's prefix", async () => {

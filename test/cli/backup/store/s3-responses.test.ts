@@ -95,6 +95,11 @@ test.each<[Reply, RegExp]>([
   expect(asked).toHaveLength(1);
 });
 
+test("a secret that is part of an error's code does not change its meaning", async () => {
+  const { open } = await serve(() => [404, error("NoSuchKey")]);
+  expect(await open({ ...KEYS, AWS_SECRET_ACCESS_KEY: "Key" }).get("a")).toBeNull();
+});
+
 test("a web page is no stored object, no empty list and no missing key", async () => {
   const store = (await serve(() => [200, "<html>Log in</html>"])).open();
   const gone = (await serve(() => [404, "<html>Not found</html>"])).open();
@@ -208,6 +213,8 @@ test("over TLS the server's authority must be trusted, and its name must match",
   expect(await listAt(["127.0.0.1"], trusting)).toEqual([]);
   await expect(listAt(["127.0.0.1"], {})).rejects.toThrow(/untrusted authority; name that authority with --s3-ca$/);
   await expect(listAt(["::1"], trusting)).rejects.toThrow("a certificate for other names");
+  const secure = await serve(() => [200, page()], https.createServer());
+  await expect(secure.open().list("")).rejects.toThrow("if it uses TLS, write https://");
   const { open, address } = await serve(() => [200, page()]);
   await expect(open({ ...KEYS, AWS_ENDPOINT_URL: address }).list("")).rejects.toThrow("does not use TLS");
 });

@@ -61,8 +61,11 @@ export class S3Client {
   async pauseOrGiveUp(what: string, error: unknown, failures: number): Promise<void> {
     if (!(error instanceof S3Fault)) throw error;
     const most = error.retry === "no" ? 1 : error.retry === "yes" || this.#wasReached ? ATTEMPTS : ATTEMPTS_UNREACHED;
-    if (failures >= most)
-      throw new StoreError("failed", `cannot ${what}: ${error.message}${most > 1 ? ` (tried ${failures} times)` : ""}`);
+    if (failures >= most) {
+      const mayBeTls = error.code === "ECONNRESET" && !this.#wasReached && this.#url.protocol === "http:";
+      const tried = `${most > 1 ? ` (tried ${failures} times)` : ""}${mayBeTls ? "; if it uses TLS, write https://" : ""}`;
+      throw new StoreError("failed", `cannot ${what}: ${error.message}${tried}`);
+    }
     if (failures === ATTEMPTS_UNREACHED || error.code === "ESTALLED")
       this.surroundings.note(`cannot ${what} yet, trying again: ${error.message}`);
     await this.surroundings.sleep(backoffMs(failures - 1, BACKOFF, SYSTEM_RANDOM.fraction()));

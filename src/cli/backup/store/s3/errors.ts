@@ -46,7 +46,7 @@ export function responseFault({ status, xml, header }: ErrorResponse, asked: Ask
       .reduce((left, secret) => left.replaceAll(secret, "…"), text)
       .replace(/[\p{Cc}\s]+/gu, " ")
       .slice(0, MESSAGE_MAX_LENGTH);
-  const code = shown(textOf(xml, "Code"));
+  const code = wordOf(textOf(xml, "Code"));
   const said =
     code === "" ? `HTTP status ${status}` : `${code}: ${shown(textOf(xml, "Message"))}`.replace(/[.: ]+$/, "");
   const final = (message: string) => new S3Fault(code, "no", message);
@@ -67,7 +67,7 @@ export function responseFault({ status, xml, header }: ErrorResponse, asked: Ask
     return final(`this machine's clock ${how} the server's, which refuses such requests; correct the clock`);
   }
   const expected = /expecting ['"]([\w-]+)['"]/.exec(textOf(xml, "Message"))?.[1];
-  const region = shown(expected ?? header("x-amz-bucket-region") ?? textOf(xml, "Region"));
+  const region = wordOf(expected ?? header("x-amz-bucket-region") ?? textOf(xml, "Region"));
   if (region !== "" && region !== asked.region) {
     const endpoint = asked.origin.includes(".amazonaws.com") ? " and the --s3-endpoint of that region" : "";
     return final(`the bucket is in region ${region}, not ${asked.region}; use --s3-region ${region}${endpoint}`);
@@ -85,6 +85,8 @@ export function responseFault({ status, xml, header }: ErrorResponse, asked: Ask
     return final(`access denied (${said}); ${asked.from} must be allowed ${asked.permission}`);
   return final(code === "" ? notS3(asked.origin, said).message : said);
 }
+
+const wordOf = (text: string): string => (/^[\w.-]{1,64}$/.test(text) ? text : "");
 
 export const notS3 = (origin: string, why: string): S3Fault =>
   new S3Fault("", "no", `${origin} does not respond as S3 does (${why}); check the endpoint and its port`);
