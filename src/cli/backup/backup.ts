@@ -30,6 +30,7 @@ import {
   FORMAT,
   idFor,
   isCompacted,
+  isInternal,
   type Manifest,
   manifestKey,
   OFFSETS_TOPIC,
@@ -109,7 +110,7 @@ class Backup {
     readonly options: BackupOptions,
   ) {
     const topics = options.topics && [...new Set(options.topics)].sort();
-    const internal = topics?.find((name) => name === OFFSETS_TOPIC || name === "__transaction_state");
+    const internal = topics?.find(isInternal);
     if (internal !== undefined)
       throw new CliError(`${internal} is an internal topic: the offsets of groups come with the topics that they read`);
     this.#scope = { topics, groups: options.without?.includes("groups") !== true };

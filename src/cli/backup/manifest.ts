@@ -18,6 +18,9 @@ export const [MANIFESTS, DATA] = ["backups/", "data/"];
 /** Stored like a topic, but only read for the offsets of groups at an earlier time. */
 export const OFFSETS_TOPIC = "__consumer_offsets";
 
+export const isInternal = (name: string | undefined): boolean =>
+  name === OFFSETS_TOPIC || name === "__transaction_state";
+
 export interface Header {
   readonly format: number;
   readonly id: string;

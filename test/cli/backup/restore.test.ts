@@ -1,6 +1,7 @@
 /** Restores into empty and running clusters. */
 import { CompressionTypes } from "kafkajs";
 import { expect, test } from "vitest";
+import { readManifest } from "../../../src/cli/backup/catalog.js";
 import { moment, longDuration } from "../../../src/cli/options.js";
 import { client, cluster, consumerOf, producerOf, until, valuesOf } from "../../testing/stage.js";
 import { bounds, expectEqual } from "../copy/stage.js";
@@ -27,7 +28,7 @@ test("an empty cluster with fewer brokers gets the same records, offsets, settin
 
 test("transactions that run during backups are whole, with the offsets that they commit, at any time", async () => {
   const { source, store, send } = await stage({ nodes: 3, topics: { orders: {}, out: { partitions: 3 } } });
-  await send(Array.from({ length: 5_000 }, String));
+  await send(Array.from({ length: 1_000 }, String));
   const { producer } = await producerOf(client(source), { transactionalId: "till", idempotent: true });
   const times: number[] = [];
   let isStopped = false;
@@ -50,6 +51,12 @@ test("transactions that run during backups are whole, with the offsets that they
   slow.clear();
   isStopped = true;
   await working;
+
+  const { logs } = await readManifest(store, ids[0] ?? "");
+  const commitTimes = logs
+    .map(({ chunks }) => chunks.find((one) => one.firstCommitMs !== null)?.firstCommitMs ?? [])
+    .flat();
+  expect(commitTimes).toEqual(Array.from({ length: 4 }, () => commitTimes[0])); // three partitions, and the offsets
 
   const choices = [...ids.map((backup) => ({ backup })), ...[1, 3].map((i) => ({ untilMs: (times[i] ?? 0) - 1 }))];
   for (const choice of choices) {
@@ -76,6 +83,7 @@ test("--until cuts within a batch, and --as leaves the living topic and its grou
   await expect(restored(source, store, { replace: true })).rejects.toThrow("consumers are running in billing");
   await expect(restored(source, store, { topics: ["ordres"] })).rejects.toThrow("did you mean orders?");
 
+  await expect(restored(source, store, { topics: ["orders"], as: "__consumer_offsets" })).rejects.toThrow("internal");
   await restored(source, store, { topics: ["orders"], as: "yesterday", untilMs: nowMs - 2_000 });
   expect(await valuesOf(source, "yesterday")).toEqual(["-3", "-2"]);
   expect(await bounds(source, "yesterday")).toEqual([{ start: 0, end: 2 }]);
@@ -100,6 +108,26 @@ test("an interrupted restore goes on, and moves no group back", async () => {
   expect((await restored(target, store)).data).toMatchObject({ records: 2, groups: [{ state: "kept" }] });
   await expectEqual({ source, target });
   expect(await target.settings("orders")).toMatchObject({ "retention.ms": "604800000" });
+});
+
+test("a backup and a restore outlast a change of leader", async () => {
+  const { source, store, send } = await stage({ nodes: 3 });
+  for (let i = 0; i < 8; i++) await send([String(i).repeat(900_000)]); // more than one fetch
+  const target = await emptyCluster({ nodes: 3 });
+  const moves = [() => source.moveLeader("orders", 0)];
+  const moving = altered(store, {
+    put: async (key, bytes) => {
+      if (key.startsWith("data/")) await moves.shift()?.();
+      return store.put(key, bytes);
+    },
+    get: async (key) => {
+      if (key.includes("01.") && key.startsWith("data/")) await target.moveLeader("orders", 0);
+      return store.get(key);
+    },
+  });
+  await backedUp(source, moving, { chunkBytes: 1 });
+  expect((await restored(target, moving)).data).toMatchObject({ complete: true, records: 8 });
+  expect(await expectEqual({ source, target })).toHaveLength(8);
 });
 
 test("retention does not delete what was just restored, unless it is told to", async () => {

@@ -11,7 +11,14 @@ import { someNames } from "../../output/sizes.js";
 import { partitionKey } from "../../topic-partition.js";
 import { eachAtOnce } from "../at-once.js";
 import { patiently } from "../leaders.js";
-import { isCompacted, type Manifest, OFFSETS_TOPIC, type StoredGroup, type StoredTopic } from "../manifest.js";
+import {
+  isCompacted,
+  isInternal,
+  type Manifest,
+  OFFSETS_TOPIC,
+  type StoredGroup,
+  type StoredTopic,
+} from "../manifest.js";
 import { CLUSTER_PARTS, type Part } from "../parts.js";
 import { within } from "../point.js";
 import type { Store } from "../store/store.js";
@@ -73,11 +80,12 @@ export async function planRestore(
   const wants = (part: Part, usually: boolean) =>
     options.without?.includes(part) !== true && (usually || options.with?.includes(part) === true);
 
+  if (isInternal(options.as)) throw new CliError(`${options.as} is an internal topic: choose another name`);
   const all = manifest.topics.filter(({ name }) => name !== OFFSETS_TOPIC);
   const absent = options.topics?.find((name) => !all.some((one) => one.name === name));
   if (absent !== undefined) throw new CliError(`backup ${header.id} has no topic ${absent}`);
   const chosen = wants("topics", true) ? all.filter(({ name }) => options.topics?.includes(name) !== false) : [];
-  const there = (await side.describe(null)).filter(({ isInternal }) => !isInternal);
+  const there = (await side.describe(null)).filter((one) => !one.isInternal);
   const topics = await planTopics(side, store, {
     manifest,
     untilMs,

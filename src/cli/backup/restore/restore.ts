@@ -138,6 +138,9 @@ async function restoreTopics(
     const old = topics.find(({ name, action, existing }) => action === "replace" && side.topicId(name) === existing);
     if (old !== undefined) throw new Retriable(`a broker still has the old ${old.name}`);
   });
+  const other = topics.find(({ name, stored }) => side.partitionCount(name) !== stored.partitions);
+  if (other !== undefined)
+    throw new CliError(`a client has created ${other.name} meanwhile: stop it, and use --replace`);
   const work = topics.flatMap((topic) => topic.cuts.map((cut) => ({ topic, cut, topicId: side.topicId(topic.name) })));
   const total = sum(work, ({ cut }) => sum(chunksOf(cut), (one) => one.bytes));
   const records = new Map<string, number>();
