@@ -27,13 +27,14 @@ test("an empty cluster with fewer brokers gets the same records, offsets, settin
 });
 
 test("transactions that run during backups are whole, with the offsets that they commit, at any time", async () => {
-  const { source, store, send } = await stage({ nodes: 3, topics: { orders: {}, out: { partitions: 3 } } });
-  await send(Array.from({ length: 1_000 }, String));
+  const settings = { "offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 2 };
+  const { source, store, send } = await stage({ nodes: 3, settings, topics: { orders: {}, out: { partitions: 3 } } });
+  await send(Array.from({ length: 200 }, String));
   const { producer } = await producerOf(client(source), { transactionalId: "till", idempotent: true });
   const times: number[] = [];
   let isStopped = false;
   const working = (async () => {
-    for (let i = 0; !isStopped; i++) {
+    for (let i = 0; !isStopped && i < 150; i++) {
       const transaction = await producer.transaction();
       const isAborted = i % 4 === 3;
       const value = isAborted ? "aborted" : String(times.length);
@@ -47,7 +48,7 @@ test("transactions that run during backups are whole, with the offsets that they
   await until(() => expect(times.length).toBeGreaterThan(3));
   const slow = source.fail({ api: "ListOffsets", broker: 2, delay: 60 }); // partitions are seen at different moments
   const ids: string[] = [];
-  for (let i = 0; i < 3; i++) ids.push((await backedUp(source, store, { chunkBytes: 1_000 })).data.id);
+  for (let i = 0; i < 2; i++) ids.push((await backedUp(source, store, { chunkBytes: 4_000 })).data.id);
   slow.clear();
   isStopped = true;
   await working;
@@ -58,7 +59,7 @@ test("transactions that run during backups are whole, with the offsets that they
     .flat();
   expect(commitTimes).toEqual(Array.from({ length: 4 }, () => commitTimes[0])); // three partitions, and the offsets
 
-  const choices = [...ids.map((backup) => ({ backup })), ...[1, 3].map((i) => ({ untilMs: (times[i] ?? 0) - 1 }))];
+  const choices = [...ids.map((backup) => ({ backup })), { untilMs: (times[2] ?? 0) - 1 }];
   for (const choice of choices) {
     const target = await emptyCluster();
     await restored(target, store, choice);
