@@ -46,7 +46,7 @@ test("transactions that run during backups are whole, with the offsets that they
     }
   })();
   await until(() => expect(times.length).toBeGreaterThan(3));
-  const slow = source.fail({ api: "ListOffsets", broker: 2, delay: 60 }); // partitions are seen at different moments
+  const slow = source.fail({ api: "OffsetFetch", delay: 700 }); // time for commits between offsets and ends
   const ids: string[] = [];
   for (let i = 0; i < 2; i++) ids.push((await backedUp(source, store, { chunkBytes: 4_000 })).data.id);
   slow.clear();

@@ -2,12 +2,14 @@
 import { expect, onTestFinished, test } from "vitest";
 import { addAcls, listAcls } from "../../../src/cli/access/acls.js";
 import { alterQuotas, quotasOf } from "../../../src/cli/access/quotas.js";
-import { filtersOf } from "../../../src/cli/access/rules.js";
+import { filtersOf, rulesOf } from "../../../src/cli/access/rules.js";
 import { backup } from "../../../src/cli/backup/backup.js";
 import { restore } from "../../../src/cli/backup/restore/restore.js";
 import { configure } from "../../../src/cli/backup/restore/topics.js";
 import { KafkaClient } from "../../../src/cli/client/kafka-client.js";
+import { commit } from "../../../src/cli/copy/groups.js";
 import { Side } from "../../../src/cli/copy/side.js";
+import { withCoordinator } from "../../../src/cli/groups/coordinator.js";
 import { errorName } from "../../../src/protocol/errors.js";
 import * as own from "../../../src/protocol/internal/backup.js";
 import type { TestCluster } from "../../../src/testing.js";
@@ -98,4 +100,33 @@ test("a commit waits for a hold, which ends with its connection or its time", as
   const beganMs = clock.nowMs();
   await committing;
   expect(clock.nowMs() - beganMs).toBeLessThan(8_000);
+});
+
+test("the rights that the manual lists are enough", async () => {
+  const [kafka, store] = [
+    await cluster({ settings, users: { admin: "a", saver: "s", healer: "h" } }),
+    await folderStore(),
+  ];
+  const admin = await logIn(kafka, "admin", "a");
+  const allow = (user: string, on: object, operation: NonNullable<Parameters<typeof rulesOf>[0]["operation"]>) =>
+    addAcls(admin, rulesOf({ allow: [user], ...on, operation }));
+  await allow("saver", { cluster: true }, ["alter", "describe-configs"]);
+  await allow("saver", { topic: ["*"] }, ["read", "describe-configs"]);
+  await allow("saver", { group: ["*"] }, ["describe"]);
+  await allow("healer", { topic: ["*"] }, ["create", "read", "write", "alter", "alter-configs", "delete"]);
+  await allow("healer", { group: ["*"] }, ["read"]);
+  await (
+    await producerOf(client(kafka, { sasl: { mechanism: "plain", username: "admin", password: "a" } }))
+  ).send(["a"]);
+  await withCoordinator(admin, "billing", (at) =>
+    commit(at, "billing", [{ topic: "orders", partition: 0, offset: 1, metadata: "" }]),
+  );
+  await backup(await logIn(kafka, "saver", "s"), store, { topics: null }, silentLine());
+  const { data } = await restore(
+    await logIn(kafka, "healer", "h"),
+    store,
+    { topics: ["orders"], replace: true },
+    silentLine(),
+  );
+  expect(data).toMatchObject({ complete: true, records: 1, groups: [{ state: "restored" }] });
 });
