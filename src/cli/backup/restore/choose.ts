@@ -1,7 +1,7 @@
 /** Decides which backup a restore uses. Pure. */
+import { didYouMean } from "../../../base/similar-names.js";
 import { CliError } from "../../errors.js";
 import { timeText } from "../../options.js";
-import { didYouMean } from "../../client/similar-names.js";
 import { someNames } from "../../output/sizes.js";
 import type { Header } from "../manifest.js";
 
