@@ -16,8 +16,11 @@ const MIN_ISR = "min.insync.replicas";
 
 /** @returns the first of these nodes that is not ready; null if all are */
 export function notReadyReason(cluster: SimCluster, ids: readonly number[]): string | null {
-  const down = ids.map((id) => cluster.node(id)).find((node) => !node.isReady);
-  return down === undefined ? null : `node ${down.id} is ${down.isUp ? "not ready" : "down"}`;
+  for (const { id, isUp, isReady, offlineFolders } of ids.map((one) => cluster.node(one))) {
+    if (!isReady) return `node ${id} is ${isUp ? "not ready" : "down"}`;
+    if (offlineFolders.length > 0) return `${offlineFolders.join(", ")} of node ${id} is offline`;
+  }
+  return null;
 }
 
 /** @returns why the cluster is not healthy; null if it is */

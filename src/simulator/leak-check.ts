@@ -1,5 +1,8 @@
 /** Finds leaks: after a run, once the clients are gone, each node must have no more open timers, connections and streams than an idle one. */
+import { parseFolderName } from "../log/files/file-names.js";
+import { isFuture, MOVING_IN, MOVING_OUT } from "../log/move/move-names.js";
 import type { SimCluster } from "./cluster/cluster.js";
+import type { SimNode } from "./cluster/node.js";
 import type { WorldCounts } from "../sim-host/world.js";
 
 type Counted = Exclude<keyof WorldCounts, "calls" | "files">;
@@ -28,7 +31,10 @@ const MORE_ON_ZOOKEEPER: { readonly [what in Counted]?: (nodes: number) => numbe
 
 /** @returns the first count above its limit */
 export function leakIn({ nodes, ensemble }: SimCluster, of: "connections" | "others"): string | null {
-  for (const { id, isUp, current, machine } of nodes) {
+  for (const node of nodes) {
+    const { id, isUp, current, machine } = node;
+    const left = leftOfMove(node);
+    if (left !== null) return `node ${id} has ${left}, though nothing moves between its folders`;
     if (!isUp || current === null) return `node ${id} is down`;
     const image = current.controller?.inspect().image ?? current.zookeeper?.image;
     const partitions =
@@ -42,6 +48,22 @@ export function leakIn({ nodes, ensemble }: SimCluster, of: "connections" | "oth
           (ensemble.length > 0 ? (MORE_ON_ZOOKEEPER[what]?.(nodes.length) ?? 0) : 0);
         if (counts[what] > most) return `${world} has ${counts[what]} ${what}, an idle one has at most ${most}`;
       }
+    }
+  }
+  return null;
+}
+
+/** A copy, a marker, or a second folder of one partition. */
+function leftOfMove({ folders, machine }: SimNode): string | null {
+  const seen = new Set<string>();
+  for (const path of folders) {
+    const root = machine.disk.tree.find(path);
+    for (const [name, node] of root?.kind === "directory" ? root.entries : []) {
+      if (isFuture(name) || seen.has(name)) return `${path}/${name}`;
+      if (node.kind !== "directory" || parseFolderName(name) === null) continue;
+      seen.add(name);
+      const marker = [MOVING_IN, MOVING_OUT].find((one) => node.entries.has(one));
+      if (marker !== undefined) return `${path}/${name}/${marker}`;
     }
   }
   return null;

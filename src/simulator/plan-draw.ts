@@ -5,6 +5,7 @@ import { MEMBERS } from "./cluster/ensemble-member.js";
 import { FAULT_INJECTORS, SWARM_KINDS, ZOOKEEPER_KINDS, NAMES_SILENT } from "./faults/fault-injectors.js";
 import { logUniform } from "./faults/fault-injector.js";
 import type { ClientPlan, FaultPlan, Plan, TopicPlan } from "./plan.js";
+import { drawDisks, type DrawnDisks } from "./plan-draw-disks.js";
 import { drawSettings, drawTopicConfigs, onZooKeeper } from "./plan-draw-settings.js";
 import { drawTransactions } from "./plan-draw-transactions.js";
 import { SeededRandom } from "../sim-host/seeded-random.js";
@@ -33,10 +34,15 @@ export function drawPlan(seed: number | string, options: DrawOptions = {}): Plan
   const faultsMs = options.faultsMs ?? 60_000 + seeded.fork("length").below(11) * 1_000;
   const faulty = options.faults !== "none";
   const hasZooKeeper = options.coordination === "zookeeper";
-  const topics = drawTopics(seeded.fork("topics"), nodes);
+  const disks = drawDisks(
+    seeded.fork("disks"),
+    { nodes, hasQuorum: !hasZooKeeper, topics: drawTopics(seeded.fork("topics"), nodes) },
+    options.faults === "none" ? [] : (options.faults ?? "swarm"),
+  );
+  const { topics } = disks;
   const drawn = options.plainSettings === true ? PLAIN_SETTINGS : drawSettings(seeded.fork("settings"));
   const transactions = drawTransactions(seeded.fork("transactions"), { nodes, topics, settings: drawn });
-  const settings = { ...(hasZooKeeper ? onZooKeeper(drawn) : drawn), ...transactions.settings };
+  const settings = { ...(hasZooKeeper ? onZooKeeper(drawn) : drawn), ...transactions.settings, ...disks.settings };
   const clients = [
     ...drawClients(seeded.fork("clients"), topics),
     ...(faulty && nodes >= 3
@@ -46,6 +52,7 @@ export function drawPlan(seed: number | string, options: DrawOptions = {}): Plan
         ]
       : []),
     ...transactions.clients,
+    ...disks.clients([...topics, ...transactions.topics]),
   ];
   return {
     version: 1,
@@ -56,9 +63,10 @@ export function drawPlan(seed: number | string, options: DrawOptions = {}): Plan
     core: drawCore(seeded.fork("core"), ids),
     settings,
     restartMs: RESTART_MS,
+    ...(disks.ballastBytes > 0 ? { ballastBytes: disks.ballastBytes } : {}),
     topics: [...topics, ...transactions.topics],
     clients: "offsets.retention.minutes" in settings ? withAbsences(clients, seeded.fork("absences")) : clients,
-    faults: options.faults === "none" ? [] : drawFaults(seeded.fork("faults"), ids, faultsMs, options),
+    faults: options.faults === "none" ? [] : drawFaults(seeded.fork("faults"), ids, faultsMs, options, disks),
   };
 }
 
@@ -230,6 +238,7 @@ function drawFaults(
   ids: readonly number[],
   faultsMs: number,
   { faults: wanted, coordination }: DrawOptions,
+  disks: DrawnDisks,
 ): readonly FaultPlan[] {
   const all = coordination === "zookeeper" ? [...SWARM_KINDS, ...ZOOKEEPER_KINDS] : SWARM_KINDS;
   const isUnnamed = seeded.fork("names").chance(0.15); // a separate fork, so that seeds without it keep their plans
@@ -237,9 +246,23 @@ function drawFaults(
   const kinds =
     typeof wanted === "object"
       ? wanted
-      : [...drawKinds(seeded.fork("kinds"), others), ...(isUnnamed ? [NAMES_SILENT] : [])];
+      : disks.isAlone
+        ? []
+        : [...drawKinds(seeded.fork("kinds"), others), ...(isUnnamed ? [NAMES_SILENT] : [])];
+  const ofDisks = seeded.fork("disks");
+  return [
+    ...drawTimes(seeded, kinds, { ids, faultsMs, everyMs: logUniform(seeded.fork("pace"), 700, 7_000) }),
+    ...drawTimes(ofDisks, disks.kinds, { ids, faultsMs, everyMs: logUniform(ofDisks.fork("pace"), 3_000, 15_000) }),
+  ].sort((a, b) => a.atMs - b.atMs);
+}
+
+/** @param everyMs typical time between faults */
+function drawTimes(
+  seeded: SeededRandom,
+  kinds: readonly string[],
+  { ids, faultsMs, everyMs }: { readonly ids: readonly number[]; readonly faultsMs: number; readonly everyMs: number },
+): readonly FaultPlan[] {
   if (kinds.length === 0) return [];
-  const everyMs = logUniform(seeded.fork("pace"), 700, 7_000); // typical time between faults
   const draws = seeded.fork("times");
   const faults: FaultPlan[] = [];
   let atMs = draws.chance(0.1) ? 0 : FIRST_FAULT_MS;
@@ -257,7 +280,7 @@ function drawFaults(
     });
     if (draws.chance(0.25)) atMs = Math.max(0, atMs - everyMs / 2); // a burst
   }
-  return faults.sort((a, b) => a.atMs - b.atMs);
+  return faults;
 }
 
 const FAULTS_MAX = 2_000;
@@ -276,7 +299,7 @@ export function machineOptions(plan: Plan, id: number | string): MachineOptions 
   const disk: DiskOptions = slow ? { syncMs: logUniform(seeded.fork("sync"), 5, 40) } : {};
   const small = SeededRandom.from(plan.seed).fork("small buffers").chance(0.3);
   return {
-    disk,
+    disk: { ...disk, ballastBytes: plan.ballastBytes ?? 0 },
     wallAheadMs: seeded.chance(0.3) ? Math.round(seeded.between(-300, 300)) : 0,
     rate: seeded.chance(0.3) ? 1 + seeded.between(-0.0005, 0.0005) : 1,
     knobs: small

@@ -90,6 +90,8 @@ const CLIENTS = {
       }),
     ),
   },
+  /** Moves replicas of these topics between these folders of their brokers. */
+  "disk-mover": { everyMs: ms(1), topics: list(text), folders: list(text) },
   /** Creates, alters and deletes topics of its own, grows partitions, deletes records, elects preferred leaders. */
   admin: { everyMs: ms(1) },
   /** Removes voters from the quorum and adds them again, one at a time. */
@@ -111,25 +113,31 @@ const client: Field<ClientPlan> = (value, at, around) => {
 
 /** Parameters of all kinds of faults. An interval of 0 would stop time. */
 const WITH: { readonly [name: string]: Field<number | string | boolean> } = {
+  afterMs: ms(0),
   answers: flag,
   apartMs: ms(0),
   api: within(-1, 1_000),
   back: flag,
   brokers: flag,
   byMs: within(-86_400_000, 86_400_000),
+  bytes: within(0, 2 ** 40),
   call: within(1, MANY),
   callMs: ms(0),
   clients: flag,
   downMs: ms(1),
   everyMs: ms(1),
   flips: within(1, MANY),
+  folder: whole(0),
   from: oneOf("all", "one"),
   how: oneOf("kill", "power"),
   lateMs: ms(0),
   leaderFalls: flag,
   ms: ms(1),
   rate: within(0.5, 2),
+  remounted: flag,
+  reserves: within(0, 100),
   reset: flag,
+  restart: oneOf("none", "kill", "power", "stop"),
   role: oneOf("controller", "broker", "both"),
   share,
   slowness: within(1, MANY),
@@ -206,6 +214,8 @@ export const PLAN = {
   settings: record(() => setting),
   /** Typical delays before a process is restarted; one is picked at random each time. */
   restartMs: optional(list(ms(0))),
+  /** Size of the files that nodes delete when a disk is full; none if left out. */
+  ballastBytes: optional(whole(0, 2 ** 24)),
   topics: list(TOPIC),
   clients: list(client),
   /** By time. */

@@ -14,6 +14,7 @@ import { DamageTracker } from "./faults/damage-tracker.js";
 import { FaultSchedule } from "./faults/fault-schedule.js";
 import { ActiveFaults } from "./faults/active-faults.js";
 import { NAMES_SILENT } from "./faults/fault-injectors.js";
+import { Operator } from "./faults/operator.js";
 import {
   coreUnhealthyReason,
   describeNode,
@@ -82,6 +83,7 @@ class Running {
   readonly #sim: Simulation;
   readonly #cluster: SimCluster;
   readonly #damage: DamageTracker;
+  readonly #operator: Operator;
   readonly #activeFaults: ActiveFaults;
   readonly #faults: FaultSchedule;
   readonly #run: Run;
@@ -110,6 +112,7 @@ class Running {
       for (const name of MEMBERS.map(memberName)) sim.machine(name, machineOptions(plan, name));
     this.#cluster = new SimCluster(sim, plan);
     this.#damage = new DamageTracker(sim, this.#cluster);
+    this.#operator = new Operator(this.#cluster);
     this.#activeFaults = new ActiveFaults(sim, this.#cluster);
     this.#run = {
       sim,
@@ -286,6 +289,7 @@ class Running {
     if (nowMs >= this.#lookAtMs) {
       this.#lookAtMs = nowMs + ATLAS_EVERY_MS;
       this.#damage.checkRepairs();
+      this.#operator.look();
     }
     if (nowMs >= this.#scanAtMs) {
       this.#scanAtMs = nowMs + SCAN_EVERY_MS;

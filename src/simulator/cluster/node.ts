@@ -5,6 +5,8 @@ import { startController, type ControllerRole } from "../../app/controller-role.
 import { jobs } from "../../app/jobs.js";
 import { processConfig, type ProcessConfig } from "../../app/process-config.js";
 import { readSettings } from "../../app/settings.js";
+import type { Reserve } from "../../log/directory/room.js";
+import { DISK_BYTES } from "../../sim-host/machine-disk.js";
 import type { Machine, SimProcess } from "../../sim-host/machine.js";
 import type { SimWorld } from "../../sim-host/world.js";
 import type { BrokerSession } from "../../coordination/session.js";
@@ -31,6 +33,11 @@ export interface Incarnation {
 
 export class SimNode implements Host {
   readonly config: ProcessConfig;
+  /** `log.dirs`. */
+  readonly folders: readonly string[];
+  /** A path on each of its volumes: DATA, and each folder outside of it. */
+  readonly volumes: readonly string[];
+  readonly reserve: Reserve;
   current: Incarnation | null = null;
   wanted = false;
 
@@ -40,6 +47,10 @@ export class SimNode implements Host {
     settings: ReadonlyMap<string, string>,
   ) {
     this.config = processConfig(readSettings(settings).settings);
+    this.folders = (settings.get("log.dirs") ?? DATA).split(",").map((path) => absolute(path.trim()));
+    this.volumes = [DATA, ...this.folders.filter((path) => !`${path}/`.startsWith(`${DATA}/`))];
+    for (const path of this.volumes.slice(1)) machine.disk.tree.mount(path, DISK_BYTES);
+    this.reserve = { share: this.config.settings.number("kontiki.disk.reserve.percent") / 100 };
   }
 
   get isUp(): boolean {
@@ -49,6 +60,12 @@ export class SimNode implements Host {
   /** It has caught up with the metadata, and serves clients. */
   get isReady(): boolean {
     return this.isUp && this.current?.broker?.isReady() === true;
+  }
+
+  /** Folders that its broker has given up. */
+  get offlineFolders(): readonly string[] {
+    const slots = this.isUp ? (this.current?.broker?.services.replicas.directories.slots ?? []) : [];
+    return slots.flatMap(({ path, failure }) => (failure === null ? [] : absolute(path)));
   }
 
   /** An uncaught error halts its World, as it ends a real process. */
@@ -111,4 +128,9 @@ export class SimNode implements Host {
       if (!process.ended) throw error; // otherwise a crash was injected at this very call
     }
   }
+}
+
+/** Resolves a path as a World does. */
+export function absolute(path: string): string {
+  return path.startsWith("/") ? path : `${DATA}/${path}`;
 }

@@ -7,11 +7,19 @@ import type { SimCluster } from "../cluster/cluster.js";
 import type { Host } from "../cluster/host.js";
 import { type DiskFaults, NO_DISK_FAULTS } from "../../sim-host/disk-faults.js";
 import { type LinkFaults, NO_LINK_FAULTS } from "../../sim-host/links.js";
+import { DISK_BYTES } from "../../sim-host/machine-disk.js";
 import type { Simulation } from "../../sim-host/simulation.js";
 import type { Watch } from "../../sim-host/socket.js";
 
 /** One direction of a link, by the names of its machines. */
 export type Direction = readonly [from: string, to: string];
+
+/** What a fault does to one volume. */
+export interface VolumeChange {
+  /** Another program takes the rest. */
+  readonly freeBytes?: number;
+  readonly capacityBytes?: number;
+}
 
 const STATES: readonly LinkFaults["state"][] = ["up", "stalled", "black-hole"];
 
@@ -22,6 +30,7 @@ export class ActiveFaults {
   readonly #links = new Map<string, Set<Partial<LinkFaults>>>();
   readonly #messages = new Set<Watch>();
   readonly #disks = new Map<number, Set<Partial<DiskFaults>>>();
+  readonly #volumes = new Map<string, Set<VolumeChange>>();
 
   constructor(
     readonly sim: Simulation,
@@ -88,6 +97,22 @@ export class ActiveFaults {
       this.#forgetSpent(id);
       changes.delete(change);
       this.#settleDisk(id);
+    });
+  }
+
+  volume(id: number, path: string, change: VolumeChange): () => void {
+    const changes = getOrInsert(this.#volumes, `${id} ${path}`, () => new Set());
+    const settle = () => {
+      const volume = this.cluster.node(id).machine.disk.volume(path);
+      const least = (what: keyof VolumeChange) => Math.min(...[...changes].map((one) => one[what] ?? Infinity));
+      volume.capacityBytes = Math.min(DISK_BYTES, least("capacityBytes"));
+      volume.leaveFree(least("freeBytes"));
+    };
+    changes.add(change);
+    settle();
+    return once(() => {
+      changes.delete(change);
+      settle();
     });
   }
 

@@ -9,6 +9,7 @@ import { InvariantError } from "../../base/assert.js";
 import type { NodeId } from "../../base/ids.js";
 import type { MetadataImage } from "../../metadata/image.js";
 import type { QuorumInspection } from "../../raft/quorum.js";
+import { isFull } from "../../world/disk.js";
 import type { SimCluster } from "../cluster/cluster.js";
 import type { SimNode } from "../cluster/node.js";
 import {
@@ -32,8 +33,8 @@ interface Flip {
 }
 
 interface Damage {
-  /** Broker epoch at the time of the damage; a repaired node has a newer one. */
-  readonly brokerEpoch: bigint;
+  /** Broker epoch at the time of the damage; a repaired node has a newer one. Null if one volume was replaced while the broker ran. */
+  brokerEpoch: bigint | null;
   readonly flips: Flip[];
   /** Since when its node has not run for RUNS_AFTER_MS; null while it does. */
   downSinceMs: number | null;
@@ -68,9 +69,9 @@ export class DamageTracker {
     return this.#damaged.has(node);
   }
 
-  /** Whether an injected fault explains that a process has just failed: a failed sync or write, a full disk, detected corruption. A bug is never excused. */
+  /** Whether an injected fault explains that a process has just failed: a failed sync or write, detected corruption. A bug is never excused, and neither is a full disk. */
   explainsFailure(node: number, cause: unknown): boolean {
-    if (BUGS.some((bug) => cause instanceof bug)) return false;
+    if (BUGS.some((bug) => cause instanceof bug) || isFull(cause)) return false;
     const failing = this.#failing.get(node);
     return this.#damaged.has(node) || (failing !== undefined && failing.untilMs + AFTERMATH_MS >= this.sim.nowMs);
   }
@@ -121,6 +122,14 @@ export class DamageTracker {
     this.cluster.node(id).machine.disk.wipe();
   }
 
+  replaceVolume(id: number, path: string): void {
+    const node = this.cluster.node(id);
+    const wasDamaged = (this.#damaged.get(id)?.brokerEpoch ?? null) !== null;
+    const damage = this.#declare(id);
+    if (node.isUp && !wasDamaged) damage.brokerEpoch = null;
+    node.machine.disk.replaceVolume(path);
+  }
+
   /** @returns false if there is no such byte on disk */
   flip(id: number, path: string, position: number, bit: number): boolean {
     const { disk } = this.cluster.node(id).machine;
@@ -143,9 +152,9 @@ export class DamageTracker {
 
   #declare(id: number): Damage {
     let damage = this.#damaged.get(id);
+    const image = this.#newest()?.image ?? controllerAmong(this.cluster)?.image;
+    const epoch = image?.broker(id as NodeId)?.epoch ?? -1n; // ids of the plan are node ids
     if (damage === undefined) {
-      const image = this.#newest()?.image ?? controllerAmong(this.cluster)?.image;
-      const epoch = image?.broker(id as NodeId)?.epoch ?? -1n; // ids of the plan are node ids
       damage = {
         brokerEpoch: epoch,
         flips: [],
@@ -154,6 +163,7 @@ export class DamageTracker {
       };
       this.#damaged.set(id, damage);
     }
+    damage.brokerEpoch ??= epoch;
     return damage;
   }
 
@@ -217,12 +227,12 @@ export class DamageTracker {
     if (lacking !== null) return lacking;
     const image = controllerAmong(this.cluster)?.image ?? null;
     const broker = image?.broker(id as NodeId) ?? null;
-    if (image === null || broker === null || broker.fenced || broker.epoch <= damage.brokerEpoch)
+    if (image === null || broker === null || broker.fenced || broker.epoch <= (damage.brokerEpoch ?? -1n))
       return `broker ${id} has not registered again`;
     for (const [{ replicas, isr, index }, topic] of partitionsOf(image))
       if (replicas.includes(id as NodeId) && !isr.includes(id as NodeId))
         return `broker ${id} is not in the ISR of ${topic}-${index}`;
-    return null;
+    return this.cluster.node(id).folders.length > 1 ? lacksOfFolders(this.cluster, id, image) : null;
   }
 
   #lacksOfQuorum(id: number): string | null {
@@ -249,6 +259,23 @@ export class DamageTracker {
   #newest(): ControllerView | undefined {
     return controllerViews(this.cluster).toSorted((a, b) => b.quorum.appliedIndex - a.quorum.appliedIndex)[0];
   }
+}
+
+/** A broker gives up a folder without registering again, and the controller may not know of it yet. */
+function lacksOfFolders(cluster: SimCluster, id: number, image: MetadataImage): string | null {
+  const [offline] = cluster.node(id).offlineFolders;
+  if (offline !== undefined) return `${offline} of node ${id} is offline`;
+  for (const [{ replicas, leader, index }, topic] of partitionsOf(image)) {
+    if (!replicas.includes(id as NodeId)) continue;
+    const [own, led] = [id, leader ?? id].map((one) => {
+      const { isUp, current } = cluster.node(one);
+      const rows = isUp ? current?.broker?.inspectReplicas().partitions : undefined;
+      return rows?.find((row) => row.topic === topic && row.partition === index);
+    });
+    if (own === undefined || led === undefined || own.end < led.highWatermark)
+      return `broker ${id} has not all of ${topic}-${index}`;
+  }
+  return null;
 }
 
 /** @returns where a flipped bit still is on disk, even if its file was renamed since; null if it is gone */

@@ -1,4 +1,4 @@
-/** Faults of disks: slow, stalled, full, failing, corrupted, wiped. Those that lose durable data go through the damage tracker. */
+/** Faults of disks: slow, stalled, failing, corrupted, wiped. Those that lose durable data go through the damage tracker. */
 import type { DiskFaults } from "../../sim-host/disk-faults.js";
 import { controllerAmong } from "../controllers.js";
 import { getOrInsert } from "../maps.js";
@@ -51,7 +51,6 @@ export const diskCallsSlow = passive(
 );
 
 export const diskStalled = passive("disk-stalled", drawn(200, 20_000, oneNode), () => ({ stalled: true }));
-export const diskFull = failing("disk-full", { full: true }, 10_000);
 export const writesFail = failing("write-failed", { writes: "fail" }, 5_000);
 export const syncFails = failing("sync-failed", { syncs: "fail" }, 5_000);
 export const readsFail = failing("read-failed", { reads: "fail" }, 5_000);

@@ -2,9 +2,11 @@
 import * as disks from "./disk-faults.js";
 import * as ensemble from "./ensemble-faults.js";
 import type { FaultInjector } from "./fault-injector.js";
+import * as folders from "./folder-faults.js";
 import { lateMessages } from "./late-messages.js";
 import * as links from "./link-faults.js";
 import * as nodes from "./node-faults.js";
+import * as room from "./room-faults.js";
 
 export const NAMES_SILENT = "names-silent";
 
@@ -21,13 +23,18 @@ export const FAULT_INJECTORS: ReadonlyMap<string, FaultInjector> = new Map<strin
   ["disk-slow", disks.diskSlow],
   ["disk-calls-slow", disks.diskCallsSlow],
   ["disk-stalled", disks.diskStalled],
-  ["disk-full", disks.diskFull],
+  ["disk-full", room.diskFull],
+  ["disk-filled", room.diskFilled],
+  ["disk-small", room.diskSmall],
   ["writes-fail", disks.writesFail],
   ["sync-fails", disks.syncFails],
   ["one-sync-fails", disks.oneSyncFails],
   ["reads-fail", disks.readsFail],
   ["bit-flip", disks.bitFlip],
   ["disk-wiped", disks.diskWiped],
+  ["folder-fails", folders.folderFails],
+  ["folder-lost", folders.folderLost],
+  ["kill-while-moving", folders.killWhileMoving],
   ["isolate", links.isolate],
   ["halves", links.halves],
   ["bridge", links.bridge],
@@ -53,7 +60,14 @@ export const ZOOKEEPER_KINDS: readonly string[] = [...FAULT_INJECTORS.keys()].fi
   name.includes("zookeeper"),
 );
 
+/** Drawn with the topics that retention under pressure may delete of. */
+export const ROOM_KINDS: readonly string[] = ["disk-filled", "disk-small"];
+/** Drawn with several folders in `log.dirs`. */
+export const FOLDER_KINDS: readonly string[] = ["folder-fails", "folder-lost", "kill-while-moving"];
+/** They take room or a volume away, and leave the rest of the node alone. */
+export const VOLUME_KINDS: ReadonlySet<string> = new Set(["disk-full", ...ROOM_KINDS, "folder-fails", "folder-lost"]);
+
 /** Kinds for swarms: all except the negative control and those of ZooKeeper. */
 export const SWARM_KINDS: readonly string[] = [...FAULT_INJECTORS.keys()].filter(
-  (name) => name !== "lying-disk" && !ZOOKEEPER_KINDS.includes(name),
+  (name) => name !== "lying-disk" && ![...ZOOKEEPER_KINDS, ...ROOM_KINDS, ...FOLDER_KINDS].includes(name),
 );

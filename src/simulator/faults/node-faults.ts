@@ -160,7 +160,7 @@ export const rollingRestart: FaultInjector = {
 };
 
 /** Shuts a node down and prevents its restart. @returns allows it, after a kill if the node has not stopped; the fault's end does the same */
-function stop({ sim, cluster, activeFaults, onEnd }: FaultContext, id: number, then: () => void): () => void {
+export function stop({ sim, cluster, activeFaults, onEnd }: FaultContext, id: number, then: () => void): () => void {
   const node = cluster.node(id);
   const up = activeFaults.holdDown(node);
   const { current } = node;

@@ -10,12 +10,14 @@ import { committedKept } from "./committed-kept.js";
 import { compaction } from "./compaction.js";
 import { deletedStaysDeleted } from "./deleted-stays-deleted.js";
 import { electionSafety } from "./election-safety.js";
+import { emptyDiskFollows } from "./empty-disk-follows.js";
 import { fsyncFailureIsFinal } from "./fsync-failure-is-final.js";
 import { type Checker, type Invariant, watchAll } from "./invariant.js";
 import { isrByCompareAndSet } from "./isr-by-compare-and-set.js";
 import { laggardsLeave } from "./laggards-leave.js";
 import { leaderCompleteness } from "./leader-completeness.js";
 import { leaderInIsrOrElr } from "./leader-in-isr-or-elr.js";
+import { leadersSettle } from "./leaders-settle.js";
 import { leaseConfirmed } from "./lease-confirmed.js";
 import { lineage } from "./lineage.js";
 import { logMatching } from "./log-matching.js";
@@ -27,12 +29,14 @@ import { oneControllerFollowed } from "./one-controller-followed.js";
 import { oneLeaderPerEpoch } from "./one-leader-per-epoch.js";
 import { partitionEpochs } from "./partition-epochs.js";
 import { placeLost } from "./place-lost.js";
+import { pressureSpares } from "./pressure-spares.js";
 import { producerIdBlocks } from "./producer-id-blocks.js";
 import { producerState } from "./producer-state.js";
 import { readsLeased } from "./reads-leased.js";
 import { removedLeaderLeaves } from "./removed-leader-leaves.js";
 import { replicasLeaveLast } from "./replicas-leave-last.js";
 import { sequencesContiguous } from "./sequences-contiguous.js";
+import { servedElsewhere } from "./served-elsewhere.js";
 import { slowKeepsLeaders } from "./slow-keeps-leaders.js";
 import { snapshots } from "./snapshots.js";
 import { stableDecided } from "./stable-decided.js";
@@ -42,6 +46,7 @@ import { topicIds } from "./topic-ids.js";
 import { visibleBelowHw } from "./visible-below-hw.js";
 import { voteOnceDurably } from "./vote-once-durably.js";
 import { voterChange } from "./voter-change.js";
+import { writesReturn } from "./writes-return.js";
 
 export const INVARIANTS: readonly Invariant[] = [
   // the quorum
@@ -91,6 +96,11 @@ export const INVARIANTS: readonly Invariant[] = [
   stableDecided,
   // disks
   fsyncFailureIsFinal,
+  writesReturn,
+  servedElsewhere,
+  leadersSettle,
+  pressureSpares,
+  emptyDiskFollows,
 ];
 
 /** For `Parts.invariants` of a run. */

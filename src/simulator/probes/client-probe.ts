@@ -3,6 +3,7 @@
  * correlation id. Connections between brokers are ignored, since followers may read uncommitted records.
  */
 import { getOrInsert } from "../maps.js";
+import { errorName, type ErrorName } from "../../protocol/errors.js";
 import { ProduceResponse } from "../../protocol/messages/00-produce.js";
 import { FetchResponse } from "../../protocol/messages/01-fetch.js";
 import { OffsetFetchResponse } from "../../protocol/messages/09-offset-fetch.js";
@@ -38,6 +39,13 @@ export interface AcknowledgedBatch extends PartitionName {
   readonly base: number;
 }
 
+export interface RefusedBatch extends PartitionName {
+  readonly node: number;
+  readonly error: ErrorName;
+  /** That of its request. */
+  readonly call: object;
+}
+
 export interface ServedBatch extends PartitionName {
   readonly node: number;
   readonly base: number;
@@ -68,6 +76,9 @@ class Line {
 
 export class ClientProbe {
   readonly onAcknowledged = new Listeners<AcknowledgedBatch>();
+  /** A Produce request that will be answered has arrived. */
+  readonly onProduce = new Listeners<{ readonly call: object }>();
+  readonly onRefused = new Listeners<RefusedBatch>();
   readonly onServed = new Listeners<ServedBatch>();
   readonly onStable = new Listeners<StableEnd>();
   /** An OffsetFetch request and its response, with the same `call`. */
@@ -89,6 +100,7 @@ export class ClientProbe {
       if (acks === 0) continue; // no response
       const asked = { api, version, acks };
       line.open.set(view.readInt32BE(4), asked);
+      if (api === ProduceResponse.key) this.onProduce.emit({ call: asked });
       if (api === OffsetFetchResponse.key) this.onGroupAsked.emit({ node, call: asked });
     }
   }
@@ -109,18 +121,13 @@ export class ClientProbe {
     }
   }
 
-  #produced(node: number, frame: Uint8Array, { version, acks }: Asked): void {
+  #produced(node: number, frame: Uint8Array, asked: Asked): void {
+    const { version, acks } = asked;
     for (const topic of decodeResponse(ProduceResponse, version, frame).body.responses) {
       for (const one of topic.partitionResponses) {
-        if (one.errorCode === 0 && one.baseOffset >= 0n)
-          this.onAcknowledged.emit({
-            node,
-            acks,
-            topic: topic.name,
-            topicId: topic.topicId,
-            partition: one.index,
-            base: Number(one.baseOffset),
-          });
+        const named = { node, topic: topic.name, topicId: topic.topicId, partition: one.index };
+        if (one.errorCode !== 0) this.onRefused.emit({ ...named, error: errorName(one.errorCode), call: asked });
+        else if (one.baseOffset >= 0n) this.onAcknowledged.emit({ ...named, acks, base: Number(one.baseOffset) });
       }
     }
   }

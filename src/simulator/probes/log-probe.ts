@@ -1,5 +1,6 @@
 /** All partition logs on all disks, and their committed batches: those below a leader's high watermark, as its log had them. */
 import type { Uuid } from "../../base/ids.js";
+import { MOVING_IN, MOVING_OUT } from "../../log/move/move-names.js";
 import { getOrInsert } from "../maps.js";
 import type { FileContent } from "../../sim-host/file-content.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
@@ -15,30 +16,49 @@ export class LogProbe extends LogEvents {
   /** Node → folder → replica. */
   readonly #nodes = new Map<
     number,
-    { readonly disk: MachineDisk; readonly root: string; readonly replicas: Map<string, LogReplica> }
+    { readonly disk: MachineDisk; readonly roots: readonly string[]; readonly replicas: Map<string, LogReplica> }
   >();
   readonly tracked = new Map<FileContent, LogReplica>();
 
   readonly onCommitted = new Listeners<{ readonly partition: PartitionFacts; readonly fact: BatchFact }>();
   /** A leader's high watermark is beyond the end of its log. */
   readonly onMissing = new Listeners<{ readonly replica: LogReplica; readonly highWatermark: number }>();
+  /** The volume of a replica was replaced by an empty one. */
+  readonly onLost = new Listeners<LogReplica>();
 
-  /** @param isCompacted whether a topic is compacted; called when its first replica is found */
-  constructor(readonly isCompacted: (topic: string) => boolean = () => false) {
+  /**
+   * @param isCompacted whether a topic is compacted; called when its first replica is found
+   * @param topicIdOf   by the committed metadata
+   */
+  constructor(
+    readonly isCompacted: (topic: string) => boolean = () => false,
+    readonly topicIdOf: (topic: string) => Uuid | undefined = () => undefined,
+  ) {
     super();
   }
 
-  addNode(id: number, disk: MachineDisk, root: string): void {
-    this.#nodes.set(id, { disk, root, replicas: new Map() });
+  addNode(id: number, disk: MachineDisk, roots: readonly string[]): void {
+    this.#nodes.set(id, { disk, roots, replicas: new Map() });
   }
 
   replicasOf(node: number): IterableIterator<LogReplica> {
     return (this.#nodes.get(node)?.replicas ?? new Map<string, LogReplica>()).values();
   }
 
+  /** There may be two, during a move between folders or if one was left on a failed disk: this is the one that counts. */
   replica(node: number, topic: string, partition: number): LogReplica | null {
     const of = this.#nodes.get(node);
-    return of?.replicas.get(`${of.root}/${topic}-${partition}`) ?? null;
+    let best: LogReplica | null = null;
+    for (const root of of?.roots ?? []) {
+      const found = of?.replicas.get(`${root}/${topic}-${partition}`);
+      if (
+        of !== undefined &&
+        found !== undefined &&
+        (best === null || this.#rank(of.disk, found) < this.#rank(of.disk, best))
+      )
+        best = found;
+    }
+    return best;
   }
 
   /** Null also if the disk has another topic with the same name. */
@@ -55,13 +75,14 @@ export class LogProbe extends LogEvents {
     );
   }
 
-  /** A name below a node's data directory has changed. */
+  /** A name below a node's data directories has changed. */
   named(node: number, path: string): void {
     const of = this.#nodes.get(node);
-    if (of === undefined) return;
-    const rest = path.slice(of.root.length + 1);
+    const root = of?.roots.find((one) => path.startsWith(`${one}/`));
+    if (of === undefined || root === undefined) return;
+    const rest = path.slice(root.length + 1);
     const slash = rest.indexOf("/");
-    const folder = `${of.root}/${slash < 0 ? rest : rest.slice(0, slash)}`;
+    const folder = `${root}/${slash < 0 ? rest : rest.slice(0, slash)}`;
     const known = of.replicas.get(folder);
     if (known === undefined) return this.#find(node, folder);
     if (slash >= 0 && !/\.log(\.|$)/.test(path) && !path.endsWith(PARTITION_METADATA)) return; // other files are not read
@@ -79,14 +100,28 @@ export class LogProbe extends LogEvents {
     for (const replica of this.replicasOf(node)) replica.namesSynced();
   }
 
-  reread(node: number): void {
+  /** @param volume left out: all */
+  reread(node: number, volume = ""): void {
     const of = this.#nodes.get(node);
     if (of === undefined) return;
-    for (const replica of of.replicas.values()) this.#forget(replica);
-    of.replicas.clear();
-    const root = of.disk.tree.find(of.root);
-    if (root?.kind !== "directory") return;
-    for (const name of [...root.entries.keys()].sort()) this.#find(node, `${of.root}/${name}`);
+    for (const replica of this.#on(node, volume)) {
+      this.#forget(replica);
+      of.replicas.delete(replica.folder);
+    }
+    for (const path of of.roots.filter((one) => `${one}/`.startsWith(`${volume}/`))) {
+      const root = of.disk.tree.find(path);
+      if (root?.kind !== "directory") continue;
+      for (const name of [...root.entries.keys()].sort()) this.#find(node, `${path}/${name}`);
+    }
+  }
+
+  /** An empty volume has taken the place of this one. */
+  lose(node: number, volume: string): void {
+    for (const replica of this.#on(node, volume)) this.onLost.emit(replica);
+  }
+
+  #on(node: number, volume: string): readonly LogReplica[] {
+    return [...this.replicasOf(node)].filter(({ folder }) => folder.startsWith(`${volume}/`));
   }
 
   /** Notes a leader's high watermark. */
@@ -102,10 +137,16 @@ export class LogProbe extends LogEvents {
     }
   }
 
+  /** The lowest counts. */
+  #rank(disk: MachineDisk, { folder, facts }: LogReplica): number {
+    const marker = [MOVING_OUT, MOVING_IN].findIndex((name) => disk.tree.find(`${folder}/${name}`) !== null);
+    return (facts.topicId === this.topicIdOf(facts.topic) ? 0 : 8) + 2 * marker + Number(disk.volume(folder).failed);
+  }
+
   #find(node: number, folder: string): void {
     const of = this.#nodes.get(node);
     if (of === undefined) return;
-    const named = /^(.+)-(\d+)$/.exec(folder.slice(of.root.length + 1));
+    const named = /^(.+)-(\d+)$/.exec(folder.slice(folder.lastIndexOf("/") + 1));
     const topicId = named === null ? null : this.#topicIdIn(of.disk, folder);
     if (named === null || topicId === null) return;
     const facts = this.partition(topicId, named[1] ?? "", Number(named[2]));

@@ -9,7 +9,7 @@
  */
 import { METHOD as RAFT } from "../../raft/wire.js";
 import type { SimNode } from "../cluster/node.js";
-import { BROKER_PORT, DATA } from "../cluster/node.js";
+import { absolute, BROKER_PORT, DATA } from "../cluster/node.js";
 import type { SimConnection } from "../../sim-host/connection.js";
 import type { FileContent, SyncSnapshot } from "../../sim-host/file-content.js";
 import type { Life } from "../../sim-host/life.js";
@@ -27,6 +27,7 @@ import { MetadataProbe } from "./metadata-probe.js";
 import { isHello } from "./raft-message.js";
 import { RaftProbe } from "./raft-probe.js";
 import { RaftNode } from "./raft-node.js";
+import { RoomProbe } from "./room-probe.js";
 import { Listeners } from "./listeners.js";
 import { TransactionProbe } from "./transaction-probe.js";
 import type { Uncommitted } from "./uncommitted.js";
@@ -35,10 +36,9 @@ interface Watched {
   readonly node: SimNode;
   readonly raft: RaftNode;
   readonly quorumFolder: string;
-  readonly root: string;
 }
 
-export type Probes = ReturnType<typeof bareProbes>;
+export type Probes = ReturnType<typeof bareProbes> & { readonly room: RoomProbe };
 
 /** Probes without an observer, for tests that feed them directly. */
 export function bareProbes(coordination: "raft" | "zookeeper" = "raft") {
@@ -46,6 +46,7 @@ export function bareProbes(coordination: "raft" | "zookeeper" = "raft") {
   const logs = new LogProbe(
     (topic) =>
       metadata.image.config("topic", topic).get("cleanup.policy")?.includes("compact") ?? topic.startsWith("__"),
+    (topic) => metadata.image.topic(topic)?.id,
   );
   const raft = new RaftProbe();
   /** Unused with a Raft quorum. */
@@ -90,16 +91,16 @@ export class ProbeObserver implements Observer {
     private readonly run: Run,
     private readonly onError: (error: unknown) => void,
   ) {
-    this.probes = bareProbes(run.plan.coordination);
+    const bare = bareProbes(run.plan.coordination);
+    this.probes = { ...bare, room: new RoomProbe(run, bare.raft) };
     const { raft, logs, metadata, controllers } = this.probes;
     for (const node of run.cluster.nodes) {
       const { disk, name } = node.machine;
-      const root = absolute(node.config.dataDirectory);
       const quorumFolder = `${absolute(node.config.coordinator === "raft" ? node.config.metadataDirectory : DATA)}/quorum`;
       const raftNode = new RaftNode(node.id, quorumFolder, disk, raft.facts, raft);
       raft.addNode(raftNode);
-      logs.addNode(node.id, disk, root);
-      const watched: Watched = { node, raft: raftNode, quorumFolder, root };
+      logs.addNode(node.id, disk, node.folders);
+      const watched: Watched = { node, raft: raftNode, quorumFolder };
       this.#byDisk.set(disk, watched);
       this.#byName.set(name, watched);
     }
@@ -127,6 +128,7 @@ export class ProbeObserver implements Observer {
   /** Called after each event: reads the state of controllers on ZooKeeper, and of brokers that have sent something. */
   afterEvent(): void {
     const { cluster } = this.run;
+    this.probes.room.look();
     if (cluster.ensemble.length > 0) this.probes.decisions.look(cluster.nodes);
     if (this.#touched.size === 0) return;
     for (const node of this.#touched) this.probes.brokers.look(node);
@@ -159,9 +161,9 @@ export class ProbeObserver implements Observer {
   }
 
   named(disk: MachineDisk, path: string): void {
-    this.#at(disk, ({ raft, node, quorumFolder, root }) => {
+    this.#at(disk, ({ raft, node, quorumFolder }) => {
       if (path.startsWith(quorumFolder)) raft.named();
-      else if (path.startsWith(`${root}/`)) this.probes.logs.named(node.id, path);
+      else this.probes.logs.named(node.id, path);
     });
   }
 
@@ -181,8 +183,15 @@ export class ProbeObserver implements Observer {
     });
   }
 
-  remounted(disk: MachineDisk): void {
-    this.invalidated(disk);
+  remounted(disk: MachineDisk, path: string, volume: "same" | "empty"): void {
+    this.#at(disk, ({ node: { id } }) => {
+      count(this.probes.invalidations, id);
+      if (volume === "empty") {
+        this.probes.logs.lose(id, path);
+        this.probes.failedSyncs.replaced(id, path);
+      }
+      this.probes.logs.reread(id, path);
+    });
   }
 
   // ------------------------------------------------------------------------------------------------------------ wires
@@ -244,9 +253,4 @@ export class ProbeObserver implements Observer {
       this.onError(error);
     }
   }
-}
-
-/** Resolves a path as a World does. */
-function absolute(path: string): string {
-  return path.startsWith("/") ? path : `${DATA}/${path}`;
 }

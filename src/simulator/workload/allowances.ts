@@ -1,4 +1,6 @@
 /** What may be gone without blame in a run: by its settings, and by faults that are more than a topic's settings promise to outlive. */
+import { UNDER_PRESSURE } from "../../metadata/setting-layers.js";
+import { VOLUME_KINDS } from "../faults/fault-injectors.js";
 import type { Partition } from "../oracle/history.js";
 import type { Allowances } from "../oracle/rule.js";
 import type { MachineClock } from "../../sim-host/clock.js";
@@ -34,9 +36,12 @@ export class RunAllowances implements Allowances {
     const { settings } = plan;
     this.#producerExpiryMs = producerExpiryMs(plan);
     this.#offsetsExpiryMs = Number(settings["offsets.retention.minutes"] ?? DEFAULT_OFFSETS_MINUTES) * MINUTE_MS;
+    for (const { kind, nodes } of plan.faults)
+      if (kind === "folder-fails" || kind === "folder-lost") for (const id of nodes) this.#lost.add(`n${id}`);
     const brokerRetains = ["log.retention.ms", "log.retention.bytes", "log.retention.minutes"].some(
       (name) => name in settings,
     );
+    const mayFill = plan.faults.some(({ kind }) => VOLUME_KINDS.has(kind));
     this.#topics = new Map(
       plan.topics.map(({ name, configs, replicas }) => {
         const durable = (configs["kontiki.acks.durable"] ?? settings["kontiki.acks.durable"] ?? "true") === "true";
@@ -44,11 +49,12 @@ export class RunAllowances implements Allowances {
           replicas,
           Number(configs["min.insync.replicas"] ?? settings["min.insync.replicas"] ?? (plan.nodes >= 3 ? 2 : 1)),
         );
+        const deletesEarly = mayFill && (configs[UNDER_PRESSURE] ?? settings[UNDER_PRESSURE]) === "delete"; // pressure-spares checks when
         return [
           name,
           {
             compacted: configs["cleanup.policy"]?.includes("compact") ?? false,
-            retains: brokerRetains || "retention.ms" in configs || "retention.bytes" in configs,
+            retains: brokerRetains || "retention.ms" in configs || "retention.bytes" in configs || deletesEarly,
             unclean:
               (configs["unclean.leader.election.enable"] ?? settings["unclean.leader.election.enable"]) === "true",
             lossesMax: durable ? Infinity : minIsr - 1,

@@ -16,6 +16,7 @@ import { Bank } from "./bank.js";
 import { type Actor, type ClientProcess, Context, type Site } from "./context.js";
 import { ConsumerMember } from "./consumer-member.js";
 import { Copier } from "./copier.js";
+import { DiskMover } from "./disk-mover.js";
 import { FinalReader } from "./final-reader.js";
 import { GroupMember } from "./group-member.js";
 import { Onlooker } from "./onlooker.js";
@@ -216,6 +217,8 @@ export function actorOf(plan: ClientPlan, body: ClientProcess, removals: Removal
       return new Onlooker(body, plan);
     case "reassigner":
       return new Reassigner(body, plan);
+    case "disk-mover":
+      return new DiskMover(body, plan);
     case "admin":
       return new Admin(body, plan);
     case "voter-admin":

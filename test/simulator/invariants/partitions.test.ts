@@ -29,6 +29,13 @@ import { sequencesContiguous } from "../../../src/simulator/invariants/sequences
 import { slowKeepsLeaders } from "../../../src/simulator/invariants/slow-keeps-leaders.js";
 import { topicIds } from "../../../src/simulator/invariants/topic-ids.js";
 import { visibleBelowHw } from "../../../src/simulator/invariants/visible-below-hw.js";
+import { emptyDiskFollows } from "../../../src/simulator/invariants/empty-disk-follows.js";
+import { leadersSettle } from "../../../src/simulator/invariants/leaders-settle.js";
+import { pressureSpares } from "../../../src/simulator/invariants/pressure-spares.js";
+import { servedElsewhere } from "../../../src/simulator/invariants/served-elsewhere.js";
+import { writesReturn } from "../../../src/simulator/invariants/writes-return.js";
+import type { Invariant } from "../../../src/simulator/invariants/invariant.js";
+import type { TopicPlan } from "../../../src/simulator/plan.js";
 import type { Hello } from "../../../src/raft/wire.js";
 import { Life } from "../../../src/sim-host/life.js";
 import { RunAllowances } from "../../../src/simulator/workload/allowances.js";
@@ -677,11 +684,9 @@ describe("partitions", () => {
     for (const node of [1, 2]) stage.append(node, first);
     stage.append(3, [{ offset: 0 }]);
     stage.mark(1, { epoch: 0, highWatermark: 2, isr: all });
-    stage.probes.onSyncFailed.emit({
-      node: 3,
-      life: new Life(stage.sim.scheduler.thread("n3/node-1/broker"), () => undefined),
-      path: "/data/x",
-    });
+    const life = new Life(stage.sim.scheduler.thread("n3/node-1/broker"), () => undefined);
+    stage.probes.onSyncFailed.emit({ node: 3, life, path: "/data/x" });
+    life.halt("a sync failed");
     const anew = { ...registered(3), incarnation: uuid(id(203)) } as MetadataRecord;
     stage.scan();
     stage.probes.controllers.onRegister.emit({ from: 3, ask: { ...ASK, incarnation: uuid(id(203)) } });
@@ -855,5 +860,128 @@ describe("partitions", () => {
     stage.probes.onSent.emit({ node: 2, life: alive });
     stage.event();
     expect(stage.violations).toHaveLength(2);
+  });
+});
+
+describe("volumes", () => {
+  const refusal = { node: 1, topic: "t", topicId: "", partition: 0, error: "KAFKA_STORAGE_ERROR" } as const;
+  const leaveFree = (stage: Stage, node: number, bytes: number) => {
+    stage.run.cluster.node(node).machine.disk.volume("/data").leaveFree(bytes);
+    stage.probes.room.look();
+  };
+  const pass = async (stage: Stage, ms: number) => {
+    stage.sim.at(stage.sim.nowMs + ms, () => stage.probes.room.look());
+    await stage.sim.run(stage.sim.nowMs + ms + 1);
+  };
+  const refuse = (stage: Stage) => {
+    const call = {};
+    stage.probes.clients.onProduce.emit({ call });
+    stage.probes.clients.onRefused.emit({ ...refusal, call });
+  };
+  /** Its nodes count as running for long. */
+  const filling = (invariant: Invariant, configs: TopicPlan["configs"] = {}) => {
+    const stage = new Stage(
+      invariant,
+      3,
+      {},
+      {
+        phases: { faultsMs: 1e6, coreMs: 0, healedMs: 0 },
+        topics: [{ name: "t", partitions: 1, replicas: 3, configs }],
+        faults: [{ kind: "disk-filled", atMs: 0, forMs: 1e6, nodes: all, with: {} }],
+      },
+    );
+    stage.probes.room.steadySinceMs = () => -1;
+    stage.metadata(...BROKERS, MADE);
+    for (const node of all) stage.append(node, [{ offset: 0 }]);
+    stage.mark(1, { epoch: 0, highWatermark: 1, isr: all });
+    return stage;
+  };
+
+  test("writes-return: a refusal more than a second after there is room", async () => {
+    const stage = filling(writesReturn);
+    leaveFree(stage, 1, 0);
+    await pass(stage, 5_000);
+    refuse(stage);
+    leaveFree(stage, 1, Infinity);
+    await pass(stage, 900);
+    refuse(stage);
+    expect(stage.violations).toEqual([]);
+    await pass(stage, 200);
+    refuse(stage);
+    expect(stage.violations).toEqual(one);
+  });
+
+  test.each([
+    [[1], one],
+    [[1, 2], []],
+  ])("served-elsewhere: a leader goes on refusing while nodes %j have no room", async (full, expected) => {
+    const stage = filling(servedElsewhere);
+    for (const node of full) leaveFree(stage, node, 0);
+    stage.scan();
+    refuse(stage);
+    await pass(stage, 2_000);
+    refuse(stage);
+    expect(stage.violations).toEqual([]);
+    await pass(stage, 10_000);
+    refuse(stage);
+    expect(stage.violations).toEqual(expected);
+  });
+
+  test.each([
+    [false, one],
+    [true, []],
+  ])("leaders-settle: five leaders in turn; the room changes meanwhile: %s", async (changes, expected) => {
+    const stage = filling(leadersSettle);
+    for (let i = 1; i <= 5; i++) {
+      await pass(stage, 100);
+      if (changes && i === 3) leaveFree(stage, 2, 0);
+      tellRow(stage, { isr: all, leader: 2 + (i % 2), leaderEpoch: i, partitionEpoch: i });
+    }
+    expect(stage.violations).toEqual(expected);
+  });
+
+  test.each([
+    ["delete", 0, 1, []],
+    ["keep", 0, 1, one],
+    ["delete", Infinity, 1, one],
+    ["delete", 0, 2, one],
+  ])(
+    "pressure-spares: a topic says %s, %d bytes are free, its start goes to %d",
+    async (says, free, start, expected) => {
+      const stage = filling(pressureSpares, { "kontiki.retention.under.pressure": says });
+      leaveFree(stage, 1, free);
+      await pass(stage, 6_000);
+      const led = { epoch: 0, highWatermark: 1, isr: all };
+      stage.mark(1, { ...led, start }, led);
+      expect(stage.violations).toEqual(expected);
+    },
+  );
+
+  test.each([
+    [true, []],
+    [false, one],
+  ])("empty-disk-follows: it leads after its disk was replaced; it has caught up: %s", (caughtUp, expected) => {
+    const stage = filling(emptyDiskFollows);
+    stage.probes.logs.lose(2, "/data");
+    if (!caughtUp) stage.truncate(2, `${stage.folder(2)}/00000000000000000000.log`, 0);
+    stage.mark(2, { epoch: 1, highWatermark: 0, isr: [2] });
+    expect(stage.violations).toEqual(expected);
+  });
+
+  test("fsync-failure-is-final: a broker with several folders goes on, but not in the one that has failed", () => {
+    const stage = new Stage(fsyncFailureIsFinal, 3, { "log.dirs": "/data,/disk2" });
+    for (const [node, path] of [
+      [1, "/disk2/x"],
+      [2, "/data/x"],
+    ] as const) {
+      const life = new Life(stage.sim.scheduler.thread(`n${node}/node-1/broker`), () => undefined);
+      stage.probes.onSyncFailed.emit({ node, life, path });
+    }
+    stage.sim.scheduler.count++;
+    stage.append(1, [{ offset: 0 }]);
+    stage.event();
+    expect(stage.violations).toEqual([]);
+    stage.append(2, [{ offset: 0 }]);
+    expect(stage.violations).toEqual(one);
   });
 });

@@ -39,7 +39,12 @@ export class Stage {
   readonly damaged = new Set<number>();
   readonly #watching: ProbeObserver;
 
-  constructor(invariant: Pick<Invariant, "name" | "watch">, nodes = 3, settings: Plan["settings"] = {}) {
+  constructor(
+    invariant: Pick<Invariant, "name" | "watch">,
+    nodes = 3,
+    settings: Plan["settings"] = {},
+    more: Partial<Plan> = {},
+  ) {
     const plan: Plan = {
       version: 1,
       seed: "1",
@@ -50,6 +55,7 @@ export class Stage {
       topics: [],
       clients: [],
       faults: [],
+      ...more,
     };
     const cluster = new SimCluster(this.sim, plan);
     this.run = {
@@ -198,11 +204,7 @@ export class Stage {
     return path;
   }
 
-  mark(
-    node: number,
-    row: { readonly epoch: number; readonly highWatermark: number; readonly isr: readonly number[] },
-    before: { readonly epoch: number; readonly highWatermark: number; readonly isr: readonly number[] } | null = null,
-  ): void {
+  mark(node: number, row: RowIn, before: RowIn | null = null): void {
     const replica = this.probes.logs.replica(node, "t", 0);
     if (replica === null) throw new Error("there is no such replica");
     const full = (one: typeof row) => ({
@@ -236,6 +238,13 @@ export class Stage {
   end(): void {
     this.checker.atEnd?.("over");
   }
+}
+
+interface RowIn {
+  readonly epoch: number;
+  readonly highWatermark: number;
+  readonly isr: readonly number[];
+  readonly start?: number;
 }
 
 export interface BatchIn {

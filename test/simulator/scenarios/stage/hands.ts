@@ -1,5 +1,6 @@
 /** What befalls machines, disks and links in a scenario: nothing happens by itself, and what was done lasts until it is undone. */
 import type { Host } from "../../../../src/simulator/cluster/host.js";
+import { DATA } from "../../../../src/simulator/cluster/node.js";
 import type { Stage } from "./stage.js";
 
 /** A node by its id, or a member of the ZooKeeper ensemble. */
@@ -91,12 +92,17 @@ export function hands({ sim, cluster, damaged, mayFall }: Stage) {
       say(id, "its disk stalls");
       machine(id).disk.fault({ stalled: true });
     },
+    /** Another program takes room, or returns all of it with Infinity. */
+    leaveFree(id: number, bytes: number): void {
+      say(id, `${bytes} bytes of its disk are free`);
+      machine(id).disk.volume(DATA).leaveFree(bytes);
+    },
     healDisk(id: number): void {
       machine(id).disk.fault({ stalled: false, syncs: "ok", full: false });
     },
-    /** It dies at the so manieth call from now that its controller makes of its World, also within a write; at no call if that is Infinity. */
-    powerLossAtCall(id: number, call: number): void {
-      const world = cluster.node(id).current?.worlds.controller;
+    /** It dies at the so manieth call from now that one role makes of its World, also within a write; at no call if that is Infinity. */
+    powerLossAtCall(id: number, call: number, role: "controller" | "broker" = "controller"): void {
+      const world = cluster.node(id).current?.worlds[role];
       if (world === undefined) throw new Error(`node ${id} runs`);
       cluster.node(id).wanted = false;
       cluster.node(id).machine.crashAfter(call, world, "power");

@@ -48,7 +48,9 @@ export function sight({ cluster, probes }: Stage) {
     truncated: (id: number): readonly number[] => cuts.get(id) ?? [],
     /** The values in a node's log, as a process would read them now. */
     log(id: number): readonly string[] {
-      const folder = cluster.node(id).machine.disk.tree.find(`${DATA}/${TOPIC}-0`);
+      const folder = cluster
+        .node(id)
+        .machine.disk.tree.find(probes.logs.replica(id, TOPIC, 0)?.folder ?? `${DATA}/${TOPIC}-0`);
       if (folder?.kind !== "directory") return [];
       const values: string[] = [];
       for (const name of [...folder.entries.keys()].sort()) {

@@ -17,6 +17,8 @@ export interface Setting {
   readonly coordination?: "zookeeper";
   /** Of every node, by Kafka's names. */
   readonly settings?: { readonly [name: string]: string };
+  /** Of every disk; none if left out. */
+  readonly ballastBytes?: number;
 }
 
 /** The topic that scenarios play on. */
@@ -40,8 +42,9 @@ export class Stage {
   #failures = 0;
   #scanAtMs = SCAN_EVERY_MS;
 
-  constructor({ nodes, seed = 1, settings = {}, coordination }: Setting, text: boolean) {
+  constructor({ nodes, seed = 1, settings = {}, coordination, ballastBytes = 0 }: Setting, text: boolean) {
     this.sim = new Simulation({ seed, text });
+    for (let id = 1; id <= nodes; id++) this.sim.machine(`n${id}`, { disk: { ballastBytes } });
     const phases = { faultsMs: Infinity, coreMs: 0, healedMs: 0 };
     const plan = {
       version: 1,
