@@ -6,7 +6,7 @@ import type { PartitionLog } from "../../../src/log/partition-log.js";
 import { initCodecs } from "../../../src/records/codecs.js";
 import { LiveSimulation } from "../../sim-host/live-simulation.js";
 import { contentsOf, History } from "../compact/history.js";
-import { append, drawsFrom, headersOf, NOW, readAll } from "../world.js";
+import { append, drawsFrom, headersOf, NOW, readAll, recordsOf } from "../world.js";
 import { boot, foldersOn, machineOf, PATHS, start, take } from "./two-disks.js";
 
 beforeAll(() => initCodecs());
@@ -157,9 +157,9 @@ describe("a log that moves from disk to disk", () => {
     const draw = drawsFrom(seed);
     const history = historyOf(seed, 60);
     const outcomes = new Set<string>();
-    for (let afterMs = 0, isOver = false; !isOver; afterMs += draw(30) / 10) {
+    for (let turn = 0, afterMs = 0, isOver = false; !isOver; turn++, afterMs += draw(30) / 10) {
       const { sim, machine, node } = await filled(seed, history, 6);
-      const broken = draw(2) === 0 ? "/a" : "/b";
+      const broken = turn % 2 === 0 ? "/a" : "/b";
       void node.moveTo(B);
       const fed = feed(node, history.batches.slice(6), 8).catch(() => undefined);
       await sim.sleep(afterMs);
@@ -223,6 +223,18 @@ describe("a move", () => {
     const sinceMs = sim.nowMs;
     await only(B);
     expect(sim.nowMs - sinceMs).toBeLessThan(1_000);
+    await sim.close();
+  });
+
+  test.each([3, 0])("copies again what a truncation to %i has replaced by as many other bytes", async (to) => {
+    const { sim, node, only } = await slow();
+    await node.moveTo(B);
+    await sim.sleep(1_500);
+    await node.log.truncateTo(offset(to));
+    for (let i = to; i < 40; i++) append(node.log, { valueBytes: 100_000, fill: "w" }, 2);
+    await only(B);
+    const firsts = recordsOf(readAll(node.log)).map(({ value }) => value[0]);
+    expect(firsts.join("")).toBe("v".repeat(to) + "w".repeat(40 - to));
     await sim.close();
   });
 
