@@ -81,7 +81,10 @@ describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", { timeout: 600
         const controller = await cluster.controller();
         const [leader = 0, follower = 0] = ALL.filter((id) => id !== controller);
         const full = role === "leader" ? leader : role === "follower" ? follower : controller;
-        const writer = await cluster.topic(role, [leader, follower, controller], KEEP);
+        const writer = await cluster.topic(role, [leader, follower, controller], {
+          ...KEEP,
+          "file.delete.delay.ms": "0",
+        });
         await writer.insist(MIB);
         const giveBack = by === "a producer" ? cluster.leaveFree(full, 12 * MIB) : await cluster.disk(full).fill();
         expectSoon(`${role} filled by ${by}, longest pause of the producer`, await writer.insist(16 * MIB));
