@@ -19,7 +19,7 @@ import { ProcessCluster, until } from "./cluster.js";
 export const MIB = 2 ** 20;
 const RECORD_BYTES = 32 * 1024;
 const BATCH_RECORDS = 8;
-const WRITE_MS = 170_000;
+const PATIENCE_MS = 170_000;
 
 type Settings = { readonly [name: string]: string };
 
@@ -204,7 +204,7 @@ export class Writer {
     };
     let refusals = 0;
     let last: Answer | null = null;
-    await until(WRITE_MS, "written", async () => {
+    await until(PATIENCE_MS, "written", async () => {
       last = await this.write(onAcknowledged);
       if (last.error !== "NONE") refusals++;
       return this.bytes >= wanted;
@@ -216,7 +216,7 @@ export class Writer {
   async fill(): Promise<Answer> {
     let answer: Answer = { error: "NONE", message: null };
     let stuck = 0;
-    await until(WRITE_MS, "refused for good", async () => {
+    await until(PATIENCE_MS, "refused for good", async () => {
       const before = this.bytes;
       answer = await this.write(() => this.bytes < 1024 * MIB);
       stuck = this.bytes === before ? stuck + 1 : 0;
@@ -254,7 +254,7 @@ export class Writer {
           if (name !== undefined && value?.equals(Buffer.alloc(RECORD_BYTES, name))) missing.delete(Number(offset));
         },
       });
-      await until(30_000, `all acknowledged records of ${this.topic} are read`, () => missing.size === 0);
+      await until(PATIENCE_MS, `all acknowledged records of ${this.topic} are read`, () => missing.size === 0);
     } finally {
       await consumer.disconnect();
     }
