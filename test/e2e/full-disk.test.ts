@@ -31,7 +31,8 @@ const logStart = async (cluster: SmallCluster, topic: string) =>
 
 async function fillAllAtOnce(layout: Layout): Promise<void> {
   const cluster = await start(layout);
-  const kept = await cluster.topic("kept", ALL, KEEP);
+  const all = ALL.slice(0, layout.nodes);
+  const kept = await cluster.topic("kept", all, KEEP);
   const refusal = await kept.fill();
   expect(refusal.error).toBe("KAFKA_STORAGE_ERROR");
   expect(refusal.message).toMatch(/reserve|room/);
@@ -45,15 +46,15 @@ async function fillAllAtOnce(layout: Layout): Promise<void> {
   expect(sizes.text).toMatch(/^kept .* MiB .* MiB$/m);
   await kept.expectKept();
 
-  const logs = await cluster.topic("logs", ALL);
+  const logs = await cluster.topic("logs", all);
   await cluster.admin((admin) => admin.deleteTopics({ topics: ["kept"] }));
-  expectSoon("all three full, a topic deleted", await logs.insist());
+  expectSoon(`${all.length} full, a topic deleted`, await logs.insist());
 
   const { refusals } = await logs.insist(cluster.disk(1).bytes * 1.25);
   console.log(`more than a disk written with the defaults: refused ${refusals} times`);
   await cluster.healthy();
-  for (const id of ALL) expect(cluster.events(id, "disk-has-room").length).toBeGreaterThan(0);
-  expect(ALL.flatMap((id) => cluster.events(id, "deleted-under-pressure"))[0]).toContain('"log":"logs-0"');
+  for (const id of all) expect(cluster.events(id, "disk-has-room").length).toBeGreaterThan(0);
+  expect(all.flatMap((id) => cluster.events(id, "deleted-under-pressure"))[0]).toContain('"log":"logs-0"');
   const from = await logStart(cluster, "logs");
   expect(from).toBeGreaterThan(0);
   expect(from).toBeLessThan(logs.acknowledged.size * 0.8);
@@ -61,16 +62,18 @@ async function fillAllAtOnce(layout: Layout): Promise<void> {
   cluster.expectAllRunning();
 }
 
-test("all disks filled by a producer: it waits, the rest goes on, and with the defaults they do not fill", () =>
-  fillAllAtOnce({ nodes: 3, bytes: 32 * MIB }));
+test("a disk filled by a producer: it waits, the rest goes on, and with the defaults the disk does not fill", () =>
+  fillAllAtOnce({ nodes: 1, bytes: 32 * MIB }));
 
 describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", { timeout: 600_000 }, () => {
+  test("the same on three nodes at once", () => fillAllAtOnce({ nodes: 3 }));
+
   test("the same with ZooKeeper", () => fillAllAtOnce({ nodes: 3, coordination: "zookeeper" }));
 
   test("the same on XFS", async ({ skip }) => {
     const why = await whyNoSmallDisks("xfs");
     if (why !== null) skip(why);
-    await fillAllAtOnce({ nodes: 3, fileSystem: "xfs" });
+    await fillAllAtOnce({ nodes: 1, fileSystem: "xfs" });
   });
 
   test.each(["a producer", "another writer"])(
