@@ -23,10 +23,11 @@ function isPlausible({ batches, kind }: Model, stop: Stop, i: number, bit: numbe
   const bytes = Buffer.from(batch.content);
   bytes[bit >> 3] = (bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7));
   const [base, epoch] = [baseOffsetAt(bytes), leaderEpochAt(bytes)];
-  const staysInGap =
-    base > (before?.lastOffset ?? -1) && base + batch.lastOffsetDelta < (after?.baseOffset ?? batch.lastOffset + 1);
+  const isBelow = after === undefined ? base <= batch.lastOffset + 1 : base + batch.lastOffsetDelta < after.baseOffset;
+  const staysInGap = base > (before?.lastOffset ?? -1) && isBelow;
   if (base !== batch.baseOffset) return kind === "compacted" && staysInGap;
-  const isInOrder = epoch >= (before?.leaderEpoch ?? 0) && epoch <= (after?.leaderEpoch ?? NEWEST_EPOCH);
+  // Either this epoch is wrong or that of the batch before, which is then taken for the damaged one.
+  const isInOrder = epoch >= (batches[i - 2]?.leaderEpoch ?? 0) && epoch <= (after?.leaderEpoch ?? NEWEST_EPOCH);
   return epoch !== batch.leaderEpoch && stop === "crash" && isInOrder;
 }
 
@@ -48,6 +49,12 @@ async function flipInBatch(model: Model, stop: Stop, i: number, bit: number): Pr
   const { log, life, disk } = await logs.flipped(model, stop, hurt.path, hurt.position * 8 + bit);
   const impossible = log.repair.dropEpochsAbove(NEWEST_EPOCH); // as a leader does
   if (impossible !== null) await log.markDamaged(impossible);
+  if (model.kind === "compacted" && log.recovery.cutBytes > 0) {
+    // Behind a gap the end of the last batches is not known: they are set aside, and reported.
+    assert.ok(i >= batches.length - 2 && log.recovery.lostBelowDurable);
+    assert.ok(disk.names(FOLDER).some((name) => name.endsWith(".damaged")));
+    return logs.repair(log, model);
+  }
   assert.equal(log.recovery.cutBytes, 0);
   if (model.kind !== "compacted") assert.equal(log.end, model.end);
   const readable = batches.filter(({ lastOffset }) => lastOffset < log.end);
@@ -143,7 +150,7 @@ test.each(["clean stop", "late crash"] as const)(
       const { log, life } = await logs.flipped(model, stop, path, bit);
       const isOfEpochs = path.endsWith("leader-epoch-checkpoint"); // where it is about one batch, either may be wrong
       const impossible = log.repair.dropEpochsAbove(NEWEST_EPOCH);
-      assert.deepEqual([log.start, log.end, impossible], [0, model.end, null]);
+      assert.deepEqual([log.start, log.end], [0, model.end]);
       const damaged = logs.readEverywhere(log, model.batches, bit);
       const refused = await logs.search(
         log,
@@ -151,7 +158,7 @@ test.each(["clean stop", "late crash"] as const)(
         model.batches.filter((_, i) => (i + bit) % 3 === 0),
       );
       if (!isOfEpochs) {
-        assert.deepEqual([damaged, refused, logs.factsOf(log)], [null, 0, model.facts]);
+        assert.deepEqual([impossible, damaged, refused, logs.factsOf(log)], [null, null, 0, model.facts]);
         await log.truncateTo(offset(1 + (bit % (model.end - 1))));
         await logs.repair(log, model);
       }

@@ -43,7 +43,8 @@ export async function classifyBadBatch(
   bad: BadBatch,
   { following, durable, cacheIsWhole, compactedTo }: Known,
 ): Promise<Verdict> {
-  const behind = await findBehind(buffers, bad, following, compactedTo);
+  const found = await findBehind(buffers, bad, following, compactedTo);
+  const behind = found === "in-doubt" ? null : found;
   const inUse = following?.base ?? (durable > bad.base ? durable : null);
   if (behind !== null && (inUse !== null || cacheIsWhole))
     return {
@@ -60,33 +61,40 @@ export async function classifyBadBatch(
       position: Math.max(bad.size, bad.position + PLACEHOLDER_BYTES),
       timestampMs: whole?.maxTimestamp ?? null,
     };
-  if (whole !== null && cacheIsWhole)
+  // Where there may be gaps, nothing says at which offset it ends.
+  if (whole !== null && cacheIsWhole && bad.base >= compactedTo)
     return {
       is: "damage",
       next: bad.base + whole.lastOffsetDelta + 1,
       position: bad.size,
       timestampMs: whole.maxTimestamp,
     };
-  return { is: "tail", doubtful: behind !== null || whole !== null };
+  return { is: "tail", doubtful: found !== null || whole !== null };
 }
 
-/** The first intact batch after it. The position by its own size is tried first, since its records may contain bytes of a valid batch. */
+/**
+ * The first intact batch after it. The position by its own size is preferred, since its records may contain bytes of a valid batch.
+ * @returns "in-doubt" if the only one may have a wrong offset
+ */
 async function findBehind(
   buffers: BufferPool,
   bad: BadBatch,
   following: NextSegment | null,
   compactedTo: number,
-): Promise<FoundBatch | null> {
+): Promise<FoundBatch | "in-doubt" | null> {
   const header = Buffer.alloc(HEADER_BYTES);
   const size = (await bad.file.read(bad.position, header)) < HEADER_BYTES ? 0 : sizeAt(header);
   const beside = bad.position + size;
   const search = async (from: number) =>
     from > bad.size ? null : findIntactBatch(bad.file, buffers, { from, to: bad.size, minOffset: bad.base, following });
   const next = size < HEADER_BYTES ? null : await search(beside);
-  if (next?.position !== beside) return search(bad.position + 1);
+  const first = await search(bad.position + 1);
+  if (next?.position !== beside || first === null) return first;
+  // A wrong length may lead to a later batch: then its checksum fits up to the first one.
+  if (first.position < beside && (await wholeBatchAt(bad.file, bad.position, first.position)) !== null) return first;
   // Of two batches that overlap between gaps, either may have the wrong offset.
   const [base, last] = [baseOffsetAt(header), lastOffsetAt(header)];
   const isEither =
     base >= bad.base && last >= next.header.baseOffset && last < Math.min(compactedTo, following?.base ?? Infinity);
-  return isEither ? search(beside + next.header.bytes) : next;
+  return isEither ? ((await search(beside + next.header.bytes)) ?? "in-doubt") : next;
 }
