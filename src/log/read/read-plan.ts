@@ -78,8 +78,7 @@ export function planRead(log: LogState, from: number, options: PlanOptions): Rea
   if (place !== undefined && place.base <= from && from < options.upTo) throw damagedError("the log", place);
   const plan = from >= upTo ? null : planBatches(log, from, upTo, options);
   if (plan !== null) return plan;
-  if (options.skipsEmpty === true && place !== undefined && place.base < options.upTo)
-    throw damagedError("the log", place);
+  if (place !== undefined && Math.max(from, place.base) < options.upTo) throw damagedError("the log", place);
   const empty =
     from < upTo && options.skipsEmpty === true ? planBatches(log, from, upTo, { ...options, skipsEmpty: false }) : null;
   if (empty !== null) return { ...empty, full: false, isEmpty: true };
