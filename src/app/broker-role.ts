@@ -210,7 +210,9 @@ export async function startBroker(
     clusterId: directories.clusterId ?? "",
     nodeId,
     incarnation,
-    directories: directories.online.map(({ directoryId }) => directoryId),
+    get directories() {
+      return directories.online.map(({ directoryId }) => directoryId); // of the moment of each registration
+    },
     listeners: advertised,
     nodePort: { host: inner?.host ?? "localhost", port: inner?.port ?? 0 },
     rack: config.rack,

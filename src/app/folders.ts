@@ -20,18 +20,21 @@ export function checkFolders(config: ProcessConfig): void {
       `${dataDirectory} holds the metadata of a cluster that needs no ZooKeeper: start this node without kontiki.coordination=zookeeper, or give it an empty folder with log.dirs`,
     );
   const lookAtFirst = config.dataDirectories.length > 1 ? lookIfReadable : look;
+  const voter = {
+    quorum: config.roles.controller ? quorum : null,
+    alone: config.coordinator === "raft" && isAlone(config),
+  };
   const refusal = ownershipProblem({
     node: nodeId,
     data: lookAtFirst(dataDirectory),
     metadata: (config.roles.controller ? look : lookAtFirst)(metadataDirectory),
     above: [dataDirectory, metadataDirectory].map((path) => look(pathBeside(path, ".."))),
-    quorum: config.roles.controller ? quorum : null,
-    alone: config.coordinator === "raft" && isAlone(config),
+    ...voter,
   });
   if (refusal !== null) throw new LogDirectoryRefused(refusal);
   for (const path of config.dataDirectories.slice(1)) {
     const data = lookIfReadable(path);
-    const problem = ownershipProblem({ node: nodeId, data, metadata: data, above: [], quorum: null, alone: false });
+    const problem = ownershipProblem({ node: nodeId, data, metadata: data, above: [], ...voter });
     if (problem !== null) throw new LogDirectoryRefused(problem);
   }
 }

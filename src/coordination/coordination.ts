@@ -41,6 +41,8 @@ export interface Coordination {
   alterIsr(changes: readonly IsrChange[]): Promise<readonly IsrOutcome[]>;
   /** Reports replicas of this broker whose disk is full, has failed, or is well again. The outcome shows in the metadata; controllers of older builds ignore it. */
   reportConditions(reports: readonly ConditionReport[]): Promise<void>;
+  /** False under a controller of an older build: then what the metadata says of disks may be out of date. */
+  readonly keepsConditions: boolean;
   /** A block of producer ids of this broker's own. */
   allocateProducerIds(): Promise<({ readonly ok: true } & ProducerIdBlock) | Refusal>;
   /** Topics, settings, elections. Deadline in ms; REQUEST_TIMED_OUT means: may have happened. */

@@ -73,6 +73,8 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   #closed = false;
   #next: Timer | null = null;
 
+  keepsConditions = true;
+
   /** @param quorum how the metadata quorum is administered, where there is one */
   constructor(
     readonly world: World,
@@ -307,6 +309,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     this.#isRegistered = response?.kind === "registered";
     this.membership.onRegistration(call, response, sentMs);
     if (response?.kind !== "registered") return;
+    this.keepsConditions = response.conditions === true;
     this.#lost = this.#lost.filter((one) => !lost.includes(one));
     this.#registered.notify();
     this.#hasNews = response.fenced;

@@ -289,6 +289,7 @@ export class BrokerSessions {
       };
     const answer = (epoch: bigint, fenced: boolean): ControllerResponse => ({
       kind: "registered",
+      conditions: true,
       ...(called === null ? { epoch } : {}), // else the broker has it from ZooKeeper
       fenced,
     });

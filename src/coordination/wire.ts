@@ -88,7 +88,7 @@ export type HeartbeatResponse = {
 
 export type ControllerResponse =
   /** `epoch`: of this registration, where the controller gives epochs out. */
-  | { readonly kind: "registered"; readonly epoch?: bigint; readonly fenced: boolean }
+  | { readonly kind: "registered"; readonly epoch?: bigint; readonly fenced: boolean; readonly conditions?: true }
   | HeartbeatResponse
   | { readonly kind: "alter-isr"; readonly outcomes: readonly IsrOutcome[] }
   /** Committed at `position` or before. */

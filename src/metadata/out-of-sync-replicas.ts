@@ -11,7 +11,7 @@ export interface OutOfSyncReplicas {
 
 /**
  * Partitions that this broker holds, that a live broker leads, and in whose ISR it is not. A partition without a leader is not waited for: there is nothing to catch up
- * with. A replica that a reassignment adds or removes belongs in no ISR yet, or no more, and one on a failed disk cannot come back.
+ * with. A replica that a reassignment adds or removes belongs in no ISR yet, or no more, and one whose disk is full or has failed may never come back.
  */
 export function outOfSyncReplicas(image: ClusterImage, id: NodeId): OutOfSyncReplicas {
   const leads = new Set<number>(
@@ -25,7 +25,7 @@ export function outOfSyncReplicas(image: ClusterImage, id: NodeId): OutOfSyncRep
   for (const topic of image.topics()) {
     for (const index of topic.columns.scan(id, (row) => row.holds && !row.inIsr && leads.has(row.leader), Infinity)) {
       const p = topic.existing(index);
-      if (p.adding.includes(id) || p.removing.includes(id) || conditionOf(p, id) === "offline") continue;
+      if (p.adding.includes(id) || p.removing.includes(id) || conditionOf(p, id) !== "online") continue;
       first ??= `${topic.name}-${index}`;
       count++;
     }

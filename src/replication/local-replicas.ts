@@ -129,8 +129,8 @@ export class LocalReplicas {
         (topicId, partition) => !this.nonDurable.has(keyOf(topicId, partition)),
         (log) => {
           if (slot.failure !== null) return;
-          const isDuplicate = this.#keepNewer(log);
-          if (isDuplicate || log.recovery.lostBelowDurable || log.recovery.damagedAt !== null)
+          const isDoubtful = this.#keepNewer(log) || !this.parts.directories.isKnown(log);
+          if (isDoubtful || log.recovery.lostBelowDurable || log.recovery.damagedAt !== null)
             lost.push({ topicId: log.topicId, partition: log.partition });
         },
       ),
@@ -217,6 +217,8 @@ export class LocalReplicas {
       signal: this.signal,
       onLost: () => this.parts.coordination.reportLost([{ topicId, partition: index }]),
       nowMs: () => this.world.clock.nowMs(),
+      onDisk: (work) => this.parts.directories.attend(log, work),
+      knowsConditions: () => this.parts.coordination.keepsConditions,
       traffic: this.traffic.of(topic),
     });
     this.#held.set(key, replica);

@@ -1,14 +1,17 @@
 /** The directories of `log.dirs`: which are online, where a new log goes, and an empty disk in place of a failed one (KIP-112). The last one that fails halts the broker. */
 import { assert } from "../base/assert.js";
 import { Coalesced } from "../base/coalesced.js";
+import type { Uuid } from "../base/ids.js";
 import { errorMessage } from "../base/realm.js";
 import type { Refusal } from "../coordination/admin.js";
 import { LogDirectoryRefused } from "../log/directory/folder-owner.js";
+import { readMetaProperties } from "../log/directory/meta-properties.js";
 import type { Room } from "../log/directory/room.js";
 import type { LogDirectory, PartitionLog } from "../log/partition-log.js";
 import type { ErrorName } from "../protocol/errors.js";
-import { DiskFault } from "../world/disk.js";
+import { DiskFault, isFull } from "../world/disk.js";
 import type { World } from "../world/world.js";
+import { isListed, listWith, mountProblem, NO_LIST, readList, writeList } from "./disks/directory-list.js";
 import { DirectorySlot, type SlotOptions } from "./disks/directory-slot.js";
 import { noteFailure, takeNotes } from "./disks/failure-notes.js";
 import { place } from "./disks/placement.js";
@@ -16,8 +19,8 @@ import { place } from "./disks/placement.js";
 /** A log knows its directory by the room that they share. */
 type OnDisk = Pick<PartitionLog, "room">;
 
-/** What an empty file system has. */
-const EMPTY: ReadonlySet<string> = new Set(["lost+found", ".ballast"]);
+/** Folders of a disk without logs. */
+const NO_LOGS: ReadonlySet<string> = new Set(["lost+found", "quorum"]);
 
 /** @throws LogDirectoryRefused if one is in use, or belongs to another node or cluster */
 export async function openLogDirectories(world: World, options: SlotOptions): Promise<LogDirectories> {
@@ -34,7 +37,17 @@ export class LogDirectories {
   readonly #failureListeners: ((slot: DirectorySlot) => void)[] = [];
   readonly #onlineListeners: ((directory: LogDirectory) => void)[] = [];
   readonly #measure = new Coalesced(() => this.each(({ room }) => room.measure()));
+  readonly #saveList = new Coalesced(() =>
+    this.each((directory) =>
+      directory
+        .patiently(() => writeList(directory.disk, directory.path, this.#list))
+        .catch((error: unknown) => {
+          if (!isFull(error)) throw error; // the node stops
+        }),
+    ),
+  );
   readonly #replacing = new Set<string>();
+  #list = NO_LIST;
   /** Of `attend`: each is called after a failure. */
   readonly #attending = new Set<() => void>();
 
@@ -71,7 +84,8 @@ export class LogDirectories {
   }
 
   async open(): Promise<void> {
-    for (const slot of this.#slots) await this.#open(slot);
+    await this.#checkMounts();
+    for (const slot of this.#slots) if (slot.failure === null) await this.#open(slot);
     const { clusterId, online } = this;
     const other = online.find((one) => one.clusterId !== null && one.clusterId !== clusterId);
     if (other !== undefined)
@@ -83,6 +97,22 @@ export class LogDirectories {
       throw new LogDirectoryRefused(
         `${copy.path} has the directory.id of another folder of log.dirs, so one is a copy of the other: remove one of them from log.dirs`,
       );
+  }
+
+  /** Was the log's directory in use when the broker last ran? */
+  isKnown(log: OnDisk): boolean {
+    return isListed(this.#list, this.of(log).directoryId);
+  }
+
+  /** Makes the present directories the known ones, once the controller knows what was lost. */
+  async saveList(): Promise<void> {
+    const list = listWith(
+      this.#list,
+      new Map(this.#slots.map((slot) => [slot.path, slot.online?.directoryId ?? null])),
+    );
+    if (list === NO_LIST) return;
+    this.#list = list;
+    await this.#saveList.run();
   }
 
   slotOf(log: OnDisk): DirectorySlot {
@@ -184,7 +214,9 @@ export class LogDirectories {
       return refuse("INVALID_REQUEST", `${path} has not failed, or has been replaced already`);
     this.#replacing.add(path);
     try {
-      const entry = (await this.world.disk.list(path)).find(({ name }) => !EMPTY.has(name));
+      const entry = (await this.world.disk.list(path)).find(
+        ({ name, kind }) => kind === "directory" && !NO_LOGS.has(name),
+      );
       if (entry !== undefined)
         return refuse(
           "INVALID_REQUEST",
@@ -195,6 +227,7 @@ export class LogDirectories {
       const directory = slot.online;
       if (directory === null) return refuse("KAFKA_STORAGE_ERROR", `${path} cannot be used: ${slot.failure}`);
       this.#slots[this.options.paths.indexOf(path)] = slot;
+      await this.saveList();
       this.world.logger.info({ event: "disk-replaced", path }, "log directory is online again, on an empty disk");
       for (const listener of this.#onlineListeners) listener(directory);
       return { ok: true, path };
@@ -219,6 +252,22 @@ export class LogDirectories {
       if (slot.directory !== null) this.world.own(noteFailure(this, slot), "noting the failure of a disk");
       for (const listener of this.#failureListeners) listener(slot);
     });
+  }
+
+  async #checkMounts(): Promise<void> {
+    const found = new Map<string, Uuid | null>();
+    for (const slot of this.#slots) {
+      const read = async ({ disk }: World) => {
+        const list = await readList(disk, slot.path);
+        if (list.generation > this.#list.generation) this.#list = list;
+        found.set(slot.path, (await readMetaProperties(disk, slot.path))?.directoryId ?? null);
+      };
+      await this.attend(slot, read(slot.world));
+    }
+    for (const slot of this.#slots) {
+      const problem = mountProblem(this.#list, slot.path, found);
+      if (problem !== null) slot.refuse(problem);
+    }
   }
 
   async #open(slot: DirectorySlot): Promise<void> {

@@ -96,6 +96,7 @@ export class ReplicaAssignments {
       return coordination.reportLost(missing);
     }
     this.#registered = true;
+    this.disks.begin();
     this.replicas.moveStrays(image, nodeId); // first: a topic that was deleted and created again needs their folders
     for (const topic of image.topics())
       for (let i = 0; i < topic.partitionCount; i++) this.#consider(topic.partition(i));
@@ -162,7 +163,7 @@ export class ReplicaAssignments {
   #assign(replica: Replica, partition: PartitionImage): void {
     if (partition.leaderEpoch < replica.epoch) return;
     const { nodeId } = this.parts;
-    replica.fullFollower = partition.isr.find((id) => id !== nodeId && conditionOf(partition, id) === "full") ?? null;
+    replica.markedFull = partition.isr.find((id) => id !== nodeId && conditionOf(partition, id) === "full") ?? null;
     try {
       if (partition.leader === this.parts.nodeId) this.#lead(replica, partition);
       else if (partition.leader === null) this.#goOffline(replica, partition);

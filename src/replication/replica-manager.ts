@@ -321,6 +321,7 @@ export class ReplicaManager {
     this.#proposals.close();
     this.#assignments.stop();
     for (const directory of this.directories.online) directory.stopWaiting();
+    await this.#assignments.disks.close();
     await this.moves.close();
     await this.pressure.close();
     await this.compaction.close();

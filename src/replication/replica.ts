@@ -41,6 +41,9 @@ export interface ReplicaParts {
   /** Reports to the controller that the disk has lost or corrupted a part of this log. */
   readonly onLost: () => void;
   readonly nowMs: () => number;
+  /** Awaits work on the log; null if its disk fails and the broker goes on. */
+  readonly onDisk: (work: Promise<void>) => Promise<void | null>;
+  readonly knowsConditions: () => boolean;
   readonly traffic: TopicTraffic;
 }
 
@@ -50,7 +53,7 @@ export class Replica {
 
   role: Role = { name: "offline", epoch: toEpoch(-1) };
   /** Another member of the ISR, which has no room and cannot be done without. */
-  fullFollower: NodeId | null = null;
+  markedFull: NodeId | null = null;
   /** A follower's high watermark; a leader's is in its view. */
   #mark: number;
   /** The latest that the leader sent in this leader epoch; -1 before the first. It may lie above the end of our disk. */
@@ -80,6 +83,11 @@ export class Replica {
   /** Notifies everything that waits for this replica to change: see replica-signal.ts. */
   notifyMoved(): void {
     this.parts.signal.emit(this);
+  }
+
+  /** `markedFull`, while the controller keeps that up to date. */
+  get fullFollower(): NodeId | null {
+    return this.markedFull !== null && this.parts.knowsConditions() ? this.markedFull : null;
   }
 
   get topic(): string {
@@ -161,8 +169,7 @@ export class Replica {
   async reportCorruption(at: Offset): Promise<void> {
     if (this.#reportedInEpoch === this.epoch) return;
     this.#reportedInEpoch = this.epoch;
-    await this.log.markDamaged(at);
-    this.parts.onLost();
+    if ((await this.parts.onDisk(this.log.markDamaged(at))) !== null) this.parts.onLost();
   }
 
   /** True while the log is truncated or reset. Meanwhile there are no appends and fetches, and this replica cannot become leader. */

@@ -173,6 +173,8 @@ class MemoryCoordination implements Coordination {
     return Promise.resolve(cluster.decide(decideIsr(cluster.image, this.id, changes, cluster.context)));
   }
 
+  readonly keepsConditions = true;
+
   reportConditions(reports: readonly ConditionReport[]): Promise<void> {
     const { cluster } = this;
     cluster.decide({ records: decideConditions(cluster.image, this.id, reports, cluster.context), reply: null });

@@ -48,10 +48,17 @@ test("full replicas leave the ISR while enough others remain, and a repeated rep
   expect(one.report(2, "full")).toEqual(last);
 });
 
-test("a full replica does not join the ISR; one with room does, and takes over from a full leader", () => {
+test("a full replica joins only an ISR that has too few with room", () => {
+  const one = new Partition();
+  one.report(1, "full");
+  expect(one.propose(1, 2, 3)).toEqual({ ok: false, error: "INELIGIBLE_REPLICA" });
+  one.report(2, "full");
+  expect(one.propose(1, 2, 3)).toMatchObject({ ok: true });
+});
+
+test("a replica with room that joins takes over from a full leader", () => {
   const one = new Partition();
   for (const id of [1, 2]) one.report(id, "full");
-  expect(one.propose(1, 2, 3)).toEqual({ ok: false, error: "INELIGIBLE_REPLICA" });
   one.report(1, "online");
   expect(one.propose(1, 2, 3)).toMatchObject({ ok: true });
   expect(one.report(2, "full")).toMatchObject({ leader: 1, isr: [1, 3], elr: [] });

@@ -74,6 +74,7 @@ class HandCoordination implements Coordination {
   reportLost(partitions: readonly { readonly topicId: Uuid; readonly partition: number }[]): void {
     this.lost.push(...partitions);
   }
+  readonly keepsConditions = true;
   reportConditions(): Promise<void> {
     return Promise.resolve();
   }

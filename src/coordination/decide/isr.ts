@@ -4,10 +4,10 @@ import type { IsrChange, IsrOutcome } from "../coordination.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { PartitionImage } from "../../metadata/image.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
-import { conditionOf } from "../../metadata/replica-condition.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
 import { changed, eligibleBeside, elected, topicRules, withoutMember, type TopicRules } from "./partition-change.js";
 import { finished } from "./reassign.js";
+import { mayJoin } from "./replica-conditions.js";
 
 /** A leader that is stopping, or whose disk hangs, has kept the partition as no other replica could lead. Now there is one. */
 function handedOver(image: ClusterImage, p: PartitionImage, rules: TopicRules): PartitionChange | null {
@@ -48,8 +48,9 @@ export function decideIsr(
       return p.isr.includes(id) ? sameIncarnation || brokerEpoch === -1n : sameIncarnation && isAlive(image, id);
     });
     if (!eligible) return refuse("INELIGIBLE_REPLICA");
-    if (isr.some((id) => !p.isr.includes(id) && conditionOf(p, id) !== "online")) return refuse("INELIGIBLE_REPLICA");
     const rules = topicRules(image, topic.name, context);
+    if (isr.some((id) => !p.isr.includes(id) && !mayJoin(image, p, id, rules.minIsr(p))))
+      return refuse("INELIGIBLE_REPLICA");
     const ordered = p.replicas.filter((id) => isr.includes(id));
     const row = changed(p, {
       isr: ordered,

@@ -18,7 +18,17 @@ export function mustLeave(image: ClusterImage, p: PartitionImage, id: NodeId, mi
   const condition = conditionOf(p, id);
   if (condition === "online" || !p.isr.includes(id)) return false;
   if (condition === "offline") return p.isr.length > 1 || p.leader === id;
-  return p.isr.filter((other) => conditionOf(p, other) === "online" && isAlive(image, other)).length >= minIsr();
+  return hasEnoughWithRoom(image, p, minIsr());
+}
+
+/** A full replica joins an ISR that it would not have to leave. */
+export function mayJoin(image: ClusterImage, p: PartitionImage, id: NodeId, minIsr: number): boolean {
+  const condition = conditionOf(p, id);
+  return condition === "online" || (condition === "full" && !hasEnoughWithRoom(image, p, minIsr));
+}
+
+function hasEnoughWithRoom(image: ClusterImage, p: PartitionImage, minIsr: number): boolean {
+  return p.isr.filter((id) => conditionOf(p, id) === "online" && isAlive(image, id)).length >= minIsr;
 }
 
 export function decideConditions(

@@ -18,9 +18,10 @@ const WRITE_BYTES = 256 * 1024;
 const UNSYNCED_MAX_BYTES = 16 * 1024 * 1024;
 const POSITION_MAX = 0x7fffffff;
 
-/** A pass may use the reserve, since it makes room, and how much it needs is known only afterwards. @throws PassEnded */
-export function checkRoom({ level }: Room): void {
-  if (level === "none") throw new PassEnded("full", "not enough disk space for a new segment beside the old ones");
+/** A pass may use half of the reserve, since it makes room, and how much it needs is known only afterwards. The rest is for internal topics. @throws PassEnded */
+export function checkRoom({ level, freeBytes, reserveBytes }: Room): void {
+  if (level === "none" || freeBytes < reserveBytes / 2)
+    throw new PassEnded("full", "not enough disk space for a new segment beside the old ones");
 }
 
 export class CleanedSegment {

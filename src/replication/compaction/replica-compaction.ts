@@ -7,6 +7,7 @@
  */
 import type { CompactionLimits, CompactionBacklog } from "../../log/compact/log-compaction.js";
 import type { PassReport } from "../../log/compact/pass-outcome.js";
+import type { RoomLevel } from "../../log/directory/room.js";
 import { LogError } from "../../log/partition-log.js";
 import { expiryOf } from "../../world/expiry.js";
 import type { World } from "../../world/world.js";
@@ -49,7 +50,7 @@ export class ReplicaCompaction {
   lastEndedMs: number;
   readonly #rate = new IoRate();
   readonly #later: DeferredTask;
-  readonly #failed = new Map<string, { readonly atMs: number; readonly why: string }>();
+  readonly #failed = new Map<string, { readonly atMs: number; readonly why: string; readonly level: RoomLevel }>();
   #closed = false;
 
   constructor(
@@ -110,7 +111,9 @@ export class ReplicaCompaction {
     for (const replica of this.held()) {
       const { key, rules, busy, role, log } = replica;
       if (!rules.log.cleanupCompact || busy || role.name === "offline" || seen.has(key)) continue;
-      if (nowMs - (this.#failed.get(key)?.atMs ?? -Infinity) < RETRY_MS) continue;
+      const failed = this.#failed.get(key);
+      const hasRoomNow = failed !== undefined && failed.level !== "ample" && log.room.level === "ample";
+      if (nowMs - (failed?.atMs ?? -Infinity) < RETRY_MS && !hasRoomNow) continue;
       const dirt = log.compaction.backlog(this.#limits(replica, 0));
       if (dirt !== null) yield { replica, dirt, leastRatio: rules.log.minCleanableDirtyRatio };
     }
@@ -129,6 +132,7 @@ export class ReplicaCompaction {
       keysMaxBytes: this.parts.settings.number("log.cleaner.dedupe.buffer.size"),
       pace: (bytes) => this.#pace(bytes),
     });
+    const { level } = replica.log.room; // without the pass's own files
     const report = await this.parts.directories.attend(replica.log, pass);
     if (report === null) return false;
     const { topic, partition, key } = replica;
@@ -138,7 +142,7 @@ export class ReplicaCompaction {
     this.#logPass(replica, report, tookMs);
     if (report.ended === null || report.ended.reason === "changed" || report.ended.reason === "stopped")
       this.#failed.delete(key);
-    else this.#failed.set(key, { atMs: this.lastEndedMs, why: report.ended.detail });
+    else this.#failed.set(key, { atMs: this.lastEndedMs, why: report.ended.detail, level });
     return report.ended === null && report.indexedTo > report.indexedFrom;
   }
 

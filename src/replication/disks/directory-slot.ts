@@ -1,5 +1,6 @@
 /** One entry of `log.dirs` with the disk that is in it: open, or offline. A disk that replaces it gets a new slot. */
 import type { NodeId } from "../../base/ids.js";
+import { LogDirectoryRefused } from "../../log/directory/folder-owner.js";
 import { openLogDirectory } from "../../log/directory/log-directory.js";
 import type { Reserve } from "../../log/directory/room.js";
 import type { LogDirectory } from "../../log/partition-log.js";
@@ -53,6 +54,11 @@ export class DirectorySlot {
     const directory = await openLogDirectory(this.world, { ...this.options, path: this.path });
     this.highWatermarks = await directory.readHighWatermarks();
     this.directory = directory;
+  }
+
+  /** Takes it offline before it is opened. */
+  refuse(why: string): void {
+    this.#guard?.fail(new LogDirectoryRefused(why));
   }
 
   /** Is this error the failure of the disk, or a consequence of it? The slot is offline then, and the broker goes on. */

@@ -29,9 +29,11 @@ export function nextStep(
   self: NodeId,
   brokerEpoch: bigint | null,
 ): OfflineStep {
-  const isGivenUp = p.replicas.length === 1 && waitsForEnds(p); // then any disk will do
+  const isGivenUp = p.replicas.length === 1 && waitsForEnds(p) && p.lastKnownElr.length === 0; // then any disk will do
   if (brokerEpoch === null || (one.replacement === null && !isGivenUp)) return "wait";
   if (one.reportedIn === null)
-    return (p.leader !== null && p.leader !== self) || waitsForEnds(p) ? "report-lost" : "wait";
+    return (p.leader !== null && p.leader !== self) || isGivenUp || (waitsForEnds(p) && p.replicas.length > 1)
+      ? "report-lost"
+      : "wait";
   return brokerEpoch === one.reportedIn || p.isr.includes(self) || p.elr.includes(self) ? "wait" : "create";
 }

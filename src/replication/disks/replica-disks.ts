@@ -39,6 +39,7 @@ export class ReplicaDisks {
   readonly #offline = new Map<string, OfflineReplica>();
   /** Replicas that had no room when that was last looked at. */
   readonly #full = new WeakSet<Replica>();
+  #saving: Promise<void> | null = null;
   readonly #lost: TopicIdPartition[] = [];
 
   constructor(
@@ -67,6 +68,16 @@ export class ReplicaDisks {
     const paths = this.parts.directories.slots.filter(({ failure }) => failure !== null).map(({ path }) => path);
     if (paths.length > 0 && !this.isOffline(which.topicId, which.partition)) this.#add(which, paths);
     return paths.length > 0;
+  }
+
+  /** The broker has registered, with all that it had lost. */
+  begin(): void {
+    this.#saving = this.parts.directories.saveList();
+    this.world.own(this.#saving, "listing the log directories");
+  }
+
+  async close(): Promise<void> {
+    await this.#saving;
   }
 
   /** It is no longer assigned to this broker. */

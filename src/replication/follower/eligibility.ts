@@ -12,10 +12,9 @@ export function isElectable({ image }: Coordination, self: NodeId, { topicId, pa
   return known?.isr.includes(self) === true || known?.elr.includes(self) === true;
 }
 
-/** Does it append what it fetches? Without room only while it is in the ISR, where producers wait for it: the controller takes it out soon. */
-export function takesRecords({ image }: Coordination, self: NodeId, log: PartitionLog): boolean {
-  if (hasRoom(log)) return true;
-  return hasReserve(log) && image.topicById(log.topicId)?.partition(log.partition)?.isr.includes(self) === true;
+/** Does it append what it fetches? Without room only in the ISR, where producers wait for it, or in the ELR: it is needed then, and lacks little. */
+export function takesRecords(coordination: Coordination, self: NodeId, log: PartitionLog): boolean {
+  return hasRoom(log) || (hasReserve(log) && isElectable(coordination, self, log));
 }
 
 /** The partition's latest leader epoch. Infinity until the metadata includes our registration: only then does it include every epoch in which an earlier process on this broker has led. */

@@ -8,7 +8,7 @@
 import { boundedDelayMs } from "../../base/bounded-delay.js";
 import { epoch as toEpoch, type NodeId } from "../../base/ids.js";
 import type { Coordination, IsrChange, IsrOutcome } from "../../coordination/coordination.js";
-import { conditionOf } from "../../metadata/replica-condition.js";
+import { mayJoin } from "../../coordination/decide/replica-conditions.js";
 import type { Timer } from "../../world/clock.js";
 import type { World } from "../../world/world.js";
 import { lagDeadlineMs, onProposalRefused, propose, settleIsr, wantedIsr, type LeaderView } from "./leader-view.js";
@@ -116,9 +116,10 @@ export class IsrProposals {
   #wanted(replica: Replica): readonly NodeId[] | null {
     if (replica.role.name !== "leader") return null;
     const { image } = this.coordination;
-    const isOnline = (id: NodeId) => {
+    const { minIsr } = replica.role.view;
+    const hasDisk = (id: NodeId) => {
       const p = image.topicById(replica.topicId)?.partition(replica.partition) ?? null;
-      return p === null || conditionOf(p, id) === "online";
+      return p === null || !this.coordination.keepsConditions || mayJoin(image, p, id, minIsr);
     };
     return wantedIsr(replica.role.view, {
       nowMs: this.world.clock.nowMs(),
@@ -127,7 +128,7 @@ export class IsrProposals {
       leaderEnd: replica.log.writtenEnd,
       eligible: (id) => {
         const broker = image.broker(id);
-        return broker === null || broker.fenced || broker.stopping || !isOnline(id) ? null : broker.epoch;
+        return broker === null || broker.fenced || broker.stopping || !hasDisk(id) ? null : broker.epoch;
       },
     });
   }

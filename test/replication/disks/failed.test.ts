@@ -1,6 +1,6 @@
 /** One disk of a broker fails, and is repaired or replaced. */
 import { afterEach, expect, test } from "vitest";
-import { nodeId } from "../../../src/base/ids.js";
+import { nodeId, offset } from "../../../src/base/ids.js";
 import { DiskCluster } from "./stage.js";
 
 let stage: DiskCluster;
@@ -112,6 +112,61 @@ test("the other disk keeps a note of the failure, so that the next start writes 
   stage.volume(2, "/b").failed = false;
   await stage.restart(2);
   expect(await notes()).toEqual([]);
+});
+
+test("a disk that is not mounted at a start is offline, and its partitions do not begin anew", async () => {
+  stage = await DiskCluster.make(1);
+  await stage.create("t", 4, 1);
+  await stage.write();
+  const onB = stage.held(1, "/b");
+  let mount = (): void => undefined;
+  await stage.restart(1, () => (mount = stage.unmount(1, "/b")));
+  await stage.until("they are offline", () => stage.withCondition(1, "offline").length === onB.length);
+  expect((await stage.replicas(1).describeDirectories())[1]?.failure).toContain("may not be mounted");
+  await stage.restart(1, mount);
+  await stage.inSync();
+  await stage.expectAllRecords();
+});
+
+test("a disk that was replaced is not taken for its successor", async () => {
+  const lost = await failed();
+  const old = stage.volume(2, "/b");
+  const mountOld = stage.unmount(2, "/b");
+  await stage.replicas(2).replaceDirectory("/b");
+  await stage.inSync();
+  await stage.write();
+  for (const id of [1, 2, 3]) stage.down(id);
+  old.failed = false;
+  mountOld();
+  for (const id of [2, 1]) stage.cluster.node(id).start();
+  await stage.sim.sleep(15_000);
+  stage.cluster.node(3).start();
+  await stage.until("it is ready", () => stage.isReady(3));
+  await stage.expectAllRecords();
+  expect(stage.withCondition(2, "offline")).toEqual(lost);
+});
+
+test("starts without one disk and then without the other give up no partition", async () => {
+  stage = await DiskCluster.make(1);
+  await stage.create("t", 4, 1);
+  await stage.write();
+  for (const away of ["/a", "/b", null]) {
+    await stage.restart(1, () => ["/a", "/b"].map((path) => (stage.volume(1, path).failed = path === away)));
+    await stage.sim.sleep(3_000);
+  }
+  await stage.inSync();
+  await stage.expectAllRecords();
+});
+
+test("damage that cannot be marked, since its disk has failed, does not end the broker", async () => {
+  stage = await DiskCluster.make(3);
+  await stage.create("t", 6, 3);
+  await stage.write();
+  const [partition] = stage.held(2, "/b");
+  const replica = [...stage.replicas(2).held].find((one) => one.partition === partition);
+  stage.volume(2, "/b").failed = true;
+  await replica?.reportCorruption(offset(0));
+  await stage.until("they are offline", () => stage.withCondition(2, "offline").length === 3);
 });
 
 test("the last disk that fails ends the node", async () => {

@@ -63,6 +63,8 @@ test("when all are full, leaders stay where they are, records can be read, and p
   await start();
   await leave(LITTLE, 1, 2, 3);
   await stage.until("all are full", () => [1, 2, 3].every((id) => stage.withCondition(id, "full").length === 6));
+  await stage.inSync();
+  await stage.sim.sleep(100);
   const settled = stage.partitions();
   await stage.sim.sleep(5_000);
   expect(stage.partitions()).toEqual(settled);
@@ -79,6 +81,16 @@ test("when all are full, leaders stay where they are, records can be read, and p
   await stage.expectAllRecords();
 });
 
+test("full replicas come back into the ISR after a crash of all, so that everything can be read", async () => {
+  await start();
+  await leave(LITTLE, 1, 2, 3);
+  await stage.sim.sleep(1_000);
+  for (const id of [1, 2, 3]) stage.kill(id);
+  await stage.sim.sleep(10_000);
+  await stage.inSync();
+  await stage.expectAllRecords();
+});
+
 test("a leader with room refuses records while a follower that it needs has none", async () => {
   await start();
   const leader = stage.leaderOf("t", 0);
@@ -89,12 +101,19 @@ test("a leader with room refuses records while a follower that it needs has none
   const needed = stage.partitions()[0]?.isr.find((id) => id !== leader) ?? -1;
   const message = expect.stringContaining(`the disk of broker ${needed} is full`) as string;
   expect(await refusal()).toMatchObject({ error: "KAFKA_STORAGE_ERROR", message });
+});
 
-  stage.down(needed);
+test("too few replicas are explained by the failed disks of the others", async () => {
+  await start();
+  const leader = stage.leaderOf("t", 0);
+  for (const id of [1, 2, 3].filter((one) => one !== leader)) {
+    stage.volume(id, stage.held(id, "/a").includes(0) ? "/a" : "/b").failed = true;
+    await stage.replicas(id).describeDirectories();
+  }
   await stage.until("the leader is alone", () => stage.partitions()[0]?.isr.length === 1);
   await stage.sim.sleep(100);
   expect(await refusal()).toMatchObject({
     error: "NOT_ENOUGH_REPLICAS",
-    message: expect.stringMatching(/min.insync.replicas is 2: the disk of broker \d is full/) as string,
+    message: expect.stringMatching(/min.insync.replicas is 2: a disk of broker \d has failed/) as string,
   });
 });

@@ -89,10 +89,21 @@ export class DiskCluster extends LiveCluster {
     );
   }
 
-  async restart(id: number): Promise<void> {
+  /** Takes a node's disk out, and leaves an empty folder. @returns what puts it back */
+  unmount(id: number, path: string): () => void {
+    const { tree } = this.cluster.node(id).machine.disk;
+    const { entries } = tree.root;
+    const old = entries.get(path.slice(1));
+    tree.mount(path, DISK_BYTES);
+    return () => void entries.set(path.slice(1), old as never);
+  }
+
+  /** @param meanwhile runs while it is stopped */
+  async restart(id: number, meanwhile: () => unknown = () => undefined): Promise<void> {
     const node = this.cluster.node(id);
     node.stop();
     await this.until("it has stopped", () => !node.isUp);
+    meanwhile();
     node.start();
     await this.until("it is ready", () => this.isReady(id));
   }
