@@ -18,8 +18,9 @@ export interface DrawnDisks {
   clients(topics: readonly TopicPlan[]): readonly ClientPlan[];
 }
 
-const FILLED = 0;
-const SEVERAL_FOLDERS = 0;
+/** Shares of the seeds of a swarm. */
+const FILLED = 0.1;
+const SEVERAL_FOLDERS = 0.1;
 const ALONE = 0.3;
 const BALLAST_BYTES = 32 * 1024;
 const LAYOUTS: readonly string[] = [`${DATA},/disk2`, "/disk1,/disk2", `${DATA},/disk2,/disk3`];
