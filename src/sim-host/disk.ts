@@ -120,7 +120,7 @@ export class SimDisk implements Disk {
       if (path === null || folder?.kind !== "directory") throw new DiskFault("missing", name, "no such folder");
       const outcome = machine.syncOutcome(folder.volume);
       if (outcome === "fail") {
-        machine.observer?.syncFailed(machine, path, this.life);
+        machine.syncFailed(this.life, folder.volume, path);
         throw new DiskFault("failed", path, "input/output error");
       }
       if (outcome === "ok") {
@@ -257,7 +257,7 @@ class SimFile implements DiskFile {
       }
       this.content.failSync(snapshot);
       if (outcome !== "fail") return;
-      this.machine.observer?.syncFailed(this.machine, this.path, this.life);
+      this.machine.syncFailed(this.life, this.content.volume, this.path);
       throw new DiskFault("failed", this.path, "input/output error");
     });
   }

@@ -160,6 +160,11 @@ export class MachineDisk {
     return syncs === "lie" ? "lie" : "fail";
   }
 
+  /** A sync that outlives its volume says nothing about the one in its place. */
+  syncFailed(life: Life, volume: Volume, path: string): void {
+    if (this.volume(path) === volume) this.observer?.syncFailed(this, path, life);
+  }
+
   named(path: string): void {
     this.observer?.named(this, path);
     for (const listener of this.onNamed) listener(path);
