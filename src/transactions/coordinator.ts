@@ -12,7 +12,7 @@ import { CoordinatorRuntime, type Outcome, type Unavailable } from "../shards/ru
 import { within } from "../world/within.js";
 import type { World } from "../world/world.js";
 import { begin } from "./begin.js";
-import { CommitHolds, HOLD_MAX_MS } from "./commit-holds.js";
+import { CommitHolds, HOLD_MAX_MS, unmarkedAfter } from "./commit-holds.js";
 import { describeTransaction, matches } from "./describe.js";
 import { abortOpen, end, isOverdue } from "./end.js";
 import { Housekeeping } from "./housekeeping.js";
@@ -263,17 +263,17 @@ export class TransactionCoordinator {
     return listed;
   }
 
-  /** Whether all transactions that are decided by now have their markers within that time. */
-  async whenMarked(withinMs: number): Promise<boolean> {
+  /** Waits until all commits that are decided by now have their markers. @returns null if they have, else what is in the way */
+  async whenMarked(withinMs: number): Promise<string | null> {
     const before = this.#runtime.contexts();
-    if (before.some(({ loaded }) => !loaded)) return false;
+    if (before.some(({ loaded }) => !loaded)) return "a transaction coordinator is loading";
     for (const { shard } of before) shard.log.flush();
-    const marked = before.flatMap(({ shard }) => [...shard.ending].map((id) => shard.whenEnded(id)));
-    if ((await within(this.#world.clock, Math.min(withinMs, HOLD_MAX_MS), Promise.all(marked), null)) === null)
-      return false;
+    const shards = before.map(({ shard }) => shard);
+    const unmarked = await unmarkedAfter(this.#world.clock, Math.min(withinMs, HOLD_MAX_MS), shards);
+    if (unmarked !== null) return unmarked;
     const errors = await Promise.all(before.map((context) => this.#runtime.confirm(context)));
-    const after = this.#runtime.contexts();
-    return errors.every((error) => error === null) && after.every((context) => before.includes(context));
+    const isSame = this.#runtime.contexts().every((context) => before.includes(context));
+    return isSame && errors.every((error) => error === null) ? null : "a transaction coordinator has moved";
   }
 
   /** The partitions that are led here; the epoch is -1 while one is loading. */

@@ -1,8 +1,8 @@
 /**
  * ExportCredentials and ImportCredentials, version 0, APIs of ours: the SCRAM credentials as they are stored, so that passwords work after a restore.
  *
- * They do not let anybody log in, but passwords can be guessed against them. So the export needs ALTER and DESCRIBE_CONFIGS on the cluster, and where no authorizer can
- * grant those, a client that has logged in. The import needs ALTER on the cluster, like AlterUserScramCredentials.
+ * They do not let anybody log in, but passwords can be guessed against them. So the export needs ALTER and DESCRIBE_CONFIGS on the cluster, and, whatever the
+ * authorizer grants, a client that has logged in. The import needs ALTER on the cluster, like AlterUserScramCredentials.
  */
 import { groupBy } from "../../base/group-by.js";
 import { errorFields } from "../../protocol/errors.js";
@@ -21,7 +21,7 @@ const NO_LOGIN = errorFields({
   message: "credentials are only given to a client that has logged in",
 });
 
-export const exportCredentials = handler("ExportCredentials", ({ coordination, authorizer }, _, context) => {
+export const exportCredentials = handler("ExportCredentials", ({ coordination }, _, context) => {
   if (!context.may("alter", "cluster") || !context.may("describe-configs", "cluster")) return { body: CLUSTER_DENIED };
   const { image } = coordination;
   const credentials = image.configured("user").flatMap((user) =>
@@ -30,7 +30,7 @@ export const exportCredentials = handler("ExportCredentials", ({ coordination, a
       return credential === undefined ? [] : [{ user, mechanism, credential }];
     }),
   );
-  const isStranger = authorizer.rules === undefined && context.connection.principal === ANONYMOUS;
+  const isStranger = context.connection.principal === ANONYMOUS;
   return { body: isStranger && credentials.length > 0 ? NO_LOGIN : { credentials } };
 });
 

@@ -1,6 +1,6 @@
 /**
  * HoldCommits, version 0, an API of ours: transactions that are coordinated here wait with their commit, until the hold is ended, expires, or its connection closes. The
- * response comes once those that were decided before have all their markers.
+ * response comes once those that were decided before have all their markers. With a negative time it only waits for that, and holds nothing.
  *
  * Needs CLUSTER_ACTION or ALTER on the cluster, like WriteTxnMarkers.
  */
@@ -15,13 +15,17 @@ export const holdCommits = handler("HoldCommits", async ({ transactions, coordin
   if (!context.could("cluster-action", "cluster") && !context.may("alter", "cluster")) return { body: CLUSTER_DENIED };
   const { connection } = context;
   const { holds } = transactions;
-  if (forMs <= 0) {
+  if (forMs < 0) {
+    const obstacle = await transactions.whenMarked(-forMs);
+    if (obstacle !== null) return late(obstacle);
+  } else if (forMs === 0) {
     if (!holds.end(connection)) return late("the hold has expired");
   } else {
     if (!holds.begin(connection, forMs, (end) => connection.onClose(end))) return late("too many holds at once");
-    if (!(await transactions.whenMarked(forMs))) {
+    const obstacle = await transactions.whenMarked(forMs);
+    if (obstacle !== null) {
       holds.end(connection);
-      return late("a coordinator is loading, or cannot write the markers of a transaction");
+      return late(obstacle);
     }
   }
   const partitionCount = coordination.image.topic(TRANSACTIONS_TOPIC)?.partitionCount ?? 0;

@@ -14,6 +14,7 @@ import { withClusterClient } from "../client/cluster-client.js";
 import { CliError, type KafkaClient } from "../client/kafka-client.js";
 import { retryFor } from "../client/retry.js";
 import { Side } from "../copy/side.js";
+import { timeText } from "../options.js";
 import { someNames } from "../output/sizes.js";
 import { partitionKey, type TopicPartition } from "../topic-partition.js";
 import { VERSION } from "../version.js";
@@ -39,15 +40,17 @@ import {
   type StoredTopic,
   sum,
 } from "./manifest.js";
-import { CLUSTER_PARTS, type Part } from "./parts.js";
+import { CLUSTER_PARTS, type Part, PARTS } from "./parts.js";
 import { partitionsOf, type Point, type Scope, survey, type Survey, takePoint, within } from "./point.js";
 import { backupResult } from "./report.js";
-import { whileRunning } from "./running.js";
+import { type Running, whileRunning } from "./running.js";
 import type { Store } from "./store/store.js";
 
 const CHUNK_BYTES = 16 * 1024 * 1024;
 const POINTS_MAX = 5;
 const PRUNE_POLL_MS = 2_000;
+/** Backups are ordered by their times. A backup waits so long at most for that of the newest, from a clock that is ahead. */
+const AHEAD_MAX_MS = 60_000;
 /** A compacted log is read anew once its files have twice its size, and so many chunks more. */
 const SLACK_CHUNKS = 4;
 
@@ -85,16 +88,28 @@ export async function backup(client: KafkaClient, store: Store, options: BackupO
         for (const chunk of log.chunks)
           if (there.get(chunkKey(log, chunk)) !== chunk.bytes)
             throw new CliError(`${chunkKey(log, chunk)} was removed during the backup: run it again`);
-      await store.put(manifestKey(manifest.header.id), encodeManifest(manifest));
-      const named = (holds: (one: LogBackup) => boolean) =>
-        someNames(logs.filter(holds).map((one) => partitionKey(one.place)));
-      const [truncated, outrun] = [named((one) => one.isTruncated), named((one) => one.isOutrun)];
-      if (truncated !== "") line.warn(`${truncated} lost records that were backed up: only earlier backups have them`);
+      await publish(store, manifest, running);
+      const outrun = namesOf(logs.filter((one) => one.isOutrun));
       if (outrun !== "") line.warn(`records of ${outrun} were deleted before any backup had read them`);
       return backupResult(manifest, job, point.heldMs);
     });
   } finally {
     side.close();
+  }
+}
+
+const namesOf = (logs: readonly LogBackup[]) => someNames(logs.map((one) => partitionKey(one.place)));
+
+/** A prune that has taken this process for dead may remove files that the manifest names. */
+async function publish(store: Store, manifest: Manifest, running: Running): Promise<void> {
+  const [key, bytes] = [manifestKey(manifest.header.id), encodeManifest(manifest)];
+  running.check();
+  await store.put(key, bytes);
+  try {
+    running.check();
+  } catch (error) {
+    await store.remove(key).catch(() => undefined); // a writer may lack the right to delete
+    throw error;
   }
 }
 
@@ -147,11 +162,13 @@ class Backup {
       if (hidden.length > 0) pace.line.warn(`the cluster does not show ${someNames(hidden)}: not in the backup`);
       const topics = described.filter(({ id }) => !this.#gone.has(id));
       const deleted = point.topics.filter(({ id }) => !topics.some((one) => one.id === id)).map(({ name }) => name);
+      const logs = topics.flatMap((topic) => this.#logsOf(topic));
+      const truncated = namesOf(logs.filter((one) => one.isTruncated));
       const warnings = [
+        ...(truncated === "" ? [] : [`${truncated} lost records that were backed up: only earlier backups have them`]),
         ...(gaps.length === 0 ? [] : [`compaction went past the point in ${someNames(gaps)}: keys may be missing`]),
         ...(deleted.length === 0 ? [] : [`deleted during the backup, and not in it: ${someNames(deleted)}`]),
       ];
-      const logs = topics.flatMap((topic) => this.#logsOf(topic));
       return {
         manifest: this.#manifest(point, { topics, cluster, logs: logs.map((one) => one.stored) }, warnings),
         point,
@@ -162,6 +179,7 @@ class Backup {
 
   #manifest(point: Point, parts: Pick<Manifest, "topics" | "cluster" | "logs">, warnings: readonly string[]): Manifest {
     const { side } = this.job;
+    const possible: readonly Part[] = this.#scope.topics === null ? PARTS : ["groups"];
     const header = {
       format: FORMAT,
       id: idFor(point.pointMs, toHex(side.first.reach.random.bytes(2))),
@@ -169,6 +187,7 @@ class Backup {
       clusterId: side.clusterId,
       version: VERSION,
       scope: this.#scope.topics,
+      without: possible.filter((part) => this.options.without?.includes(part)),
       topics: parts.topics.filter(({ name }) => name !== OFFSETS_TOPIC).map(({ name, id }) => ({ name, id })),
       bytes: sum(parts.logs, bytesOf),
       warnings,
@@ -190,6 +209,12 @@ class Backup {
       throw new CliError(
         `the cluster has no topics, and backup ${newest.id} has ${counted(newest.topics.length, "topic")}: restore it first, or use another folder or prefix`,
       );
+    const aheadMs = (newest?.pointMs ?? 0) - pace.clock.wallMs();
+    if (newest !== undefined && aheadMs > AHEAD_MAX_MS)
+      throw new CliError(
+        `backup ${newest.id} is dated ${timeText(newest.pointMs)}, in the future, and would count as newer than this one: correct this machine's clock, or if it is right, delete ${manifestKey(newest.id)} in ${store.location}`,
+      );
+    if (aheadMs > 0) await pace.during(pace.clock.sleep(aheadMs + 1), "waiting for the time of the last backup");
     if (this.options.full === true) return;
     const latest = new Set([...groupBy(headers, scopeOf).values()].map((series) => series.at(-1)));
     for (const { id, pointMs } of headers.filter((one) => latest.has(one))) {

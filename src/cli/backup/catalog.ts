@@ -63,17 +63,21 @@ export async function storedFiles(store: Store): Promise<Map<string, number>> {
   return new Map((await store.list(DATA)).map(({ key, bytes }) => [key, bytes]));
 }
 
-/** Backups of other topics are another series. */
-export const scopeOf = ({ scope }: Header): string => scope?.join(",") ?? "";
+/** Backups of other topics or parts are another series. */
+export const scopeOf = ({ scope, without }: Header): string => JSON.stringify([scope, without]);
 
 export async function listBackups(store: Store): Promise<CommandResult> {
   const { headers, damaged } = await readCatalog(store);
-  const rows = headers.map(({ id, pointMs, topics, bytes, scope, warnings }) => [
+  const rows = headers.map(({ id, pointMs, topics, bytes, scope, without, warnings }) => [
     id,
     timeText(pointMs),
     topics.length,
     { figure: sizeText(bytes) },
-    [...(scope === null ? [] : [`only ${someNames(scope, 3)}`]), ...warnings].join("; "),
+    [
+      ...(scope === null ? [] : [`only ${someNames(scope, 3)}`]),
+      ...(without.length === 0 ? [] : [`without ${without.join(", ")}`]),
+      ...warnings,
+    ].join("; "),
   ]);
   const all = [...rows, ...damaged.map((id) => [id, "-", "-", "-", "its manifest is damaged"])];
   const text = table(["BACKUP", "CONSISTENT AT", "TOPICS", "SIZE", "NOTES"], all);

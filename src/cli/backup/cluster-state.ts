@@ -45,6 +45,10 @@ async function credentialsOf(client: KafkaClient): Promise<NonNullable<StoredClu
   if (answer === null) throw new Retriable("a broker has closed the connection");
   if (answer.errorCode === 0) return answer.credentials;
   const isDenied = errorName(answer.errorCode) === "CLUSTER_AUTHORIZATION_FAILED";
-  const advice = isDenied ? allowedBy("--cluster --operation alter --operation describe-configs") : "";
+  const remedy =
+    answer.errorMessage?.includes("logged in") === true
+      ? "; log in with --command-config, at a listener with SASL or client certificates"
+      : allowedBy("--cluster --operation alter --operation describe-configs");
+  const advice = isDenied ? remedy : "";
   throw new CliError(`${refusalOf("cannot read the users", answer).message}${advice}; --without users leaves them out`);
 }

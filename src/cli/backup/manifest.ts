@@ -11,7 +11,10 @@ import type { Acl } from "../../security/acl/acl.js";
 import type { Committed } from "../copy/groups.js";
 import type { SourceSetting } from "../copy/settings.js";
 import { CliError } from "../errors.js";
+import { sizeText } from "../output/sizes.js";
 import type { TopicPartition } from "../topic-partition.js";
+import type { Part } from "./parts.js";
+import { GET_MAX_BYTES } from "./store/store.js";
 
 export const FORMAT = 1;
 export const [MANIFESTS, DATA] = ["backups/", "data/"];
@@ -30,6 +33,8 @@ export interface Header {
   readonly version: string;
   /** The topics that were asked for; null: all. */
   readonly scope: readonly string[] | null;
+  /** The parts that --without has left out. */
+  readonly without: readonly Part[];
   readonly topics: readonly { readonly name: string; readonly id: Uuid }[];
   readonly bytes: number;
   /** What falls short. */
@@ -120,7 +125,11 @@ export const isCompacted = (topic: StoredTopic): boolean => settingOf(topic, "cl
 export const NEWLINE = 10;
 const lineOf = (value: object) => Buffer.from(`${JSON.stringify(value)}\n`);
 
-export function encodeManifest({ header, cluster, topics, logs, groups }: Manifest): Uint8Array {
+/** @throws CliError if it is too large to be read back */
+export function encodeManifest(
+  { header, cluster, topics, logs, groups }: Manifest,
+  maxBytes = GET_MAX_BYTES,
+): Uint8Array {
   const lines: readonly Line[] = [
     { cluster },
     ...topics.map((topic) => ({ topic })),
@@ -128,7 +137,12 @@ export function encodeManifest({ header, cluster, topics, logs, groups }: Manife
     ...groups.map((group) => ({ group })),
   ];
   const body = Buffer.concat([header, ...lines].map(lineOf));
-  return Buffer.concat([body, lineOf({ sha256: sha256(body) })]);
+  const last = lineOf({ sha256: sha256(body) });
+  if (body.length + last.length > maxBytes)
+    throw new CliError(
+      `no backup was made: its manifest would have more than ${sizeText(maxBytes)}; --full merges small files, and --topic backs up fewer at a time`,
+    );
+  return Buffer.concat([body, last]);
 }
 
 /** Only `decodeManifest` verifies it. @throws Damaged, and CliError for a newer format */
@@ -141,7 +155,8 @@ export function decodeHeader(id: string, bytes: Uint8Array): Header {
   }
   if ((header?.format ?? 0) > FORMAT)
     throw new CliError(`backup ${id} has format ${header?.format}, which needs Kontiki ${header?.version} or later`);
-  if (header?.format !== FORMAT || header.id !== id || !Array.isArray(header.topics) || header.scope === undefined)
+  const hasLists = [header?.topics, header?.without, header?.warnings].every(Array.isArray);
+  if (header?.format !== FORMAT || header.id !== id || !hasLists || header.scope === undefined)
     throw new Damaged(`${manifestKey(id)} does not begin with its header`);
   return header as Header;
 }

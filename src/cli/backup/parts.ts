@@ -3,3 +3,21 @@ export const CLUSTER_PARTS = ["users", "acls", "quotas", "settings"] as const;
 export const PARTS = ["topics", "groups", ...CLUSTER_PARTS] as const;
 export type Part = (typeof PARTS)[number];
 export type ClusterPart = (typeof CLUSTER_PARTS)[number];
+
+export interface WantedParts {
+  /** Null: all. */
+  readonly topics: readonly string[] | null;
+  /** The new name of the one topic. */
+  readonly as?: string | undefined;
+  readonly with?: readonly Part[] | undefined;
+  readonly without?: readonly Part[] | undefined;
+  /** Deletes topics that are in the way. */
+  readonly replace?: boolean | undefined;
+}
+
+/** Whether a restore brings a part, as far as its options say. */
+export function isWanted(part: Part, options: WantedParts): boolean {
+  if (options.without?.includes(part) === true) return false;
+  if (part === "topics" || options.with?.includes(part) === true) return true;
+  return part === "groups" ? options.as === undefined : options.topics === null && options.replace !== true;
+}

@@ -63,8 +63,9 @@ export function takePoint(side: Side, scope: Scope): Promise<Point> {
     const { brokers } = side;
     await Promise.all(brokers.map((broker) => checkBuild(side, broker)));
     const holders = await Promise.all(brokers.map((id) => side.atBroker(id, (one) => Promise.resolve(one), HOLD_LANE)));
-    const beganMs = clock.nowMs();
     try {
+      await hold(holders, -HOLD_MS); // nor for a transaction that is stuck, at any broker
+      const beganMs = clock.nowMs();
       const held = await hold(holders, HOLD_MS);
       const pointMs = clock.wallMs();
       const topics = await topicsOf(side, scope);
@@ -88,7 +89,7 @@ async function checkBuild(side: Side, broker: number): Promise<void> {
     throw new CliError(`broker ${broker} is not Kontiki, or runs a build that cannot be backed up: upgrade it first`);
 }
 
-/** @param forMs 0 releases. @returns who coordinates what, to be compared */
+/** @param forMs 0 releases; negative: only waits for markers. @returns who coordinates what, to be compared */
 async function hold(brokers: readonly KafkaClient[], forMs: number): Promise<string> {
   const answers = await Promise.all(
     brokers.map(async (broker) => {

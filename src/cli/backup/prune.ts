@@ -21,17 +21,21 @@ export interface Keep {
   readonly keepWithin?: number | undefined;
 }
 
-/** Of each series the newest always stays. @param headers the oldest first */
+/** Of each series the newest always stays, and so does the newest without warnings. @param headers the oldest first */
 export function expired(headers: readonly Header[], { keep = 1, keepWithin = 0 }: Keep, nowMs: number) {
   return [...groupBy(headers, scopeOf).values()]
-    .flatMap((series) => series.slice(0, -Math.max(1, keep)))
+    .flatMap((series) => {
+      const sound = series.findLast(({ warnings }) => warnings.length === 0);
+      return series.slice(0, -Math.max(1, keep)).filter((one) => one !== sound);
+    })
     .filter(({ pointMs }) => keepWithin === 0 || nowMs - pointMs > keepWithin);
 }
 
+/** @param options.spare the id of a backup that stays in any case */
 export async function prune(
   store: Store,
   world: Pick<World, "clock" | "random">,
-  options: Keep & { readonly dryRun?: boolean | undefined },
+  options: Keep & { readonly dryRun?: boolean | undefined; readonly spare?: string },
 ) {
   const { dryRun = false } = options;
   return whileRunning(store, world, "prune", async (running) => {
@@ -41,7 +45,7 @@ export async function prune(
       return { text, data: { skipped: true, backups: [], files: 0, bytes: 0 } };
     }
     const { headers, damaged } = await requireCatalog(store);
-    const old = expired(headers, options, world.clock.wallMs());
+    const old = expired(headers, options, world.clock.wallMs()).filter(({ id }) => id !== options.spare);
     const unused = await storedFiles(store);
     for (const id of [...damaged, ...headers.filter((one) => !old.includes(one)).map((one) => one.id)]) {
       const { logs } = await readManifest(store, id).catch((error: unknown) => {

@@ -42,7 +42,7 @@ export function runBackup(given: Given & ClusterOptions & BackupOptions & Keep &
     const verified = given.verify === true ? await verify(store, [data.id], new Pace(client.reach.clock, line)) : null;
     const exitCode = verified?.exitCode ?? 0;
     const prunes = (given.keep ?? given.keepWithin) !== undefined && exitCode === 0 && data.warnings.length === 0;
-    const pruned = prunes ? await prune(store, client.reach, given) : null;
+    const pruned = prunes ? await prune(store, client.reach, { ...given, spare: data.id }) : null;
     return {
       text: [text, verified?.text, pruned?.text].filter(Boolean).join("\n"),
       data: { ...data, verified: verified?.data ?? null, pruned: pruned?.data ?? null },

@@ -26,6 +26,7 @@ import { eachRecord, RecordCursor, recordsSection } from "../../records/record.j
 import { CliError } from "../errors.js";
 
 const TRANSACTIONAL = 16;
+const DELETE_HORIZON = 64;
 /** A batch's last offset is an int32 from its first. */
 export const SPAN_MAX = 2 ** 31;
 const UP_TO_MAGIC_BYTES = 17;
@@ -46,15 +47,17 @@ export const isCopied = (header: BatchHeader, origin: number): boolean =>
 
 /**
  * @param at.from the fetch offset, where the target's log ends
+ * @param at.renewsTombstones their time begins anew: the target may get older values that the source had compacted away
  * @returns null if no whole batch reaches it
  * @throws CliError for a batch that is corrupt, or of an old format
  */
 export function pieceOf(
   fetched: Uint8Array,
   aborted: readonly AbortedTransaction[],
-  at: { readonly from: number; readonly origin: number },
+  at: { readonly from: number; readonly origin: number; readonly renewsTombstones?: boolean },
 ): Piece | null {
   const { origin } = at;
+  const cleared = at.renewsTombstones === true ? TRANSACTIONAL | DELETE_HORIZON : TRANSACTIONAL;
   const { spans, end: rest } = splitBatches(fetched);
   if (spans.length === 0 && fetched.length >= UP_TO_MAGIC_BYTES && magicAt(fetched) < MAGIC)
     throw new CliError(`offset ${at.from} is in a format of before Kafka 0.11, which only MirrorMaker can bring`);
@@ -73,7 +76,7 @@ export function pieceOf(
     if (header.control || hidden.hides(header) || header.recordCount === 0) continue;
     const kept = header.baseOffset < filled ? cut(batch, header, { from: filled, to: end }) : whole(batch, header);
     if (kept.header.recordCount === 0) continue;
-    const attributes = header.attributes & ~TRANSACTIONAL;
+    const attributes = header.attributes & ~cleared;
     batches.push(
       ...empty(filled, kept.header.baseOffset, origin),
       assembleBatch(kept.section, { ...kept.header, ...unowned(origin), attributes }),

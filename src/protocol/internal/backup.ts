@@ -6,7 +6,7 @@ const outcome = { throttleTimeMs: int32(), errorCode: int16(), errorMessage: def
 const HOLD_COMMITS = { key: 31_010, versions: [0, 0], flexibleSince: null } as const;
 
 export const HoldCommitsRequest = request(HOLD_COMMITS, {
-  forMs: int32(), // 0: ends the hold of this connection
+  forMs: int32(), // 0: ends the hold of this connection. Negative: only waits so long for markers
 });
 
 export const HoldCommitsResponse = response(HOLD_COMMITS, {

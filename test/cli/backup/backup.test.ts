@@ -89,8 +89,8 @@ test.each(["delete", "compact"])(
     await until(async () => expect(await leaderOf(source)).toBe(follower));
     await write("next");
     await write("last");
-    const { data, warnings } = await backedUp(at(follower), store, { chunkBytes: 1 });
-    expect(warnings).toEqual(["orders-0 lost records that were backed up: only earlier backups have them"]);
+    const { data } = await backedUp(at(follower), store, { chunkBytes: 1 });
+    expect(data.warnings).toEqual(["orders-0 lost records that were backed up: only earlier backups have them"]);
     expect(data.readBytes).toBe((2 * data.bytes) / 3);
     expect((await expectRestorable(at(follower), store)).map(({ value }) => value)).toEqual(["kept", "next", "last"]);
   },

@@ -4,27 +4,31 @@ import { CliError } from "../../errors.js";
 import { timeText } from "../../options.js";
 import { someNames } from "../../output/sizes.js";
 import type { Header } from "../manifest.js";
+import { isWanted, type WantedParts } from "../parts.js";
 
-export interface Wanted {
-  /** Null: all. */
-  readonly topics: readonly string[] | null;
+export interface Wanted extends WantedParts {
   readonly untilMs?: number | undefined;
 }
 
 /**
- * The newest that has the topics. With a time, the first after it: retention and compaction have removed the least from that one.
+ * The newest that has the topics, and lacks the fewest parts. With a time, the first after it: retention and compaction have removed the least from that one.
  * @param headers the oldest first
  */
-export function chooseBackup(headers: readonly Header[], { topics, untilMs = Infinity }: Wanted) {
+export function chooseBackup(headers: readonly Header[], wanted: Wanted) {
+  const { topics, untilMs = Infinity } = wanted;
   const has = (one: Header, name: string) => one.topics.some((topic) => topic.name === name);
   const whole = headers.filter(({ scope }) => scope === null);
-  const usable =
+  const fitting =
     topics !== null
       ? headers.filter((one) => topics.every((name) => has(one, name)))
       : whole.length > 0
         ? whole
         : headers;
-  const chosen = usable.find(({ pointMs }) => pointMs >= untilMs) ?? usable.at(-1);
+  const lacking = ({ without }: Header) => without.filter((part) => isWanted(part, wanted));
+  const fewest = fitting.reduce((least, one) => Math.min(least, lacking(one).length), Infinity);
+  const usable = fitting.filter((one) => lacking(one).length === fewest);
+  const nearest = (some: readonly Header[]) => some.find(({ pointMs }) => pointMs >= untilMs) ?? some.at(-1);
+  const chosen = nearest(usable);
   if (chosen === undefined) {
     const absent = topics?.find((name) => !headers.some((one) => has(one, name)));
     if (absent === undefined) throw new CliError("no one backup has all these topics: restore them one by one");
@@ -40,5 +44,10 @@ export function chooseBackup(headers: readonly Header[], { topics, untilMs = Inf
       : [
           `deleted, or made anew, since ${timeText(before.pointMs)}: ${someNames(gone.map(({ name }) => name))}; --backup ${before.id} has what was there`,
         ];
+  const passed = nearest(fitting);
+  if (passed !== undefined && passed.pointMs > chosen.pointMs)
+    notes.push(
+      `the backup of ${timeText(passed.pointMs)} is newer, but has no ${lacking(passed).join(", ")}; --backup ${passed.id} restores that one`,
+    );
   return { chosen, notes };
 }

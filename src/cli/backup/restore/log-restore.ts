@@ -49,7 +49,7 @@ export async function restoreLog(store: Store, target: TargetLog, cut: Cut, pace
       const to = (some.at(-1) as Batch).header.lastOffset + 1; // no slice is empty
       let first: number | undefined;
       await reach(to, async (from) => {
-        const piece = pieceOf(bytes, [], { from, origin });
+        const piece = pieceOf(bytes, [], { from, origin, renewsTombstones: true });
         first ??= piece?.records;
         if (piece !== null && (await target.append(piece.batches)).end !== to) throw new Retriable("appended in part");
       });

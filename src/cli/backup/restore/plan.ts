@@ -19,26 +19,19 @@ import {
   type StoredGroup,
   type StoredTopic,
 } from "../manifest.js";
-import { CLUSTER_PARTS, type Part } from "../parts.js";
+import { CLUSTER_PARTS, isWanted, type WantedParts } from "../parts.js";
 import { within } from "../point.js";
 import type { Store } from "../store/store.js";
 import { type ClusterPlan, planCluster } from "./cluster.js";
 import { type Cut, cutOf, mayLackKeys } from "./committed.js";
+import { compareWithEarlier } from "./earlier.js";
 import { activeGroups, groupsAt } from "./groups.js";
 import { resumeAt } from "./log-restore.js";
 
-export interface RestoreOptions {
-  /** Null: all. */
-  readonly topics: readonly string[] | null;
+export interface RestoreOptions extends WantedParts {
   readonly backup?: string | undefined;
   readonly untilMs?: number | undefined;
-  /** The new name of the one topic. */
-  readonly as?: string | undefined;
-  readonly with?: readonly Part[] | undefined;
-  readonly without?: readonly Part[] | undefined;
   readonly replicas?: number | undefined;
-  /** Deletes topics that are in the way. */
-  readonly replace?: boolean | undefined;
   readonly sameRetention?: boolean | undefined;
   readonly throttle?: number | undefined;
   readonly dryRun?: boolean | undefined;
@@ -77,14 +70,15 @@ export async function planRestore(
   const notes = [...header.warnings];
   if (options.untilMs !== undefined && options.untilMs > header.pointMs)
     notes.push(`the backup ends at ${timeText(header.pointMs)}, before --until: later records are not in it`);
-  const wants = (part: Part, usually: boolean) =>
-    options.without?.includes(part) !== true && (usually || options.with?.includes(part) === true);
+  const absentParts = CLUSTER_PARTS.filter((part) => manifest.cluster[part] === null && options.with?.includes(part));
+  const lacking = new Set([...header.without.filter((part) => isWanted(part, options)), ...absentParts]);
+  if (lacking.size > 0) notes.push(`the backup has no ${[...lacking].join(", ")}`);
 
   if (isInternal(options.as)) throw new CliError(`${options.as} is an internal topic: choose another name`);
   const all = manifest.topics.filter(({ name }) => name !== OFFSETS_TOPIC);
   const absent = options.topics?.find((name) => !all.some((one) => one.name === name));
   if (absent !== undefined) throw new CliError(`backup ${header.id} has no topic ${absent}`);
-  const chosen = wants("topics", true) ? all.filter(({ name }) => options.topics?.includes(name) !== false) : [];
+  const chosen = isWanted("topics", options) ? all.filter(({ name }) => options.topics?.includes(name) !== false) : [];
   const there = (await side.describe(null)).filter((one) => !one.isInternal);
   const topics = await planTopics(side, store, {
     manifest,
@@ -93,6 +87,7 @@ export async function planRestore(
     options,
     there: new Set(there.map(({ name }) => name)),
   });
+  if (untilMs < Infinity) notes.push(...(await compareWithEarlier(store, manifest, topics, { ...options, untilMs })));
   const thin = topics
     .filter(({ stored, cuts }) => isCompacted(stored) && cuts.some(mayLackKeys))
     .map(({ name }) => name);
@@ -102,7 +97,7 @@ export async function planRestore(
     );
 
   const history =
-    !wants("groups", options.as === undefined) || topics.length === 0
+    !isWanted("groups", options) || topics.length === 0
       ? { groups: [], isExact: true }
       : untilMs === Infinity
         ? { groups: manifest.groups, isExact: true }
@@ -122,18 +117,17 @@ export async function planRestore(
       `nothing was restored: consumers are running in ${someNames(active)}; stop them, or use --without groups`,
     );
 
-  const isLiving = there.some(({ name }) => !topics.some((one) => one.name === name && one.action !== "replace"));
-  const parts = CLUSTER_PARTS.filter((part) => wants(part, options.topics === null && !isLiving));
+  // A topic that is resumed may as well have been restored into a living cluster.
+  const isLiving = there.some(({ name }) => !topics.some((one) => one.name === name && one.action === "fill"));
+  const parts = CLUSTER_PARTS.filter((part) => isWanted(part, options) && (!isLiving || options.with?.includes(part)));
   const spared = CLUSTER_PARTS.filter(
-    (part) => wants(part, true) && !parts.includes(part) && Object.keys(manifest.cluster[part] ?? {}).length > 0,
+    (part) =>
+      !options.without?.includes(part) && !parts.includes(part) && Object.keys(manifest.cluster[part] ?? {}).length > 0,
   );
   if (options.topics === null && spared.length > 0)
     notes.push(
-      `this cluster is in use, so it gets no ${spared.join(", ")}; --with ${spared.join(",")} adds those that it lacks`,
+      `this cluster may be in use, so it gets no ${spared.join(", ")}; --with ${spared.join(",")} adds those that it lacks`,
     );
-  for (const part of parts)
-    if (manifest.cluster[part] === null && options.with?.includes(part) === true)
-      notes.push(`the backup has no ${part}`);
   return { manifest, untilMs, topics, groups, cluster: await planCluster(side, manifest.cluster, parts), notes };
 }
 

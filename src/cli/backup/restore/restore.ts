@@ -14,6 +14,7 @@ import { timeText } from "../../options.js";
 import { someNames } from "../../output/sizes.js";
 import { eachAtOnce, type Line, Pace } from "../at-once.js";
 import { readManifest, requireCatalog, storedFiles } from "../catalog.js";
+import { topicSettings } from "../cluster-state.js";
 import { chunkKey, sum } from "../manifest.js";
 import type { Store } from "../store/store.js";
 import { damageIn } from "../verify.js";
@@ -31,18 +32,24 @@ export async function restore(client: KafkaClient, store: Store, options: Restor
   const pace = new Pace(client.reach.clock, line, options.throttle);
   try {
     await initCodecs();
-    const manifest = await readManifest(store, options.backup ?? (await choose(store, options, line)));
+    const chosen = await choose(store, options);
+    for (const note of chosen.notes) line.warn(note);
+    const manifest = await readManifest(store, chosen.id);
     await checkTarget(side);
     const plan = await pace.during(planRestore(side, store, manifest, options), "looking at the cluster");
     await checkFiles(store, plan, options.dryRun === true ? null : pace);
-    const notes = [...plan.notes];
-    const isDry = options.dryRun === true;
-    if (!isDry) await plan.cluster.find(({ part }) => part === "settings")?.carryOut(); // first: topics have their defaults from them
-    const topics = await pace.during(shape(side, plan, options, notes), "checking topics");
-    if (isDry) return restoreResult(plan, null, notes, pace.spentMs);
+    const check = () => pace.during(shape(side, plan, options, [...chosen.notes, ...plan.notes]), "checking topics");
+    const checked = await check();
+    if (options.dryRun === true) return restoreResult(plan, null, checked.notes, pace.spentMs);
 
+    const settings = plan.cluster.find(({ part, added }) => part === "settings" && added > 0);
+    await settings?.carryOut(); // first: topics have their defaults from them
+    const { topics, notes } = settings === undefined ? checked : await check();
+    const parts = plan.cluster.length === 0 ? "" : ` --with ${plan.cluster.map(({ part }) => part).join(",")}`;
     const until = plan.untilMs === Infinity ? "" : ` --until ${timeText(plan.untilMs)}`;
-    line.warn(`restoring with --backup ${manifest.header.id}${until}; with that, an interrupted restore goes on`);
+    line.warn(
+      `restoring with --backup ${manifest.header.id}${until}${parts}; with that, an interrupted restore goes on`,
+    );
     const records = await restoreTopics(side, store, topics, pace);
     const resumed = new Set(plan.topics.filter(({ action }) => action === "resume").map(({ name }) => name));
     const groups = await pace.during(restoreGroups(side, plan.groups, resumed), "committing the offsets of groups");
@@ -53,15 +60,15 @@ export async function restore(client: KafkaClient, store: Store, options: Restor
   }
 }
 
-async function choose(store: Store, options: RestoreOptions, line: Line): Promise<string> {
+async function choose(store: Store, options: RestoreOptions) {
+  if (options.backup !== undefined) return { id: options.backup, notes: [] };
   const { headers, damaged } = await requireCatalog(store);
   if (damaged.length > 0)
     throw new CliError(
       `the manifest of ${someNames(damaged)} is damaged: choose one of "kontiki backup list" with --backup`,
     );
   const { chosen, notes } = chooseBackup(headers, options);
-  for (const note of notes) line.warn(note);
-  return chosen.id;
+  return { id: chosen.id, notes };
 }
 
 /** All have to be there, and those that replace a living topic are read first. */
@@ -83,15 +90,19 @@ async function checkFiles(store: Store, { topics }: Plan, pace: Pace | null): Pr
 type Shaped = TopicPlan & { readonly replicas: number; readonly settings: TopicSettings };
 
 /** Decides replicas and settings, and has the cluster check them. */
-async function shape(side: Side, plan: Plan, options: RestoreOptions, notes: string[]): Promise<readonly Shaped[]> {
+async function shape(side: Side, plan: Plan, options: RestoreOptions, known: readonly string[]) {
+  const notes = [...known];
   const [first] = plan.topics;
-  if (first === undefined) return [];
+  if (first === undefined) return { topics: [], notes };
+  const filled = plan.topics.filter(({ action }) => action === "fill");
+  const existing = filled.length === 0 ? null : await topicSettings(side, filled);
+  const ownOf = (topic: string) => existing?.get(topic)?.flatMap(({ name, isOwn }) => (isOwn ? name : [])) ?? [];
   const defaults = await defaultsOf(side, first.name);
   const target = { defaults, nowMs: side.first.reach.clock.wallMs(), sameRetention: options.sameRetention === true };
-  const shaped = plan.topics.map((topic) => ({
+  const shaped: readonly Shaped[] = plan.topics.map((topic) => ({
     ...topic,
     replicas: options.replicas ?? Math.min(topic.stored.replicas, side.brokers.length),
-    settings: settingsOf(topic.stored, topic.cuts, target),
+    settings: settingsOf(topic.stored, topic.cuts, target, ownOf(topic.name)),
   }));
   const isNew = ({ action }: TopicPlan) => action === "create" || action === "replace";
   for (const one of shaped.filter(isNew)) await checkTopic(side, newTopic(one));
@@ -100,6 +111,8 @@ async function shape(side: Side, plan: Plan, options: RestoreOptions, notes: str
     notes.push(`${someNames(fewer)}: ${counted(side.brokers.length, "replica")} only, since no more brokers are up`);
   for (const { name, settings } of shaped) {
     if (settings.leftOut.length > 0) notes.push(`${name} is restored without ${settings.leftOut.join(", ")}`);
+    if (settings.removed.length > 0)
+      notes.push(`${name} loses its own ${settings.removed.join(", ")}, which it does not have in the backup`);
     for (const { name: key, was, why } of settings.tooShort)
       notes.push(
         target.sameRetention
@@ -107,7 +120,7 @@ async function shape(side: Side, plan: Plan, options: RestoreOptions, notes: str
           : `${name} has ${why}, so its ${key} is raised to ${settings.after.get(key)}; "kontiki topics alter ${name} --config ${key}=${was}" sets it back`,
       );
   }
-  return shaped;
+  return { topics: shaped, notes };
 }
 
 const newTopic = ({ name, stored, replicas, settings }: Shaped) => ({

@@ -15,15 +15,21 @@ export interface TopicSettings {
   /** The changes at the end. */
   readonly after: Values;
   readonly leftOut: readonly string[];
+  /** Own settings of the topic in the target that the backup does not have. */
+  readonly removed: readonly string[];
   /** Limits that would delete restored records at once. */
   readonly tooShort: readonly { readonly name: string; readonly was: string; readonly why: string }[];
 }
 
-/** @param target.defaults all settings of a new topic there */
+/**
+ * @param target.defaults all settings of a new topic there
+ * @param existing the names of the own settings of a topic that is filled
+ */
 export function settingsOf(
   topic: StoredTopic,
   cuts: readonly Cut[],
   target: { readonly defaults: Values; readonly nowMs: number; readonly sameRetention: boolean },
+  existing: readonly string[],
 ): TopicSettings {
   const { kept, leftOut } = settingsFor(topic.settings, target.defaults);
   const own = new Map(kept.map(({ name, value }) => [name, value]));
@@ -55,5 +61,7 @@ export function settingsOf(
     if (!target.sameRetention) after.set(name, String(Math.ceil(needed / step) * step));
     return [{ name, was: String(limit), why }];
   });
-  return { during: new Map([...own, ...lifted]), after, leftOut: leftOut.map(({ name }) => name), tooShort };
+  const removed = existing.filter((name) => !own.has(name));
+  const during = new Map([...removed.map((name) => [name, null] as const), ...own, ...lifted]);
+  return { during, after, removed, leftOut: leftOut.map(({ name }) => name), tooShort };
 }
