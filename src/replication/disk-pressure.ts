@@ -128,7 +128,8 @@ class PressedDisk {
   async #closeSegments(): Promise<void> {
     const { reserveBytes, totalBytes } = this.#room;
     if (reserveBytes === 0) return;
-    await Promise.all(segmentsToClose(this.#yielding(), totalBytes).map(({ replica }) => replica.log.closeSegment()));
+    const deleting = this.#pressed(({ rules }) => rules.log.cleanupDelete); // also for a `retention.bytes` that is set once the disk is full
+    await Promise.all(segmentsToClose(deleting, totalBytes).map(({ replica }) => replica.log.closeSegment()));
   }
 
   async #relieve(): Promise<void> {
@@ -214,8 +215,12 @@ class PressedDisk {
   }
 
   #yielding(): readonly Yielding[] {
+    return this.#pressed((replica) => this.#yields(replica));
+  }
+
+  #pressed(isMeant: (replica: Replica) => boolean): readonly Yielding[] {
     return this.#replicas()
-      .filter((replica) => replica.log.bytes > 0 && this.#isIdle(replica) && this.#yields(replica))
+      .filter((replica) => replica.log.bytes > 0 && this.#isIdle(replica) && isMeant(replica))
       .map((replica) => ({ replica, segments: replica.log.segments, upTo: replica.lastStable }));
   }
 

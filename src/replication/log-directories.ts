@@ -220,7 +220,7 @@ export class LogDirectories {
       if (entry !== undefined)
         return refuse(
           "INVALID_REQUEST",
-          `${path} is not empty, it has ${entry.name}: mount an empty disk there, or restart the node to use the old one again`,
+          `${path} is not empty, it has ${entry.name}: mount an empty disk there. If this is the disk that was in use last, restart the node instead`,
         );
       const slot = this.#slot(path, clusterId);
       await this.#open(slot);
@@ -247,7 +247,7 @@ export class LogDirectories {
         return this.world.halt("all log directories have failed", cause);
       this.world.logger.error(
         { event: "disk-failed", path, detail: errorMessage(cause) },
-        'log directory is offline: other brokers lead its partitions. Mount an empty disk there and run "kontiki disks replace", or repair it and restart this node',
+        'log directory is offline: other brokers lead its partitions. If the disk is not mounted or can be repaired, mount it and restart this node. Otherwise mount an empty one and run "kontiki disks replace"',
       );
       if (slot.directory !== null) this.world.own(noteFailure(this, slot), "noting the failure of a disk");
       for (const listener of this.#failureListeners) listener(slot);

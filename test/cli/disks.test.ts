@@ -163,7 +163,7 @@ test("a failed disk is listed, and an empty one in its place is filled", async (
   expect(lost.map((partition) => stage.partitions()[partition]?.isr.length)).toEqual([3, 3]);
 });
 
-test("replacing a disk that had the last copy ends with 2, and names the partition", async () => {
+test("replacing a disk that had the last copy is refused, and names the partition", async () => {
   await stage.create("only", 3, 1);
   await move("/b", {}, "only");
   const [partition] = stage.held(2, "/b", "only");
@@ -171,7 +171,5 @@ test("replacing a disk that had the last copy ends with 2, and names the partiti
   await stage.write();
   await stage.until("it has no leader", () => stage.leaderOf("only", partition ?? 0) === null);
   stage.cluster.node(2).machine.disk.replaceVolume("/b");
-  const { text, exitCode } = await replace(2, "/b");
-  expect(text).toContain(`no leader to fetch from: only-${partition}.`);
-  expect(exitCode).toBe(2);
+  await expect(replace(2, "/b")).rejects.toThrow(`has the last complete copy of only-${partition}:`);
 });

@@ -144,3 +144,14 @@ test("a follower with a smaller disk deletes on its own, stays in sync, and lead
   expect(await cluster.consume(2, id, { from: BigInt(2 * DISKFUL - 1) })).toEqual([VALUE, "next"]);
   await cluster.until(() => cluster.state(1).start >= first, "the follower starts there too");
 });
+
+test("a retention.bytes that is set once the disk is full makes room, and keeps the newest records", async () => {
+  await start([1]);
+  const id = await topic("t", { [UNDER_PRESSURE]: "keep" });
+  expect(await write(id, DISKFUL)).toBeGreaterThan(0);
+  alter("t", { "retention.bytes": String(DISK_BYTES / 4) });
+  await cluster.sim.sleep(1_000);
+  const { start: first, end: last } = cluster.state(1);
+  expect(last - first).toBeGreaterThanOrEqual(DISKFUL / 4);
+  expect(await write(id, 1)).toBe(0);
+});

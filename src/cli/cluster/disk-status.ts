@@ -82,7 +82,7 @@ export function disksText(disks: readonly DiskStatus[]): readonly string[] {
 
 export function diskAdvice(disks: readonly DiskStatus[]): readonly string[] {
   const replace = ({ broker, folder }: DiskStatus) =>
-    `put an empty disk at ${folder} of broker ${broker}, then "kontiki disks replace ${broker} ${quoted(folder)}" fills it from the other replicas; if the old disk works again, restart the broker instead`;
+    `mount or repair the disk at ${folder} and restart broker ${broker}; if it is lost, mount an empty one, and "kontiki disks replace ${broker} ${quoted(folder)}" fills it from the other replicas`;
   const failed = disks.filter(({ state }) => state === "failed");
   const short = disks.filter(({ state }) => state === "near" || state === "reserve" || state === "none");
   return [...failed.map(replace), ...new Set(short.map(howToMakeRoom))];

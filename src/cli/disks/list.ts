@@ -72,7 +72,7 @@ function arrivals({ broker, arriving }: BrokerDisk, disks: readonly BrokerDisk[]
 function troubles({ broker, folder, failure, replicas }: BrokerDisk): readonly string[] {
   if (failure !== null)
     return [
-      `broker ${broker} cannot use ${folder} (${failure}): mount an empty disk there and run "kontiki disks replace ${broker} ${quoted(folder)}"`,
+      `broker ${broker} cannot use ${folder} (${failure}): mount or repair its disk and restart the broker, or mount an empty one and run "kontiki disks replace ${broker} ${quoted(folder)}"`,
     ];
   return replicas
     .filter(({ moveFailure }) => moveFailure !== null)

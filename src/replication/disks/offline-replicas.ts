@@ -16,10 +16,21 @@ export interface OfflineReplica extends TopicIdPartition {
   reportedIn: bigint | null;
 }
 
+/** No other replica is known to have all that is committed, and the partition was not given up. */
+export function isLastCopy(p: PartitionImage, self: NodeId): boolean {
+  const eligible = [...p.isr, ...p.elr];
+  return p.replicas.length === 1 ? !wasGivenUp(p) : eligible.length === 1 && eligible[0] === self;
+}
+
+/** As decide/give-up.ts leaves it where no other broker can take it; a loss would name this broker in `lastKnownElr`. */
+function wasGivenUp(p: PartitionImage): boolean {
+  return p.replicas.length === 1 && waitsForEnds(p) && p.lastKnownElr.length === 0;
+}
+
 export type OfflineStep = "wait" | "report-lost" | "create";
 
 /**
- * What to do next for such a replica. The last copy of a partition is not reported as lost because its disk was replaced: that needs `kontiki topics give-up`, or a restart.
+ * What to do next for such a replica. The last copy of a partition is not reported as lost because its disk was replaced: that needs `kontiki topics give-up`.
  *
  * @param brokerEpoch of this broker's registration; null while the image does not show it
  */
@@ -29,7 +40,7 @@ export function nextStep(
   self: NodeId,
   brokerEpoch: bigint | null,
 ): OfflineStep {
-  const isGivenUp = p.replicas.length === 1 && waitsForEnds(p) && p.lastKnownElr.length === 0; // then any disk will do
+  const isGivenUp = wasGivenUp(p); // then any disk will do
   if (brokerEpoch === null || (one.replacement === null && !isGivenUp)) return "wait";
   if (one.reportedIn === null)
     return (p.leader !== null && p.leader !== self) || isGivenUp || (waitsForEnds(p) && p.replicas.length > 1)

@@ -13,7 +13,7 @@ import type { ReplicaManagerParts } from "../replica-manager.js";
 import { keyOf, type Replica } from "../replica.js";
 import { ConditionReports } from "./condition-reports.js";
 import type { DirectorySlot } from "./directory-slot.js";
-import { nextStep, type OfflineReplica } from "./offline-replicas.js";
+import { isLastCopy, nextStep, type OfflineReplica } from "./offline-replicas.js";
 import { hasRoom } from "./room-rules.js";
 
 export interface Replaced {
@@ -25,6 +25,8 @@ export interface Replaced {
 }
 
 type Named = { readonly topic: string; readonly partition: number };
+
+const NAMED_MAX = 5;
 
 /** The parts of ReplicaAssignments. */
 export interface Assignments {
@@ -118,6 +120,12 @@ export class ReplicaDisks {
 
   async replace(path: string): Promise<Replaced | Refusal> {
     const { directories, coordination } = this.parts;
+    const last = this.#lastCopies(directories.byPath(path) === null ? directories.pathOf(path) : null);
+    if (last.length > 0) {
+      const names = `${last.slice(0, NAMED_MAX).join(", ")}${last.length > NAMED_MAX ? ` and ${last.length - NAMED_MAX} more` : ""}`;
+      const message = `the disk of ${path} has the last complete copy of ${names}: mount it and restart the node. If it is lost for good, run "kontiki topics give-up" for each first`;
+      return { ok: false, error: "INVALID_REQUEST", message };
+    }
     const outcome = await directories.replace(path, coordination.image.clusterId);
     if (!outcome.ok) return outcome;
     await this.replicas.nonDurable.spread();
@@ -134,6 +142,16 @@ export class ReplicaDisks {
       (topic.partition(partition)?.leader === null ? leaderless : replicas).push({ topic: topic.name, partition });
     }
     return { ok: true, replicas, leaderless };
+  }
+
+  /** `topic-partition` of those in this directory that no other replica could lead. */
+  #lastCopies(path: string | null): readonly string[] {
+    const { coordination, nodeId } = this.parts;
+    return [...this.#offline.values()].flatMap(({ topicId, partition, paths }) => {
+      const topic = path !== null && paths.includes(path) ? coordination.image.topicById(topicId) : null;
+      const p = topic?.partition(partition) ?? null;
+      return p !== null && isLastCopy(p, nodeId) ? `${topic?.name}-${partition}` : [];
+    });
   }
 
   #condition(key: string): ReplicaCondition {

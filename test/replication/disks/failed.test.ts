@@ -72,7 +72,7 @@ test("a node starts without it, does not move its replicas to the other disk, an
   await stage.expectAllRecords();
 });
 
-test("a partition's only copy has no leader until its disk is back; a replacement does not begin it anew", async () => {
+test("a partition's only copy has no leader until its disk is back; a replacement is refused", async () => {
   stage = await DiskCluster.make(1);
   await stage.create("t", 2, 1);
   await stage.create("u", 2, 1);
@@ -95,8 +95,7 @@ test("a partition's only copy has no leader until its disk is back; a replacemen
   await stage.until("it has no leader", () => leaders()[1] === null);
   stage.volume(1, "/b").failed = false;
   expect(await stage.replicas(1).replaceDirectory("/b")).toMatchObject({
-    replicas: [],
-    leaderless: expect.arrayContaining([{ topic: "t", partition: onB }]) as unknown,
+    message: expect.stringContaining(`t-${onB}`) as string,
   });
   await stage.sim.sleep(5_000);
   expect(leaders()).toEqual([1, null]);
