@@ -72,7 +72,6 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   #beating = false;
   #closed = false;
   #next: Timer | null = null;
-
   keepsConditions = true;
 
   /** @param quorum how the metadata quorum is administered, where there is one */

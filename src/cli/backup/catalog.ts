@@ -47,7 +47,8 @@ export async function readCatalog(store: Store): Promise<Catalog> {
 /** The same where there has to be a backup. */
 export async function requireCatalog(store: Store): Promise<Catalog> {
   const catalog = await readCatalog(store);
-  if (catalog.headers.length + catalog.damaged.length === 0) throw new CliError(`${store.location} has no backup`);
+  if (catalog.headers.length + catalog.damaged.length === 0)
+    throw new CliError(`${store.location} has no backup: name the place that was given to "kontiki backup --to"`);
   return catalog;
 }
 

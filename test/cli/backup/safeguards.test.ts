@@ -53,6 +53,17 @@ async function again(store: Store, id: string, changes: Partial<Header> & { poin
   return header.id;
 }
 
+test("an --until before all records is refused, and the living topic stays", async () => {
+  const { source, store, send } = await stage();
+  const untilMs = (await aMoment()) - 365 * 86_400_000;
+  await send(["a", "b"]);
+  await backedUp(source, store);
+  await expect(restored(source, store, { topics: ["orders"], untilMs, replace: true })).rejects.toThrow(
+    "all records are later than --until",
+  );
+  expect(await source.records("orders")).toHaveLength(2);
+});
+
 test("--until names records that were deleted since, and refuses if none is left or the topic is another", async () => {
   const { source, store, send } = await stage();
   await send(["a", "b"]);

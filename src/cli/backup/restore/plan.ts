@@ -88,6 +88,7 @@ export async function planRestore(
     there: new Set(there.map(({ name }) => name)),
   });
   if (untilMs < Infinity) notes.push(...(await compareWithEarlier(store, manifest, topics, { ...options, untilMs })));
+  if (untilMs < Infinity && options.backup === undefined) checkSomethingIsLeft(topics, untilMs);
   const thin = topics
     .filter(({ stored, cuts }) => isCompacted(stored) && cuts.some(mayLackKeys))
     .map(({ name }) => name);
@@ -129,6 +130,15 @@ export async function planRestore(
       `this cluster may be in use, so it gets no ${spared.join(", ")}; --with ${spared.join(",")} adds those that it lacks`,
     );
   return { manifest, untilMs, topics, groups, cluster: await planCluster(side, manifest.cluster, parts), notes };
+}
+
+/** A mistyped year would otherwise make empty topics, in place of living ones with --replace. */
+function checkSomethingIsLeft(topics: readonly TopicPlan[], untilMs: number): void {
+  const cuts = topics.flatMap((topic) => topic.cuts).filter(({ log }) => log.end > log.start);
+  if (cuts.length > 0 && cuts.every(({ log, end }) => end <= log.start))
+    throw new CliError(
+      `nothing was restored: all records are later than --until ${timeText(untilMs)}; check the time, or name the backup with --backup to get empty topics`,
+    );
 }
 
 async function planTopics(

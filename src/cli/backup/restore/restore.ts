@@ -164,7 +164,14 @@ async function restoreTopics(
     records.set(name, (records.get(name) ?? 0) + done.records);
     if (done.start > cut.log.start) shortened.push(target.key);
   });
-  await pace.during(appending, "restoring", () => pace.bytes / total);
+  await pace
+    .during(appending, "restoring", () => pace.bytes / total)
+    .catch((error: unknown) => {
+      pace.line.warn(
+        `${someNames(topics.map(({ name }) => name))}: incomplete, and without retention until a restore ends. Repeat it, or use --replace with another --backup`,
+      );
+      throw error;
+    });
   await eachAtOnce(topics, ({ name, settings }) => configure(side, name, settings.after));
   return { records, shortened };
 }
