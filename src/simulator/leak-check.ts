@@ -53,13 +53,14 @@ export function leakIn({ nodes, ensemble }: SimCluster, of: "connections" | "oth
   return null;
 }
 
-/** A copy, a marker, or a second folder of one partition. */
+/** A copy, a marker, or a second folder of one partition. An empty `-future` folder only notes a move for the next start. */
 function leftOfMove({ folders, machine }: SimNode): string | null {
   const seen = new Set<string>();
   for (const path of folders) {
     const root = machine.disk.tree.find(path);
     for (const [name, node] of root?.kind === "directory" ? root.entries : []) {
-      if (isFuture(name) || seen.has(name)) return `${path}/${name}`;
+      const isCopy = isFuture(name) && node.kind === "directory" && node.entries.size > 0;
+      if (isCopy || seen.has(name)) return `${path}/${name}`;
       if (node.kind !== "directory" || parseFolderName(name) === null) continue;
       seen.add(name);
       const marker = [MOVING_IN, MOVING_OUT].find((one) => node.entries.has(one));

@@ -30,6 +30,7 @@ export class Operator {
     if (current.process.ended) return;
     const folder = machine.disk.tree.find(path);
     const isEmpty = folder?.kind === "directory" && folder.entries.size === 0;
+    if (isEmpty && !node.isReady) return; // it answers no request yet
     sim.say(machine.name, () => (isEmpty ? `the operator replaces ${path}` : `the operator restarts it for ${path}`));
     if (!isEmpty) return machine.crash();
     const { broker } = current.worlds;
