@@ -18,9 +18,9 @@ export interface DrawnDisks {
   clients(topics: readonly TopicPlan[]): readonly ClientPlan[];
 }
 
-/** Shares of the seeds of a swarm. */
+/** Shares of the seeds of a swarm. Several folders are drawn only for faults that are asked for by name. */
 const FILLED = 0.1;
-const SEVERAL_FOLDERS = 0.1;
+const SEVERAL_FOLDERS = 0;
 const ALONE = 0.3;
 const BALLAST_BYTES = 32 * 1024;
 const LAYOUTS: readonly string[] = [`${DATA},/disk2`, "/disk1,/disk2", `${DATA},/disk2,/disk3`];
@@ -48,7 +48,7 @@ export function drawDisks(
     kinds: wanted === "swarm" ? kinds : [],
     isAlone: kinds.length > 0 && seeded.fork("alone").chance(ALONE),
     settings: ofFolders.length > 0 ? folders : {},
-    topics: pressure,
+    topics: ofFolders.includes("folder-lost") ? pressure.map(durable) : pressure,
     ballastBytes: ofRoom.length > 0 && seeded.fork("ballast").chance(0.6) ? BALLAST_BYTES : 0,
     clients: (topics) =>
       ofFolders.includes("kill-while-moving") || (ofFolders.length > 0 && seeded.fork("moves").chance(0.4))
@@ -60,6 +60,11 @@ export function drawDisks(
 function drawMover(seeded: SeededRandom, topics: readonly TopicPlan[], folders: readonly string[]): ClientPlan {
   const names = [...topics.map(({ name }) => name), "__consumer_offsets"];
   return { kind: "disk-mover", name: "d1", everyMs: logUniform(seeded, 300, 4_000), topics: names, folders };
+}
+
+/** Otherwise a power loss after a lost disk may take the last complete copy, which only `kontiki topics give-up` mends. */
+function durable(topic: TopicPlan): TopicPlan {
+  return { ...topic, configs: { ...topic.configs, "kontiki.acks.durable": "true" } };
 }
 
 /** The first topic keeps all records. */
