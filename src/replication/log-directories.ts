@@ -206,7 +206,7 @@ export class LogDirectories {
   }
 
   /** Opens an empty disk in place of a failed one. A disk that has failed once is trusted again only after the recovery of a restart. */
-  async replace(text: string, clusterId: string): Promise<{ readonly ok: true; readonly path: string } | Refusal> {
+  async replace(text: string): Promise<{ readonly ok: true; readonly path: string } | Refusal> {
     const path = this.pathOf(text);
     if (path === null)
       return refuse("LOG_DIR_NOT_FOUND", `${text} is not in log.dirs: ${this.options.paths.join(", ")}`);
@@ -222,7 +222,7 @@ export class LogDirectories {
           "INVALID_REQUEST",
           `${path} is not empty, it has ${entry.name}: mount an empty disk there. If this is the disk that was in use last, restart the node instead`,
         );
-      const slot = this.#slot(path, clusterId);
+      const slot = this.#slot(path, this.clusterId);
       await this.#open(slot);
       const directory = slot.online;
       if (directory === null) return refuse("KAFKA_STORAGE_ERROR", `${path} cannot be used: ${slot.failure}`);

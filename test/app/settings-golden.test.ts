@@ -58,11 +58,6 @@ const DELIBERATE: readonly Difference[] = [
     why: "a voter given twice is a slip, and a quorum with one voter less than was meant",
   },
   {
-    name: "log.dirs",
-    where: (value) => Array.isArray(value) && value.length > 1,
-    why: "a node has one data directory",
-  },
-  {
     name: "a file",
     where: (value) => JSON.stringify(value).includes("\u00ef\u00bb\u00bf"),
     why: "a byte order mark, as editors on Windows write it, is no part of the first name",

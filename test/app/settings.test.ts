@@ -306,7 +306,8 @@ describe("what a node is", () => {
       "clients cannot connect to 0.0.0.0",
     );
     expect(() => config({ "inter.broker.listener.name": "OTHER" })).toThrow("not among the broker's listeners");
-    expect(() => config({ "log.dirs": "a,b" })).toThrow("only one directory is supported");
+    expect(config({ "log.dirs": "a,b" }).dataDirectories).toEqual(["a", "b"]);
+    expect(() => config({ "log.dirs": "a,a/b" })).toThrow("a/b is inside a");
   });
 
   test("the file of an Apache Kafka 4.3 broker starts a node", () => {

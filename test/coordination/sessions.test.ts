@@ -98,8 +98,8 @@ test("a registration that is known by its epoch is complete, whatever the broker
   const { committed, register } = controllerOf(model);
   const epoch = 77n;
   const broker = { ...model.registering(1, { lost: [{ topicId: model.context.uuid(), partition: 0 }] }), epoch };
-  expect(await register(broker, epoch)).toEqual({ kind: "registered", fenced: true });
-  expect(await register(broker, epoch)).toEqual({ kind: "registered", fenced: true });
+  expect(await register(broker, epoch)).toEqual({ kind: "registered", conditions: true, fenced: true });
+  expect(await register(broker, epoch)).toEqual({ kind: "registered", conditions: true, fenced: true });
   expect(committed.map(({ kind }) => kind)).toEqual(["broker-registered"]);
 });
 
@@ -112,6 +112,6 @@ test("a broker that is registered, but still in sync where it has lost data, reg
   const epoch = model.image.broker(nodeId(1))?.epoch ?? 0n;
   const broker = { ...model.registering(1, { lost: [{ topicId, partition: 0 }] }), epoch };
   const { register } = controllerOf(model);
-  expect(await register(broker, epoch)).toEqual({ kind: "registered", fenced: true });
+  expect(await register(broker, epoch)).toEqual({ kind: "registered", conditions: true, fenced: true });
   expect(model.image.topicById(topicId)?.existing(0)).toMatchObject({ isr: [2], leader: 2 });
 });

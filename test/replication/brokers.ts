@@ -541,10 +541,7 @@ function holdSyncs(disk: Disk, hold: (path: string) => Promise<void> | null): vo
   disk.open = (path, options) => {
     const file = open(path, options);
     const sync = file.sync.bind(file);
-    file.sync = async () => {
-      await hold(path);
-      return sync();
-    };
+    file.sync = () => hold(path)?.then(sync) ?? sync();
     return file;
   };
 }

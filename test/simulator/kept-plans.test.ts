@@ -50,6 +50,7 @@ test.each([
     "back-with-deleted-records",
   ],
   ["a leader that begins another reign acknowledges only what it has written", "acknowledged-between-two-reigns"],
+  ["a node starts although its interrupted move goes to a disk that is full", "resumed-move-on-a-full-disk"],
   ["a segment that is being removed is not taken for the end of its log", "removed-segment-still-durable"],
   ["a disk that hangs while nobody asks anything of it costs no place in the ISR", "a-disk-hangs-and-nobody-asks"],
 ])("%s", async (_, name) => {

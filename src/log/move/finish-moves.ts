@@ -5,6 +5,7 @@
 import { groupBy } from "../../base/group-by.js";
 import { uuid } from "../../base/ids.js";
 import { unlinkDurably } from "../../world/atomic-file.js";
+import { ifRoom } from "../../world/full-disk.js";
 import { readTopicId } from "../directory/partition-folder.js";
 import { LOST, parseFolderName } from "../files/file-names.js";
 import { markFolder, readSmallFile } from "../files/small-files.js";
@@ -62,10 +63,9 @@ export async function finishMoves(sides: readonly Side[], isComplete: boolean): 
     if (original === undefined) await side.wait(keepOrphan(side, name));
     else if (original.side === side || interrupted.has(name))
       await side.wait(side.services.disk.removeTree(side.path(name)));
-    else {
-      await side.wait(makeFuture(side.services.disk, side.directory.path, name));
+    // A move to a disk that is full by now is given up.
+    else if (await side.wait(ifRoom(() => makeFuture(side.services.disk, side.directory.path, name))))
       interrupted.set(name, { topic: original.topic, partition: original.partition, target: side.directory });
-    }
   }
   return [...interrupted.values()];
 }
@@ -94,7 +94,7 @@ async function settle(copies: readonly Folder[], isComplete: boolean): Promise<F
   for (const [i, { side, name }] of copies.entries()) {
     const fate = fates[i];
     if (fate !== "delete" && fate !== "stray") continue;
-    const aside = await side.wait(side.directory.moveAside(name, fate)); // the directory removes deleted folders when it looks for its logs
+    const aside = await side.wait(side.directory.patiently(() => side.directory.moveAside(name, fate))); // the directory removes deleted folders when it looks for its logs
     if (fate === "stray") warnOfStray(side, aside);
   }
   return kept;
@@ -102,14 +102,17 @@ async function settle(copies: readonly Folder[], isComplete: boolean): Promise<F
 
 async function unmark({ side, name }: Folder, marker: Marker, isDoubted: boolean): Promise<void> {
   const { disk } = side.services;
-  if (isDoubted) await markFolder(disk, side.path(name), LOST);
+  if (isDoubted) await side.directory.patiently(() => markFolder(disk, side.path(name), LOST));
   await unlinkDurably(disk, `${side.path(name)}/${marker}`);
 }
 
 async function keepOrphan(side: Side, name: string): Promise<void> {
   const { disk, world } = side.services;
   if ((await disk.list(side.path(name))).length === 0) return disk.removeTree(side.path(name));
-  warnOfStray(side, await strayFuture(disk, side.directory.path, name, world.random.uuid()));
+  warnOfStray(
+    side,
+    await side.directory.patiently(() => strayFuture(disk, side.directory.path, name, world.random.uuid())),
+  );
 }
 
 function warnOfStray(side: Side, name: string): void {

@@ -126,7 +126,7 @@ export class ReplicaDisks {
       const message = `the disk of ${path} has the last complete copy of ${names}: mount it and restart the node. If it is lost for good, run "kontiki topics give-up" for each first`;
       return { ok: false, error: "INVALID_REQUEST", message };
     }
-    const outcome = await directories.replace(path, coordination.image.clusterId);
+    const outcome = await directories.replace(path);
     if (!outcome.ok) return outcome;
     await this.replicas.nonDurable.spread();
     const affected = [...this.#offline.values()].filter(({ paths }) => paths.includes(outcome.path));
