@@ -9,7 +9,8 @@ import { readMetaProperties } from "../log/directory/meta-properties.js";
 import type { Room } from "../log/directory/room.js";
 import type { LogDirectory, PartitionLog } from "../log/partition-log.js";
 import type { ErrorName } from "../protocol/errors.js";
-import { DiskFault, isFull } from "../world/disk.js";
+import { DiskFault } from "../world/disk.js";
+import { ifRoom } from "../world/full-disk.js";
 import type { World } from "../world/world.js";
 import { isListed, listWith, mountProblem, NO_LIST, readList, writeList } from "./disks/directory-list.js";
 import { DirectorySlot, type SlotOptions } from "./disks/directory-slot.js";
@@ -39,11 +40,7 @@ export class LogDirectories {
   readonly #measure = new Coalesced(() => this.each(({ room }) => room.measure()));
   readonly #saveList = new Coalesced(() =>
     this.each((directory) =>
-      directory
-        .patiently(() => writeList(directory.disk, directory.path, this.#list))
-        .catch((error: unknown) => {
-          if (!isFull(error)) throw error; // the node stops
-        }),
+      ifRoom(() => directory.patiently(() => writeList(directory.disk, directory.path, this.#list))),
     ),
   );
   readonly #replacing = new Set<string>();
@@ -199,7 +196,7 @@ export class LogDirectories {
   }
 
   /** Runs work on each directory that is online. One that fails meanwhile is left out. */
-  async each(work: (directory: LogDirectory, slot: DirectorySlot) => Promise<void>): Promise<void> {
+  async each(work: (directory: LogDirectory, slot: DirectorySlot) => Promise<unknown>): Promise<void> {
     await Promise.all(
       this.#slots.flatMap((slot) => (slot.online === null ? [] : this.attend(slot, work(slot.online, slot)))),
     );

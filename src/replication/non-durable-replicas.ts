@@ -5,7 +5,7 @@
  * Each log directory has the whole list, since logs move between them.
  */
 import { writeFileAtomically } from "../world/atomic-file.js";
-import { isFull } from "../world/disk.js";
+import { ifRoom } from "../world/full-disk.js";
 import type { LogDirectories } from "./log-directories.js";
 
 /** Released with this name. */
@@ -52,12 +52,9 @@ export class NonDurableReplicas {
     const all = [...new Set([...this.#listed, ...this.#wanted])].sort();
     const bytes = Buffer.from(all.map((line) => `${line}\n`).join(""));
     let isWritten = true;
-    await this.directories.each(({ path, disk }) =>
-      writeFileAtomically(disk, `${path}/${FILE}`, bytes).catch((error: unknown) => {
-        if (!isFull(error)) throw error;
-        isWritten = false;
-      }),
-    );
+    await this.directories.each(async ({ path, disk }) => {
+      if (!(await ifRoom(() => writeFileAtomically(disk, `${path}/${FILE}`, bytes)))) isWritten = false;
+    });
     if (!isWritten) await this.directories.world.clock.sleep(RETRY_MS);
     for (const key of isWritten ? all : []) {
       this.#listed.add(key);

@@ -6,7 +6,7 @@ import { crc32c } from "../../base/crc32c.js";
 import { META_PROPERTIES } from "../../log/directory/meta-properties.js";
 import { SYNC_FAILED } from "../../log/files/file-names.js";
 import { writeFileAtomically } from "../../world/atomic-file.js";
-import { isFull } from "../../world/disk.js";
+import { ifRoom } from "../../world/full-disk.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { DirectorySlot } from "./directory-slot.js";
 
@@ -18,11 +18,9 @@ function noteOf({ path }: DirectorySlot): string {
 
 export function noteFailure(directories: LogDirectories, failed: DirectorySlot): Promise<void> {
   return directories.each((directory) =>
-    directory
-      .patiently(() => writeFileAtomically(directory.disk, `${directory.path}/${noteOf(failed)}`, NOTHING))
-      .catch((error: unknown) => {
-        if (!isFull(error)) throw error; // the node stops
-      }),
+    ifRoom(() =>
+      directory.patiently(() => writeFileAtomically(directory.disk, `${directory.path}/${noteOf(failed)}`, NOTHING)),
+    ),
   );
 }
 
