@@ -3,7 +3,7 @@
  *
  *   push ──▶ queue ──tick──▶ file (writtenEnd) ──scheduler──▶ fdatasync (durableEnd) ──▶ tick …
  *
- * A write that finds no room stays in the queue and is repeated. Any other failure, and any failed sync, halts the node.
+ * A write that finds no room stays in the queue and is repeated. Any other failure, and any failed sync, halts the directory's World: the node, unless it has other disks.
  * Nothing is written while a sync is in flight, so a power loss can only tear one group commit at the end of the newest segment.
  */
 import { assert } from "../../base/assert.js";

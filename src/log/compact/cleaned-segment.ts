@@ -94,7 +94,7 @@ export class CleanedSegment {
     await this.#sync(file.path, synced);
   }
 
-  /** A full disk ends the pass. Any other failed sync is final, and halts the process. */
+  /** A full disk ends the pass. Any other failed sync is final for this directory. */
   async #sync(path: string, synced: Promise<void>): Promise<void> {
     this.#unsynced = 0;
     try {

@@ -11,7 +11,7 @@ export function hasRoom({ topic, room: { level } }: Log): boolean {
   return level === "ample" || level === "near" || (level === "reserve" && isInternalTopic(topic));
 }
 
-/** Does it take what others wait for: a transaction's marker, or what the leader has accepted while this replica is still in the ISR? */
+/** Does it take what others wait for: a transaction's marker, or what the leader has accepted while this replica is in the ISR or the ELR? */
 export function hasReserve({ room }: Log): boolean {
   return room.level !== "none";
 }

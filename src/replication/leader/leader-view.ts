@@ -164,7 +164,7 @@ export interface IsrRules {
   /** Records below it may have been reported to clients as deleted. */
   readonly leaderStart: number;
   readonly leaderEnd: number;
-  /** The broker epoch of a broker that may be in an ISR; null if it is fenced, shutting down or unknown, or if its disk is full or has failed. */
+  /** The broker epoch of a broker that may be in an ISR; null if it is fenced, shutting down or unknown, or if its disk keeps it out (`mayJoin`). */
   readonly eligible: (id: NodeId) => bigint | null;
 }
 
