@@ -1,6 +1,7 @@
 /** One disk of a broker fails, and is repaired or replaced. */
 import { afterEach, expect, test } from "vitest";
 import { nodeId, offset } from "../../../src/base/ids.js";
+import { writeList } from "../../../src/replication/disks/directory-list.js";
 import { DiskCluster } from "./stage.js";
 
 let stage: DiskCluster;
@@ -143,6 +144,19 @@ test("a disk that was replaced is not taken for its successor", async () => {
   await stage.until("it is ready", () => stage.isReady(3));
   await stage.expectAllRecords();
   expect(stage.withCondition(2, "offline")).toEqual(lost);
+});
+
+test("the logs of a disk that was not in log.dirs at the last start count as lost", async () => {
+  stage = await DiskCluster.make(3);
+  await stage.create("t", 6, 3);
+  await stage.write();
+  const { world, directories } = stage.replicas(2);
+  const ids = new Map([["/a", directories.byPath("/a")?.directoryId ?? ""]]);
+  await writeList(world.disk, "/a", { generation: 9, ids });
+  await stage.restart(2);
+  expect(stage.lines.filter((line) => /recovery found lost records.*"partitions":3/.test(line))).toHaveLength(1);
+  await stage.inSync();
+  await stage.expectAllRecords();
 });
 
 test("starts without one disk and then without the other give up no partition", async () => {

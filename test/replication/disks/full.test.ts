@@ -101,6 +101,10 @@ test("a leader with room refuses records while a follower that it needs has none
   const needed = stage.partitions()[0]?.isr.find((id) => id !== leader) ?? -1;
   const message = expect.stringContaining(`the disk of broker ${needed} is full`) as string;
   expect(await refusal()).toMatchObject({ error: "KAFKA_STORAGE_ERROR", message });
+
+  // A controller of an older build would never take the mark back.
+  Object.assign(stage.replicas(leader ?? -1).parts.coordination, { keepsConditions: false });
+  expect(await refusal()).toMatchObject({ error: "INVALID_RECORD" });
 });
 
 test("too few replicas are explained by the failed disks of the others", async () => {
