@@ -90,7 +90,7 @@ export interface FetchedPartition {
 }
 
 /** The log of a partition that a coordinator keeps its state in, during one leader epoch. */
-export type LeaderLog = Omit<LedPartitionLog, "world" | "replica" | "waiting" | "verifier">;
+export type LeaderLog = Omit<LedPartitionLog, "world" | "replica" | "waiting" | "verifier" | "directories">;
 
 export type LeaderLogAppend =
   | { readonly ok: true; readonly base: Offset; readonly last: Offset; readonly committed: Promise<boolean> }

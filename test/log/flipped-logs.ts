@@ -92,7 +92,7 @@ export async function modelOf(kind: Kind, stop: Stop): Promise<Model> {
   await turns(100); // the indexes of closed segments follow
   const [end, facts] = [Number(log.end), factsOf(log)];
   if (stop === "late crash") await directory.checkpoint();
-  if (stop === "clean stop" || stop === "running") await log.close().then(() => directory.close());
+  if (stop === "clean stop" || stop === "running") await log.close().then(() => directory.close(-1n));
   life.kill();
   const batches = disk
     .names(FOLDER)

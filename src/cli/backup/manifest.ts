@@ -17,7 +17,8 @@ import type { Part } from "./parts.js";
 import { GET_MAX_BYTES } from "./store/store.js";
 
 export const FORMAT = 1;
-export const [MANIFESTS, DATA] = ["backups/", "data/"];
+export const MANIFESTS = "backups/";
+export const DATA = "data/";
 /** Stored like a topic, but only read for the offsets of groups at an earlier time. */
 export const OFFSETS_TOPIC = "__consumer_offsets";
 

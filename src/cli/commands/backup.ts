@@ -1,15 +1,15 @@
 /** `kontiki backup` and `kontiki restore`. */
 import { type Part, PARTS } from "../backup/parts.js";
+import type * as Run from "../backup/run.js";
 import { addStoreOptions } from "../backup/store/options.js";
 import { type Command, count, offering, Option, parsed, repeatable, replicaCount } from "../command-line.js";
 import { UsageError } from "../errors.js";
 import { byteCount, longDuration, moment, oneOf } from "../options.js";
 
 const implementation = () => import("../backup/run.js");
-type Given<Name extends keyof Awaited<ReturnType<typeof implementation>>> = Omit<
-  Parameters<Awaited<ReturnType<typeof implementation>>[Name]>[0],
-  "topics"
-> & { readonly topic?: readonly string[] };
+type Given<Name extends keyof typeof Run> = Omit<Parameters<(typeof Run)[Name]>[0], "topics"> & {
+  readonly topic?: readonly string[];
+};
 
 const PLACE = "A folder, or s3://bucket/prefix";
 const listed = (text: string) => text.split(",").map((one) => one.trim());

@@ -3,7 +3,7 @@ import type { TopicPlan } from "../plan.js";
 import type { LogReplica } from "../probes/log-replica.js";
 import { type Invariant } from "./invariant.js";
 
-const RETENTION = ["retention.ms", "retention.bytes"];
+const RETENTION: readonly string[] = ["retention.ms", "retention.bytes"];
 const BROKER_RETENTION = ["log.retention.ms", "log.retention.bytes", "log.retention.minutes"] as const;
 /** A deletion may end so long after it was decided. */
 const DECIDED_MS = 5_000;

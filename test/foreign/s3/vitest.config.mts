@@ -1,11 +1,12 @@
 import { defineConfig } from "vitest/config";
+import type { TestCase } from "vitest/node";
 
 // One line for each test, as run.sh counts them.
 const lines = {
-  onTestCaseResult(test) {
-    const { state, errors, note } = test.result();
-    const reason = errors?.[0]?.message ?? note;
-    const word = { passed: "ok", failed: "FAILED" }[state] ?? "skipped";
+  onTestCaseResult(test: TestCase) {
+    const result = test.result();
+    const reason = result.errors?.[0]?.message ?? (result.state === "skipped" ? result.note : undefined);
+    const word = result.state === "passed" ? "ok" : result.state === "failed" ? "FAILED" : "skipped";
     console.log(`\n${word}: ${process.env.S3_SERVER}: ${test.name}${reason ? `: ${reason.split("\n")[0]}` : ""}`);
   },
 };

@@ -41,7 +41,7 @@ export class DiskCluster extends LiveCluster {
 
   partitions(name = "t"): readonly PartitionImage[] {
     const topic = this.image.topic(name);
-    return Array.from({ length: topic?.partitionCount ?? 0 }, (_, i) => topic?.existing(i) as PartitionImage);
+    return Array.from({ length: topic?.partitionCount ?? 0 }, (_, i) => topic?.partition(i) as PartitionImage);
   }
 
   withCondition(id: number, condition: string, topic = "t"): readonly number[] {

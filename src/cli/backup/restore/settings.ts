@@ -4,7 +4,8 @@ import { durationText, sizeText } from "../../output/sizes.js";
 import { type StoredTopic, sum } from "../manifest.js";
 import { chunksOf, type Cut } from "./committed.js";
 
-const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000];
+const HOUR_MS = 3_600_000;
+const DAY_MS = 86_400_000;
 const UNDER_PRESSURE = "kontiki.retention.under.pressure";
 
 /** Null: the target's default. */
