@@ -4,7 +4,7 @@
  */
 import { joined, ProtocolError, Reader, Writer, type Message } from "../schema.js";
 
-/** Key types of `__consumer_offsets`. The other ones, up to 23, belong to the share and streams protocols; they are recognized by this type alone. */
+/** Key types of `__consumer_offsets`. */
 export const OFFSET_COMMIT_KEY = 1;
 export const LEGACY_OFFSET_COMMIT_KEY = 0;
 export const GROUP_METADATA_KEY = 2;
@@ -18,6 +18,12 @@ export const CONSUMER_GROUP_KEYS = {
   current: 8,
   regularExpression: 16,
 } as const;
+/** Key types of share groups. */
+export const SHARE_GROUP_KEYS = { member: 10, group: 11, targetEpoch: 12, target: 13, current: 14, statePartitions: 15 } as const;
+/** Key types of streams groups. */
+export const STREAMS_GROUP_KEYS = { group: 17, member: 19, targetEpoch: 20, target: 21, current: 22, topology: 23 } as const;
+/** Key types of `__share_group_state`. */
+export const SHARE_STATE_KEYS = { snapshot: 0, update: 1 } as const;
 /** Key type of `__transaction_state`. */
 export const TRANSACTION_LOG_KEY = 0;
 

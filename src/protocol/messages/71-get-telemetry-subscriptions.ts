@@ -1,0 +1,20 @@
+/** GetTelemetrySubscriptions, Kafka protocol key 71. A client asks which of its metrics to push, and how often (KIP-714). */
+import { array, bool, int16, int32, int8, request, response, string, uuid, type Infer } from "../schema.js";
+
+export const GetTelemetrySubscriptionsRequest = request({ key: 71, versions: [0, 0], flexibleSince: 0 }, {
+  clientInstanceId: uuid(), // zero in the first request: the broker assigns one
+});
+export type GetTelemetrySubscriptionsRequest = Infer<typeof GetTelemetrySubscriptionsRequest>;
+
+export const GetTelemetrySubscriptionsResponse = response({ key: 71, versions: [0, 0], flexibleSince: 0 }, {
+  throttleTimeMs: int32(),
+  errorCode: int16(),
+  clientInstanceId: uuid(), // zero in the first request: the broker assigns one
+  subscriptionId: int32(),
+  acceptedCompressionTypes: array(int8()),
+  pushIntervalMs: int32(),
+  telemetryMaxBytes: int32(),
+  deltaTemporality: bool(),
+  requestedMetrics: array(string()), // prefixes of names; none: nothing; "*": all
+});
+export type GetTelemetrySubscriptionsResponse = Infer<typeof GetTelemetrySubscriptionsResponse>;

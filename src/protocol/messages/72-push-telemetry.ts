@@ -1,0 +1,17 @@
+/** PushTelemetry, Kafka protocol key 72. A client sends its metrics (KIP-714). */
+import { bool, bytes, int16, int32, int8, request, response, uuid, type Infer } from "../schema.js";
+
+export const PushTelemetryRequest = request({ key: 72, versions: [0, 0], flexibleSince: 0 }, {
+  clientInstanceId: uuid(),
+  subscriptionId: int32(),
+  terminating: bool(), // its last push, which may come early
+  compressionType: int8(),
+  metrics: bytes(), // MetricsData of OpenTelemetry
+});
+export type PushTelemetryRequest = Infer<typeof PushTelemetryRequest>;
+
+export const PushTelemetryResponse = response({ key: 72, versions: [0, 0], flexibleSince: 0 }, {
+  throttleTimeMs: int32(),
+  errorCode: int16(),
+});
+export type PushTelemetryResponse = Infer<typeof PushTelemetryResponse>;

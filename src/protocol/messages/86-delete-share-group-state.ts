@@ -1,0 +1,25 @@
+/** DeleteShareGroupState, Kafka protocol key 86. A group coordinator has the share coordinator forget share partitions (KIP-932). */
+import { array, defaults, int16, int32, nullable, request, response, string, struct, uuid, type Infer } from "../schema.js";
+
+export const DeleteShareGroupStateRequest = request({ key: 86, versions: [0, 0], flexibleSince: 0 }, {
+  groupId: string(),
+  topics: array(struct({
+    topicId: uuid(),
+    partitions: array(struct({
+      partition: int32(),
+    })),
+  })),
+});
+export type DeleteShareGroupStateRequest = Infer<typeof DeleteShareGroupStateRequest>;
+
+export const DeleteShareGroupStateResponse = response({ key: 86, versions: [0, 0], flexibleSince: 0 }, {
+  results: array(struct({
+    topicId: uuid(),
+    partitions: array(struct({
+      partition: int32(),
+      errorCode: int16(),
+      errorMessage: defaults(null, nullable(string())),
+    })),
+  })),
+});
+export type DeleteShareGroupStateResponse = Infer<typeof DeleteShareGroupStateResponse>;

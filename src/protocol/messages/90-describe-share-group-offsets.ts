@@ -1,0 +1,39 @@
+/**
+ * DescribeShareGroupOffsets, Kafka protocol key 90. The start offsets of share groups (KIP-932).
+ *
+ *   v1  the lag (KIP-1226)
+ */
+import { array, defaults, ignorable, int16, int32, int64, nullable, request, response, since, string, struct, uuid, type Infer } from "../schema.js";
+
+export const DescribeShareGroupOffsetsRequest = request({ key: 90, versions: [0, 1], flexibleSince: 0 }, {
+  groups: array(struct({
+    groupId: string(),
+    topics: nullable(array(struct({
+      topicName: string(),
+      partitions: array(int32()),
+    }))),
+  })),
+});
+export type DescribeShareGroupOffsetsRequest = Infer<typeof DescribeShareGroupOffsetsRequest>;
+
+export const DescribeShareGroupOffsetsResponse = response({ key: 90, versions: [0, 1], flexibleSince: 0 }, {
+  throttleTimeMs: int32(),
+  groups: array(struct({
+    groupId: string(),
+    topics: array(struct({
+      topicName: string(),
+      topicId: uuid(),
+      partitions: array(struct({
+        partitionIndex: int32(),
+        startOffset: int64(),
+        leaderEpoch: int32(),
+        lag: ignorable(since(1, defaults(-1n, int64()))), // -1: unknown
+        errorCode: int16(),
+        errorMessage: defaults(null, nullable(string())),
+      })),
+    })),
+    errorCode: int16(),
+    errorMessage: defaults(null, nullable(string())),
+  })),
+});
+export type DescribeShareGroupOffsetsResponse = Infer<typeof DescribeShareGroupOffsetsResponse>;

@@ -1,0 +1,23 @@
+/** DeleteShareGroupOffsets, Kafka protocol key 92. A share group that has no members forgets its progress in topics (KIP-932). */
+import { array, defaults, int16, int32, nullable, request, response, string, struct, uuid, type Infer } from "../schema.js";
+
+export const DeleteShareGroupOffsetsRequest = request({ key: 92, versions: [0, 0], flexibleSince: 0 }, {
+  groupId: string(),
+  topics: array(struct({
+    topicName: string(),
+  })),
+});
+export type DeleteShareGroupOffsetsRequest = Infer<typeof DeleteShareGroupOffsetsRequest>;
+
+export const DeleteShareGroupOffsetsResponse = response({ key: 92, versions: [0, 0], flexibleSince: 0 }, {
+  throttleTimeMs: int32(),
+  errorCode: int16(),
+  errorMessage: defaults(null, nullable(string())),
+  responses: array(struct({
+    topicName: string(),
+    topicId: uuid(),
+    errorCode: int16(),
+    errorMessage: defaults(null, nullable(string())),
+  })),
+});
+export type DeleteShareGroupOffsetsResponse = Infer<typeof DeleteShareGroupOffsetsResponse>;
