@@ -2,6 +2,7 @@
  * Error responses to whole requests, with the error for each topic, partition, group or resource that the request names, as Apache Kafka's brokers send them: clients find
  * the error in the same place as usual.
  */
+import type { Uuid } from "../base/ids.js";
 import { APIS, type ApiName, type Messages } from "../protocol/apis.js";
 import type { Encoded, Infer, Input, Message } from "../protocol/schema.js";
 
@@ -37,7 +38,20 @@ const codeOfPartitions = ({ topics }: { readonly topics: readonly Partitions[] }
 const ofResources = ({ resources }: { readonly resources: readonly Resource[] }, error: WholeError) => ({
   responses: resources.map((resource) => ({ ...resource, ...withReason(error) })),
 });
+const codeOfGroups = ({ groupIds }: { readonly groupIds: readonly string[] }, { errorCode }: WholeError) => ({
+  groups: groupIds.map((groupId) => ({ groupId, errorCode })),
+});
+const ofSharePartitions = ({ topics }: { readonly topics: readonly SharePartitions[] }, error: WholeError) => ({
+  results: topics.map(({ topicId, partitions }) => ({
+    topicId,
+    partitions: partitions.map(({ partition }) => ({ partition, ...withMeaning(error) })),
+  })),
+});
 
+interface SharePartitions {
+  readonly topicId: Uuid;
+  readonly partitions: readonly { readonly partition: number }[];
+}
 interface Partitions {
   readonly partitions: readonly { readonly partitionIndex: number }[];
 }
@@ -194,13 +208,29 @@ const RESPONSES: Responses = {
   }),
   ListTransactions: codeAlone,
   ConsumerGroupHeartbeat: codeAlone,
-  ConsumerGroupDescribe: ({ groupIds }, { errorCode }) => ({
-    groups: groupIds.map((groupId) => ({ groupId, errorCode })),
-  }),
+  ConsumerGroupDescribe: codeOfGroups,
+  GetTelemetrySubscriptions: codeAlone,
+  PushTelemetry: codeAlone,
   ListConfigResources: codeAlone,
   DescribeTopicPartitions: ({ topics }, { errorCode }) => ({ topics: topics.map(({ name }) => ({ name, errorCode })) }),
+  ShareGroupHeartbeat: codeAlone,
+  ShareGroupDescribe: codeOfGroups,
+  ShareFetch: codeAlone,
+  ShareAcknowledge: codeAlone,
   AddRaftVoter: codeAndMeaning,
   RemoveRaftVoter: codeAndMeaning,
+  InitializeShareGroupState: ofSharePartitions,
+  ReadShareGroupState: ofSharePartitions,
+  WriteShareGroupState: ofSharePartitions,
+  DeleteShareGroupState: ofSharePartitions,
+  ReadShareGroupStateSummary: ofSharePartitions,
+  StreamsGroupHeartbeat: codeAlone,
+  StreamsGroupDescribe: codeOfGroups,
+  DescribeShareGroupOffsets: ({ groups }, error) => ({
+    groups: groups.map(({ groupId }) => ({ groupId, ...withMeaning(error) })),
+  }),
+  AlterShareGroupOffsets: codeAndMeaning,
+  DeleteShareGroupOffsets: codeAndMeaning,
 };
 
 /**

@@ -2,6 +2,8 @@
  * Kafka's features (KIP-584) and their versions in this cluster. They follow from our own feature level and cannot be changed. Tools take `metadata.version` for the release
  * whose behaviour they may expect; producers and consumers choose their protocols by the others. A feature that is not listed is off.
  */
+import { SHARE_GROUPS_LEVEL } from "../metadata/records.js";
+
 interface Feature {
   readonly name: string;
   /** The versions that this build supports. */
@@ -16,6 +18,8 @@ const FEATURES: readonly Feature[] = [
   { name: "group.version", min: 0, max: 1, since: 2 }, // groups of the consumer protocol (KIP-848)
   { name: "kraft.version", min: 1, max: 1, since: 1 }, // dynamic voters (KIP-853)
   { name: "metadata.version", min: 30, max: 30, since: 1 }, // 4.3-IV0
+  { name: "share.version", min: 0, max: 2, since: SHARE_GROUPS_LEVEL }, // 1: share groups (KIP-932); 2: dead letters (KIP-1191)
+  { name: "streams.version", min: 0, max: 1, since: SHARE_GROUPS_LEVEL }, // KIP-1071
   { name: "transaction.version", min: 0, max: 2, since: 2 }, // an epoch for each transaction (KIP-890)
 ];
 

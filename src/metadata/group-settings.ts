@@ -1,4 +1,4 @@
-/** Every setting of a group (Apache Kafka 4.3: KIP-848, KIP-932, KIP-1071), and the broker's settings that give its default and bound what a group may choose. */
+/** Every setting of a group (Apache Kafka 4.3: KIP-848, KIP-932, KIP-1071; 4.4: KIP-1191), and the broker's settings that give its default and bound what a group may choose. */
 import type { MetadataImage } from "./image.js";
 import {
   brokerLayers,
@@ -8,6 +8,7 @@ import {
   type SettingValue,
 } from "./setting-layers.js";
 import { normalised, readValue } from "./setting-value.js";
+import { topicNameFault } from "./topic-name.js";
 
 export interface GroupSetting extends LayeredSetting {
   readonly type: "int" | "boolean" | "string";
@@ -16,8 +17,6 @@ export interface GroupSetting extends LayeredSetting {
   /** The broker's settings that bound what a group may choose. */
   readonly least?: string;
   readonly most?: string;
-  /** It is checked, kept and shown, and has no effect: there are no groups of its kind. */
-  readonly use?: "none";
 }
 
 type Kind = "consumer" | "share" | "streams";
@@ -33,25 +32,29 @@ function bounded(kind: Kind, name: string) {
 /** `earliest`, `latest`, or a time back from now as ISO 8601 has it. */
 const OFFSET_RESET = /^(earliest|latest|by_duration:\+?P(?=.)(\d+D)?(T(?=.)(\d+H)?(\d+M)?(\d+(\.\d{1,9})?S)?)?)$/i;
 
+const DEAD_LETTER_TOPIC = "errors.deadletterqueue.topic.name";
+
 // prettier-ignore
 export const GROUP_SETTINGS: readonly GroupSetting[] = [
   { ...bounded("consumer", "assignment.interval.ms"), type: "int", default: "1000", min: 0 },
   { ...bounded("consumer", "heartbeat.interval.ms"), type: "int", default: "5000", min: 1 },
   { ...bounded("consumer", "session.timeout.ms"), type: "int", default: "45000", min: 1 },
-  { ...bounded("share", "assignment.interval.ms"), type: "int", default: "1000", use: "none", min: 0 },
-  { name: "share.auto.offset.reset", type: "string", default: "latest", use: "none", pattern: OFFSET_RESET },
-  { ...bounded("share", "delivery.count.limit"), type: "int", default: "5", use: "none", min: 2 },
-  { ...bounded("share", "heartbeat.interval.ms"), type: "int", default: "5000", use: "none", min: 1 },
-  { name: "share.isolation.level", type: "string", default: "read_uncommitted", use: "none", oneOf: ["read_committed", "read_uncommitted"] },
-  { ...bounded("share", "partition.max.record.locks"), type: "int", default: "2000", use: "none", min: 100 },
-  { ...bounded("share", "record.lock.duration.ms"), type: "int", default: "30000", use: "none", min: 1000 },
-  { name: "share.renew.acknowledge.enable", type: "boolean", default: "true", use: "none" },
-  { ...bounded("share", "session.timeout.ms"), type: "int", default: "45000", use: "none", min: 1 },
-  { ...bounded("streams", "assignment.interval.ms"), type: "int", default: "1000", use: "none", min: 0 },
-  { ...bounded("streams", "heartbeat.interval.ms"), type: "int", default: "5000", use: "none", min: 1 },
-  { ...ofBroker("streams", "initial.rebalance.delay.ms"), type: "int", default: "3000", use: "none", min: 0 },
-  { ...ofBroker("streams", "num.standby.replicas"), most: "group.streams.max.standby.replicas", type: "int", default: "0", use: "none", min: 0 },
-  { ...bounded("streams", "session.timeout.ms"), type: "int", default: "45000", use: "none", min: 1 },
+  { name: "errors.deadletterqueue.copy.record.enable", type: "boolean", default: "false" },
+  { name: DEAD_LETTER_TOPIC, type: "string", default: "" },
+  { ...bounded("share", "assignment.interval.ms"), type: "int", default: "1000", min: 0 },
+  { name: "share.auto.offset.reset", type: "string", default: "latest", pattern: OFFSET_RESET },
+  { ...bounded("share", "delivery.count.limit"), type: "int", default: "5", min: 2 },
+  { ...bounded("share", "heartbeat.interval.ms"), type: "int", default: "5000", min: 1 },
+  { name: "share.isolation.level", type: "string", default: "read_uncommitted", oneOf: ["read_committed", "read_uncommitted"] },
+  { ...bounded("share", "partition.max.record.locks"), type: "int", default: "2000", min: 100 },
+  { ...bounded("share", "record.lock.duration.ms"), type: "int", default: "30000", min: 1000 },
+  { name: "share.renew.acknowledge.enable", type: "boolean", default: "true" },
+  { ...bounded("share", "session.timeout.ms"), type: "int", default: "45000", min: 1 },
+  { ...bounded("streams", "assignment.interval.ms"), type: "int", default: "1000", min: 0 },
+  { ...bounded("streams", "heartbeat.interval.ms"), type: "int", default: "5000", min: 1 },
+  { ...ofBroker("streams", "initial.rebalance.delay.ms"), type: "int", default: "3000", min: 0 },
+  { ...ofBroker("streams", "num.standby.replicas"), most: "group.streams.max.standby.replicas", type: "int", default: "0", min: 0 },
+  { ...bounded("streams", "session.timeout.ms"), type: "int", default: "45000", min: 1 },
 ];
 
 const BY_NAME: ReadonlyMap<string, GroupSetting> = new Map(GROUP_SETTINGS.map((setting) => [setting.name, setting]));
@@ -81,12 +84,18 @@ export function wrongGroupSetting(name: string, value: string, broker: (name: st
   if (setting === null) return "no such group setting";
   const reading = readValue(setting, value);
   if (!reading.ok) return reading.wrong;
+  if (name === DEAD_LETTER_TOPIC) return wrongDeadLetterTopic(reading.text);
   const number = Number(reading.text);
   const bound = (limit: string | undefined) => (limit === undefined ? null : broker(limit));
   const [least, most] = [bound(setting.least), bound(setting.most)];
   if (least !== null && number < Number(least)) return `must be at least ${least}, the broker's ${setting.least}`;
   if (most !== null && number > Number(most)) return `must be at most ${most}, the broker's ${setting.most}`;
   return null;
+}
+
+function wrongDeadLetterTopic(name: string): string | null {
+  if (name.startsWith("__")) return 'must not start with "__", as the names of internal topics do';
+  return name === "" ? null : topicNameFault(name);
 }
 
 /** With a heartbeat interval above its session timeout, a member would lose its session between two heartbeats. */

@@ -85,7 +85,7 @@ export function brokenRelations(
 const KAFKA_FETCH_WAIT_MS = 500;
 
 /**
- * Our own defaults that differ from Kafka's (kafka-settings.ts) give way to what a file written for Kafka says of their neighbours, so that it starts here too.
+ * Some defaults (kafka-settings.ts) give way to what a file written for Kafka says of their neighbours, so that it works here too.
  */
 export function adjustedDefaults(
   value: Read,
@@ -100,5 +100,8 @@ export function adjustedDefaults(
     "replica.fetch.wait.max.ms",
     Math.max(KAFKA_FETCH_WAIT_MS, Math.min(value("replica.lag.time.max.ms") / 2, value("replica.socket.timeout.ms"))),
   );
+  // Many files are for fewer than three brokers and older than share groups, which would wait for their topic for ever.
+  least("share.coordinator.state.topic.replication.factor", value("offsets.topic.replication.factor"));
+  least("share.coordinator.state.topic.min.isr", value("transaction.state.log.min.isr"));
   return found;
 }

@@ -1,7 +1,10 @@
 /** The message for a topic that brokers create by themselves, and that default settings ask more replicas for than there are brokers: it would be refused for ever. */
 export interface DefaultFactor {
   readonly setting:
-    "default.replication.factor" | "offsets.topic.replication.factor" | "transaction.state.log.replication.factor";
+    | "default.replication.factor"
+    | "offsets.topic.replication.factor"
+    | "share.coordinator.state.topic.replication.factor"
+    | "transaction.state.log.replication.factor";
   readonly factor: number;
   /** Brokers that are alive. */
   readonly live: number;

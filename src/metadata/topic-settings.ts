@@ -1,4 +1,4 @@
-/** Every setting of a topic (Apache Kafka 4.3, and our own), and the broker's settings that give its default. */
+/** Every setting of a topic (Apache Kafka 4.3, dead letters of 4.4, and our own), and the broker's settings that give its default. */
 import type { MetadataImage } from "./image.js";
 import {
   brokerLayers,
@@ -29,6 +29,7 @@ export const TOPIC_SETTINGS: readonly TopicSetting[] = [
   { name: "compression.type", type: "string", default: "producer", oneOf: ["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"], synonyms: [{ name: "compression.type" }] },
   { name: "compression.zstd.level", type: "int", default: "3", use: "none", min: -131072, max: 22, synonyms: [{ name: "compression.zstd.level" }] },
   { name: "delete.retention.ms", type: "long", default: "86400000", min: 0, synonyms: [{ name: "log.cleaner.delete.retention.ms" }] },
+  { name: "errors.deadletterqueue.group.enable", type: "boolean", default: "false", synonyms: [] },
   { name: "file.delete.delay.ms", type: "long", default: "60000", min: 0, synonyms: [{ name: "log.segment.delete.delay.ms" }] },
   { name: "flush.messages", type: "long", default: "9223372036854775807", min: 1, synonyms: [{ name: "log.flush.interval.messages" }] },
   { name: "flush.ms", type: "long", default: "9223372036854775807", min: 0, synonyms: [{ name: "log.flush.interval.ms" }, { name: "log.flush.scheduler.interval.ms" }] },

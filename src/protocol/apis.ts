@@ -69,13 +69,47 @@ import {
   ConsumerGroupHeartbeatResponse,
 } from "./messages/68-consumer-group-heartbeat.js";
 import { ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse } from "./messages/69-consumer-group-describe.js";
+import {
+  GetTelemetrySubscriptionsRequest,
+  GetTelemetrySubscriptionsResponse,
+} from "./messages/71-get-telemetry-subscriptions.js";
+import { PushTelemetryRequest, PushTelemetryResponse } from "./messages/72-push-telemetry.js";
 import { ListConfigResourcesRequest, ListConfigResourcesResponse } from "./messages/74-list-config-resources.js";
 import {
   DescribeTopicPartitionsRequest,
   DescribeTopicPartitionsResponse,
 } from "./messages/75-describe-topic-partitions.js";
+import { ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse } from "./messages/76-share-group-heartbeat.js";
+import { ShareGroupDescribeRequest, ShareGroupDescribeResponse } from "./messages/77-share-group-describe.js";
+import { ShareFetchRequest, ShareFetchResponse } from "./messages/78-share-fetch.js";
+import { ShareAcknowledgeRequest, ShareAcknowledgeResponse } from "./messages/79-share-acknowledge.js";
 import { AddRaftVoterRequest, AddRaftVoterResponse } from "./messages/80-add-raft-voter.js";
 import { RemoveRaftVoterRequest, RemoveRaftVoterResponse } from "./messages/81-remove-raft-voter.js";
+import {
+  InitializeShareGroupStateRequest,
+  InitializeShareGroupStateResponse,
+} from "./messages/83-initialize-share-group-state.js";
+import { ReadShareGroupStateRequest, ReadShareGroupStateResponse } from "./messages/84-read-share-group-state.js";
+import { WriteShareGroupStateRequest, WriteShareGroupStateResponse } from "./messages/85-write-share-group-state.js";
+import { DeleteShareGroupStateRequest, DeleteShareGroupStateResponse } from "./messages/86-delete-share-group-state.js";
+import {
+  ReadShareGroupStateSummaryRequest,
+  ReadShareGroupStateSummaryResponse,
+} from "./messages/87-read-share-group-state-summary.js";
+import { StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse } from "./messages/88-streams-group-heartbeat.js";
+import { StreamsGroupDescribeRequest, StreamsGroupDescribeResponse } from "./messages/89-streams-group-describe.js";
+import {
+  DescribeShareGroupOffsetsRequest,
+  DescribeShareGroupOffsetsResponse,
+} from "./messages/90-describe-share-group-offsets.js";
+import {
+  AlterShareGroupOffsetsRequest,
+  AlterShareGroupOffsetsResponse,
+} from "./messages/91-alter-share-group-offsets.js";
+import {
+  DeleteShareGroupOffsetsRequest,
+  DeleteShareGroupOffsetsResponse,
+} from "./messages/92-delete-share-group-offsets.js";
 import { AppendCopiedRequest, AppendCopiedResponse } from "./internal/append-copied.js";
 import {
   ExportCredentialsRequest,
@@ -94,7 +128,7 @@ function api<const Name extends string, Q, R>(name: Name, request: Q, response: 
   return { name, request, response };
 }
 
-export const APIS = [
+export const DECLARED = [
   api("Produce", ProduceRequest, ProduceResponse),
   api("Fetch", FetchRequest, FetchResponse),
   api("ListOffsets", ListOffsetsRequest, ListOffsetsResponse),
@@ -147,12 +181,50 @@ export const APIS = [
   api("ListTransactions", ListTransactionsRequest, ListTransactionsResponse),
   api("ConsumerGroupHeartbeat", ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse),
   api("ConsumerGroupDescribe", ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse),
+  api("GetTelemetrySubscriptions", GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse),
+  api("PushTelemetry", PushTelemetryRequest, PushTelemetryResponse),
   api("ListConfigResources", ListConfigResourcesRequest, ListConfigResourcesResponse),
   api("DescribeTopicPartitions", DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse),
+  api("ShareGroupHeartbeat", ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse),
+  api("ShareGroupDescribe", ShareGroupDescribeRequest, ShareGroupDescribeResponse),
+  api("ShareFetch", ShareFetchRequest, ShareFetchResponse),
+  api("ShareAcknowledge", ShareAcknowledgeRequest, ShareAcknowledgeResponse),
   api("AddRaftVoter", AddRaftVoterRequest, AddRaftVoterResponse),
   api("RemoveRaftVoter", RemoveRaftVoterRequest, RemoveRaftVoterResponse),
+  api("InitializeShareGroupState", InitializeShareGroupStateRequest, InitializeShareGroupStateResponse),
+  api("ReadShareGroupState", ReadShareGroupStateRequest, ReadShareGroupStateResponse),
+  api("WriteShareGroupState", WriteShareGroupStateRequest, WriteShareGroupStateResponse),
+  api("DeleteShareGroupState", DeleteShareGroupStateRequest, DeleteShareGroupStateResponse),
+  api("ReadShareGroupStateSummary", ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse),
+  api("StreamsGroupHeartbeat", StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse),
+  api("StreamsGroupDescribe", StreamsGroupDescribeRequest, StreamsGroupDescribeResponse),
+  api("DescribeShareGroupOffsets", DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse),
+  api("AlterShareGroupOffsets", AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse),
+  api("DeleteShareGroupOffsets", DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse),
 ] as const;
-export type ApiName = (typeof APIS)[number]["name"];
+export type ApiName = (typeof DECLARED)[number]["name"];
+
+/** Declared, and without a handler so far. */
+const COMING = [
+  "GetTelemetrySubscriptions",
+  "PushTelemetry",
+  "ShareGroupHeartbeat",
+  "ShareGroupDescribe",
+  "ShareFetch",
+  "ShareAcknowledge",
+  "InitializeShareGroupState",
+  "ReadShareGroupState",
+  "WriteShareGroupState",
+  "DeleteShareGroupState",
+  "ReadShareGroupStateSummary",
+  "StreamsGroupHeartbeat",
+  "StreamsGroupDescribe",
+  "DescribeShareGroupOffsets",
+  "AlterShareGroupOffsets",
+  "DeleteShareGroupOffsets",
+] as const;
+export type ComingApiName = (typeof COMING)[number];
+export const APIS = DECLARED.filter(({ name }) => !(COMING as readonly string[]).includes(name));
 
 /** Used by our own commands only, and not listed in ApiVersions, where they could confuse other clients. */
 const OWN_APIS = [
@@ -166,7 +238,7 @@ const OWN_APIS = [
 ] as const;
 export type OwnApiName = (typeof OWN_APIS)[number]["name"];
 
-const ALL = [...APIS, ...OWN_APIS] as const;
+const ALL = [...DECLARED, ...OWN_APIS] as const;
 export const API_NAMES: ReadonlyMap<number, string> = new Map(ALL.map(({ name, request }) => [request.key, name]));
 
 type AnyName = ApiName | OwnApiName;

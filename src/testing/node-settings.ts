@@ -58,8 +58,10 @@ export function clientAddress({ listeners: [first] }: NodeConfig, bound: number)
 function* defaults(options: TestClusterOptions): Generator<readonly [string, string], void, void> {
   yield ["offsets.topic.num.partitions", "1"];
   yield ["transaction.state.log.num.partitions", "1"];
+  yield ["share.coordinator.state.topic.num.partitions", "1"];
   yield ["kontiki.fetch.idle.max.ms", "100"];
-  yield ["group.consumer.assignment.interval.ms", "0"];
+  for (const kind of ["consumer", "share", "streams"]) yield [`group.${kind}.assignment.interval.ms`, "0"];
+  yield ["group.streams.initial.rebalance.delay.ms", "0"];
   if (protocolOf(options).startsWith("SASL_")) yield ["sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"];
   // Clients stamp records by a clock that goes on.
   if (options.clock === "manual") yield ["log.message.timestamp.after.max.ms", String(Number.MAX_SAFE_INTEGER)];

@@ -1,6 +1,7 @@
 /** The entry to `transactions/`: the requests that a transaction coordinator serves, as plain data. Each goes to the shard of its transactional id. */
 import type { NodeId } from "../base/ids.js";
 import type { Coordination } from "../coordination/coordination.js";
+import { NeededFeatures } from "../coordination/needed-features.js";
 import type { ErrorName } from "../protocol/errors.js";
 import { coordinatorPartition } from "../protocol/hashes.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
@@ -18,7 +19,6 @@ import { abortOpen, end, isOverdue } from "./end.js";
 import { Housekeeping } from "./housekeeping.js";
 import { HangingTransactions, type CoordinatorLinks } from "./hanging-transactions.js";
 import { MarkerWriter, type MarkerLinks } from "./markers.js";
-import { NeededFeatures } from "./needed-features.js";
 import { addPartitions, verifyPartitions } from "./partitions.js";
 import { NEEDS_PRODUCER_ID, refuse, type DecideContext, type Decision, type Transaction } from "./transaction.js";
 import { TransactionShard } from "./transaction-shard.js";
@@ -132,7 +132,7 @@ export class TransactionCoordinator {
       segmentBytes: settings.number("transaction.state.log.segment.bytes"),
       minInSync: settings.number("transaction.state.log.min.isr"),
     });
-    this.#features = new NeededFeatures(world, coordination);
+    this.#features = new NeededFeatures(world, coordination, "transactions");
     this.holds = new CommitHolds(world.clock);
     this.#work = [
       this.holds,

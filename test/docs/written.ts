@@ -27,7 +27,6 @@ export const PARTS: { readonly [name: string]: Part } = {
   "topic settings": topicSettings,
   "topic settings without effect": idleTopicSettings,
   "group settings": groupSettings,
-  "group settings without effect": idleGroupSettings,
   "refused settings": refusedSettings,
   events,
   "the pipeline's topic": wholeFile("yaml", "test/foreign/pipeline/cluster.yaml"),
@@ -215,20 +214,12 @@ function idleTopicSettings(): string {
 function groupSettings(): string {
   return table(
     ["Setting", "Default", "The brokers' setting for groups that say nothing", "Bounds"],
-    GROUP_SETTINGS.filter((one) => one.use !== "none").map(({ name, default: value, broker, least, most }) => [
+    GROUP_SETTINGS.map(({ name, default: value, broker, least, most }) => [
       `\`${name}\``,
       given(value),
-      `\`${broker}\``,
-      `\`${least}\`, \`${most}\``,
+      broker === undefined ? "" : `\`${broker}\``,
+      [least, most].flatMap((bound) => (bound === undefined ? [] : [`\`${bound}\``])).join(", "),
     ]),
-  );
-}
-
-function idleGroupSettings(): string {
-  return wrapped(
-    `${GROUP_SETTINGS.filter((one) => one.use === "none")
-      .map((one) => `\`${one.name}\``)
-      .join(", ")}.`,
   );
 }
 

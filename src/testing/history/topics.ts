@@ -15,7 +15,7 @@ export interface TopicName {
 type Span = Pick<Call, "sentMs" | "endedMs">;
 
 /** Coordinators write them, so their records are no client's. */
-const INTERNAL: readonly string[] = ["__consumer_offsets", "__transaction_state"];
+const INTERNAL: readonly string[] = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
 
 export class Topics {
   readonly #byId = new Map<Uuid, TopicFacts>();
