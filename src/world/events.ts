@@ -35,6 +35,9 @@ export const EVENTS = {
   "isr-grew": "A replica has caught up and joined the ISR of a partition.",
   "topic-created": "A topic was created.",
   "topic-deleted": "A topic was deleted.",
+  "dead-letters-blocked":
+    "Dead letters of a share group cannot be written. Their records are kept, and the partition's queue stops once its in-flight limit is reached.",
+  "dead-letters-resumed": "Dead letters that were blocked are written again.",
   "access-denied": "A request was denied: its client is not authorized.",
   "access-denials-left-out": "This many more requests were denied within a second, and are not logged one by one.",
   "certificates-renewed": "Changed certificate files were loaded for new connections to `listener`.",

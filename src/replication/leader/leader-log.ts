@@ -28,7 +28,7 @@ export class LedPartitionLog {
     readonly epoch: Epoch,
     readonly waiting: Purgatory,
     readonly verifier: TransactionVerifier,
-    readonly directories: Pick<LogDirectories, "absorbs">,
+    readonly directories: Pick<LogDirectories, "absorbs" | "attend">,
   ) {}
 
   get start(): Offset {
@@ -67,6 +67,12 @@ export class LedPartitionLog {
       onCorruption(this.world, this.replica, error, at);
     }
     throw new LogError("corrupt-batch", `${log.topic}-${log.partition} is corrupt at offset ${at}`, at);
+  }
+
+  /** Deletes the records below `to`, which newer, committed ones have made redundant. Followers learn of it with their next fetch. */
+  async raiseStart(to: Offset): Promise<void> {
+    const { log } = this.replica;
+    if (this.leading) await this.directories.attend(log, log.raiseStart(to));
   }
 
   /** Appends one batch (records/builder.ts). */
