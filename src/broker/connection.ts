@@ -36,7 +36,7 @@ export class ClientConnection {
   readonly #context: ConnectionContext;
   readonly #security: ListenerSecurity;
   readonly #closers = new Set<() => void>();
-  /** Waits that end early once another request has arrived. */
+  /** Waits that end early once another request has arrived, or none can. */
   readonly #onNext = new Set<() => void>();
   /** The first bytes, until there are enough to recognise the protocol. */
   #opening: Uint8Array | null = new Uint8Array(0);
@@ -75,6 +75,7 @@ export class ClientConnection {
       ...dialled,
       sinceMs: this.lastActiveMs,
       remoteHost: connection.remote.host,
+      remotePort: connection.remote.port,
       protocol: security.protocol,
       tls: connection.tls ?? null,
       get sendsFiles() {
@@ -84,6 +85,7 @@ export class ClientConnection {
       gate: null,
       softwareName: "",
       softwareVersion: "",
+      isFinished: false,
       onClose: (callback) => {
         this.#closers.add(callback);
         return () => this.#closers.delete(callback);
@@ -98,7 +100,9 @@ export class ClientConnection {
     connection.onData((chunk) => this.#receive(chunk));
     connection.onFinish(() => {
       this.#finishing = true; // a half-closed client still gets its responses
+      this.#context.isFinished = true;
       this.#context.onFinish?.();
+      this.#notifyNext();
       this.#flush();
     });
     connection.onDrain(() => {
@@ -190,7 +194,7 @@ export class ClientConnection {
   }
 
   #notifyNext(): void {
-    if (!this.#queue.hasNext) return;
+    if (!this.#queue.hasNext && !this.#finishing) return;
     for (const callback of this.#onNext) callback();
     this.#onNext.clear();
   }

@@ -19,6 +19,8 @@ import type { RequestTrace } from "./trace/request-trace.js";
 /** A connection and its client. */
 export interface ConnectionContext extends Requester, Addressed {
   readonly protocol: SecurityProtocol;
+  /** The client's port. */
+  readonly remotePort?: number;
   /** Null on a connection without TLS. */
   readonly tls: TlsPeer | null;
   /** Whether records can be sent from their files. */
@@ -39,6 +41,8 @@ export interface ConnectionContext extends Requester, Addressed {
   onNext?(callback: () => void): () => void;
   /** Called when the client has half-closed the connection: it may still read, or be gone. */
   onFinish?: () => void;
+  /** The client sends nothing more, as when its process has ended. `onNext` calls back then, too. */
+  isFinished?: boolean;
 }
 
 export interface RequestParts {

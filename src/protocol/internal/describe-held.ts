@@ -22,6 +22,7 @@ export const DescribeHeldResponse = response(DESCRIBE_HELD, {
     endOffset: int64(), // nothing from here on was delivered
     lag: int64(), // offsets up to the end of the log that are not done
     deliveryLimit: int16(),
+    deadLetterObstacle: defaults(null, nullable(string())), // why the letters of archiving records cannot be written now
     ranges: array(struct({ // ascending; what is done or was never delivered is left out
       firstOffset: int64(),
       lastOffset: int64(),
