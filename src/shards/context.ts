@@ -10,7 +10,7 @@ import type { TransactionalProducer } from "../replication/transaction-verifier.
 import type { Timer } from "../world/clock.js";
 import type { World } from "../world/world.js";
 import { replayBatch } from "./replay.js";
-import type { CoordinatorLog, CoordinatorShard, CoordinatorWrite } from "./shard.js";
+import type { CoordinatorShard, CoordinatorWrite, PrunedLog } from "./shard.js";
 
 interface PendingBatch {
   readonly base: number;
@@ -39,7 +39,7 @@ export interface ContextOptions {
   readonly commitTimeoutMs: number;
 }
 
-export class CoordinatorContext<Shard extends CoordinatorShard> implements CoordinatorLog {
+export class CoordinatorContext<Shard extends CoordinatorShard> implements PrunedLog {
   readonly partition: number;
   readonly shard: Shard;
   readonly options: ContextOptions;
@@ -73,6 +73,10 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Coord
 
   get epoch(): Epoch {
     return this.#log.epoch;
+  }
+
+  get end(): Offset {
+    return this.#log.end;
   }
 
   get loaded(): boolean {
@@ -294,6 +298,10 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Coord
     const newest = this.#pending.at(-1);
     if (newest === undefined || this.#log.highWatermark > newest.last) return this.leading;
     return (await newest.committed) && this.leading;
+  }
+
+  async raiseStart(to: Offset): Promise<void> {
+    if (this.leading) await this.#log.raiseStart(to);
   }
 
   close(): void {

@@ -1,5 +1,5 @@
 /** A coordinator is one state machine for each partition of its topic, and the log that it writes to. */
-import type { Epoch } from "../base/ids.js";
+import type { Epoch, Offset } from "../base/ids.js";
 import type { VerificationGuard } from "../log/partition-log.js";
 import type { ErrorName } from "../protocol/errors.js";
 import type { StoredRecord } from "./stored-record.js";
@@ -11,7 +11,7 @@ export interface CoordinatorShard {
   /** Replays the end of a transaction, while loading and later. */
   replayMarker(producerId: bigint, result: "commit" | "abort"): void;
   /** Everything is loaded and committed: timers start, and new records go through `log`. */
-  onLoaded(log: CoordinatorLog): void;
+  onLoaded(log: PrunedLog): void;
   /** This broker no longer leads the partition: the shard replies to pending requests, and writes nothing more. */
   onClosed(): void;
 }
@@ -26,6 +26,15 @@ export interface CoordinatorLog {
   flush(): void;
   /** For a reply that rests on the records below offset `end`. */
   whenCommitted(end: number, on: Pick<CoordinatorWrite, "late" | "committed">): void;
+}
+
+/** The same for a shard that deletes old records itself, since its topic is not compacted. */
+export interface PrunedLog extends CoordinatorLog {
+  /** Without what is queued. */
+  readonly end: Offset;
+  /** Resolves true once everything written so far is committed; false if this broker stops leading first. */
+  allCommitted(): Promise<boolean>;
+  raiseStart(to: Offset): Promise<void>;
 }
 
 export interface CoordinatorRecord {

@@ -9,7 +9,7 @@ import type { ConnectionContext } from "../request-context.js";
 export const PEER_SOFTWARE = "kontiki-broker";
 
 /** The purpose of a link. Links are numbered for each purpose. */
-export type Purpose = "markers" | "questions" | "lookups";
+export type Purpose = "markers" | "questions" | "lookups" | "shares" | "groups" | "letters";
 
 export interface PeerClaim {
   readonly from: NodeId;
@@ -26,9 +26,10 @@ export function claimAsText({ from, brokerEpoch, purpose, link, token }: PeerCla
 /** Null for other clients. */
 export function claimOf(connection: Pick<ConnectionContext, "softwareName" | "softwareVersion">): PeerClaim | null {
   if (connection.softwareName !== PEER_SOFTWARE) return null;
-  const found = /^(\d{1,10})\/(\d{1,19})\/(markers|questions|lookups)\/(\d{1,15})\/([\w-]+)$/.exec(
-    versionAsToken(connection.softwareVersion),
-  );
+  const found =
+    /^(\d{1,10})\/(\d{1,19})\/(markers|questions|lookups|shares|groups|letters)\/(\d{1,15})\/([\w-]+)$/.exec(
+      versionAsToken(connection.softwareVersion),
+    );
   if (found === null) return null;
   const [, from = "", brokerEpoch = "", purpose, link, token = ""] = found;
   if (Number(from) > 0x7fffffff) return null;

@@ -1,6 +1,6 @@
 /**
- * Connections between brokers for requests about transactions. There is one for each broker and purpose, with one request at a time. It is opened when it is needed,
- * and closed after some idle time.
+ * Connections between brokers for requests about transactions and share groups. There is one for each broker and purpose. It is opened when it is needed, and closed
+ * after some idle time.
  */
 import { BufferPool } from "../../base/buffer-pool.js";
 import type { NodeId } from "../../base/ids.js";
@@ -34,7 +34,10 @@ export interface Question<Q, QIn, R, RIn> {
 }
 
 interface Link {
-  readonly client: ReplicaClient;
+  readonly connected: Promise<ReplicaClient>;
+  /** Null while it connects. */
+  client: ReplicaClient | null;
+  inFlight: number;
   /** The registrations of both brokers, for which the token is valid. */
   readonly between: string;
   /** Runs while the link is idle. */
@@ -54,7 +57,7 @@ export class PeerLinks {
     readonly parts: PeerParts,
   ) {}
 
-  /** One request at a time for each broker and purpose. @returns null without a response: the request may have arrived or not */
+  /** Requests of one purpose are sent in the order of the calls. @returns null without a response: the request may have arrived or not */
   async ask<Q, QIn, R, RIn>(
     to: NodeId,
     purpose: Purpose,
@@ -62,17 +65,20 @@ export class PeerLinks {
     deadlineMs: number,
   ): Promise<R | null> {
     const key = `${to} ${purpose}`;
+    const link = this.#link(to, purpose, key);
+    if (link === null) return null;
+    link.inFlight++;
     try {
-      const link = await this.#link(to, purpose, key);
-      if (link === null) return null;
-      const reply = await link.client.ask(request, response, version, value, deadlineMs);
-      link.client.recycle();
-      link.idle = this.world.clock.after(IDLE_MS, () => this.#links.get(key) === link && this.#drop(key));
+      const client = await link.connected;
+      const reply = await client.ask(request, response, version, value, deadlineMs);
+      client.recycle();
+      if (--link.inFlight === 0 && this.#links.get(key) === link)
+        link.idle = this.world.clock.after(IDLE_MS, () => this.#drop(key));
       return reply;
     } catch (error) {
       if (!(error instanceof NetworkFault || error instanceof ConnectionLost || error instanceof ProtocolError))
         throw error;
-      this.#drop(key);
+      if (this.#links.get(key) === link) this.#drop(key);
       return null;
     }
   }
@@ -100,7 +106,7 @@ export class PeerLinks {
     for (const key of [...this.#links.keys()]) this.#drop(key);
   }
 
-  async #link(to: NodeId, purpose: Purpose, key: string): Promise<Link | null> {
+  #link(to: NodeId, purpose: Purpose, key: string): Link | null {
     const { coordination, listener, nodeId, tls = null } = this.parts;
     const { image } = coordination;
     const brokerEpoch = image.broker(nodeId)?.epoch ?? null; // the token is made with the same one, even if a newer registration is on its way here
@@ -108,29 +114,31 @@ export class PeerLinks {
     const between = `${brokerEpoch} ${peer?.epoch}`;
     const known = this.#links.get(key);
     known?.idle?.cancel();
-    if (known !== undefined && known.between === between && !known.client.ended) return known;
+    if (known !== undefined && known.between === between && known.client?.ended !== true) return known;
     this.#drop(key);
     const where = peer?.listeners.find((one) => one.name === listener);
     const token = coordination.sessionToken(to);
     if (where === undefined || token === null || brokerEpoch === null || this.#closed) return null;
     const number = ++this.#opened;
-    const client = await ReplicaClient.connect(this.world, where, {
+    const connected = ReplicaClient.connect(this.world, where, {
       clientId: `broker-${nodeId}`,
       software: PEER_SOFTWARE,
       token: claimAsText({ from: nodeId, brokerEpoch, purpose, link: number, token }),
       frames: this.#frames,
       tls,
+    }).then((client) => {
+      if (this.#links.get(key) !== link) client.close(); // dropped meanwhile
+      return (link.client = client);
     });
-    const link: Link = { client, between, idle: null };
+    const link: Link = { connected, client: null, inFlight: 0, between, idle: null };
     this.#links.set(key, link);
-    if (this.#closed) this.#drop(key);
     return link;
   }
 
   #drop(key: string): void {
     const link = this.#links.get(key);
     link?.idle?.cancel();
-    link?.client.close();
+    link?.client?.close();
     this.#links.delete(key);
   }
 }

@@ -1,0 +1,101 @@
+/** The records of `__share_group_state`, as Kafka 4.3 writes them. A snapshot has the whole state of a share partition, an update a change; a snapshot without a value deletes it. */
+import {
+  decodeKey,
+  decodeVersioned,
+  encodeKey,
+  encodeVersioned,
+  prefixOf,
+  SHARE_STATE_KEYS,
+} from "../../protocol/internal/prefix.js";
+import {
+  ShareSnapshotKey,
+  ShareSnapshotValue,
+  ShareUpdateKey,
+  ShareUpdateValue,
+} from "../../protocol/internal/share-state.js";
+import { ProtocolError } from "../../protocol/schema.js";
+import type { CoordinatorRecord } from "../../shards/shard.js";
+import type { SharePartitionKey, StateBatch } from "../persister.js";
+import type { Change } from "./decide.js";
+import type { StateUpdate, StoredState } from "./share-state.js";
+import { isValidBatch, mergeBatches } from "./state-batches.js";
+
+type WireBatch = ShareUpdateValue["stateBatches"][number];
+
+export type StateRecord =
+  | { readonly kind: "snapshot"; readonly key: SharePartitionKey; readonly state: StoredState | null }
+  | { readonly kind: "update"; readonly key: SharePartitionKey; readonly update: StateUpdate };
+
+export function stateRecord(key: SharePartitionKey, change: Change, wallMs: number): CoordinatorRecord {
+  if (change.do === "update") {
+    const { leaderEpoch, startOffset, deliveryCompleteCount, stateBatches } = change.update;
+    const value = encodeVersioned(ShareUpdateValue, 0, {
+      snapshotEpoch: change.next.snapshotEpoch,
+      leaderEpoch,
+      startOffset: BigInt(startOffset),
+      deliveryCompleteCount,
+      stateBatches: stateBatches.map(batchToWire),
+    });
+    return { key: encodeKey(ShareUpdateKey, SHARE_STATE_KEYS.update, key), value };
+  }
+  const { next } = change;
+  const value =
+    next &&
+    encodeVersioned(ShareSnapshotValue, 0, {
+      snapshotEpoch: next.snapshotEpoch,
+      stateEpoch: next.stateEpoch,
+      leaderEpoch: next.leaderEpoch,
+      startOffset: BigInt(next.startOffset),
+      deliveryCompleteCount: next.deliveryCompleteCount,
+      createTimestamp: BigInt(next.createdMs),
+      writeTimestamp: BigInt(wallMs),
+      stateBatches: next.stateBatches.map(batchToWire),
+    });
+  return { key: encodeKey(ShareSnapshotKey, SHARE_STATE_KEYS.snapshot, key), value };
+}
+
+/** @throws ProtocolError on bytes that are not such a record */
+export function decodeStateRecord({ key, value }: CoordinatorRecord): StateRecord {
+  const type = prefixOf(key);
+  if (type === SHARE_STATE_KEYS.snapshot)
+    return { kind: "snapshot", key: decodeKey(ShareSnapshotKey, key), state: value && decodeSnapshot(value) };
+  if (type !== SHARE_STATE_KEYS.update) throw new ProtocolError(`unexpected record type ${type}`);
+  if (value === null) throw new ProtocolError("an update without a value");
+  const read = decodeVersioned(ShareUpdateValue, value, "refuse");
+  const update = {
+    leaderEpoch: read.leaderEpoch,
+    startOffset: Number(read.startOffset),
+    deliveryCompleteCount: read.deliveryCompleteCount,
+    stateBatches: validBatches(read.stateBatches),
+  };
+  return { kind: "update", key: decodeKey(ShareUpdateKey, key), update };
+}
+
+function decodeSnapshot(value: Uint8Array): StoredState {
+  const read = decodeVersioned(ShareSnapshotValue, value, "refuse");
+  const startOffset = Number(read.startOffset);
+  return {
+    stateEpoch: read.stateEpoch,
+    leaderEpoch: read.leaderEpoch,
+    startOffset,
+    deliveryCompleteCount: read.deliveryCompleteCount,
+    stateBatches: mergeBatches([], validBatches(read.stateBatches), startOffset),
+    snapshotEpoch: read.snapshotEpoch,
+    createdMs: Number(read.createTimestamp),
+    updates: 0,
+  };
+}
+
+function validBatches(read: readonly WireBatch[]): readonly StateBatch[] {
+  const batches = read.map(batchFromWire);
+  if (!batches.every(isValidBatch)) throw new ProtocolError("an invalid state batch");
+  return batches;
+}
+
+export function batchToWire({ firstOffset, lastOffset, deliveryState, deliveryCount }: StateBatch): WireBatch {
+  return { firstOffset: BigInt(firstOffset), lastOffset: BigInt(lastOffset), deliveryState, deliveryCount };
+}
+
+export function batchFromWire({ firstOffset, lastOffset, deliveryState, deliveryCount }: WireBatch): StateBatch {
+  return { firstOffset: Number(firstOffset), lastOffset: Number(lastOffset), deliveryState, deliveryCount };
+}
