@@ -5,6 +5,7 @@
  *   group-shard.ts           the groups of one partition, and what all kinds share: offsets, expiry, deletion
  *   classic/                 the classic protocol: rules over a group as plain data, and a driver for what they decide
  *   consumer/                the same for the consumer protocol (KIP-848), which group.ts there explains
+ *   modern/                  what all kinds but the classic one share, and how a kind plugs in
  *   kinds.ts                 what the shared parts need of a group of any kind
  *   group-store.ts           the state of the groups in the log; group-records.ts has its format
  *
@@ -23,11 +24,10 @@ import { joinError, syncError, type JoinResponse, type SyncResponse } from "./cl
 import type { JoiningMember } from "./classic/join.js";
 import type { SyncingMember } from "./classic/sync.js";
 import { planCommit, verificationError, type CommitOptions, type CommitPlan, type OffsetToCommit } from "./commit.js";
-import { checkFetch } from "./consumer/commit.js";
 import type { ConsumerGroupDescription } from "./consumer/describe.js";
-import type { HeartbeatResponse, Heartbeat } from "./consumer/heartbeat.js";
+import type { HeartbeatResponse } from "./consumer/heartbeat.js";
+import { serveHeartbeat, type ConsumerHeartbeat } from "./consumer/service.js";
 import { changedTopics } from "./consumer/topics.js";
-import { resolvePatterns, whyInvalid } from "./consumer/patterns/resolve.js";
 import {
   describeGroup,
   listGroups,
@@ -39,7 +39,9 @@ import {
 } from "./describe.js";
 import { expireGroups } from "./expiry.js";
 import { GroupCoordinatorShard } from "./group-shard.js";
-import { refuse, type Caller, type Client, type MemberName } from "./member.js";
+import { checkFetch } from "./kinds.js";
+import type { Caller, Client, MemberName } from "./member.js";
+import type { GroupSettings } from "./modern/driver.js";
 import { OFFSETS_TOPIC } from "./offsets-topic.js";
 import type { TopicPartition } from "./offsets.js";
 import type { Postponement } from "./postpone.js";
@@ -58,9 +60,6 @@ export interface ReadOptions {
   readonly member: { readonly memberId: string | null; readonly epoch: number };
 }
 
-/** ConsumerGroupHeartbeat. */
-export type ConsumerHeartbeat = Omit<Heartbeat, "resolvedPatterns" | "patternFault">;
-
 /** One error for the group; if that is NONE, one for each item in the order of the request. */
 export interface GroupOutcome {
   readonly error: ErrorName;
@@ -70,8 +69,7 @@ export interface GroupOutcome {
 export interface GroupParts {
   readonly replicas: CoordinatorReplicas;
   readonly coordination: Coordination;
-  /** By Kafka's names. They are read once, since none of them is dynamic. */
-  readonly settings: { number(name: string): number; text(name: string): string | null };
+  readonly settings: GroupSettings;
 }
 
 export class GroupCoordinator {
@@ -94,10 +92,10 @@ export class GroupCoordinator {
       membersMax: settings.number("group.max.size"),
       initialDelayMs: Math.max(0, settings.number("group.initial.rebalance.delay.ms")),
     };
-    const consumers = { image: () => coordination.image, settings };
+    const options = { image: () => coordination.image, settings };
     this.#runtime = new CoordinatorRuntime(world, replicas, coordination, {
       topic: OFFSETS_TOPIC,
-      shard: () => new GroupCoordinatorShard(world, limits, consumers),
+      shard: () => new GroupCoordinatorShard(world, limits, options),
       loadBytes: LOAD_BYTES,
       batchMaxBytes: BATCH_MAX_BYTES,
       recordMaxBytes: GROUP_MAX_BYTES,
@@ -190,28 +188,7 @@ export class GroupCoordinator {
     request: ConsumerHeartbeat,
     mayDescribe: (topic: string) => boolean,
   ): Promise<HeartbeatResponse> {
-    const found = this.#runtime.find(groupId);
-    if (!found.ok)
-      return refuse(found.error, "This broker is not the coordinator of the group, or is still loading it.");
-    const { context } = found;
-    const { consumer } = context.shard;
-    const patterns = consumer.patternsToResolve(groupId, request.pattern);
-    const { clock } = this.#world;
-    const resolvedPatterns =
-      patterns.size === 0 ? new Map() : await resolvePatterns(patterns, this.#coordination.image, mayDescribe, clock);
-    const isInvalid =
-      request.pattern !== null && patterns.has(request.pattern) && !resolvedPatterns.has(request.pattern);
-    if (!context.leading) return refuse("NOT_COORDINATOR", "This broker is no longer the coordinator of the group.");
-    const memberId = request.memberId === "" ? this.#world.random.uuidLong() : request.memberId;
-    const heartbeat = {
-      ...request,
-      memberId,
-      resolvedPatterns,
-      patternFault: isInvalid ? whyInvalid(request.pattern) : null,
-    };
-    const response = await new Promise<HeartbeatResponse>((resolve) => consumer.heartbeat(groupId, heartbeat, resolve));
-    const error = await this.#runtime.confirmLeadership(context);
-    return error === null ? response : refuse(error, "This broker may no longer be the coordinator of the group.");
+    return await serveHeartbeat(this.#runtime, groupId, request, mayDescribe);
   }
 
   // ---- offsets
@@ -276,7 +253,7 @@ export class GroupCoordinator {
   ): Promise<Outcome<readonly TopicOffsets[]>> {
     const read = await this.#runtime.read(groupId, ({ store }) => {
       const group = store.find(groupId)?.group;
-      const error = group?.kind === "consumer" ? checkFetch(group, member.memberId, member.epoch) : "NONE";
+      const error = group === undefined ? "NONE" : checkFetch(group, member.memberId, member.epoch);
       return error === "NONE"
         ? readOffsets(store, groupId, topics, { image: this.#coordination.image, requireStable })
         : error;

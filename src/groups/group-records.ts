@@ -16,8 +16,8 @@ import {
 } from "../protocol/internal/prefix.js";
 import type { CoordinatorRecord } from "../shards/shard.js";
 import type { StoredGroup } from "./classic/group.js";
-import type { Change } from "./consumer/change.js";
-import { changeOf } from "./consumer/records.js";
+import type { KeyedChange } from "./modern/kind.js";
+import { MODERN_KIND_NAMES, MODERN_KINDS, type ModernKindName } from "./modern/kinds.js";
 import { OFFSET_VERSION_WITH_EXPIRY } from "./offset-records.js";
 import type { Committed } from "./offsets.js";
 
@@ -25,8 +25,8 @@ export type OffsetValue = Omit<Committed, "at">;
 
 export type GroupRecord =
   | { readonly kind: "group"; readonly group: string; readonly value: StoredGroup | null }
-  | { readonly kind: "consumer"; readonly group: string; readonly value: Change }
-  /** Of share groups and streams groups. */
+  | { readonly kind: ModernKindName; readonly group: string; readonly value: KeyedChange }
+  /** Of a newer Kafka. */
   | { readonly kind: "other"; readonly type: number };
 
 const OFFSET_VERSION = 4;
@@ -35,18 +35,13 @@ const GROUP_VERSION = 3;
 /** Nothing of the bytes is kept. @throws ProtocolError on bytes that are neither a known record nor a newer kind */
 export function decodeGroupRecord(key: Uint8Array, value: Uint8Array | null): GroupRecord {
   const type = prefixOf(key);
-  switch (type) {
-    case GROUP_METADATA_KEY:
-      return {
-        kind: "group",
-        group: decodeKey(GroupMetadataKey, key).group,
-        value: value === null ? null : decodeGroup(value),
-      };
-    default: {
-      const read = changeOf(type, key, value);
-      return read === null ? { kind: "other", type } : { kind: "consumer", group: read.group, value: read.change };
-    }
+  if (type === GROUP_METADATA_KEY)
+    return { kind: "group", group: decodeKey(GroupMetadataKey, key).group, value: value && decodeGroup(value) };
+  for (const kind of MODERN_KIND_NAMES) {
+    const read = MODERN_KINDS[kind].changeOf(type, key, value);
+    if (read !== null) return { kind, group: read.group, value: read.change };
   }
+  return { kind: "other", type };
 }
 
 export function offsetRecord(

@@ -10,43 +10,73 @@ import type { StoredRecord } from "../shards/stored-record.js";
 import { expiryOf } from "../world/expiry.js";
 import type { World } from "../world/world.js";
 import { ClassicGroups, isClassic } from "./classic/classic-groups.js";
-import { joinError, type GroupLimits, type JoinResponse, type SyncResponse } from "./classic/group.js";
+import { joinError, newGroup, type GroupLimits, type JoinResponse, type SyncResponse } from "./classic/group.js";
 import type { JoinRequest } from "./classic/join.js";
 import { groupError, type SyncRequest } from "./classic/sync.js";
-import { ConsumerGroups, isConsumer, type ConsumerGroupsOptions } from "./consumer/consumer-groups.js";
+import { ConsumerGroups, isConsumer } from "./consumer/consumer-groups.js";
+import { emptyClassic } from "./consumer/migration.js";
 import { expiredOffsets, type ExpiryOptions } from "./expiry.js";
 import { GroupStore, TOMBSTONES_MAX, type CommitItem, type GroupEntry } from "./group-store.js";
-import { checkOffsetDelete, checkTransactionalCommit, isAbandoned, isEmpty, knowsTopics } from "./kinds.js";
+import {
+  checkCommit,
+  checkOffsetDelete,
+  checkOffsetsDelete,
+  checkTransactionalCommit,
+  isAbandoned,
+  isEmpty,
+  isVacant,
+  tombstonesOf,
+} from "./kinds.js";
 import type { Caller, MemberName } from "./member.js";
+import type { DriverParts, ModernDriver } from "./modern/driver.js";
+import { MODERN_KINDS, type ModernKindName } from "./modern/kinds.js";
+import { GroupWriter } from "./modern/writer.js";
 import { committed, eachKnown, eachOffset, isBlank, isKnown, partitionsOf, type TopicPartition } from "./offsets.js";
 import type { Postponement } from "./postpone.js";
+
+export type ShardOptions = Pick<DriverParts, "image" | "settings">;
 
 export class GroupCoordinatorShard implements CoordinatorShard {
   readonly store: GroupStore;
   readonly classic: ClassicGroups;
   readonly consumer: ConsumerGroups;
+  readonly #drivers: { readonly [name in ModernKindName]: ModernDriver };
+  readonly #writer: GroupWriter;
   readonly #deadlines: Deadlines;
   readonly #deletedWhileLoading = new Map<Uuid, string>();
 
   constructor(
     readonly world: World,
     limits: GroupLimits,
-    readonly options: ConsumerGroupsOptions,
+    readonly options: ShardOptions,
   ) {
     this.store = new GroupStore(world);
     this.#deadlines = new Deadlines(expiryOf(world).sessions);
     this.classic = new ClassicGroups(world, this.store, this.#deadlines, limits);
-    this.consumer = new ConsumerGroups(world, this.store, this.#deadlines, this.classic, options);
+    this.#writer = new GroupWriter(this.store);
+    const parts = { ...options, world, store: this.store, writer: this.#writer, deadlines: this.#deadlines };
+    this.consumer = new ConsumerGroups(parts, this.classic);
+    this.#drivers = { consumer: this.consumer };
   }
 
-  // ---- members that speak the classic protocol, in groups of either kind
+  // ---- members that speak the classic protocol, in classic groups and those of the consumer protocol
 
   join(groupId: string, request: Omit<JoinRequest, "waiter">, reply: (answer: JoinResponse) => void): void {
     const entry = this.store.flushed(groupId);
-    if (entry === null || !isConsumer(entry)) return this.classic.join(groupId, request, reply);
-    if (entry.group.members.size > 0) return this.consumer.join(entry, request, reply);
-    if (this.consumer.becomeClassic(entry)) return this.classic.join(groupId, request, reply);
+    if (entry === null || entry.group.kind === "classic") return this.classic.join(groupId, request, reply);
+    if (isConsumer(entry) && !isEmpty(entry.group)) return this.consumer.join(entry, request, reply);
+    if (!isEmpty(entry.group) || !MODERN_KINDS[entry.group.kind].yieldsToClassic)
+      return reply(joinError("INCONSISTENT_GROUP_PROTOCOL", request.memberId));
+    if (this.#becomeClassic(entry)) return this.classic.join(groupId, request, reply);
     reply(joinError("COORDINATOR_NOT_AVAILABLE", request.memberId));
+  }
+
+  /** @returns false if the log refuses that */
+  #becomeClassic(entry: GroupEntry): boolean {
+    const { group } = entry;
+    if (this.#writer.append(entry, isVacant(group) ? [] : tombstonesOf(group)).refusal !== null) return false;
+    entry.group = group.kind === "consumer" ? emptyClassic(group) : newGroup(group.id);
+    return true;
   }
 
   sync(groupId: string, request: Omit<SyncRequest, "waiter">, reply: (answer: SyncResponse) => void): void {
@@ -78,8 +108,10 @@ export class GroupCoordinatorShard implements CoordinatorShard {
   ): void {
     this.#commit(groupId, items, null, {
       notFound: caller.generation >= 0 ? "GROUP_ID_NOT_FOUND" : null, // without one it comes from a simple consumer, whatever its member id
-      check: (entry) =>
-        isClassic(entry) ? this.classic.checkCommit(entry, caller) : this.consumer.checkCommit(entry, caller, items),
+      check: ({ group }) =>
+        group.kind === "classic"
+          ? this.classic.checkCommit(groupId, caller)
+          : checkCommit(group, caller, items, this.options.image()),
       reply,
     });
   }
@@ -135,7 +167,8 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     const entry = this.store.flushed(groupId);
     if (entry === null) return reply("GROUP_ID_NOT_FOUND", []);
     const { group, book } = entry;
-    if (!isEmpty(group) && !knowsTopics(group)) return reply("NON_EMPTY_GROUP", []);
+    const error = checkOffsetsDelete(group);
+    if (error !== "NONE") return reply(error, []);
     const each = items.map((item) => checkOffsetDelete(group, item.topic));
     const gone = items.filter((item, i) => each[i] === "NONE" && isKnown(book, item.topic, item.partition));
     this.store.writeTombstones(entry, gone, false, (refusal) =>
@@ -193,14 +226,14 @@ export class GroupCoordinatorShard implements CoordinatorShard {
   postpone(postponement: Postponement): void {
     for (const entry of [...this.store.groups.values()]) {
       if (isClassic(entry)) this.classic.postpone(entry, postponement);
-      else if (isConsumer(entry)) this.consumer.postpone(entry, postponement);
+      else if (entry.group.kind !== "classic") this.#drivers[entry.group.kind].postpone(entry, postponement);
     }
   }
 
   inspect() {
     return {
       groups: this.store.groups.size,
-      waiters: this.classic.waiters + this.consumer.waiters,
+      waiters: this.classic.waiters + this.#writer.waiters,
       deadlines: this.#deadlines.count,
       skipped: this.store.skipped,
     };
@@ -222,14 +255,14 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     this.#deletedWhileLoading.clear();
     for (const entry of [...this.store.groups.values()]) {
       if (isClassic(entry)) this.classic.onLoaded(entry);
-      else if (isConsumer(entry)) this.consumer.onLoaded(entry);
+      else if (entry.group.kind !== "classic") this.#drivers[entry.group.kind].onLoaded(entry);
     }
   }
 
   onClosed(): void {
     this.#deadlines.close();
     this.classic.onClosed();
-    this.consumer.onClosed();
+    this.#writer.close();
     this.store.close();
   }
 }

@@ -10,11 +10,11 @@ import type { StoredRecord } from "../shards/stored-record.js";
 import type { World } from "../world/world.js";
 import { newGroup } from "./classic/group.js";
 import * as classic from "./classic/stored-group.js";
-import { replay, type Change } from "./consumer/change.js";
-import { newConsumerGroup } from "./consumer/group.js";
 import { decodeGroupRecord, offsetRecord, type OffsetValue } from "./group-records.js";
 import { isVacant, tombstonesOf, type AnyGroup } from "./kinds.js";
 import type { Written } from "./member.js";
+import type { KeyedChange } from "./modern/kind.js";
+import { MODERN_KINDS, type ModernKindName } from "./modern/kinds.js";
 import { OffsetRecords } from "./offset-records.js";
 import {
   committed,
@@ -93,10 +93,10 @@ export class GroupStore {
     if (read.kind === "other") return;
     const entry = this.groups.get(read.group) ?? this.create(read.group);
     if (read.kind === "group") {
-      if (entry.group.kind === "consumer" && read.value !== null) entry.group = newGroup(read.group);
+      if (entry.group.kind !== "classic" && read.value !== null) entry.group = newGroup(read.group);
       if (entry.group.kind === "classic") classic.replay(entry.group, read.value);
-    } else if (read.kind === "consumer") {
-      this.#replayChange(entry, read.value);
+    } else if (read.kind !== "offset") {
+      this.#replayChange(entry, read.kind, read.value);
       return this.dropIfVacant(entry);
     } else if (read.value === null) {
       forget(entry.book, read.topic, read.partition);
@@ -107,12 +107,13 @@ export class GroupStore {
   }
 
   /** A group changes its kind in one append that begins with tombstones of the old kind. So tombstones for another kind than the group has now are outdated. */
-  #replayChange(entry: GroupEntry, change: Change): void {
-    if (entry.group.kind === "classic") {
+  #replayChange(entry: GroupEntry, name: ModernKindName, change: KeyedChange): void {
+    const kind = MODERN_KINDS[name];
+    if (entry.group.kind !== name) {
       if (change.value === null) return;
-      entry.group = newConsumerGroup(entry.group.id);
+      entry.group = kind.create(entry.group.id);
     }
-    replay(entry.group, change);
+    kind.replay(entry.group, change);
     if (isVacant(entry.group)) entry.group = newGroup(entry.group.id);
   }
 

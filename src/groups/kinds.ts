@@ -1,23 +1,22 @@
-/**
- * There are classic groups and groups of the consumer protocol, each with its own members and rules. This is what the shared parts (offsets, expiry, deletion, lists) need of both.
- */
+/** There are classic groups and several kinds of modern ones, each with its own members and rules. This is what the shared parts (offsets, expiry, deletion, lists) need of all. */
 import type { MetadataImage } from "../metadata/image.js";
 import type { ErrorName } from "../protocol/errors.js";
 import type { CoordinatorRecord } from "../shards/shard.js";
 import * as classic from "./classic/commit.js";
 import { isVacant as isClassicVacant, type Group as ClassicGroup } from "./classic/group.js";
-import * as consumer from "./consumer/commit.js";
-import { isBlank as isBlankConsumerGroup, stateOf, type ConsumerGroup } from "./consumer/group.js";
-import { recordOf, removalOf } from "./consumer/records.js";
 import { groupRecord } from "./group-records.js";
 import type { Caller } from "./member.js";
+import { MODERN_KINDS, type ModernGroup } from "./modern/kinds.js";
 import type { Committed, TopicPartition } from "./offsets.js";
 
-export type AnyGroup = ClassicGroup | ConsumerGroup;
+export type AnyGroup = ClassicGroup | ModernGroup;
+
+/** For a request on the offsets of a group whose kind has none. */
+const NO_OFFSETS = "GROUP_ID_NOT_FOUND";
 
 /** Has it no state? Then it can be dropped from memory. */
 export function isVacant(group: AnyGroup): boolean {
-  return group.kind === "classic" ? isClassicVacant(group) : isBlankConsumerGroup(group);
+  return group.kind === "classic" ? isClassicVacant(group) : MODERN_KINDS[group.kind].isBlank(group);
 }
 
 /** Without members it may be deleted. */
@@ -28,17 +27,23 @@ export function isEmpty(group: AnyGroup): boolean {
 /** State and protocol type, by Kafka's names. */
 export function summaryOf(group: AnyGroup): { readonly state: string; readonly protocolType: string } {
   if (group.kind === "classic") return { state: group.state, protocolType: group.current.protocolType };
-  return { state: stateOf(group), protocolType: "consumer" };
+  const kind = MODERN_KINDS[group.kind];
+  return { state: kind.stateOf(group), protocolType: kind.protocolType };
 }
 
 /** Empty, and no member is joining: it is deleted with its last offset. */
 export function isAbandoned(group: AnyGroup): boolean {
-  return isEmpty(group) && (group.kind === "consumer" || group.pending.size === 0);
+  return isEmpty(group) && (group.kind === "classic" ? group.pending.size === 0 : offsetRules(group) !== null);
 }
 
-/** Are the subscriptions of its members known? */
-export function knowsTopics(group: AnyGroup): boolean {
-  return group.kind === "consumer" || group.current.protocolType === "consumer";
+/** May this caller commit offsets? Classic groups decide that in their driver, since a commit extends a session. */
+export function checkCommit(
+  group: ModernGroup,
+  caller: Caller,
+  items: readonly TopicPartition[],
+  image: MetadataImage,
+): ErrorName {
+  return offsetRules(group)?.checkCommit(group, caller, items, image) ?? NO_OFFSETS;
 }
 
 /** May this caller commit offsets in a producer's transaction? */
@@ -49,21 +54,38 @@ export function checkTransactionalCommit(
   image: MetadataImage,
 ): ErrorName {
   if (group.kind === "classic") return classic.checkTransactionalCommit(group, caller);
-  return consumer.checkTransactionalCommit(group, caller, items, image);
+  return offsetRules(group)?.checkTransactionalCommit(group, caller, items, image) ?? NO_OFFSETS;
 }
 
-/** May this topic's offsets be deleted from under the group? */
+/** May this caller read offsets? A group whose kind has none answers as one that does not exist: without an error. */
+export function checkFetch(group: AnyGroup, memberId: string | null, epoch: number): ErrorName {
+  return group.kind === "classic" ? "NONE" : (offsetRules(group)?.checkFetch(group, memberId, epoch) ?? "NONE");
+}
+
+/** May any offsets be deleted from under the group? Not if the subscriptions of its members are unknown. */
+export function checkOffsetsDelete(group: AnyGroup): ErrorName {
+  if (group.kind !== "classic") return offsetRules(group) === null ? NO_OFFSETS : "NONE";
+  return isEmpty(group) || group.current.protocolType === "consumer" ? "NONE" : "NON_EMPTY_GROUP";
+}
+
+/** May this topic's offsets be deleted? */
 export function checkOffsetDelete(group: AnyGroup, topic: string): ErrorName {
-  return group.kind === "classic" ? classic.checkOffsetDelete(group, topic) : consumer.checkOffsetDelete(group, topic);
+  if (group.kind === "classic") return classic.checkOffsetDelete(group, topic);
+  return offsetRules(group)?.checkOffsetDelete(group, topic) ?? NO_OFFSETS;
 }
 
 /** From when an offset's retention counts; null while it is in use. */
 export function expiryBase(group: AnyGroup): ((topic: string, value: Committed) => number | null) | null {
-  return group.kind === "classic" ? classic.expiryBase(group) : consumer.expiryBase(group);
+  return group.kind === "classic" ? classic.expiryBase(group) : (offsetRules(group)?.expiryBase(group) ?? null);
 }
 
 /** The records that delete the group. */
 export function tombstonesOf(group: AnyGroup): readonly CoordinatorRecord[] {
   if (group.kind === "classic") return [groupRecord(group.id, null)];
-  return removalOf(group).map((change) => recordOf(group.id, change));
+  const kind = MODERN_KINDS[group.kind];
+  return kind.removalOf(group).map((change) => kind.recordOf(group.id, change));
+}
+
+function offsetRules(group: ModernGroup) {
+  return MODERN_KINDS[group.kind].offsets;
 }

@@ -30,9 +30,14 @@ export function refuse(error: ErrorName, message: string): Refusal {
   return { ok: false, error, message };
 }
 
+/** Messages for a client that has to look for the coordinator, or wait for it. */
+export const NOT_HERE = "This broker is not the coordinator of the group, or is still loading it.";
+export const NO_LONGER_HERE = "This broker may no longer be the coordinator of the group.";
+export const NOT_WRITTEN = "The change could not be written to the group's log.";
+
 export type Found<Member> = Refusal | { readonly ok: true; readonly member: Member };
 
-/** A group of either kind. */
+/** A group of any kind with static members. */
 interface Members<Member> {
   readonly members: ReadonlyMap<string, Member>;
   readonly instances: ReadonlyMap<string, string>; // static members: instance id to member id

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { uuid } from "../../src/base/ids.js";
 import { NO_ASSIGNMENT } from "../../src/groups/consumer/group.js";
 import { assignmentOf } from "../../src/groups/consumer/reconcile.js";
-import { recordOf } from "../../src/groups/consumer/records.js";
+import { MODERN_KINDS } from "../../src/groups/modern/kinds.js";
 import { groupRecord, offsetRecord } from "../../src/groups/group-records.js";
 import { GroupCoordinatorShard } from "../../src/groups/group-shard.js";
 import { coordinatorPartition, javaHash } from "../../src/protocol/hashes.js";
@@ -80,7 +80,7 @@ describe("records as Kafka's coordinator makes them", () => {
     for (const line of lines) {
       const read = decodeRecord(Buffer.from(line.keyHex, "hex"), bytes(line.valueHex));
       if (read.kind !== "consumer") throw new Error(`${line.name} is of a consumer group`);
-      const again = recordOf(read.group, read.value);
+      const again = MODERN_KINDS[read.kind].recordOf(read.group, read.value);
       expect([hex(again.key), again.value && hex(again.value)], line.name).toEqual([line.keyHex, line.valueHex]);
     }
   });

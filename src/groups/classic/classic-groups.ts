@@ -92,7 +92,9 @@ export class ClassicGroups {
   }
 
   /** May this caller commit offsets now? The entry stays even if it is vacant: the offsets are written next. */
-  checkCommit(entry: ClassicEntry, caller: Caller): ErrorName {
+  checkCommit(groupId: string, caller: Caller): ErrorName {
+    const entry = this.store.find(groupId);
+    if (entry === null || !isClassic(entry)) return "UNKNOWN_MEMBER_ID";
     return this.#decide(entry, (group, turn) => checkCommit(group, caller, turn));
   }
 

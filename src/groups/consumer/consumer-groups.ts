@@ -2,10 +2,8 @@
  * Drives the groups of the consumer protocol of one partition: finds the group, has the rules decide, and appends their records at once, so that the next decision sees the
  * outcome. Everything is synchronous; replies leave when all that they rest on is committed.
  */
-import type { MetadataImage } from "../../metadata/image.js";
 import type { ErrorName } from "../../protocol/errors.js";
 import type { Deadlines } from "../../shards/deadlines.js";
-import { PendingReplies, type Reply } from "../../shards/pending-replies.js";
 import type { CoordinatorRecord } from "../../shards/shard.js";
 import type { World } from "../../world/world.js";
 import type { ClassicGroups } from "../classic/classic-groups.js";
@@ -18,31 +16,24 @@ import {
   type SyncResponse,
 } from "../classic/group.js";
 import type { JoinRequest } from "../classic/join.js";
-import { groupError, type SyncRequest } from "../classic/sync.js";
+import type { SyncRequest } from "../classic/sync.js";
 import { groupRecord } from "../group-records.js";
 import type { GroupEntry, GroupStore } from "../group-store.js";
-import { findLeaving, refuse, type Caller, type MemberName } from "../member.js";
-import type { TopicPartition } from "../offsets.js";
+import { findLeaving, NOT_WRITTEN, refuse, type Caller, type MemberName } from "../member.js";
+import type { DriverParts, ModernDriver } from "../modern/driver.js";
+import { fitsOneAppend, type GroupWriter } from "../modern/writer.js";
 import { postponeConsumer, type Postponement } from "../postpone.js";
-import { checkCommit } from "./commit.js";
 import { heartbeatClassic, joinClassic, syncClassic } from "./classic-member.js";
 import { describeConsumerGroup, type ConsumerGroupDescription } from "./describe.js";
 import { newConsumerGroup, readsTopic, type ConsumerGroup } from "./group.js";
 import { onHeartbeat, type HeartbeatResponse, type Heartbeat } from "./heartbeat.js";
 import { beginSessions, onWake, removeMembers } from "./membership.js";
-import { downgrade, emptyClassic, isClassicAgain, upgrade } from "./migration.js";
+import { downgrade, isClassicAgain, upgrade } from "./migration.js";
 import { recordOf, removalOf } from "./records.js";
-import { rulesFrom, rulesOfGroup, type ConsumerGroupSettings } from "./settings.js";
+import { rulesFrom, rulesOfGroup } from "./settings.js";
 import { decide, replayTurn, type ConsumerGroupRules, type Turn } from "./turn.js";
 
-/** Size of one append, below the limit of a batch. The targets of a large group take several. */
-const APPEND_BYTES = 500_000;
 const PATTERNS_INTERVAL_MS = 1_000;
-
-export interface ConsumerGroupsOptions {
-  readonly image: () => MetadataImage;
-  readonly settings: ConsumerGroupSettings;
-}
 
 type ConsumerEntry = GroupEntry & { readonly group: ConsumerGroup };
 
@@ -50,22 +41,22 @@ export function isConsumer(entry: GroupEntry): entry is ConsumerEntry {
   return entry.group.kind === "consumer";
 }
 
-export class ConsumerGroups {
-  readonly #replies = new PendingReplies();
+export class ConsumerGroups implements ModernDriver {
+  readonly world: World;
+  readonly store: GroupStore;
+  readonly writer: GroupWriter;
+  readonly deadlines: Deadlines;
   readonly #rules: ConsumerGroupRules;
 
   constructor(
-    readonly world: World,
-    readonly store: GroupStore,
-    readonly deadlines: Deadlines,
+    readonly parts: DriverParts,
     readonly classic: ClassicGroups,
-    readonly options: ConsumerGroupsOptions,
   ) {
-    this.#rules = rulesFrom(options.settings);
-  }
-
-  get waiters(): number {
-    return this.#replies.size;
+    this.world = parts.world;
+    this.store = parts.store;
+    this.writer = parts.writer;
+    this.deadlines = parts.deadlines;
+    this.#rules = rulesFrom(parts.settings);
   }
 
   // ---- members of the consumer protocol
@@ -93,7 +84,7 @@ export class ConsumerGroups {
         refuse("UNSUPPORTED_ASSIGNOR", `There is no assignor ${request.assignor}, but: ${assignors.join(", ")}.`),
       );
     const known = this.store.flushed(groupId);
-    if (request.epoch !== 0 && known?.group.kind !== "consumer")
+    if (request.epoch !== 0 && (known === null || known.group.kind === "classic"))
       return reply(
         refuse(
           request.epoch > 0 ? "UNKNOWN_MEMBER_ID" : "GROUP_ID_NOT_FOUND",
@@ -103,6 +94,8 @@ export class ConsumerGroups {
     const entry = known ?? this.store.create(groupId);
     const before = entry.group;
     if (before.kind === "classic") return this.#upgrade(entry, before, request, reply);
+    if (before.kind !== "consumer")
+      return reply(refuse("GROUP_ID_NOT_FOUND", `Group ${groupId} is not a consumer group.`));
     const turn = this.#turn(groupId);
     const response = decide(before, turn, (group) => onHeartbeat(group, request, turn));
     if (response.ok) {
@@ -137,7 +130,7 @@ export class ConsumerGroups {
       return reply(response);
     }
     const took = before.stored !== NO_RECORD ? [groupRecord(before.id, null)] : [];
-    const { refusal } = this.#append(entry, [...took, ...recordsOf(group.id, turn)]);
+    const { refusal } = this.writer.append(entry, [...took, ...recordsOf(group.id, turn)]);
     if (refusal !== null) {
       this.store.dropIfVacant(entry);
       return reply(notTaken(refusal));
@@ -145,7 +138,7 @@ export class ConsumerGroups {
     replayTurn(group, turn);
     entry.group = group;
     this.#arm(group, turn);
-    this.#whenCommitted(entry, (error) => reply(error === null ? response : notTaken(error)));
+    this.writer.whenCommitted(entry, (error) => reply(error === null ? response : notTaken(error)));
     this.classic.rejectWaiting(before);
     if (before.members.size > 0)
       this.world.logger.info(
@@ -164,15 +157,6 @@ export class ConsumerGroups {
   }
 
   // ---- members of the classic protocol
-
-  /** An empty group becomes classic when a classic member joins. @returns false if the log refuses that */
-  becomeClassic(entry: ConsumerEntry): boolean {
-    const { group } = entry;
-    const records = group.epoch === 0 ? [] : removalOf(group).map((change) => recordOf(group.id, change));
-    if (this.#append(entry, records).refusal !== null) return false;
-    Object.assign(entry, { group: emptyClassic(group) });
-    return true;
-  }
 
   join(entry: ConsumerEntry, request: Omit<JoinRequest, "waiter">, reply: (response: JoinResponse) => void): void {
     this.#handle(
@@ -203,20 +187,11 @@ export class ConsumerGroups {
   /** Null for a group that does not exist, or is of another kind. */
   describe(groupId: string): ConsumerGroupDescription | null {
     const group = this.store.flushed(groupId)?.group;
-    return group?.kind === "consumer"
-      ? describeConsumerGroup(group, this.options.image(), this.#rules.assignors)
-      : null;
+    return group?.kind === "consumer" ? describeConsumerGroup(group, this.parts.image(), this.#rules.assignors) : null;
   }
 
   postpone({ group }: ConsumerEntry, postponement: Postponement): void {
     postponeConsumer(group, postponement, this.#turn(group.id).rules.sessionTimeoutMs);
-  }
-
-  // ---- offsets
-
-  checkCommit(entry: GroupEntry, caller: Caller, items: readonly TopicPartition[]): ErrorName {
-    if (!isConsumer(entry)) return "UNKNOWN_MEMBER_ID";
-    return checkCommit(entry.group, caller, items, this.options.image());
   }
 
   // ---- the log's side
@@ -227,17 +202,13 @@ export class ConsumerGroups {
     this.#arm(entry.group, turn);
   }
 
-  onClosed(): void {
-    this.#replies.close();
-  }
-
   #turn(groupId: string): Turn {
-    const image = this.options.image();
+    const image = this.parts.image();
     return {
       nowMs: this.deadlines.clock.nowMs(),
       wallMs: this.world.clock.wallMs(),
       topics: image,
-      rules: rulesOfGroup(this.#rules, image.config("group", groupId), this.options.settings),
+      rules: rulesOfGroup(this.#rules, image.config("group", groupId), this.parts.settings),
       changes: new Map(),
       topicsChanged: false,
       wakes: [],
@@ -264,10 +235,10 @@ export class ConsumerGroups {
     respond: (error: ErrorName | null) => void,
   ): ErrorName | null {
     this.#arm(group, turn);
-    const { refusal, appended } = this.#append(entry, recordsOf(group.id, turn));
+    const { refusal, appended } = this.writer.append(entry, recordsOf(group.id, turn));
     replayTurn(group, turn, appended);
     if (refusal === null) {
-      this.#whenCommitted(entry, respond);
+      this.writer.whenCommitted(entry, respond);
       if (group.classicCount > 0) this.#downgradeIfClassic(entry, group);
       return null;
     }
@@ -275,26 +246,6 @@ export class ConsumerGroups {
     this.store.dropIfVacant(entry);
     respond(refusal);
     return refusal;
-  }
-
-  /** In several appends if there is much. After a refused one the rest is not written; the next heartbeat completes the change. */
-  #append(entry: GroupEntry, records: readonly CoordinatorRecord[]) {
-    const done = { refusal: null as ErrorName | null, appended: 0 };
-    for (const piece of cut(records)) {
-      this.store.writeGroup(entry, piece, (written) => {
-        if (written.outcome === "appended") done.appended += piece.length;
-        else if (written.outcome === "refused") done.refusal = groupError(written.error);
-      });
-      this.store.log.flush();
-      if (done.refusal !== null) break;
-    }
-    return done;
-  }
-
-  /** Replies once all records of the group are committed. Otherwise a new coordinator, without these, could assign the same partition to another member. */
-  #whenCommitted(entry: GroupEntry, respond: Reply): void {
-    const reply = this.#replies.ofWrite((refusal) => respond(refusal && groupError(refusal)));
-    this.store.log.whenCommitted(entry.end, reply);
   }
 
   #arm(group: ConsumerGroup, turn: Turn): void {
@@ -323,32 +274,17 @@ export class ConsumerGroups {
     if (!isClassicAgain(group, turn)) return;
     const { value, members } = downgrade(group, turn);
     const records = [...removalOf(group).map((change) => recordOf(group.id, change)), groupRecord(group.id, value)];
-    if (cut(records).length > 1) return; // both kinds must not be in the log together: a group that needs several appends is not downgraded
-    if (this.#append(entry, records).refusal !== null) return; // the next event tries again
+    if (!fitsOneAppend(records)) return; // both kinds must not be in the log together: a group that needs several appends is not downgraded
+    if (this.writer.append(entry, records).refusal !== null) return; // the next event tries again
     this.classic.takeOver(entry, value, members.values());
     this.world.logger.info({ group: group.id, members: members.size }, "group downgraded to the classic protocol");
   }
 }
 
 function notTaken(error: ErrorName): HeartbeatResponse {
-  return refuse(error, "The group's log does not take it.");
+  return refuse(error, NOT_WRITTEN);
 }
 
 function recordsOf(groupId: string, turn: Turn): readonly CoordinatorRecord[] {
   return [...turn.changes.values()].map(({ change }) => recordOf(groupId, change));
-}
-
-function cut(records: readonly CoordinatorRecord[]): readonly (readonly CoordinatorRecord[])[] {
-  const pieces: CoordinatorRecord[][] = [];
-  let bytes = Infinity;
-  for (const record of records) {
-    const more = record.key.length + (record.value?.length ?? 0) + 32;
-    if (bytes + more > APPEND_BYTES) {
-      pieces.push([]);
-      bytes = 0;
-    }
-    pieces.at(-1)?.push(record);
-    bytes += more;
-  }
-  return pieces;
 }

@@ -1,14 +1,10 @@
 /** Kafka's settings for groups of the consumer protocol. Those of the broker are read once, except for the assignment interval, which is dynamic. */
 import { groupNumber } from "../../metadata/group-settings.js";
+import type { GroupSettings } from "../modern/driver.js";
 import { ASSIGNORS } from "./assign.js";
 import type { ConsumerGroupRules } from "./turn.js";
 
-export interface ConsumerGroupSettings {
-  number(name: string): number;
-  text(name: string): string | null;
-}
-
-export function rulesFrom(settings: ConsumerGroupSettings): ConsumerGroupRules {
+export function rulesFrom(settings: GroupSettings): ConsumerGroupRules {
   const policy = (settings.text("group.consumer.migration.policy") ?? "bidirectional").toLowerCase();
   return {
     sessionTimeoutMs: settings.number("group.consumer.session.timeout.ms"),
@@ -28,7 +24,7 @@ export function rulesFrom(settings: ConsumerGroupSettings): ConsumerGroupRules {
 export function rulesOfGroup(
   rules: ConsumerGroupRules,
   own: ReadonlyMap<string, string>,
-  settings: ConsumerGroupSettings,
+  settings: GroupSettings,
 ): ConsumerGroupRules {
   if (own.size === 0) return rules;
   const number = (name: string) => groupNumber(own, name, (limit) => settings.number(limit));

@@ -1,0 +1,36 @@
+/** ConsumerGroupHeartbeat as the coordinator serves it: regular expressions are resolved first, which takes time; then the group's shard decides. */
+import type { CoordinatorRuntime } from "../../shards/runtime.js";
+import type { GroupCoordinatorShard } from "../group-shard.js";
+import { NOT_HERE, NO_LONGER_HERE, refuse } from "../member.js";
+import type { Heartbeat, HeartbeatResponse } from "./heartbeat.js";
+import { resolvePatterns, whyInvalid } from "./patterns/resolve.js";
+
+export type ConsumerHeartbeat = Omit<Heartbeat, "resolvedPatterns" | "patternFault">;
+
+/** @param mayDescribe  which topics the member's patterns may match */
+export async function serveHeartbeat(
+  runtime: CoordinatorRuntime<GroupCoordinatorShard>,
+  groupId: string,
+  request: ConsumerHeartbeat,
+  mayDescribe: (topic: string) => boolean,
+): Promise<HeartbeatResponse> {
+  const found = runtime.find(groupId);
+  if (!found.ok) return refuse(found.error, NOT_HERE);
+  const { context } = found;
+  const { consumer } = context.shard;
+  const patterns = consumer.patternsToResolve(groupId, request.pattern);
+  const { clock, random } = runtime.world;
+  const resolvedPatterns =
+    patterns.size === 0 ? new Map() : await resolvePatterns(patterns, runtime.coordination.image, mayDescribe, clock);
+  const isInvalid = request.pattern !== null && patterns.has(request.pattern) && !resolvedPatterns.has(request.pattern);
+  if (!context.leading) return refuse("NOT_COORDINATOR", NO_LONGER_HERE);
+  const heartbeat = {
+    ...request,
+    memberId: request.memberId === "" ? random.uuidLong() : request.memberId,
+    resolvedPatterns,
+    patternFault: isInvalid ? whyInvalid(request.pattern) : null,
+  };
+  const response = await new Promise<HeartbeatResponse>((resolve) => consumer.heartbeat(groupId, heartbeat, resolve));
+  const error = await runtime.confirmLeadership(context);
+  return error === null ? response : refuse(error, NO_LONGER_HERE);
+}
