@@ -6,6 +6,7 @@ import { FAULT_INJECTORS, SWARM_KINDS, ZOOKEEPER_KINDS, NAMES_SILENT } from "./f
 import { logUniform } from "./faults/fault-injector.js";
 import type { ClientPlan, FaultPlan, Plan, TopicPlan } from "./plan.js";
 import { drawDisks, type DrawnDisks } from "./plan-draw-disks.js";
+import { type Extra, withExtras } from "./plan-draw-extras.js";
 import { drawSettings, drawTopicConfigs, onZooKeeper } from "./plan-draw-settings.js";
 import { drawTransactions } from "./plan-draw-transactions.js";
 import { SeededRandom } from "../sim-host/seeded-random.js";
@@ -20,6 +21,8 @@ export interface DrawOptions {
   readonly plainSettings?: boolean;
   /** With ZooKeeper, the plan is the same except that no client changes the quorum's voters, and that the ensemble has faults too. */
   readonly coordination?: Plan["coordination"];
+  /** Exactly these; if left out, a random subset where the faults are one too. */
+  readonly extras?: readonly Extra[];
 }
 
 const FIRST_FAULT_MS = 4_000; // usually: after the cluster is founded
@@ -54,7 +57,7 @@ export function drawPlan(seed: number | string, options: DrawOptions = {}): Plan
     ...transactions.clients,
     ...disks.clients([...topics, ...transactions.topics]),
   ];
-  return {
+  const plan: Plan = {
     version: 1,
     seed: String(seed),
     nodes,
@@ -68,6 +71,8 @@ export function drawPlan(seed: number | string, options: DrawOptions = {}): Plan
     clients: "offsets.retention.minutes" in settings ? withAbsences(clients, seeded.fork("absences")) : clients,
     faults: options.faults === "none" ? [] : drawFaults(seeded.fork("faults"), ids, faultsMs, options, disks),
   };
+  const isSwarm = (options.faults ?? "swarm") === "swarm";
+  return withExtras(seeded.fork("extras"), plan, options.extras ?? (isSwarm ? "swarm" : []));
 }
 
 /** Limits for all producers of a plan together, per second: more batches take time and find little more, fewer records test little. */

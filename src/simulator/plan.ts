@@ -30,6 +30,8 @@ const share = within(0, 1);
 const members = whole(1, 100);
 /** Number of different keys, and share of tombstones. */
 const table = { keys: whole(1), deleted: share };
+/** client.rack: the consumer reads from a replica in this rack, if the leader names one. */
+const rack = optional(text);
 
 const CLIENTS = {
   producer: {
@@ -48,7 +50,7 @@ const CLIENTS = {
     table: optional(object(table)),
   },
   /** Reads all partitions of a topic from the beginning, and continues. */
-  reader: { topic, maxWaitMs: ms(0), isolation: oneOf("read-uncommitted", "read-committed") },
+  reader: { topic, maxWaitMs: ms(0), isolation: oneOf("read-uncommitted", "read-committed"), rack },
   /** Members of one classic group; each may crash, pause and return at random. */
   group: {
     group: text,
@@ -60,9 +62,10 @@ const CLIENTS = {
     churn: share,
     /** All members leave the group for this time, so that its offsets may expire. */
     away: optional(object({ fromMs: ms(0), untilMs: ms(0) })),
+    rack,
   },
   /** Members of one group with the consumer protocol (KIP-848). */
-  consumers: { group: text, topics: list(topic), members, commitEveryMs: ms(1), churn: share },
+  consumers: { group: text, topics: list(topic), members, commitEveryMs: ms(1), churn: share, rack },
   /** Transfers money between the partitions of a topic, in transactions; members share one transactional id. */
   bank: {
     topic,
@@ -75,7 +78,7 @@ const CLIENTS = {
     table: optional(object({ topic, ...table })),
   },
   /** Copies a topic in transactions; the members share its partitions. */
-  copy: { from: topic, to: topic, group: text, members, everyMs: ms(1), timeoutMs: ms(1), requestTimeoutMs: ms(1) },
+  copy: { from: topic, to: topic, group: text, members, everyMs: ms(1), timeoutMs: ms(1), requestTimeoutMs: ms(1), rack },
   /** Reads a group's committed offsets of these topics. */
   onlooker: { group: text, topics: list(topic), everyMs: ms(1) },
   /** Reassigns partitions of these topics, each to a number of replicas within these bounds. */
@@ -212,6 +215,8 @@ export const PLAN = {
   core: ids,
   /** Settings of every node, by Kafka's names. */
   settings: record(() => setting),
+  /** broker.rack of the nodes, in the order of their ids; none if left out. */
+  racks: optional(list(text)),
   /** Typical delays before a process is restarted; one is picked at random each time. */
   restartMs: optional(list(ms(0))),
   /** Size of the files that nodes delete when a disk is full; none if left out. */

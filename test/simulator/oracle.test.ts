@@ -175,6 +175,11 @@ class Tale {
     });
   }
 
+  followerRefuses(at: { readonly position: number; readonly start: number }): void {
+    const refused = { reader: "r", partition: this.p, epoch: 1, invokedMs: this.tick(), follower: 2, ...at };
+    this.add({ f: "out-of-range", atMs: this.tick(), refused });
+  }
+
   since(sinceMs: number, offset: number, epoch = 1): void {
     this.add({
       f: "time",
@@ -921,6 +926,22 @@ const TALES: { readonly [rule: string]: Tales } = {
       },
     ],
     holds: [(t) => t.poll(5, [])],
+  },
+  "follower-in-range": {
+    breaks: [(t) => t.followerRefuses({ position: 9, start: 0 })],
+    holds: [
+      (t) => t.followerRefuses({ position: 9, start: 12 }),
+      (t) => {
+        t.admin({ kind: "trim", partition: t.p, offset: 12, lowWatermark: 12 });
+        t.poll(12, [], { logStart: 12 });
+        t.followerRefuses({ position: 9, start: 0 }); // the start is from a replaced leader
+      },
+      (t) => {
+        t.pollCommitted(9, []);
+        t.pollCommitted(5, [], { follower: 2 }); // it lags
+      },
+    ],
+    excused: [[{ mayLose: () => true }, (t) => t.followerRefuses({ position: 9, start: 0 })]],
   },
   "visible-then-gone": {
     breaks: [

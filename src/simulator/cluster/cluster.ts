@@ -28,7 +28,7 @@ export class SimCluster {
 
   constructor(
     readonly sim: Simulation,
-    plan: Pick<Plan, "nodes" | "settings" | "restartMs" | "coordination">,
+    plan: Pick<Plan, "nodes" | "settings" | "racks" | "restartMs" | "coordination">,
   ) {
     this.#seeded = sim.seeded.fork("restarts");
     this.#restartMs = plan.restartMs ?? null;
@@ -51,9 +51,11 @@ export class SimCluster {
             listeners: `PLAINTEXT://n${id}:${BROKER_PORT},CONTROLLER://n${id}:${CONTROLLER_PORT}`,
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
           };
+      const rack = plan.racks?.[id - 1];
       const settings = {
         "node.id": String(id),
         ...coordination,
+        ...(rack === undefined ? {} : { "broker.rack": rack }),
         "log.dirs": DATA,
         "default.replication.factor": replicas,
         "min.insync.replicas": plan.nodes >= 3 ? "2" : "1",

@@ -38,6 +38,8 @@ export const POINTS = [
   "written batch lost with its leader",
   // what clients see
   "fetch fenced by epoch",
+  "records read from a follower",
+  "consumer fell back from a follower",
   "write refused below the minimum ISR",
   "group lives on with another coordinator",
   "commit of a later generation acknowledged",

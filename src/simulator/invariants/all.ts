@@ -11,6 +11,7 @@ import { compaction } from "./compaction.js";
 import { deletedStaysDeleted } from "./deleted-stays-deleted.js";
 import { electionSafety } from "./election-safety.js";
 import { emptyDiskFollows } from "./empty-disk-follows.js";
+import { followerBehindHw } from "./follower-behind-hw.js";
 import { fsyncFailureIsFinal } from "./fsync-failure-is-final.js";
 import { type Checker, type Invariant, watchAll } from "./invariant.js";
 import { isrByCompareAndSet } from "./isr-by-compare-and-set.js";
@@ -88,6 +89,7 @@ export const INVARIANTS: readonly Invariant[] = [
   committedKept,
   deletedStaysDeleted,
   visibleBelowHw,
+  followerBehindHw,
   sequencesContiguous,
   producerState,
   compaction,

@@ -23,6 +23,7 @@ export const stableDecided: Invariant = {
       const producers = facts === undefined || facts.unclean || facts.nonDurable ? undefined : open.get(facts);
       if (facts === undefined || producers === undefined || run.isDamaged(node)) return;
       if (!run.cluster.node(node).isUp) return; // its high watermark can no longer be read
+      if (lastStable > facts.committedEnd && lastStable <= facts.unreadEnd) return;
       for (const [producerId, since] of producers)
         if (since < lastStable && since >= facts.start)
           violate(

@@ -3,8 +3,8 @@ import { checkAfterEvent, type Invariant } from "./invariant.js";
 /** Compared with the batches that were below a leader's high watermark. */
 export const visibleBelowHw: Invariant = {
   name: "visible-below-hw",
-  source: "Kafka's Fetch: consumers read up to the high watermark",
-  says: "Consumers read only committed batches.",
+  source: "Kafka's Fetch: consumers read up to the high watermark; KIP-392",
+  says: "Consumers read only committed batches, from leaders and from followers.",
   watch(run, { clients, logs, metadata }, violate) {
     return checkAfterEvent(clients.onServed, (one) => {
       const topic = metadata.topic(one);
@@ -15,7 +15,7 @@ export const visibleBelowHw: Invariant = {
       if (run.isDamaged(one.node)) return; // its log is only readable up to the damage
       const { current, isUp } = run.cluster.node(one.node);
       if (one.last >= facts.committedEnd && current !== null && !isUp) return; // killed during this event: its high watermark can no longer be read
-      if (one.last >= facts.committedEnd)
+      if (one.last >= Math.max(facts.committedEnd, facts.unreadEnd))
         return violate(`${what}, but only offsets below ${facts.committedEnd} are committed`);
       if (facts.nonDurable || facts.compacted) return; // compaction changes checksums
       const fact = facts.committed[facts.committedFrom(one.base)];

@@ -4,7 +4,7 @@ import { ReportedEnds } from "./reported-ends.js";
 /**
  * Checked for requests that were sent after an earlier response: within a leader epoch, and for ListOffsets also across
  * epochs, since a new leader returns OFFSET_NOT_AVAILABLE until it knows the previous high watermark. A replaced leader
- * may still return an older end.
+ * may still return an older end, and so may a follower.
  */
 export const endGoesBack: Rule = {
   name: "end-goes-back",
@@ -16,7 +16,7 @@ export const endGoesBack: Rule = {
       if (entry.f !== "poll" && entry.f !== "end") return;
       const shown = entry.f === "end" ? entry.shown : { ...entry.poll, end: entry.poll.highWatermark, fetched: true };
       const { partition, epoch, end, invokedMs, reader, fetched } = shown;
-      if (epoch < 0 || end < 0) return;
+      if (epoch < 0 || end < 0 || shown.follower !== undefined) return;
       const before = reported.larger(partition, end, {
         invokedMs,
         epochs: (then) => then === epoch || (!fetched && then < epoch),

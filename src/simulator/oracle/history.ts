@@ -132,6 +132,8 @@ interface Shown {
   readonly partition: Partition;
   readonly epoch: number;
   readonly invokedMs: number;
+  /** The broker that was asked, if the reader took it for a follower (KIP-392). */
+  readonly follower?: number;
 }
 
 /** The end offset in a response of ListOffsets, or of Fetch if `fetched`. */

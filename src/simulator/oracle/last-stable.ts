@@ -22,6 +22,7 @@ export const lastStable: Rule = {
       const what = `${partition.text}: ${reader} got last stable offset ${end} in epoch ${epoch}`;
       if (end > highWatermark) return violate(`${what} with high watermark ${highWatermark}`);
       if (last >= end) return violate(`${what} with records up to ${last}`);
+      if (entry.poll.follower !== undefined) return; // it may lag
       const before = reported.larger(partition, end, { invokedMs, epochs: (then) => then === epoch && epoch >= 0 });
       if (before !== null && !allowances.mayLose(partition))
         return violate(

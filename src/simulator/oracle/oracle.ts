@@ -12,6 +12,7 @@ import { deletedData } from "./deleted-data.js";
 import { duplicate } from "./duplicate.js";
 import { endGoesBack } from "./end-goes-back.js";
 import { fencedProducer } from "./fenced-producer.js";
+import { followerInRange } from "./follower-in-range.js";
 import { foundByTime } from "./found-by-time.js";
 import { generationBack } from "./generation-back.js";
 import { groupOwner } from "./group-owner.js";
@@ -57,6 +58,7 @@ export const RULES: readonly Rule[] = [
   nonmonotonicPoll,
   lostWrite,
   visibleThenGone,
+  followerInRange,
   logStart,
   endGoesBack,
   sequenceForgotten,

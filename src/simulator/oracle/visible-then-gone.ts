@@ -18,7 +18,7 @@ export const visibleThenGone: Rule = {
       }
     }
     return (entry) => {
-      if (entry.f === "out-of-range") {
+      if (entry.f === "out-of-range" && entry.refused.follower === undefined) {
         const { partition, position, start, reader, epoch } = entry.refused;
         if (start <= position && !allowances.mayLose(partition))
           violate(

@@ -47,6 +47,14 @@ export class BrokerProbe {
     }
   }
 
+  /** The broker has sent a response, and has ended in the same event. */
+  missed({ id }: SimNode): void {
+    for (const { role, topic, partition } of this.#known.get(id)?.rows ?? []) {
+      const replica = role === "leader" ? this.logs.replica(id, topic, partition) : null;
+      if (replica !== null) replica.facts.unreadEnd = Math.max(replica.facts.unreadEnd, replica.end);
+    }
+  }
+
   /** The latest rows read; empty if that process has ended. */
   rowsOf(node: SimNode): readonly Row[] {
     const known = this.#known.get(node.id);

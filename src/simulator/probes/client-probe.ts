@@ -54,10 +54,11 @@ export interface ServedBatch extends PartitionName {
   readonly crc: number;
 }
 
-/** The last stable offset in a Fetch response. */
+/** The last stable offset and the high watermark in a Fetch response. */
 export interface StableEnd extends PartitionName {
   readonly node: number;
   readonly lastStable: number;
+  readonly highWatermark: number;
 }
 
 /** The new log start offset in a DeleteRecords response. */
@@ -136,7 +137,7 @@ export class ClientProbe {
     for (const topic of decodeResponse(FetchResponse, version, frame).body.responses) {
       for (const one of topic.partitions) {
         const named = { node, topic: topic.topic, topicId: topic.topicId, partition: one.partitionIndex };
-        if (one.errorCode === 0) this.onStable.emit({ ...named, lastStable: Number(one.lastStableOffset) });
+        if (one.errorCode === 0) this.onStable.emit({ ...named, lastStable: Number(one.lastStableOffset), highWatermark: Number(one.highWatermark) });
         if (one.errorCode !== 0 || one.records === null) continue;
         // The oracle reports bytes that are not a batch.
         for (const { position } of splitBatches(one.records).spans) {

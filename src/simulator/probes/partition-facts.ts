@@ -30,6 +30,8 @@ export class PartitionFacts {
   /** Committed batches, by offset. They end at `committedEnd`, the highest high watermark of any leader. */
   readonly committed: BatchFact[] = [];
   committedEnd = 0;
+  /** A leader was killed as it responded, before its high watermark was read: followers may know one up to here. */
+  unreadEnd = 0;
   /** Highest log start offset of any leader. */
   start = 0;
   /** It had an unclean election: committed records may be lost, and are no longer checked. */

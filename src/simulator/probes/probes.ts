@@ -131,7 +131,10 @@ export class ProbeObserver implements Observer {
     this.probes.room.look();
     if (cluster.ensemble.length > 0) this.probes.decisions.look(cluster.nodes);
     if (this.#touched.size === 0) return;
-    for (const node of this.#touched) this.probes.brokers.look(node);
+    for (const node of this.#touched) {
+      if (node.isUp) this.probes.brokers.look(node);
+      else this.probes.brokers.missed(node);
+    }
     this.#touched.clear();
   }
 

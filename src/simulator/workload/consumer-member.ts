@@ -40,6 +40,7 @@ export class ConsumerMember implements Actor {
       maxWaitMs: 250,
       maxBytes: 100_000,
       pauseMs: 150,
+      rack: plan.rack,
       onPoll: ({ partition, position, last }) => {
         if (last >= position) this.#read.set(partition, last + 1);
       },

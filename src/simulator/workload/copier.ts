@@ -60,6 +60,7 @@ export class Copier implements Actor {
       maxWaitMs: 250,
       maxBytes: 50_000,
       pauseMs: 200,
+      rack: this.plan.rack,
       readCommitted: true,
       onPoll: (poll) => {
         if (poll.last >= poll.position && this.#fetcher === fetcher) this.#polls.push(poll);

@@ -173,6 +173,7 @@ export class GroupMember implements Actor {
       maxWaitMs: 250,
       maxBytes: 100_000,
       pauseMs: 150,
+      rack: this.plan.rack,
       onPoll: ({ partition, position, last }) => {
         if (last >= position) this.#read.set(partition, last + 1);
       },

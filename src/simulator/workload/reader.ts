@@ -27,6 +27,7 @@ export class Reader implements Actor {
       pauseMs: draws.pick([20, 100, 300]),
       sessions: draws.chance(0.6),
       readCommitted: plan.isolation === "read-committed",
+      rack: plan.rack,
       ...habits,
     });
   }

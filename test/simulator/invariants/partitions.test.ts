@@ -9,6 +9,7 @@ import { ackedDurable } from "../../../src/simulator/invariants/acked-durable.js
 import { brokerEpoch } from "../../../src/simulator/invariants/broker-epoch.js";
 import { committedKept } from "../../../src/simulator/invariants/committed-kept.js";
 import { deletedStaysDeleted } from "../../../src/simulator/invariants/deleted-stays-deleted.js";
+import { followerBehindHw } from "../../../src/simulator/invariants/follower-behind-hw.js";
 import { fsyncFailureIsFinal } from "../../../src/simulator/invariants/fsync-failure-is-final.js";
 import { answersCommitted } from "../../../src/simulator/invariants/answers-committed.js";
 import { leaseConfirmed } from "../../../src/simulator/invariants/lease-confirmed.js";
@@ -757,6 +758,26 @@ describe("partitions", () => {
     expect(served()).toEqual(one);
     partitions = [{ ...row, role: "follower", epoch: 2, highWatermark: 2 }];
     expect(served()).toEqual([]);
+  });
+
+  test("follower-behind-hw: a follower shows its own end, unless its leader was killed as it announced that", () => {
+    const stage = new Stage(followerBehindHw);
+    stage.metadata(...BROKERS, MADE);
+    for (const node of all) stage.append(node, [{ offset: 0 }, { offset: 1 }]);
+    const row = { topic: "t", partition: 0, partitionEpoch: 0, start: 0, durableEnd: 2, end: 2, isr: all };
+    const partitions = [{ ...row, role: "leader", epoch: 0, highWatermark: 1 }];
+    const broker = { inspectReplicas: () => ({ partitions, image: stage.probes.metadata.image }) };
+    const leader = { id: 1, isUp: true, current: { broker } } as unknown as SimNode; // all that is asked of it
+    stage.probes.brokers.look(leader);
+    stage.run.cluster.node(2).current = { process: { ended: false } } as never;
+    const shows = (highWatermark: number) => {
+      stage.probes.clients.onStable.emit({ node: 2, topic: "t", topicId: "", partition: 0, lastStable: 0, highWatermark });
+      stage.event();
+      return stage.violations.splice(0);
+    };
+    expect([shows(0), shows(1), shows(2)]).toEqual([[], [], one]);
+    stage.probes.brokers.missed(leader);
+    expect([shows(2), shows(3)]).toEqual([[], one]);
   });
 
   test("sequences-contiguous: one is doubled, left out, or an old epoch goes on", () => {
