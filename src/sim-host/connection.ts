@@ -102,6 +102,11 @@ export class SimConnection implements Connection, SocketUser {
     return this.socket.isShared;
   }
 
+  /** Whether this end can still receive bytes. */
+  get isReceiving(): boolean {
+    return !this.#ended && !this.#finishReceived;
+  }
+
   queuedBytes(): number {
     return this.#queuedBytes;
   }

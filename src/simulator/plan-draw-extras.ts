@@ -2,9 +2,13 @@
 import type { SeededRandom } from "../sim-host/seeded-random.js";
 import type { Plan } from "./plan.js";
 import { withRacks } from "./plan-draw-racks.js";
+import { withShareGroups } from "./plan-draw-shares.js";
 
 /** In the order in which they are added, each with its share of the seeds. */
-const EXTRAS = [{ name: "racks", share: 0.2, add: withRacks }] as const;
+const EXTRAS = [
+  { name: "racks", share: 0.2, add: withRacks },
+  { name: "share-groups", share: 0, add: withShareGroups },
+] as const;
 
 export type Extra = (typeof EXTRAS)[number]["name"];
 

@@ -13,9 +13,9 @@ const BANKS = 0.3;
 const COPIES = 0.3;
 const TABLES = 0.3;
 const CONSUMERS = 0.25;
-const ACCOUNTS = "accounts";
+export const ACCOUNTS = "accounts";
 const BALANCES = "balances";
-const TABLE = "table";
+export const TABLE = "table";
 const COPY = "copies";
 
 /** @param topics of the plan's other producers */
@@ -142,7 +142,7 @@ export function drawTransactions(
   };
 }
 
-function drawPace(draws: SeededRandom) {
+export function drawPace(draws: SeededRandom) {
   return {
     everyMs: Math.round(logUniform(draws, 100, 1_000)),
     timeoutMs: draws.pick([2_000, 5_000, 10_000]),

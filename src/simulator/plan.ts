@@ -30,6 +30,7 @@ const share = within(0, 1);
 const members = whole(1, 100);
 /** Number of different keys, and share of tombstones. */
 const table = { keys: whole(1), deleted: share };
+const isolation = oneOf("read-uncommitted", "read-committed");
 /** client.rack: the consumer reads from a replica in this rack, if the leader names one. */
 const rack = optional(text);
 
@@ -50,7 +51,7 @@ const CLIENTS = {
     table: optional(object(table)),
   },
   /** Reads all partitions of a topic from the beginning, and continues. */
-  reader: { topic, maxWaitMs: ms(0), isolation: oneOf("read-uncommitted", "read-committed"), rack },
+  reader: { topic, maxWaitMs: ms(0), isolation, rack },
   /** Members of one classic group; each may crash, pause and return at random. */
   group: {
     group: text,
@@ -66,6 +67,27 @@ const CLIENTS = {
   },
   /** Members of one group with the consumer protocol (KIP-848). */
   consumers: { group: text, topics: list(topic), members, commitEveryMs: ms(1), churn: share, rack },
+  /** Members of one share group (KIP-932), which begins at the start of each log. The group's settings are set before the topics are created. */
+  "share-group": {
+    group: text,
+    topics: list(topic),
+    members,
+    isolation,
+    lockMs: whole(1_000, 60_000),
+    deliveryLimit: whole(2, 10),
+    /** Of each partition. */
+    locksMax: whole(100, 4_000),
+    deadLetters: optional(object({ topic, copies: flag })),
+    acquire: oneOf("batch-optimized", "record-limit"),
+    maxRecords: whole(1),
+    /** Typical time for the records of one response. */
+    workMs: ms(0),
+    /** Shares of the records that are released, rejected, never acknowledged, or released at every delivery. The others are accepted. */
+    records: object({ released: share, rejected: share, abandoned: share, poisoned: share }),
+    /** Share of the responses whose records take longer than their lock, with or without a renewal. */
+    slow: share,
+    churn: share,
+  },
   /** Transfers money between the partitions of a topic, in transactions; members share one transactional id. */
   bank: {
     topic,
@@ -87,7 +109,7 @@ const CLIENTS = {
     topics: list(
       object({
         name: (value, at, around) =>
-          oneOf(...around.topics, "__consumer_offsets", "__transaction_state")(value, at, around),
+          oneOf(...around.topics, "__consumer_offsets", "__transaction_state", "__share_group_state")(value, at, around),
         least: whole(1, NODES_MAX),
         most: whole(1, NODES_MAX),
       }),

@@ -112,6 +112,7 @@ class Shrinking {
       const isUsed = plan.clients.some(
         (client) =>
           ("topic" in client && client.topic === name) ||
+          ("deadLetters" in client && client.deadLetters?.topic === name) ||
           ("topics" in client && client.topics.some((one) => (typeof one === "string" ? one : one.name) === name)),
       );
       return isUsed ? null : { ...plan, topics: plan.topics.filter((topic) => topic.name !== name) };

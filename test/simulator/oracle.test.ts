@@ -16,6 +16,7 @@ import {
 import { Oracle, RULES } from "../../src/simulator/oracle/oracle.js";
 import { outcomeOf, outcomeOfAll } from "../../src/simulator/oracle/outcomes.js";
 import type { Allowances } from "../../src/simulator/oracle/rule.js";
+import type { Acknowledgement, DeadLetter, ShareGroup, Verdict } from "../../src/simulator/oracle/share-history.js";
 import { errorCode } from "../../src/protocol/errors.js";
 
 type Done = "ok" | "fail" | "info";
@@ -28,6 +29,7 @@ class Tale {
   nowMs = 0;
   readonly p: Partition;
   readonly q: Partition;
+  group: ShareGroup = { name: "s", readCommitted: true, deliveryLimit: 2, deadLetters: "none" };
   #writers = 0;
   #transactions = 0;
 
@@ -155,6 +157,7 @@ class Tale {
       readonly epoch?: number;
       readonly end?: number;
       readonly lastStable?: number;
+      readonly hidden?: readonly number[];
     } = {},
   ): void {
     const start = options.start ?? 0;
@@ -170,9 +173,45 @@ class Tale {
         times: options.times ?? values.map(() => 0),
         ...(options.lastStable === undefined
           ? {}
-          : { committed: { lastStable: options.lastStable, hidden: new Set<number>() } }),
+          : { committed: { lastStable: options.lastStable, hidden: new Set(options.hidden) } }),
       },
     });
+  }
+
+  /** Writes one record, at offset 0. @returns its value */
+  job(options: Parameters<Tale["begin"]>[1] = {}): number {
+    const writer = this.writer();
+    this.write(writer, 0, options);
+    return valueOf(writer.number, 0);
+  }
+
+  /** Offset 0, to a member of the share group. */
+  delivers(value: number | null, count: number, invokedMs = this.tick()): void {
+    const records = [{ offset: 0, value, count }];
+    const delivery = { group: this.group, partition: this.p, member: "m", invokedMs, records, damage: null };
+    this.add({ f: "delivery", atMs: this.tick(), delivery });
+  }
+
+  says(verdict: Verdict, outcome: Done = "ok"): void {
+    const acknowledgement: Acknowledgement = {
+      group: this.group,
+      partition: this.p,
+      member: "m",
+      records: [{ offset: 0, verdict }],
+      outcome: "open",
+      endedMs: 0,
+      why: "",
+    };
+    this.add({ f: "acknowledge", type: "invoke", atMs: this.tick(), acknowledgement });
+    Object.assign(acknowledgement, { outcome, endedMs: this.tick() });
+    this.add({ f: "acknowledge", type: outcome, atMs: this.nowMs, acknowledgement });
+  }
+
+  /** The log has this one value, and the share group has no lag. */
+  drained(value: number, letters: readonly DeadLetter[] = [], hidden: readonly number[] = []): void {
+    this.final([value], { lastStable: 1, hidden });
+    const share = { group: this.group, partition: this.p, letters, lettersIn: [this.q] };
+    this.add({ f: "final-share", atMs: this.tick(), share });
   }
 
   followerRefuses(at: { readonly position: number; readonly start: number }): void {
@@ -376,6 +415,37 @@ function looksUp(t: Tale, [first, second]: readonly [string, string], answered: 
   if (answered === "after") t.since(20, 1);
   t.final([v(w, 0), v(w, 1)], { times: [30, 30] });
 }
+
+/** One record is delivered once for each verdict. @returns its value */
+function worked(t: Tale, ...verdicts: readonly (readonly [Verdict, Done?])[]): number {
+  const job = t.job();
+  for (const [i, verdict] of verdicts.entries()) {
+    t.delivers(job, i + 1);
+    t.says(...verdict);
+  }
+  return job;
+}
+
+/** The same in a group with dead letters, to its end. @param letter how its letter differs from a right one; null: it has none */
+function lettered(t: Tale, letter: Partial<DeadLetter> | null, ...verdicts: readonly (readonly [Verdict, Done?])[]): void {
+  t.group = { ...t.group, deadLetters: "copies" };
+  const value = worked(t, ...verdicts);
+  t.drained(value, letter === null ? [] : [{ offset: 0, count: verdicts.length, value, ...letter }]);
+}
+
+/** A record whose transaction was asked to end so, with an unknown outcome. */
+function transactionalJob(t: Tale, end: "commit" | "abort" | null): number {
+  const transaction = t.transaction();
+  const job = t.job({ transaction });
+  if (end !== null) t.asks(transaction, end, "info");
+  return job;
+}
+
+function unseenDelivery(t: Tale): void {
+  t.add({ f: "delivery-unknown", atMs: t.tick(), of: { group: t.group, partition: t.p } });
+}
+
+const SHARE_STATE_LOST: Partial<Allowances> = { mayLoseShareState: () => true };
 
 /** Histories by rule: `breaks` are found by that rule, among others perhaps; `holds` by none at all. */
 const TALES: { readonly [rule: string]: Tales } = {
@@ -926,6 +996,110 @@ const TALES: { readonly [rule: string]: Tales } = {
       },
     ],
     holds: [(t) => t.poll(5, [])],
+  },
+  "share-records": {
+    breaks: [
+      (t) => t.delivers(FOREIGN, 1),
+      (t) => t.delivers(t.job({ partition: t.q }), 1),
+      (t) => t.delivers(transactionalJob(t, null), 1),
+      (t) => t.delivers(transactionalJob(t, "abort"), 1),
+      (t) => {
+        const job = transactionalJob(t, "commit");
+        t.delivers(job, 1);
+        t.drained(job, [], [0]);
+      },
+      (t) => {
+        const job = t.job();
+        t.delivers(null, 1); // acquired, and not sent
+        t.drained(job);
+      },
+      (t) => {
+        const w = t.writer();
+        t.end(t.begin(w), "info");
+        t.delivers(v(w, 0), 1); // and then truncated
+        t.drained(t.job());
+      },
+    ],
+    holds: [
+      (t) => t.delivers(transactionalJob(t, "commit"), 1),
+      (t) => t.drained(transactionalJob(t, "abort"), [], [0]),
+      (t) => {
+        t.group = { ...t.group, readCommitted: false };
+        const job = transactionalJob(t, "abort");
+        t.delivers(job, 1);
+        t.says("accept");
+        t.drained(job, [], [0]);
+      },
+      (t) => {
+        t.delivers(MARKER, 1);
+        t.says("gap");
+        t.drained(MARKER);
+      },
+    ],
+  },
+  "share-acknowledged": {
+    breaks: [(t) => t.delivers(worked(t, ["accept"]), 2), (t) => t.delivers(worked(t, ["reject"]), 2)],
+    holds: [
+      (t) => t.delivers(worked(t, ["release"]), 2),
+      (t) => t.delivers(worked(t, ["accept", "info"]), 2),
+      (t) => {
+        const job = t.job();
+        const invokedMs = t.tick();
+        t.delivers(job, 2);
+        t.says("accept");
+        t.delivers(job, 1, invokedMs); // a late response
+      },
+    ],
+    excused: [[SHARE_STATE_LOST, (t) => t.delivers(worked(t, ["accept"]), 2)]],
+  },
+  "share-delivery-count": {
+    breaks: [
+      (t) => t.delivers(t.job(), 0),
+      (t) => t.delivers(worked(t, ["release"], ["release"]), 3),
+      (t) => t.delivers(worked(t, ["release"]), 1),
+      (t) => {
+        const job = t.job();
+        t.delivers(job, 2);
+        t.delivers(job, 1);
+      },
+    ],
+    holds: [(t) => t.delivers(t.job(), 2), (t) => t.delivers(worked(t, ["renew"]), 2)],
+    excused: [[SHARE_STATE_LOST, (t) => t.delivers(worked(t, ["release"]), 1)]],
+  },
+  "share-lost": {
+    breaks: [
+      (t) => t.drained(t.job()),
+      (t) => t.drained(worked(t, ["release"])),
+      (t) => t.drained(worked(t, ["accept", "fail"])),
+      (t) => {
+        unseenDelivery(t);
+        t.drained(t.job());
+      },
+    ],
+    holds: [
+      (t) => t.drained(worked(t, ["accept", "info"])),
+      (t) => t.drained(worked(t, ["reject"])),
+      (t) => t.drained(worked(t, ["release"], ["release"])),
+      (t) => {
+        unseenDelivery(t);
+        t.drained(worked(t, ["release"]));
+      },
+    ],
+    excused: [[{ mayLose: () => true }, (t) => t.drained(t.job())]],
+  },
+  "share-dead-letters": {
+    breaks: [
+      (t) => lettered(t, null, ["reject"]),
+      (t) => lettered(t, null, ["release"], ["release"]),
+      (t) => lettered(t, {}, ["accept"]),
+      (t) => lettered(t, { value: null }, ["reject"]),
+    ],
+    holds: [
+      (t) => lettered(t, {}, ["reject"]),
+      (t) => lettered(t, {}, ["release"], ["release"]),
+      (t) => lettered(t, null, ["release"], ["accept", "info"]),
+    ],
+    excused: [[{ mayLose: ({ index }) => index === 1 }, (t) => lettered(t, null, ["reject"])]],
   },
   "follower-in-range": {
     breaks: [(t) => t.followerRefuses({ position: 9, start: 0 })],

@@ -1,4 +1,5 @@
 /** Coverage points of partitions, from the logs on disk and the responses of brokers. */
+import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
 import type { Probes } from "../probes/probes.js";
 import type { Run } from "../run.js";
 
@@ -17,6 +18,7 @@ export function watchPartitions(run: Run, { logs, brokers, clients, metadata, on
   });
   brokers.onMark.on(({ row, before, image }) => {
     if (row.role !== "leader" || before?.role !== "leader" || row.start <= before.start) return;
+    if (row.topic === SHARE_STATE_TOPIC) run.cover("share state pruned");
     const configs = image.config("topic", row.topic);
     if (configs.has("retention.ms") || configs.has("retention.bytes")) run.cover("retention removed a segment");
   });

@@ -45,6 +45,13 @@ export const POINTS = [
   "commit of a later generation acknowledged",
   "batch taken again from a forgotten producer",
   "committed offset expired",
+  // share groups
+  "last delivery of a record",
+  "lock renewed",
+  "acknowledgement refused after its lock",
+  "record delivered again by another leader",
+  "dead letter written",
+  "share state pruned",
 ] as const;
 
 export type CoveragePoint = (typeof POINTS)[number];

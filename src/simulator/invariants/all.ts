@@ -38,6 +38,8 @@ import { removedLeaderLeaves } from "./removed-leader-leaves.js";
 import { replicasLeaveLast } from "./replicas-leave-last.js";
 import { sequencesContiguous } from "./sequences-contiguous.js";
 import { servedElsewhere } from "./served-elsewhere.js";
+import { shareLock } from "./share-lock.js";
+import { shareSettled } from "./share-settled.js";
 import { slowKeepsLeaders } from "./slow-keeps-leaders.js";
 import { snapshots } from "./snapshots.js";
 import { stableDecided } from "./stable-decided.js";
@@ -96,6 +98,9 @@ export const INVARIANTS: readonly Invariant[] = [
   // transactions
   markersDecided,
   stableDecided,
+  // share groups
+  shareLock,
+  shareSettled,
   // disks
   fsyncFailureIsFinal,
   writesReturn,

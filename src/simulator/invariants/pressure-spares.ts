@@ -1,4 +1,5 @@
 import { UNDER_PRESSURE } from "../../metadata/setting-layers.js";
+import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
 import type { TopicPlan } from "../plan.js";
 import type { LogReplica } from "../probes/log-replica.js";
 import { type Invariant } from "./invariant.js";
@@ -8,7 +9,7 @@ const BROKER_RETENTION = ["log.retention.ms", "log.retention.bytes", "log.retent
 /** A deletion may end so long after it was decided. */
 const DECIDED_MS = 5_000;
 
-/** Checked on each replica, also on followers, whose deletions no client sees. Topics that clients delete records of, or that have a retention of their own, are left out. */
+/** Checked on each replica, also on followers, whose deletions no client sees. Topics that clients or share coordinators delete records of, or that have a retention of their own, are left out. */
 export const pressureSpares: Invariant = {
   name: "pressure-spares",
   source: "`kontiki.retention.under.pressure`",
@@ -20,6 +21,7 @@ export const pressureSpares: Invariant = {
     const deletes = (configs: TopicPlan["configs"]) =>
       (configs[UNDER_PRESSURE] ?? settings[UNDER_PRESSURE]) === "delete";
     const wrong = ({ node, facts, folder }: LogReplica, start: number, isNew: boolean): string | null => {
+      if (facts.topic === SHARE_STATE_TOPIC) return null;
       const configs = facts.topic.startsWith("__") ? {} : planned.get(facts.topic);
       if (configs === undefined || RETENTION.some((name) => name in configs) || run.isDamaged(node)) return null;
       if (facts.compacted) return "it is compacted";

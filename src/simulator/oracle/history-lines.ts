@@ -59,6 +59,15 @@ function flat(entry: Entry): object {
       const { client, work, why } = entry.op;
       return { ...named, client, ...texts(work), ...(isInvoke ? {} : { why }) };
     }
+    case "delivery": {
+      const { group, records, ...delivery } = entry.delivery;
+      const shown = records.map(({ value, ...record }) => ({ ...record, value: valueText(value ?? undefined) }));
+      return { ...named, group: group.name, ...texts(delivery), records: shown };
+    }
+    case "acknowledge": {
+      const { member, group, partition, records, why } = entry.acknowledgement;
+      return { ...named, member, group: group.name, partition: partition.text, records, ...(isInvoke ? {} : { why }) };
+    }
     case "final-log": {
       const { partition, epoch, start, end } = entry.log;
       return { ...named, partition: partition.text, epoch, start, end };

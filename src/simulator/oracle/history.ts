@@ -3,6 +3,7 @@
  * responses of brokers. The rules check each entry as it is added.
  */
 import type { Uuid } from "../../base/ids.js";
+import type { ShareEntry } from "./share-history.js";
 
 /** One partition of a topic, identified by the topic's id. */
 export interface Partition {
@@ -282,6 +283,7 @@ export type Entry =
   | { readonly f: "metadata"; readonly atMs: number; readonly shown: MetadataShown }
   | { readonly f: "final-log"; readonly atMs: number; readonly log: FinalLog }
   | { readonly f: "final-position"; readonly atMs: number; readonly at: FinalPosition }
+  | ShareEntry
   /** The last entry. */
   | { readonly f: "over"; readonly atMs: number };
 

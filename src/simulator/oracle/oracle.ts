@@ -32,7 +32,13 @@ import { refusedWritePresent } from "./refused-write-present.js";
 import { reordered } from "./reordered.js";
 import type { RuleContext, Rule, Allowances } from "./rule.js";
 import { ObservedLogs } from "./observed-logs.js";
+import { ObservedShares } from "./observed-shares.js";
 import { sequenceForgotten } from "./sequence-forgotten.js";
+import { shareAcknowledged } from "./share-acknowledged.js";
+import { shareDeadLetters } from "./share-dead-letters.js";
+import { shareDeliveryCount } from "./share-delivery-count.js";
+import { shareLost } from "./share-lost.js";
+import { shareRecords } from "./share-records.js";
 import { tornTransaction } from "./torn-transaction.js";
 import { topicGone } from "./topic-gone.js";
 import { topicIdReused } from "./topic-id-reused.js";
@@ -69,6 +75,11 @@ export const RULES: readonly Rule[] = [
   generationBack,
   oldGenerationCommit,
   committedOffset,
+  shareRecords,
+  shareAcknowledged,
+  shareDeliveryCount,
+  shareLost,
+  shareDeadLetters,
   topicGone,
   topicIdReused,
   metadataBack,
@@ -89,6 +100,7 @@ export class Oracle {
   readonly observed: ObservedLogs;
   entries = 0;
   readonly #readers: readonly ((entry: Entry) => void)[];
+  readonly #shares = new ObservedShares();
   readonly #keep: boolean;
 
   constructor(options: OracleOptions) {
@@ -96,6 +108,7 @@ export class Oracle {
     const context: RuleContext = {
       allowances: options.allowances,
       observed: this.observed,
+      shares: this.#shares,
       cover: options.cover ?? (() => undefined),
     };
     this.#readers = RULES.map((rule) => rule.watch(context, (text) => options.violate(rule.name, text)));
@@ -107,5 +120,6 @@ export class Oracle {
     if (this.#keep) this.history.entries.push(entry);
     this.observed.note(entry);
     for (const read of this.#readers) read(entry);
+    this.#shares.note(entry);
   }
 }

@@ -6,7 +6,7 @@
 import { errorName, type ErrorName } from "../../protocol/errors.js";
 import type { Outcome } from "./history.js";
 
-export type Subject = "produce" | "commit" | "end" | "admin";
+export type Subject = "produce" | "commit" | "end" | "acknowledge" | "admin";
 
 /**
  * Errors that are returned before anything is appended. NOT_LEADER_OR_FOLLOWER is not one of them: a leader that is replaced while a batch waits for its
@@ -66,6 +66,12 @@ const REFUSALS: { readonly [subject in Subject]: ReadonlySet<ErrorName> } = {
     "TOPIC_AUTHORIZATION_FAILED",
     "STALE_MEMBER_EPOCH",
     "FENCED_MEMBER_EPOCH",
+  ]),
+  acknowledge: new Set<ErrorName>([
+    "INVALID_RECORD_STATE",
+    "INVALID_REQUEST",
+    "SHARE_SESSION_NOT_FOUND",
+    "INVALID_SHARE_SESSION_EPOCH",
   ]),
   admin: new Set<ErrorName>([
     "TOPIC_ALREADY_EXISTS",

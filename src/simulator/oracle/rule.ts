@@ -2,6 +2,7 @@
 import type { CoveragePoint } from "../coverage/points.js";
 import type { Entry, Partition, Write } from "./history.js";
 import type { ObservedLogs } from "./observed-logs.js";
+import type { ObservedShares } from "./observed-shares.js";
 
 /** What a run's settings and faults allow, so that it is no violation. */
 export interface Allowances {
@@ -14,6 +15,8 @@ export interface Allowances {
   producerExpiresMs(sinceMs: number): number;
   /** Earliest time at which a group's committed offsets may have expired if it last had a member at `sinceMs`. */
   offsetsExpireMs(sinceMs: number): number;
+  /** The state of share groups may have gone back, by an unclean election. */
+  mayLoseShareState?(): boolean;
   /** The longest that an OffsetFetch takes, if that is known beforehand. */
   readonly offsetFetchMaxMs?: number;
 }
@@ -22,6 +25,8 @@ export interface RuleContext {
   readonly allowances: Allowances;
   /** What readers have seen of each log, including the current entry. */
   readonly observed: ObservedLogs;
+  /** What share groups have seen and said, before the current entry. */
+  readonly shares: ObservedShares;
   readonly cover: (point: CoveragePoint) => void;
 }
 
@@ -35,6 +40,11 @@ export interface Rule {
   readonly says: string;
   /** @returns a function that checks every entry of the history in order, and reports violations to `violate` */
   watch(context: RuleContext, violate: (text: string) => void): (entry: Entry) => void;
+}
+
+/** Whether the log, or a group's progress in it, may have gone back. */
+export function mayForget(allowances: Allowances, partition: Partition): boolean {
+  return allowances.mayLose(partition) || allowances.mayLoseShareState?.() === true;
 }
 
 /** How often a batch may be in the log: once if it is idempotent, otherwise once for each attempt that was not refused. */

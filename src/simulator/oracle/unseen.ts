@@ -4,7 +4,7 @@ import type { Rule } from "./rule.js";
 export const unseen: Rule = {
   name: "unseen",
   source: "Jepsen's Kafka workload: unseen",
-  says: "After recovery, once producers have stopped, every consumer reaches the end of its partitions.",
+  says: "After recovery, once producers have stopped, every consumer reaches the end of its partitions, and the lag of every share group falls to zero.",
   watch(_, violate) {
     const logs = new Map<number, FinalLog>();
     return (entry) => {

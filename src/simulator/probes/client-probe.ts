@@ -12,6 +12,7 @@ import { decodeResponse, FrameSplitter } from "../../protocol/frame.js";
 import { readBatchHeader, splitBatches } from "../../records/batch.js";
 import type { SimConnection } from "../../sim-host/connection.js";
 import { Listeners } from "./listeners.js";
+import { SHARE_APIS, type ShareProbe, type ShareResponse } from "./share-probe.js";
 
 const WATCHED: ReadonlySet<number> = new Set(
   [ProduceResponse, FetchResponse, OffsetFetchResponse, DeleteRecordsResponse].map(({ key }) => key),
@@ -23,6 +24,8 @@ interface Asked {
   readonly version: number;
   /** Of a Produce. */
   readonly acks: number;
+  /** Of a request of a share session. */
+  readonly share?: (response: Uint8Array) => ShareResponse;
 }
 
 /** By name or id, as in the client's request. */
@@ -88,6 +91,8 @@ export class ClientProbe {
   readonly onDeleted = new Listeners<DeletedRecords>();
   readonly #lines = new WeakMap<SimConnection, Line>();
 
+  constructor(private readonly shares: ShareProbe) {}
+
   /** A broker received bytes from a client. */
   delivered(node: number, connection: SimConnection, bytes: Uint8Array): void {
     const line = this.#line(connection);
@@ -95,8 +100,10 @@ export class ClientProbe {
       const view = Buffer.from(frame.buffer, frame.byteOffset, frame.length);
       if (view.length < 10) continue;
       const api = view.readInt16BE(0);
-      if (!WATCHED.has(api)) continue;
       const version = view.readInt16BE(2);
+      if (SHARE_APIS.has(api))
+        line.open.set(view.readInt32BE(4), { api, version, acks: -1, share: this.shares.asked(node, connection, frame) });
+      if (!WATCHED.has(api)) continue;
       const acks = api === ProduceResponse.key ? acksOf(view, version) : -1;
       if (acks === 0) continue; // no response
       const asked = { api, version, acks };
@@ -114,7 +121,8 @@ export class ClientProbe {
       const asked = view.length < 4 ? undefined : line.open.get(view.readInt32BE(0));
       if (asked === undefined) continue;
       line.open.delete(view.readInt32BE(0));
-      if (asked.api === ProduceResponse.key) this.#produced(node, frame, asked);
+      if (asked.share !== undefined) this.#acquired(node, asked.share(frame));
+      else if (asked.api === ProduceResponse.key) this.#produced(node, frame, asked);
       else if (asked.api === FetchResponse.key) this.#fetched(node, frame, asked.version);
       else if (asked.api === DeleteRecordsResponse.key) this.#deleted(node, frame, asked.version);
       else if (isRead(decodeResponse(OffsetFetchResponse, asked.version, frame).body))
@@ -138,13 +146,21 @@ export class ClientProbe {
       for (const one of topic.partitions) {
         const named = { node, topic: topic.topic, topicId: topic.topicId, partition: one.partitionIndex };
         if (one.errorCode === 0) this.onStable.emit({ ...named, lastStable: Number(one.lastStableOffset), highWatermark: Number(one.highWatermark) });
-        if (one.errorCode !== 0 || one.records === null) continue;
-        // The oracle reports bytes that are not a batch.
-        for (const { position } of splitBatches(one.records).spans) {
-          const { baseOffset, lastOffset, leaderEpoch, crc } = readBatchHeader(one.records, position);
-          this.onServed.emit({ ...named, base: baseOffset, last: lastOffset, epoch: leaderEpoch, crc });
-        }
+        if (one.errorCode === 0 && one.records !== null) this.#served(named, one.records);
       }
+    }
+  }
+
+  #acquired(node: number, { acquired }: ShareResponse): void {
+    for (const [i, { topicId, partition, batches }] of acquired.entries())
+      if (batches !== acquired[i - 1]?.batches) this.#served({ node, topic: "", topicId, partition }, batches);
+  }
+
+  /** The oracle reports bytes that are not a batch. */
+  #served(named: PartitionName & { readonly node: number }, batches: Uint8Array): void {
+    for (const { position } of splitBatches(batches).spans) {
+      const { baseOffset, lastOffset, leaderEpoch, crc } = readBatchHeader(batches, position);
+      this.onServed.emit({ ...named, base: baseOffset, last: lastOffset, epoch: leaderEpoch, crc });
     }
   }
 

@@ -29,6 +29,7 @@ import { RaftProbe } from "./raft-probe.js";
 import { RaftNode } from "./raft-node.js";
 import { RoomProbe } from "./room-probe.js";
 import { Listeners } from "./listeners.js";
+import { ShareProbe } from "./share-probe.js";
 import { TransactionProbe } from "./transaction-probe.js";
 import type { Uncommitted } from "./uncommitted.js";
 
@@ -53,6 +54,7 @@ export function bareProbes(coordination: "raft" | "zookeeper" = "raft") {
   const decisions = new DecisionProbe(metadata);
   const uncommitted: Uncommitted = coordination === "raft" ? raft : decisions;
   const controllers = new ControllerProbe();
+  const shares = new ShareProbe(logs);
   const onSyncFailed = new Listeners<FailedSync>();
   raft.onCommitted.on((fact) => metadata.committed(fact));
   return {
@@ -65,7 +67,8 @@ export function bareProbes(coordination: "raft" | "zookeeper" = "raft") {
     onSyncFailed,
     brokers: new BrokerProbe(logs),
     transactions: new TransactionProbe(logs),
-    clients: new ClientProbe(),
+    shares,
+    clients: new ClientProbe(shares),
     failedSyncs: new FailedSyncs(onSyncFailed, controllers, metadata),
     /** Recovery removed a torn tail from a log. */
     onTailCut: new Listeners<"quorum" | "partition">(),

@@ -3,6 +3,7 @@ import { UNDER_PRESSURE } from "../../metadata/setting-layers.js";
 import { VOLUME_KINDS } from "../faults/fault-injectors.js";
 import type { Partition } from "../oracle/history.js";
 import type { Allowances } from "../oracle/rule.js";
+import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
 import type { MachineClock } from "../../sim-host/clock.js";
 import type { MachineHalt } from "../../sim-host/machine.js";
 import type { Plan } from "../plan.js";
@@ -15,6 +16,10 @@ const DEFAULT_OFFSETS_MINUTES = 7 * 24 * 60;
 /** producer.id.expiration.ms */
 export function producerExpiryMs({ settings }: Plan): number {
   return Number(settings["producer.id.expiration.ms"] ?? DAY_MS);
+}
+
+export function isShareStateUnclean(uncleanlyLed: ReadonlySet<string>): boolean {
+  return uncleanlyLed.size > 0 && [...uncleanlyLed].some((name) => name.startsWith(SHARE_STATE_TOPIC));
 }
 
 export class RunAllowances implements Allowances {
@@ -73,6 +78,10 @@ export class RunAllowances implements Allowances {
     if (this.uncleanlyLed.has(`${topic}-${index}`)) return true;
     const terms = this.#topics.get(topic);
     return terms !== undefined && (terms.unclean || this.#lost.size > terms.lossesMax);
+  }
+
+  mayLoseShareState(): boolean {
+    return isShareStateUnclean(this.uncleanlyLed);
   }
 
   /** Each broker remembers for itself when it heard of a producer. */

@@ -12,6 +12,7 @@ import type {
   Writer,
 } from "../oracle/history.js";
 import type { Oracle } from "../oracle/oracle.js";
+import type { Acknowledgement } from "../oracle/share-history.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import type { CoveragePoint } from "../coverage/points.js";
 import type { Counts } from "../run.js";
@@ -163,6 +164,16 @@ export class Context {
 
   endCommit(commit: Commit, outcome: Outcome, why: string): void {
     if (this.#end(commit, outcome, why)) this.add({ f: "commit", type: outcome, commit });
+  }
+
+  invokeAcknowledgement(fields: Omit<Acknowledgement, keyof Operation>): Acknowledgement {
+    const acknowledgement: Acknowledgement = { ...fields, outcome: "open", endedMs: this.nowMs(), why: "" };
+    this.add({ f: "acknowledge", type: "invoke", acknowledgement });
+    return acknowledgement;
+  }
+
+  endAcknowledgement(acknowledgement: Acknowledgement, outcome: Outcome, why: string): void {
+    if (this.#end(acknowledgement, outcome, why)) this.add({ f: "acknowledge", type: outcome, acknowledgement });
   }
 
   invokeAdmin(client: string, work: AdminOp["work"]): AdminOp {

@@ -8,6 +8,8 @@ import type { Actor, ClientProcess } from "./context.js";
 import { Coordinator } from "./coordinator.js";
 import { Fetcher } from "./fetcher.js";
 import { listOffset } from "./list-offset.js";
+import { readDeadLetters, shareLags } from "./share-outcome.js";
+import { shareGroupOf, type ShareGroupPlan } from "./share-terms.js";
 
 export interface FinalTask {
   /** Topics that exist for good. */
@@ -16,6 +18,7 @@ export interface FinalTask {
   readonly transactional?: ReadonlySet<string>;
   /** Jobs that go on until all is copied. */
   readonly copies?: readonly { readonly group: string; readonly from: string; readonly to: string }[];
+  readonly shareGroups?: readonly ShareGroupPlan[];
   /** Those that may or may not exist. */
   readonly others: readonly string[];
   readonly groups: readonly { readonly group: string; readonly topics: readonly string[] }[];
@@ -28,6 +31,7 @@ const LOOK_MS = 50;
 const TRIES = 80;
 const STUCK_MS = 10_000; // a reader that gets no further for so long never will
 const GROUP_STUCK_MS = 35_000; // the session of a member that is gone has to end, and then a rebalance
+const SHARE_STUCK_MS = 15_000; // beyond a lock: the session of a member that is gone has to end, or a request has to time out
 const UNSTABLE_MS = 45_000; // the longest timeout of a transaction, and until its coordinator looks for it
 const SETTLE_MS = 3_000; // until every broker has the newest metadata
 
@@ -56,12 +60,13 @@ export class FinalReader implements Actor {
     }
     await this.#metadata();
     const ends = new Map<Partition, number>();
-    const { topics: all, copies = [] } = this.task;
+    const { topics: all, copies = [], shareGroups = [] } = this.task;
     const read = async (topics: readonly string[]) => {
       for (const topic of topics)
         for (const partition of this.#view.partitions(topic)) ends.set(partition, await this.#log(partition));
     };
-    await read(all.filter((topic) => !copies.some(({ to }) => to === topic)));
+    const written = [...copies.map(({ to }) => to), ...shareGroups.map(({ deadLetters }) => deadLetters?.topic)];
+    await read(all.filter((topic) => !written.includes(topic)));
     const copied: FinalPosition[] = [];
     for (const { group, from } of copies) copied.push(...(await this.#group(group, [from], ends)));
     await read(copies.map(({ to }) => to));
@@ -69,6 +74,7 @@ export class FinalReader implements Actor {
     positions.push(...copied);
     for (const { group, topics } of this.task.groups) positions.push(...(await this.#group(group, topics, ends)));
     for (const at of positions) context.add({ f: "final-position", at });
+    for (const plan of shareGroups) await this.#shareGroup(plan, ends);
     context.add({ f: "over" });
     this.#view.close();
     this.pending = null;
@@ -195,6 +201,30 @@ export class FinalReader implements Actor {
       }
       return positions;
     });
+  }
+
+  /** Waits until it has no lag, and reads its dead letters. */
+  async #shareGroup(plan: ShareGroupPlan, ends: ReadonlyMap<Partition, number>): Promise<void> {
+    const { context } = this.body;
+    const coordinator = new Coordinator(this.body, this.#view, plan.group);
+    const partitions = plan.topics.flatMap((topic) => this.#view.partitions(topic));
+    const positions = await this.#catchUp(`the lag of ${plan.group}`, plan.lockMs + SHARE_STUCK_MS, ends, async () => {
+      const lags = await shareLags(coordinator, partitions);
+      if (lags === null) return null;
+      return partitions.map((partition) => {
+        const end = ends.get(partition) ?? 0;
+        return { reader: plan.group, partition, position: end - (lags.get(partition) ?? end) };
+      });
+    });
+    for (const at of positions) context.add({ f: "final-position", at });
+    const lettersIn = plan.deadLetters === undefined ? [] : this.#view.partitions(plan.deadLetters.topic);
+    const all = [];
+    for (const one of lettersIn)
+      all.push(...(await this.#insist(`the dead letters in ${one.text}`, () => readDeadLetters(this.#view, one))));
+    for (const partition of partitions) {
+      const letters = all.filter(({ group, source }) => group === plan.group && source === partition.text);
+      context.add({ f: "final-share", share: { group: shareGroupOf(plan), partition, letters, lettersIn } });
+    }
   }
 
   /** Asks how far a group or the readers are until that is the end everywhere, or gets no further for too long. */

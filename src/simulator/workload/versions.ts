@@ -19,6 +19,7 @@ const VERSIONS = {
   addOffsetsToTxn: [0, 3, 4],
   endTxn: [1, 3, 5], // from 5 on it speaks the second protocol of transactions, where the cluster does
   txnOffsetCommit: [1, 3, 5],
+  share: [1, 2, 2], // ShareFetch and ShareAcknowledge; from 2 on with acquire modes and renewals
 } as const;
 
 export type Versions = { readonly [api in keyof typeof VERSIONS]: number };

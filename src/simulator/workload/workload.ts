@@ -24,6 +24,7 @@ import { Producer } from "./producer.js";
 import { Reader } from "./reader.js";
 import { Setup } from "./setup.js";
 import { Reassigner } from "./reassigner.js";
+import { ShareMember } from "./share-member.js";
 import { RunAllowances } from "./allowances.js";
 import { VoterAdmin } from "./voter-admin.js";
 import { drawVersions, NEWEST, type Versions } from "./versions.js";
@@ -86,7 +87,8 @@ export class Workload {
       const client = this.#clients.find((one) => one.process !== null && one.process.name === halt.process);
       if (client !== undefined) this.#died(client, halt.cause);
     };
-    this.#add("setup", NEWEST, (body) => new Setup(body, plan.topics));
+    const shareGroups = plan.clients.filter((client) => client.kind === "share-group");
+    this.#add("setup", NEWEST, (body) => new Setup(body, plan.topics, shareGroups));
     for (const client of plan.clients) this.#addPlanned(client);
   }
 
@@ -104,7 +106,7 @@ export class Workload {
     if (faults.length === 0) return;
     for (const plan of clients) {
       const last =
-        plan.kind === "group" && plan.members > 1
+        (plan.kind === "group" || plan.kind === "share-group") && plan.members > 1
           ? this.#clients.find(({ name }) => name === `${plan.name}-${plan.members}`)
           : undefined;
       if (last === undefined) continue;
@@ -131,6 +133,7 @@ export class Workload {
       topics: [...plan.topics.map(({ name }) => name), ...trims],
       transactional: new Set(plan.clients.flatMap((client) => transactional(client))),
       copies: plan.clients.filter((client) => client.kind === "copy"),
+      shareGroups: plan.clients.filter((client) => client.kind === "share-group"),
       others: admins.flat().filter((name) => !trims.includes(name)),
       groups: plan.clients.filter((client) => client.kind === "group" || client.kind === "consumers"),
       positions: () => this.#clients.flatMap(({ actor }) => (actor instanceof Reader ? actor.positions : [])),
@@ -209,6 +212,8 @@ export function actorOf(plan: ClientPlan, body: ClientProcess, removals: Removal
       return new GroupMember(body, plan);
     case "consumers":
       return new ConsumerMember(body, plan);
+    case "share-group":
+      return new ShareMember(body, plan);
     case "bank":
       return new Bank(body, plan);
     case "copy":
