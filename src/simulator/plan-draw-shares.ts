@@ -25,7 +25,13 @@ export function withShareGroups(seeded: SeededRandom, plan: Plan): Plan {
   const jobs = seeded.fork("jobs");
   const partitions = 1 + jobs.below(3);
   const { "kontiki.acks.durable": _, ...configs } = drawTopicConfigs(jobs.fork("topic"), jobs.pick([0, 0, 1]));
-  const bank: ClientPlan = { kind: "bank", name: "bank", topic: ACCOUNTS, members: 1, ...drawPace(seeded.fork("pace")) };
+  const bank: ClientPlan = {
+    kind: "bank",
+    name: "bank",
+    topic: ACCOUNTS,
+    members: 1,
+    ...drawPace(seeded.fork("pace")),
+  };
   return {
     ...plan,
     settings: {
@@ -44,7 +50,10 @@ export function withShareGroups(seeded: SeededRandom, plan: Plan): Plan {
     clients: [
       ...plan.clients.map((client) =>
         client.kind === "reassigner"
-          ? { ...client, topics: [...client.topics, ...[JOBS, SHARE_STATE_TOPIC].map((name) => ({ name, least: 2, most: 3 }))] }
+          ? {
+              ...client,
+              topics: [...client.topics, ...[JOBS, SHARE_STATE_TOPIC].map((name) => ({ name, least: 2, most: 3 }))],
+            }
           : client,
       ),
       drawProducer(jobs.fork("producer"), partitions),

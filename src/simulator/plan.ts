@@ -100,7 +100,16 @@ const CLIENTS = {
     table: optional(object({ topic, ...table })),
   },
   /** Copies a topic in transactions; the members share its partitions. */
-  copy: { from: topic, to: topic, group: text, members, everyMs: ms(1), timeoutMs: ms(1), requestTimeoutMs: ms(1), rack },
+  copy: {
+    from: topic,
+    to: topic,
+    group: text,
+    members,
+    everyMs: ms(1),
+    timeoutMs: ms(1),
+    requestTimeoutMs: ms(1),
+    rack,
+  },
   /** Reads a group's committed offsets of these topics. */
   onlooker: { group: text, topics: list(topic), everyMs: ms(1) },
   /** Reassigns partitions of these topics, each to a number of replicas within these bounds. */
@@ -109,7 +118,12 @@ const CLIENTS = {
     topics: list(
       object({
         name: (value, at, around) =>
-          oneOf(...around.topics, "__consumer_offsets", "__transaction_state", "__share_group_state")(value, at, around),
+          oneOf(
+            ...around.topics,
+            "__consumer_offsets",
+            "__transaction_state",
+            "__share_group_state",
+          )(value, at, around),
         least: whole(1, NODES_MAX),
         most: whole(1, NODES_MAX),
       }),

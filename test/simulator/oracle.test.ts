@@ -427,7 +427,11 @@ function worked(t: Tale, ...verdicts: readonly (readonly [Verdict, Done?])[]): n
 }
 
 /** The same in a group with dead letters, to its end. @param letter how its letter differs from a right one; null: it has none */
-function lettered(t: Tale, letter: Partial<DeadLetter> | null, ...verdicts: readonly (readonly [Verdict, Done?])[]): void {
+function lettered(
+  t: Tale,
+  letter: Partial<DeadLetter> | null,
+  ...verdicts: readonly (readonly [Verdict, Done?])[]
+): void {
   t.group = { ...t.group, deadLetters: "copies" };
   const value = worked(t, ...verdicts);
   t.drained(value, letter === null ? [] : [{ offset: 0, count: verdicts.length, value, ...letter }]);

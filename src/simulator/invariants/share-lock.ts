@@ -29,7 +29,9 @@ export const shareLock: Invariant = {
   source: "KIP-932; KIP-1222",
   says: "While a member of a share group holds a record, within its lock and its renewals and under one leader, the record is not delivered again, and no other member can acknowledge it.",
   watch(run, { shares, brokers, metadata, logs }, violate) {
-    const lockMs = new Map(run.plan.clients.flatMap((one) => (one.kind === "share-group" ? [[one.group, one.lockMs]] : [])));
+    const lockMs = new Map(
+      run.plan.clients.flatMap((one) => (one.kind === "share-group" ? [[one.group, one.lockMs]] : [])),
+    );
     /** Share partition → offset → its last delivery. */
     const locks = new Map<string, Map<number, Lock>>();
     const locksOf = ({ group }: ShareRequest, at: TopicPartition) =>
@@ -76,7 +78,8 @@ export const shareLock: Invariant = {
         for (let offset = at.first; offset <= at.last; offset++) {
           const lock = held.get(offset);
           if (lock !== undefined && lock.count > at.count) continue; // this response was overtaken
-          if (lock !== undefined && lock.by.node !== request.node) run.cover("record delivered again by another leader");
+          if (lock !== undefined && lock.by.node !== request.node)
+            run.cover("record delivered again by another leader");
           else if (lock !== undefined && isHeld(lock, at, offset))
             return violate(`node ${request.node} delivers to ${request.member} ${text(lock, at, offset)}`);
           held.set(offset, { by: request, arrival, count: at.count, sinceMs: arrival.atMs, isReleased: false });
@@ -86,7 +89,11 @@ export const shareLock: Invariant = {
 
     shares.onRequest.on((request) => {
       const session = count(sessions, sessionKey(request), Number(request.endsSession));
-      arrivals.set(request, { atMs: nowAt(request.node), session, rows: brokers.rowsOf(run.cluster.node(request.node)) });
+      arrivals.set(request, {
+        atMs: nowAt(request.node),
+        session,
+        rows: brokers.rowsOf(run.cluster.node(request.node)),
+      });
       for (const at of request.acknowledged) {
         for (const { offset, type } of at.records) {
           const lock = locksOf(request, at).get(offset);

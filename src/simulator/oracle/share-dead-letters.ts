@@ -23,7 +23,8 @@ export const shareDeadLetters: Rule = {
       const fail = (offset: number, text: string) =>
         violate(`${shareText(share)}: offset ${offset} ${text}: ${recordText(shares.record(share, offset))}`);
       for (const letter of share.letters) {
-        const isCompacted = log.values[letter.offset - log.start] === undefined && allowances.isCompacted(log.partition);
+        const isCompacted =
+          log.values[letter.offset - log.start] === undefined && allowances.isCompacted(log.partition);
         if (letter.offset < log.start || isCompacted) continue;
         const fault = faultOf(share, dueAt(share, log, letter.offset), letter);
         if (fault !== null) return fail(letter.offset, `has a dead letter, which ${fault}`);
@@ -31,7 +32,11 @@ export const shareDeadLetters: Rule = {
       if (share.letters.length > 0) cover("dead letter written");
       const lettered = new Set(share.letters.map(({ offset }) => offset));
       for (let offset = log.start; offset < log.end; offset++)
-        if (dueAt(share, log, offset) !== null && !lettered.has(offset) && !mayBe(shares.record(share, offset), "accept"))
+        if (
+          dueAt(share, log, offset) !== null &&
+          !lettered.has(offset) &&
+          !mayBe(shares.record(share, offset), "accept")
+        )
           return fail(offset, "was not accepted, and has no dead letter");
     }
 

@@ -61,7 +61,7 @@ export interface FinalShare extends SharePartition {
 
 export type ShareEntry =
   | { readonly f: "delivery"; readonly atMs: number; readonly delivery: Delivery }
-  /** A ShareFetch without a response, or with an error, may have acquired records that no member has seen. */
+  /** A ShareFetch without a response in time, or with an error, may have acquired records that no member has seen. */
   | { readonly f: "delivery-unknown"; readonly atMs: number; readonly of: SharePartition }
   | {
       readonly f: "acknowledge";

@@ -102,7 +102,12 @@ export class ClientProbe {
       const api = view.readInt16BE(0);
       const version = view.readInt16BE(2);
       if (SHARE_APIS.has(api))
-        line.open.set(view.readInt32BE(4), { api, version, acks: -1, share: this.shares.asked(node, connection, frame) });
+        line.open.set(view.readInt32BE(4), {
+          api,
+          version,
+          acks: -1,
+          share: this.shares.asked(node, connection, frame),
+        });
       if (!WATCHED.has(api)) continue;
       const acks = api === ProduceResponse.key ? acksOf(view, version) : -1;
       if (acks === 0) continue; // no response
@@ -145,7 +150,12 @@ export class ClientProbe {
     for (const topic of decodeResponse(FetchResponse, version, frame).body.responses) {
       for (const one of topic.partitions) {
         const named = { node, topic: topic.topic, topicId: topic.topicId, partition: one.partitionIndex };
-        if (one.errorCode === 0) this.onStable.emit({ ...named, lastStable: Number(one.lastStableOffset), highWatermark: Number(one.highWatermark) });
+        if (one.errorCode === 0)
+          this.onStable.emit({
+            ...named,
+            lastStable: Number(one.lastStableOffset),
+            highWatermark: Number(one.highWatermark),
+          });
         if (one.errorCode === 0 && one.records !== null) this.#served(named, one.records);
       }
     }

@@ -66,10 +66,17 @@ export class ShareProbe {
   }
 
   /** @returns what takes the response */
-  asked(node: number, connection: ShareRequest["connection"], frame: Uint8Array): (response: Uint8Array) => ShareResponse {
+  asked(
+    node: number,
+    connection: ShareRequest["connection"],
+    frame: Uint8Array,
+  ): (response: Uint8Array) => ShareResponse {
     const { apiKey, apiVersion, bytes } = decodeRequestHeader(frame);
     const isFetch = apiKey === ShareFetchRequest.key;
-    const body = (isFetch ? ShareFetchRequest : ShareAcknowledgeRequest).read(new Reader(frame.subarray(bytes)), apiVersion);
+    const body = (isFetch ? ShareFetchRequest : ShareAcknowledgeRequest).read(
+      new Reader(frame.subarray(bytes)),
+      apiVersion,
+    );
     const request: ShareRequest = {
       node,
       connection,

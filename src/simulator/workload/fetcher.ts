@@ -81,7 +81,15 @@ export class Fetcher {
   }
 
   add(partition: Partition, at: number): void {
-    this.positions.set(partition, { partition, at, epoch: -1, restUntilMs: -Infinity, end: -1, endEpoch: -1, preferred: null });
+    this.positions.set(partition, {
+      partition,
+      at,
+      epoch: -1,
+      restUntilMs: -Infinity,
+      end: -1,
+      endEpoch: -1,
+      preferred: null,
+    });
     this.wake();
   }
 

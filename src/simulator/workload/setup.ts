@@ -1,7 +1,10 @@
 /** Makes the plan's topics; tries until each is there. The settings of share groups come first, so that a broker that knows a topic knows them too. */
 import { errorName } from "../../protocol/errors.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../protocol/messages/19-create-topics.js";
-import { IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse } from "../../protocol/messages/44-incremental-alter-configs.js";
+import {
+  IncrementalAlterConfigsRequest,
+  IncrementalAlterConfigsResponse,
+} from "../../protocol/messages/44-incremental-alter-configs.js";
 import type { TopicPlan } from "../plan.js";
 import { ClusterView } from "./cluster-view.js";
 import type { Actor, ClientProcess } from "./context.js";

@@ -56,7 +56,7 @@ export async function readDeadLetters(
   const link = leader === null ? null : await view.live(leader.id);
   if (end === null || link === null) return null;
   const letters: AddressedLetter[] = [];
-  for (let at = 0; at < end; ) {
+  for (let at = 0; at < end;) {
     const wanted = { partition: partition.index, fetchOffset: BigInt(at), partitionMaxBytes: FETCH_MAX_BYTES };
     const request = { maxWaitMs: 0, minBytes: 0, topics: byTopic([[partition, wanted]]) };
     const answer = await link.ask(FetchRequest, FetchResponse, body.versions.fetch, request, ASK_MS);

@@ -38,6 +38,7 @@ interface Responses<P> {
 }
 
 const SLACK_MS = 4_000; // for a response, beyond its maxWaitMs
+const STUCK_MS = 1_000; // a broker that cannot store the counts in time responds without the records
 const CLOSES = -1;
 /** A ShareFetch that renews locks acquires nothing. */
 const NOTHING: FetchLimits = { maxWaitMs: 0, maxBytes: 0, maxRecords: 0, batchSize: 0, shareAcquireMode: 0 };
@@ -80,7 +81,8 @@ export class ShareSession {
     const timeoutMs = limits.maxWaitMs + SLACK_MS;
     const answer = await this.link.ask(ShareFetchRequest, ShareFetchResponse, versions.share, request, timeoutMs);
     this.#end(answer, (found) => found.acknowledgeErrorCode);
-    if (!answer.ok) this.#missed();
+    const wasStuck = context.nowMs() - invokedMs > limits.maxWaitMs + STUCK_MS;
+    if (!answer.ok || wasStuck) this.#missed();
     this.#fetching = [];
     const deliveries: Delivery[] = [];
     let isStale = false;
@@ -140,11 +142,16 @@ export class ShareSession {
       memberId,
       shareSessionEpoch,
       isRenewAck: this.#open.some(renews),
-      topics: byTopic(listed.map((one) => [one, { partitionIndex: one.index, acknowledgementBatches: batchesOf(one) }])),
+      topics: byTopic(
+        listed.map((one) => [one, { partitionIndex: one.index, acknowledgementBatches: batchesOf(one) }]),
+      ),
     };
   }
 
-  #end<P extends { readonly partitionIndex: number }>(answer: Answer<Responses<P>>, codeOf: (found: P) => number): void {
+  #end<P extends { readonly partitionIndex: number }>(
+    answer: Answer<Responses<P>>,
+    codeOf: (found: P) => number,
+  ): void {
     const { context } = this.body;
     const whole = answer.ok ? answer.body.errorCode : undefined;
     context.tally(whole === undefined ? "info" : whole === 0 ? "ok" : "fail");
@@ -155,13 +162,15 @@ export class ShareSession {
       context.endAcknowledgement(one, outcome, why);
       if (outcome === "ok" && renews(one)) context.site.cover("lock renewed");
       if (why === "INVALID_RECORD_STATE") context.site.cover("acknowledgement refused after its lock");
-      if (why === "INVALID_REQUEST") throw new Error(`an acknowledgement of ${one.partition.text} is taken for invalid`);
+      if (why === "INVALID_REQUEST")
+        throw new Error(`an acknowledgement of ${one.partition.text} is taken for invalid`);
     }
     this.#open = [];
     this.#epoch++;
     this.#isOver ||= whole !== 0;
     if (whole === undefined) this.link.close();
-    else if (errorName(whole) === "INVALID_REQUEST") throw new Error("a request of a share session is taken for invalid");
+    else if (errorName(whole) === "INVALID_REQUEST")
+      throw new Error("a request of a share session is taken for invalid");
   }
 
   #missed(): void {

@@ -127,7 +127,8 @@ export class ShareWorker {
     const share = draws.pick([0.3, 1]);
     const renewed = new Set(deliveries.flatMap(({ records }) => records.filter(() => draws.chance(share))));
     const verdicts = verdictsOf(deliveries, (record) => (renewed.has(record) ? "renew" : this.#judge(record)));
-    if (session.isOpen) await (renewed.size > 0 && draws.chance(0.5) ? session.renew(verdicts) : session.acknowledge(verdicts));
+    if (session.isOpen)
+      await (renewed.size > 0 && draws.chance(0.5) ? session.renew(verdicts) : session.acknowledge(verdicts));
     return deliveries.map((one) => ({ ...one, records: one.records.filter((record) => renewed.has(record)) }));
   }
 

@@ -771,7 +771,14 @@ describe("partitions", () => {
     stage.probes.brokers.look(leader);
     stage.run.cluster.node(2).current = { process: { ended: false } } as never;
     const shows = (highWatermark: number) => {
-      stage.probes.clients.onStable.emit({ node: 2, topic: "t", topicId: "", partition: 0, lastStable: 0, highWatermark });
+      stage.probes.clients.onStable.emit({
+        node: 2,
+        topic: "t",
+        topicId: "",
+        partition: 0,
+        lastStable: 0,
+        highWatermark,
+      });
       stage.event();
       return stage.violations.splice(0);
     };

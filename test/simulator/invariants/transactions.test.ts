@@ -144,7 +144,14 @@ test("stable-decided: a last stable offset is told from beyond an open transacti
   stage.run.cluster.start();
   const log = new Log(stage, 1);
   const tell = (lastStable: number) => {
-    stage.probes.clients.onStable.emit({ node: 1, topic: "", topicId: TOPIC, partition: 0, lastStable, highWatermark: lastStable });
+    stage.probes.clients.onStable.emit({
+      node: 1,
+      topic: "",
+      topicId: TOPIC,
+      partition: 0,
+      lastStable,
+      highWatermark: lastStable,
+    });
     stage.event();
   };
   log.add(data(0));
