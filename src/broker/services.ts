@@ -43,7 +43,7 @@ export interface BrokerServices {
 
 /** What a fetch needs. */
 export type FetchServices = Pick<BrokerServices, "world" | "replicas" | "coordination" | "fetchSessions" | "quotas"> & {
-  readonly settings: Pick<BrokerSettings, "number">;
+  readonly settings: Pick<BrokerSettings, "number" | "flag">;
 };
 
 /** What a handler returns. */

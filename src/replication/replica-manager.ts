@@ -34,6 +34,7 @@ import { LocalReplicas, type FoundLeader } from "./local-replicas.js";
 import type { LogDirectories } from "./log-directories.js";
 import { LogMoves } from "./log-moves.js";
 import { Purgatory } from "./purgatory.js";
+import { RackReads } from "./rack-reads.js";
 import { ReplicaAssignments, type LeadershipListener } from "./replica-assignments.js";
 import { countReplicas } from "./replica-counts.js";
 import { ReplicaSignal } from "./replica-signal.js";
@@ -138,6 +139,7 @@ export class ReplicaManager {
       new Throttle("leader", throttle),
       (id) => coordination.image.broker(id)?.epoch ?? null,
       parts.directories,
+      new RackReads(world.clock, { ...parts, replicas: this.#replicas, fetchers: this.#fetchers }),
     );
   }
 

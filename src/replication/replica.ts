@@ -254,8 +254,9 @@ export class Replica {
   /** Takes the leader's high watermark. Ours never passes our synced end and rises with it, since the leader may not send the same one again. */
   onLeaderHighWatermark(mark: number): void {
     assert(this.role.name === "follower", "only a follower takes a leader's high watermark");
+    const isFirst = this.#leaderHighWatermark < 0; // from now on consumers may read here
     this.#leaderHighWatermark = mark;
-    if (this.#advanceFollower()) this.notifyMoved();
+    if (this.#advanceFollower() || isFirst) this.notifyMoved();
   }
 
   #advanceFollower(): boolean {

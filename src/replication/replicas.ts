@@ -52,6 +52,14 @@ export interface FetchItem {
   readonly logStart: bigint; // follower's; -1 from consumers
   readonly maxBytes: number;
   readonly knownHighWatermark: bigint | null; // v18, of followers
+  /** Batches that begin at or after it are left out. On the leader only. */
+  readonly upTo?: number;
+}
+
+/** Where a consumer is, and the listener that it uses. */
+export interface ConsumerRack {
+  readonly rack: string;
+  readonly listener: string;
 }
 
 export interface FetchOptions {
@@ -61,6 +69,8 @@ export interface FetchOptions {
   readonly isolation: Isolation;
   /** The follower that fetches, once its session token is verified; null for consumers. */
   readonly replica: { readonly id: NodeId; readonly brokerEpoch: bigint } | null;
+  /** Of a consumer that may read from a follower. */
+  readonly rack?: ConsumerRack | null;
   /** Receives a function that ends the wait early, when the connection has ended. */
   readonly onCancel: (cancel: () => void) => void;
   /** The records are only sent over a connection that can send them from their files. */
@@ -82,11 +92,14 @@ export interface FetchedPartition {
   readonly logStart: number; // -1 on error
   readonly diverging: { readonly epoch: number; readonly end: number } | null;
   readonly currentLeader: { readonly id: number; readonly epoch: number } | null;
-  readonly aborted: readonly { readonly producerId: bigint; readonly firstOffset: number }[] | null;
+  readonly aborted:
+    readonly { readonly producerId: bigint; readonly firstOffset: number; readonly lastOffset: number }[] | null;
   readonly records: LentBytes | null;
   readonly bytes: number;
   /** How long a throttle withholds this follower's records; 0 if it does not. */
   readonly heldMs: number;
+  /** The broker at which the consumer should read instead (KIP-392). */
+  readonly preferred: NodeId | null;
 }
 
 /** The log of a partition that a coordinator keeps its state in, during one leader epoch. */

@@ -135,7 +135,7 @@ function servicesOf(reached: string[]): BrokerServices {
       },
       fetch(items: readonly FetchItem[]) {
         items.forEach(reach);
-        const found = { ...done, ...partition, records: null, bytes: 0, heldMs: 0 };
+        const found = { ...done, ...partition, records: null, bytes: 0, heldMs: 0, preferred: null };
         return Promise.resolve({ partitions: items.map(() => found), release: () => undefined });
       },
       listOffset: (which: object) => Promise.resolve(ofPartition(which)),

@@ -138,6 +138,9 @@ export class HandCluster {
   readonly settings = new Map<string, number>();
   /** False: leaders are of a build that lets a follower's fetch wait for its time, whatever comes behind it. */
   hurries = true;
+  /** What brokers register with. */
+  readonly racks = new Map<number, string>();
+  featureLevel = 1;
   /** What coordinators say of transactions. */
   verify: TransactionVerifier["verify"] = () => Promise.resolve("NONE");
   #position = 0n;
@@ -214,10 +217,10 @@ export class HandCluster {
         id,
         incarnation,
         directories: [directory.directoryId],
-        rack: null,
+        rack: this.racks.get(number) ?? null,
         listeners: [{ name: "PLAINTEXT", ...address, protocol: "PLAINTEXT" }],
         nodePort: address,
-        features: { min: 1, max: 1 },
+        features: { min: 1, max: this.featureLevel },
         secret: world.random.uuid(),
       },
     ]);

@@ -6,19 +6,20 @@
  *   v7  fetch sessions, in which both sides list only what changed (KIP-227): fetch/sessions.ts
  *   v9  the client's current leader epoch (KIP-320)
  *   v10 zstd (KIP-110); older clients receive it too
+ *   v11 the consumer's rack, and the replica at which it should read (KIP-392): replication/rack-reads.ts
  *   v12 the point where the reader's log diverges from ours (KIP-595)
  *   v13 topics by id (KIP-516)
  *   v15 a follower's broker epoch (KIP-903)
  *   v16 the new leader, with NOT_LEADER_OR_FOLLOWER (KIP-951)
  *
  * Needs READ on each topic. Followers need the session token, which only brokers of this cluster have, in place of Kafka's CLUSTER_ACTION, and at least v15.
- * Left out: reading from followers (v11, KIP-392), tiered offsets (v14, KIP-405), and the fields of v12, v17 and v18 for the metadata quorum, which has its own
+ * Left out: tiered offsets (v14, KIP-405), and the fields of v12, v17 and v18 for the metadata quorum, which has its own
  * protocol.
  */
 import { nodeId } from "../../base/ids.js";
 import type { FetchRequest } from "../../protocol/messages/01-fetch.js";
 import { REPLICA_SOFTWARE, versionAsToken } from "../../replication/follower/replica-handshake.js";
-import type { FetchedPartition, FetchOptions } from "../../replication/replicas.js";
+import type { ConsumerRack, FetchedPartition, FetchOptions } from "../../replication/replicas.js";
 import { followerFetch } from "../fetch/follower-fetch.js";
 import {
   fetchBody,
@@ -71,6 +72,7 @@ export async function handleFetch(
       maxBytes: Math.min(request.maxBytes, services.settings.number("fetch.max.bytes"), quotaMaxBytes),
       isolation: request.isolationLevel === 1 ? "read-committed" : "read-uncommitted",
       replica,
+      rack: replica === null ? rackOf(services, request, context) : null,
       onCancel(cancel) {
         forgets = [connection.onClose(cancel)];
         if (replica !== null && connection.onNext !== undefined) forgets = [...forgets, connection.onNext(cancel)];
@@ -113,6 +115,11 @@ function replicaOf(
   return proven ? { id, brokerEpoch: replicaEpoch } : "unproven";
 }
 
+function rackOf({ settings }: FetchServices, { rackId }: FetchRequest, context: RequestContext): ConsumerRack | null {
+  if (rackId === "" || !settings.flag("kontiki.fetch.from.followers")) return null;
+  return { rack: rackId, listener: context.connection.listener };
+}
+
 function bytesOf(partitions: readonly FetchedPartition[]): number {
   return partitions.reduce((sum, { bytes }) => sum + bytes, 0);
 }
@@ -153,4 +160,5 @@ const DENIED_PARTITION: FetchedPartition = {
   records: null,
   bytes: 0,
   heldMs: 0,
+  preferred: null,
 };

@@ -41,9 +41,10 @@ export function fetchItem(one: SessionPartition, version: number): FetchItem {
   };
 }
 
-/** A full response lists every partition; an incremental one those with records, an error, or another high watermark or log start than was sent before. */
+/** A full response lists every partition; an incremental one those with records, an error, a preferred replica, or another high watermark or log start than was sent before. */
 export function hasChanges({ one, found }: Found, incremental: boolean): boolean {
   if (!incremental || found.error !== "NONE" || found.diverging !== null || found.bytes > 0) return true;
+  if (found.preferred !== null) return true;
   return found.highWatermark !== one.sentHighWatermark || found.logStart !== one.sentLogStart;
 }
 
@@ -89,6 +90,7 @@ function partitionData(partitionIndex: number, found: FetchedPartition, version:
     logStartOffset: BigInt(found.logStart),
     abortedTransactions:
       aborted?.map(({ producerId, firstOffset }) => ({ producerId, firstOffset: BigInt(firstOffset) })) ?? null,
+    preferredReadReplica: found.preferred ?? -1,
     records: found.records?.parts ?? [],
     ...(diverging === null ? {} : { divergingEpoch: { epoch: diverging.epoch, endOffset: BigInt(diverging.end) } }),
     ...(currentLeader === null

@@ -126,6 +126,7 @@ export class FetchSessions {
       if (known === undefined) session.partitions.set(key, one);
       named.push(known ?? one);
       if (known !== undefined && known.currentEpoch !== one.currentEpoch) known.sentHighWatermark = NEVER_SENT; // a follower resets it with each leader epoch
+      if (known?.fetchOffset === one.fetchOffset && session.replica !== null) known.sentHighWatermark = NEVER_SENT; // it may have dropped the last response, and its consumers would wait for the next record
       if (known !== undefined && session.replica !== null && Number(one.logStart) < known.sentLogStart)
         known.sentLogStart = NEVER_SENT; // it came while the follower was truncating its log, and was not applied
       if (known !== undefined)

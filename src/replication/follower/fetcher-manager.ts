@@ -29,6 +29,12 @@ export class FetcherManager {
     if (replica.role.name === "follower") this.#fetchers.get(replica.role.leader)?.remove(replica);
   }
 
+  /** When the leader of this replica last responded; -Infinity while it rejects the partition. */
+  respondedMs(replica: Replica): number {
+    if (replica.role.name !== "follower") return -Infinity;
+    return this.#fetchers.get(replica.role.leader)?.respondedMs(replica) ?? -Infinity;
+  }
+
   /** The broker has registered again, maybe at another address: its fetcher reconnects. */
   reconnect(leader: NodeId, replicas: Iterable<Replica>): void {
     const fetcher = this.#fetchers.get(leader);

@@ -59,6 +59,7 @@ export class Fetcher {
   #fetching = false;
   #wake: (() => void) | null = null;
   #attempt = 0;
+  #respondedMs = -Infinity;
   /** Runs since the leader was asked to end the waiting fetch early. */
   #hurry: Timer | null = null;
   /** It did not, so the connection was closed. */
@@ -73,6 +74,10 @@ export class Fetcher {
 
   get size(): number {
     return this.#partitions.size;
+  }
+
+  respondedMs({ key }: Replica): number {
+    return this.#partitions.get(key)?.isRejected === false ? this.#respondedMs : -Infinity;
   }
 
   /** Starts to fetch for this replica. A fetch that waits at the leader is ended early, so that the next one lists the new partition. */
@@ -206,6 +211,7 @@ export class Fetcher {
       await this.#pause(this.#backoffMs(2)); // a leader that responds with an error needs longer than one that is starting
       return false;
     }
+    this.#respondedMs = this.parts.world.clock.nowMs();
     this.#session.onReply(reply.sessionId);
     const synced = this.#process(reply);
     client.recycle(); // the logs have copied the records

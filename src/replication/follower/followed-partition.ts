@@ -36,6 +36,10 @@ export class FollowedPartition {
     });
   }
 
+  get isRejected(): boolean {
+    return this.#rejections > 0;
+  }
+
   /** It is no longer followed from this leader. */
   leave(): void {
     this.#unsubscribe();

@@ -1,33 +1,35 @@
 /** Serves fetches: finds what each partition has for the reader within KIP-74's limits, and waits for `minBytes`. */
-import { offset as toOffset, type NodeId } from "../../base/ids.js";
-import type { ErrorName } from "../../protocol/errors.js";
+import { offset as toOffset, type NodeId, type Offset } from "../../base/ids.js";
 import { Coalesced } from "../../base/coalesced.js";
 import { isPromise } from "../../base/realm.js";
 import { LogError, type LentBytes, type ReadPlan } from "../../log/partition-log.js";
 import type { World } from "../../world/world.js";
 import { isCorruption, onCorruption, readIntact, type Read } from "./corruption.js";
 import { isCatchingUp, onFollowerFetch, divergence, type Divergence } from "./leader-view.js";
+import { failed, isEnough, redirected, served, type Lookup } from "./lookup.js";
 import type { LocalReplicas } from "../local-replicas.js";
 import type { LogDirectories } from "../log-directories.js";
+import type { RackReads } from "../rack-reads.js";
 import type { Replica } from "../replica.js";
 import type { FetchOutcome, FetchedPartition, FetchItem, FetchOptions } from "../replicas.js";
 import type { Throttle } from "../throttle.js";
 import { isFailure } from "../traffic.js";
 import type { Purgatory } from "../purgatory.js";
 
-/** What one partition has for the reader. Its records are not read yet. */
-interface Lookup {
-  readonly error: ErrorName;
-  readonly replica: Replica | null;
-  readonly plan: ReadPlan | null;
-  readonly diverging: { readonly epoch: number; readonly end: number } | null;
-  readonly currentLeader: { readonly id: number; readonly epoch: number } | null;
-  readonly highWatermark: number;
-  readonly lastStable: number;
-  /** The fetch offset is not in our log. The reader is sent that error only once the controller has confirmed that this broker leads. */
-  readonly unconfirmed: boolean;
-  /** A throttle withholds the records, or counts them. */
-  readonly throttled: "no" | "held" | "counted";
+/** What is left of a response's room, and what is known, when a partition is looked up. */
+interface Limits {
+  readonly left: number;
+  readonly throttledLeft: number;
+  readonly first: boolean;
+  readonly confirmed: boolean;
+}
+
+interface Wanted {
+  readonly from: number;
+  readonly upTo: Offset;
+  readonly maxBytes: number;
+  readonly wholeFirstBatch: boolean;
+  readonly throttled: boolean;
 }
 
 /** The largest response, whatever the reader allows. */
@@ -49,6 +51,7 @@ export class Reader {
     readonly throttle: Throttle,
     readonly registeredEpoch: (broker: NodeId) => bigint | null,
     readonly directories: Pick<LogDirectories, "absorbs">,
+    readonly racks: RackReads,
   ) {
     this.#confirmed = new Coalesced(confirm);
   }
@@ -76,6 +79,7 @@ export class Reader {
 
   /** Takes the followers' fetch offsets as their synced ends, if they have our leader epoch and do not diverge. */
   #onFollower(items: readonly FetchItem[], replica: NonNullable<FetchOptions["replica"]>): void {
+    this.racks.onFetch(replica.id);
     const from = { ...replica, registered: this.registeredEpoch(replica.id) };
     for (const item of items) {
       const found = this.replicas.findLeader(item.ref);
@@ -117,18 +121,13 @@ export class Reader {
     });
   }
 
-  #lookUp(
-    item: FetchItem,
-    options: FetchOptions,
-    limits: {
-      readonly left: number;
-      readonly throttledLeft: number;
-      readonly first: boolean;
-      readonly confirmed: boolean;
-    },
-  ): Lookup {
+  #lookUp(item: FetchItem, options: FetchOptions, limits: Limits): Lookup {
     const found = this.replicas.findLeader(item.ref);
-    if (!found.ok) return failed(found.error, found.currentLeader);
+    if (!found.ok) {
+      const near = options.rack == null ? null : this.racks.find(found.topicId, item.ref, options.rack);
+      if (near?.role.name !== "follower") return failed(found.error, found.currentLeader);
+      return this.#lookUpFollower(near, near.role, item, options, limits);
+    }
     const { replica } = found;
     const { role, log } = replica;
     if (role.name !== "leader") return failed("NOT_LEADER_OR_FOLLOWER", null);
@@ -151,6 +150,8 @@ export class Reader {
     const ends = { highWatermark: replica.highWatermark, lastStable: replica.lastStable };
     if (diverging !== null) return served(replica, ends, null, diverging);
     if (from > log.end) return failed("OFFSET_OUT_OF_RANGE", null, { replica });
+    const preferred = options.rack == null ? null : this.racks.preferred(view, from, options.rack);
+    if (preferred !== null) return redirected(replica, preferred);
     const upTo =
       options.replica !== null
         ? log.writtenEnd
@@ -166,16 +167,52 @@ export class Reader {
       isCatchingUp(view, options.replica.id) &&
       this.throttle.slows(replica.topic, replica.partition);
     if (throttled && limits.throttledLeft <= 0) return served(replica, ends, null, null, "held");
+    return this.#plan(replica, ends, options, {
+      from,
+      upTo: item.upTo === undefined ? upTo : toOffset(Math.min(item.upTo, upTo)),
+      maxBytes: throttled ? Math.min(maxBytes, Math.ceil(limits.throttledLeft)) : maxBytes,
+      wholeFirstBatch: throttled || limits.first, // it may be larger than what a throttle leaves
+      throttled,
+    });
+  }
+
+  /** For a consumer in this broker's rack. A follower shows what it knows to be committed; only the leader may say that an offset does not exist. */
+  #lookUpFollower(
+    replica: Replica,
+    { leader, epoch }: { readonly leader: NodeId; readonly epoch: number },
+    item: FetchItem,
+    options: FetchOptions,
+    { left, first }: Limits,
+  ): Lookup {
+    if (item.currentEpoch >= 0 && item.currentEpoch < epoch)
+      return failed("FENCED_LEADER_EPOCH", { id: leader, epoch });
+    if (item.currentEpoch > epoch) return failed("UNKNOWN_LEADER_EPOCH", null);
+    const from = Number(item.fetchOffset);
+    if (!this.racks.serves(replica, from) || this.#divergence(replica, item) !== null)
+      return redirected(replica, leader);
+    const ends = { highWatermark: replica.highWatermark, lastStable: replica.lastStable };
+    const visibleEnd = options.isolation === "read-committed" ? ends.lastStable : ends.highWatermark;
+    const maxBytes = Math.min(Math.max(0, item.maxBytes), left);
+    if (from >= visibleEnd || (maxBytes === 0 && !first)) return served(replica, ends, null);
+    return this.#plan(replica, ends, options, {
+      from,
+      upTo: visibleEnd,
+      maxBytes,
+      wholeFirstBatch: first,
+      throttled: false,
+    });
+  }
+
+  #plan(
+    replica: Replica,
+    ends: Pick<Lookup, "highWatermark" | "lastStable">,
+    options: FetchOptions,
+    { from, upTo, maxBytes, wholeFirstBatch, throttled }: Wanted,
+  ): Lookup {
     const roughNext = options.isolation !== "read-committed"; // only the search for aborted transactions needs the exact end
     const skipsEmpty = options.replica === null; // some clients never get past a batch without records
     try {
-      const plan = log.plan(toOffset(from), {
-        maxBytes: throttled ? Math.min(maxBytes, Math.ceil(limits.throttledLeft)) : maxBytes,
-        upTo,
-        wholeFirstBatch: throttled || limits.first, // it may be larger than what a throttle leaves
-        roughNext,
-        skipsEmpty,
-      });
+      const plan = replica.log.plan(toOffset(from), { maxBytes, upTo, wholeFirstBatch, roughNext, skipsEmpty });
       return served(replica, ends, plan, null, throttled ? "counted" : "no");
     } catch (error) {
       if (error instanceof LogError && error.code === "offset-out-of-range")
@@ -238,6 +275,7 @@ export class Reader {
         records: lent,
         bytes: lent?.parts.reduce((sum, part) => sum + part.length, 0) ?? 0,
         heldMs: lookup.throttled === "held" ? this.throttle.waitMs() : 0,
+        preferred: lookup.preferred,
       };
     });
     const slow = partitions.reduce((sum, { bytes }, i) => (lookups[i]?.throttled === "counted" ? sum + bytes : sum), 0);
@@ -263,56 +301,4 @@ function count(lookups: readonly Lookup[], partitions: readonly FetchedPartition
 function abortedIn({ replica, plan }: Lookup): FetchedPartition["aborted"] {
   if (replica === null || plan === null || plan.bytes === 0) return [];
   return replica.log.abortedIn(plan.begin, plan.next);
-}
-
-/**
- * Is there enough to respond now? Batches are served whole, so a reader whose `minBytes` equals a limit would never get that much: a full response is enough. Batches
- * without records do not count. They are sent when the wait is over, so that clients can move past them.
- */
-function isEnough(lookups: readonly Lookup[], options: FetchOptions): boolean {
-  let bytes = 0;
-  for (const lookup of lookups) {
-    if (lookup.error !== "NONE" || lookup.diverging !== null || lookup.plan?.full === true) return true;
-    if (lookup.plan?.isEmpty === false) bytes += lookup.plan.bytes;
-  }
-  return bytes >= options.minBytes;
-}
-
-// Both list every member in the same order. Spreading another object would be slower, and this runs for each partition of each fetch.
-function failed(
-  error: ErrorName,
-  currentLeader: Lookup["currentLeader"],
-  { replica = null, unconfirmed = false }: { readonly replica?: Replica | null; readonly unconfirmed?: boolean } = {},
-): Lookup {
-  return {
-    error,
-    replica,
-    plan: null,
-    diverging: null,
-    currentLeader,
-    highWatermark: -1,
-    lastStable: -1,
-    unconfirmed,
-    throttled: "no",
-  };
-}
-
-function served(
-  replica: Replica,
-  { highWatermark, lastStable }: Pick<Lookup, "highWatermark" | "lastStable">,
-  plan: ReadPlan | null,
-  diverging: Lookup["diverging"] = null,
-  throttled: Lookup["throttled"] = "no",
-): Lookup {
-  return {
-    error: "NONE",
-    replica,
-    plan,
-    diverging,
-    currentLeader: null,
-    highWatermark,
-    lastStable,
-    unconfirmed: false,
-    throttled,
-  };
 }
