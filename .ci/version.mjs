@@ -6,7 +6,7 @@ export const VERSIONED = [
   "deploy/README.md",
   "deploy/Dockerfile",
   "deploy/chart/Chart.yaml",
-  "src/cli/version.ts",
+  "src/client/version.ts",
   "test/kubernetes/chart/teams.mjs",
   "test/kubernetes/chart/written.mjs",
 ];

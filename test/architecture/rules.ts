@@ -15,25 +15,27 @@ export const INWARD: { readonly [folder: string]: readonly string[] } = {
   metadata: ["base", "world", "protocol"],
   security: ["base", "world", "protocol"],
   client: ["base", "world", "protocol", "security"], // Kafka's protocol from the other side: no broker's code
+  queue: ["base", "world", "protocol", "records", "security", "client"],
   coordination: ["base", "world", "protocol", "metadata"], // not raft: another coordinator fits it too
   controller: ["base", "world", "protocol", "raft", "metadata", "coordination"],
   zookeeper: ["base", "world", "protocol", "raft", "metadata", "coordination"],
   replication: ["base", "world", "protocol", "client", "records", "metadata", "log", "coordination"],
   shards: ["base", "world", "protocol", "records", "metadata", "log", "coordination", "replication"],
   transactions: ["base", "world", "protocol", "metadata", "log", "coordination", "replication", "shards"],
-  groups: ["base", "world", "protocol", "metadata", "log", "coordination", "replication", "shards"],
+  share: ["base", "world", "protocol", "records", "metadata", "log", "coordination", "replication", "shards"],
+  groups: ["base", "world", "protocol", "metadata", "log", "coordination", "replication", "shards", "share"],
   broker: [
     ...["base", "world", "protocol", "records", "metadata", "security"],
-    ...["coordination", "replication", "shards", "transactions", "groups"],
+    ...["coordination", "replication", "shards", "transactions", "share", "groups"],
   ],
   observe: [
     ...["base", "world", "protocol", "records", "metadata", "raft", "log"],
-    ...["coordination", "controller", "replication", "transactions", "groups", "broker"],
+    ...["coordination", "controller", "replication", "transactions", "share", "groups", "broker"],
   ],
   console: ["base", "world", "protocol", "metadata", "observe"],
   app: [
     ...["base", "world", "host", "protocol", "client", "records", "raft", "metadata", "log", "security"],
-    ...["coordination", "controller", "zookeeper", "replication", "shards", "transactions", "groups"],
+    ...["coordination", "controller", "zookeeper", "replication", "shards", "transactions", "share", "groups"],
     ...["broker", "observe", "console"],
   ],
   // The file of `kontiki apply`.
@@ -41,12 +43,34 @@ export const INWARD: { readonly [folder: string]: readonly string[] } = {
   // It looks into everything, and nothing but the command line knows it.
   simulator: [
     ...["base", "world", "sim-host", "protocol", "client", "records", "raft", "metadata", "log"],
-    ...["coordination", "controller", "zookeeper", "replication", "shards", "transactions", "groups", "broker", "app"],
+    ...[
+      "coordination",
+      "controller",
+      "zookeeper",
+      "replication",
+      "shards",
+      "transactions",
+      "share",
+      "groups",
+      "broker",
+      "app",
+    ],
   ],
   // A cluster inside a test: simulated machines, real clients.
   testing: [
     ...["base", "world", "host", "sim-host", "protocol", "records", "metadata", "log", "security", "coordination"],
-    ...["controller", "replication", "shards", "transactions", "groups", "broker", "app", "simulator", "cluster-file"],
+    ...[
+      "controller",
+      "replication",
+      "shards",
+      "transactions",
+      "share",
+      "groups",
+      "broker",
+      "app",
+      "simulator",
+      "cluster-file",
+    ],
   ],
   // Comparisons and demonstrations.
   lab: ["base", "world", "host", "protocol", "client", "records", "metadata", "coordination", "zookeeper", "app"],
@@ -97,6 +121,7 @@ const SPEAKS_KAFKA = [
   "src/replication/follower/fetch-messages.ts",
   "src/replication/follower/replica-client.ts",
   "src/app/probe-listener.ts", // a client of other brokers
+  "src/queue/",
   "src/cli/",
   "src/simulator/",
   "src/testing/",
