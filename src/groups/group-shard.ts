@@ -33,6 +33,7 @@ import { MODERN_KINDS, type ModernKindName } from "./modern/kinds.js";
 import { GroupWriter } from "./modern/writer.js";
 import { committed, eachKnown, eachOffset, isBlank, isKnown, partitionsOf, type TopicPartition } from "./offsets.js";
 import type { Postponement } from "./postpone.js";
+import { ShareGroups } from "./share/share-groups.js";
 
 export type ShardOptions = Pick<DriverParts, "image" | "settings">;
 
@@ -40,6 +41,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
   readonly store: GroupStore;
   readonly classic: ClassicGroups;
   readonly consumer: ConsumerGroups;
+  readonly share: ShareGroups;
   readonly #drivers: { readonly [name in ModernKindName]: ModernDriver };
   readonly #writer: GroupWriter;
   readonly #deadlines: Deadlines;
@@ -56,7 +58,8 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     this.#writer = new GroupWriter(this.store);
     const parts = { ...options, world, store: this.store, writer: this.#writer, deadlines: this.#deadlines };
     this.consumer = new ConsumerGroups(parts, this.classic);
-    this.#drivers = { consumer: this.consumer };
+    this.share = new ShareGroups(parts);
+    this.#drivers = { consumer: this.consumer, share: this.share };
   }
 
   // ---- members that speak the classic protocol, in classic groups and those of the consumer protocol
@@ -212,6 +215,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
       return;
     }
     for (const entry of [...this.store.groups.values()]) {
+      this.share.forgetDeletedTopics(entry);
       const gone: TopicPartition[] = [];
       for (const [id, topic] of deleted) {
         for (const partition of partitionsOf(entry.book, topic)) {

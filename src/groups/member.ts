@@ -30,6 +30,8 @@ export function refuse(error: ErrorName, message: string): Refusal {
   return { ok: false, error, message };
 }
 
+export const NO_GROUP_ID = refuse("INVALID_GROUP_ID", "A group id cannot be empty.");
+
 /** Messages for a client that has to look for the coordinator, or wait for it. */
 export const NOT_HERE = "This broker is not the coordinator of the group, or is still loading it.";
 export const NO_LONGER_HERE = "This broker may no longer be the coordinator of the group.";

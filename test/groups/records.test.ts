@@ -74,20 +74,15 @@ describe("records as Kafka's coordinator makes them", () => {
     expect(hex(groupRecord(line?.key.group ?? "", null).key)).toBe(line?.keyHex);
   });
 
-  test("what consumer groups write is written again as it was", () => {
-    const lines = written.filter((one) => one.name.startsWith("consumer-group"));
+  test.each(["consumer", "share"] as const)("what %s groups write is written again as it was", (kind) => {
+    const lines = written.filter((one) => one.name.startsWith(`${kind}-group`));
     expect(lines.length).toBeGreaterThan(0);
     for (const line of lines) {
       const read = decodeRecord(Buffer.from(line.keyHex, "hex"), bytes(line.valueHex));
-      if (read.kind !== "consumer") throw new Error(`${line.name} is of a consumer group`);
+      if (read.kind !== kind) throw new Error(`${line.name} is of a ${kind} group`);
       const again = MODERN_KINDS[read.kind].recordOf(read.group, read.value);
       expect([hex(again.key), again.value && hex(again.value)], line.name).toEqual([line.keyHex, line.valueHex]);
     }
-  });
-
-  test("kinds of other protocols are recognised and left alone", () => {
-    for (const line of written.filter((one) => one.name.startsWith("share-group")))
-      expect(decodeRecord(Buffer.from(line.keyHex, "hex"), bytes(line.valueHex)).kind).toBe("other");
   });
 });
 

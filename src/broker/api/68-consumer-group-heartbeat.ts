@@ -6,7 +6,7 @@
  *
  * Needs READ on the group, and DESCRIBE on the topics that it names. With a regular expression the member gets the topics that it may describe.
  */
-import { partitionsOf, type Partitions } from "../../groups/consumer/partitions.js";
+import { listed, partitionsOf } from "../../groups/consumer/partitions.js";
 import { refuse, type Refusal } from "../../groups/member.js";
 import { errorCode } from "../../protocol/errors.js";
 import type { ConsumerGroupHeartbeatRequest } from "../../protocol/messages/68-consumer-group-heartbeat.js";
@@ -85,8 +85,4 @@ function whatIsWrong(request: ConsumerGroupHeartbeatRequest, version: number): s
   if (subscribedTopicNames === null && subscribedTopicRegex === null)
     return "A member that joins needs a subscription.";
   return null;
-}
-
-function listed(partitions: Partitions) {
-  return [...partitions].map(([topicId, some]) => ({ topicId, partitions: some }));
 }

@@ -3,6 +3,7 @@
  * wrote it, and a change is undone by the one that restores the value before.
  */
 import { unreachable } from "../../base/assert.js";
+import { put } from "../modern/changes.js";
 import {
   NO_ASSIGNMENT,
   NO_PROFILE,
@@ -60,13 +61,6 @@ export function replay(group: ConsumerGroup, change: Change): Change {
     default:
       return unreachable(change);
   }
-}
-
-function put<Value>(map: Map<string, Value>, id: string, value: Value | null): Value | null {
-  const before = map.get(id) ?? null;
-  if (value === null) map.delete(id);
-  else map.set(id, value);
-  return before;
 }
 
 function setProfile(group: ConsumerGroup, id: string, before: Member | undefined, profile: Profile | null): void {

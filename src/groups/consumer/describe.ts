@@ -31,16 +31,19 @@ export interface NamedPartitions {
   readonly partitions: readonly number[];
 }
 
+/** Topics that have been deleted are left out. */
+export function named(partitions: Partitions, image: Pick<MetadataImage, "topicById">): readonly NamedPartitions[] {
+  return [...partitions].flatMap(([topicId, some]) => {
+    const topic = image.topicById(topicId);
+    return topic === null ? [] : [{ topicId, topicName: topic.name, partitions: some }];
+  });
+}
+
 export function describeConsumerGroup(
   group: ConsumerGroup,
   image: Pick<MetadataImage, "topicById">,
   assignors: readonly string[],
 ): ConsumerGroupDescription {
-  const named = (partitions: Partitions): readonly NamedPartitions[] =>
-    [...partitions].flatMap(([topicId, some]) => {
-      const topic = image.topicById(topicId);
-      return topic === null ? [] : [{ topicId, topicName: topic.name, partitions: some }];
-    });
   return {
     state: stateOf(group),
     epoch: group.epoch,
@@ -55,8 +58,8 @@ export function describeConsumerGroup(
       epoch: current.epoch,
       topicNames: [...profile.subscription.names],
       pattern: profile.subscription.pattern,
-      assigned: named(assignmentOf(current)),
-      target: named(group.targets.get(id) ?? NOTHING),
+      assigned: named(assignmentOf(current), image),
+      target: named(group.targets.get(id) ?? NOTHING, image),
       protocol: profile.classic === null ? "consumer" : "classic",
     })),
   };

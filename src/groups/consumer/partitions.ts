@@ -24,6 +24,11 @@ export function partitionsOf(
   return found;
 }
 
+/** As responses and records have them. */
+export function listed(partitions: Partitions) {
+  return [...partitions].map(([topicId, some]) => ({ topicId, partitions: some }));
+}
+
 function ascending(partitions: readonly number[]): readonly number[] {
   for (let i = 1; i < partitions.length; i++)
     if ((partitions[i] as number) <= (partitions[i - 1] as number))

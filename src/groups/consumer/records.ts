@@ -19,7 +19,7 @@ import {
   type Profile,
   type CurrentAssignment,
 } from "./group.js";
-import { heldTopic, partitionsOf, type Held, type HeldTopic, type Partitions } from "./partitions.js";
+import { heldTopic, listed, partitionsOf, type Held, type HeldTopic, type Partitions } from "./partitions.js";
 
 const VERSION = 0;
 const STATES: readonly MemberState[] = ["stable", "unrevoked", "unreleased"];
@@ -63,7 +63,7 @@ export function recordOf(groupId: string, change: Change): CoordinatorRecord {
         value:
           change.value &&
           encodeVersioned(declared.ConsumerGroupTargetAssignmentMemberValue, VERSION, {
-            topicPartitions: [...change.value].map(([topicId, partitions]) => ({ topicId, partitions })),
+            topicPartitions: listed(change.value),
           }),
       };
     case "current":

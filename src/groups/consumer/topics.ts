@@ -1,14 +1,9 @@
 /** The topics that a group subscribes to, and whether they have changed since its epoch was last bumped. */
-import { crc32c } from "../../base/crc32c.js";
-import { writeUuid, type Uuid } from "../../base/ids.js";
+import type { Uuid } from "../../base/ids.js";
 import type { ImageChanges, MetadataImage } from "../../metadata/image.js";
-import { murmur2 } from "../../protocol/hashes.js";
+import { FIRST_EPOCH, hashTopics, nextEpoch } from "../modern/epochs.js";
 import type { ConsumerGroup, ResolvedPattern, Subscription } from "./group.js";
 import { change, type Turn } from "./turn.js";
-
-/** The epoch of a group without subscribed topics. Above 0, since a heartbeat with epoch 0 joins. */
-const FIRST_EPOCH = 1;
-const EPOCH_MAX = 0x7fffffff;
 
 /** Ids of the existing topics of a subscription. */
 export function topicIdsOf(
@@ -30,12 +25,11 @@ export function topicIdsOf(
 
 /** Bumps the group epoch if members or their subscriptions (`changed`), or the subscribed topics, have changed. */
 export function raiseEpochIf(changed: boolean, group: ConsumerGroup, turn: Turn): void {
-  const topicsHash = group.topicsChanged ? hashTopics(group, turn.topics) : group.topicsHash;
+  const topicsHash = group.topicsChanged ? hashTopics(subscribedTopics(group), turn.topics) : group.topicsHash;
   group.topicsChanged = false;
   const rises = changed || topicsHash !== group.topicsHash;
   if (!rises && group.epoch > 0) return;
-  const before = Math.max(FIRST_EPOCH, group.epoch); // a log may have any value
-  const epoch = !rises ? before : before < EPOCH_MAX ? before + 1 : FIRST_EPOCH;
+  const epoch = rises ? nextEpoch(group.epoch) : FIRST_EPOCH;
   change(group, { of: "group", value: { epoch, topicsHash } }, turn);
 }
 
@@ -73,24 +67,10 @@ function sameNames(a: ReadonlySet<string>, b: ReadonlySet<string>): boolean {
   return a.size === b.size && [...a].every((name) => b.has(name));
 }
 
-/** A sum, so that the order of topics does not matter. Racks are left out, since no assignor here uses them. */
-function hashTopics(group: ConsumerGroup, topics: Turn["topics"]): bigint {
-  const bytes = Buffer.alloc(20);
-  const seen = new Set<string>();
-  let high = 0;
-  let low = 0;
-  const add = (name: string) => {
-    const topic = seen.has(name) ? null : topics.topic(name);
-    seen.add(name);
-    if (topic === null) return;
-    writeUuid(topic.id, bytes, 0);
-    bytes.writeInt32BE(topic.partitionCount, 16);
-    high = (high + murmur2(bytes)) | 0;
-    low = (low + crc32c(bytes)) >>> 0;
-  };
-  for (const name of group.topicNames.keys()) add(name);
-  for (const { topics: matched } of group.patterns.values()) for (const name of matched) add(name);
-  return (BigInt(high) << 32n) | BigInt(low);
+function subscribedTopics(group: ConsumerGroup): ReadonlySet<string> {
+  const names = new Set(group.topicNames.keys());
+  for (const { topics } of group.patterns.values()) for (const name of topics) names.add(name);
+  return names;
 }
 
 /** Topics that were created, deleted, or have more partitions. */

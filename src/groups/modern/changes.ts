@@ -31,3 +31,11 @@ export class Changes<Group, Change extends KeyedChange> {
     return made.map(({ change }) => change);
   }
 }
+
+/** For `replay`: sets a value, or deletes it. @returns the one before */
+export function put<Value>(map: Map<string, Value>, id: string, value: Value | null): Value | null {
+  const before = map.get(id) ?? null;
+  if (value === null) map.delete(id);
+  else map.set(id, value);
+  return before;
+}

@@ -1,15 +1,18 @@
 /** The kinds of modern groups. */
 import type { ConsumerGroup } from "../consumer/group.js";
 import { CONSUMER_KIND } from "../consumer/kind.js";
+import type { ShareGroup } from "../share/group.js";
+import { SHARE_KIND } from "../share/kind.js";
 import type { KeyedChange, ModernKind } from "./kind.js";
 
-export type ModernGroup = ConsumerGroup;
+export type ModernGroup = ConsumerGroup | ShareGroup;
 
 export type ModernKindName = ModernGroup["kind"];
 
 /** Each is given only its own groups and changes: both are looked up by the same name. */
 export const MODERN_KINDS: { readonly [name in ModernKindName]: ModernKind<ModernGroup, KeyedChange> } = {
   consumer: CONSUMER_KIND,
+  share: SHARE_KIND,
 };
 
 export const MODERN_KIND_NAMES = Object.keys(MODERN_KINDS) as readonly ModernKindName[];

@@ -1,0 +1,115 @@
+/** ShareGroupHeartbeat: members join, stay and leave by the same request. */
+import { samePartitions, type Partitions } from "../consumer/partitions.js";
+import { refuse, type Client, type Refusal } from "../member.js";
+import { removalOfMember } from "./change.js";
+import {
+  NO_ASSIGNMENT,
+  sameNames,
+  sortedNames,
+  type CurrentAssignment,
+  type Profile,
+  type ShareGroup,
+} from "./group.js";
+import { bumpEpoch, updateTargets } from "./targets.js";
+import type { Turn } from "./turn.js";
+
+/** A member gets partitions only in heartbeat responses, so while some are on their way the interval is shorter. */
+const WAITING_INTERVAL_MS = 100;
+/** Limits these early heartbeats to 200 a second for each group. */
+const WAITING_MS_PER_MEMBER = 5;
+
+export const JOINS = 0;
+export const LEAVES = -1;
+
+/** The request. Null: unchanged. */
+export interface ShareHeartbeat extends Client {
+  readonly memberId: string;
+  /** The member's own, or JOINS or LEAVES. */
+  readonly epoch: number;
+  readonly rackId: string | null;
+  readonly topicNames: readonly string[] | null;
+}
+
+export type ShareHeartbeatResponse =
+  | Refusal
+  | {
+      readonly ok: true;
+      readonly epoch: number;
+      readonly heartbeatIntervalMs: number;
+      /** Null: unchanged. */
+      readonly assignment: Partitions | null;
+      /** Partitions of the group's topics have yet to be initialized. */
+      readonly lacksState: boolean;
+    };
+
+/** A refusal comes before any change. */
+export function onHeartbeat(group: ShareGroup, request: ShareHeartbeat, turn: Turn): ShareHeartbeatResponse {
+  const { memberId: id, epoch } = request;
+  const known = group.members.get(id);
+  if (known === undefined && epoch !== LEAVES && group.members.size >= turn.membersMax)
+    return refuse("GROUP_MAX_SIZE_REACHED", `The group has reached its maximum of ${turn.membersMax} members.`);
+  if (known === undefined && epoch !== JOINS) return refuse("UNKNOWN_MEMBER_ID", `The group has no member ${id}.`);
+  if (epoch === LEAVES) {
+    removeMember(group, id, turn);
+    return { ok: true, epoch, heartbeatIntervalMs: 0, assignment: null, lacksState: false };
+  }
+  const before = group.assignments.get(id) ?? NO_ASSIGNMENT;
+  // With its previous epoch, the response that had the current one was lost.
+  if (epoch !== JOINS && epoch !== before.epoch && (epoch > before.epoch || epoch !== before.previousEpoch))
+    return refuse("FENCED_MEMBER_EPOCH", `The member is at epoch ${before.epoch}, not ${epoch}: rejoin.`);
+
+  const profile = profileFrom(known, request);
+  if (profile !== known) turn.changes.make({ of: "profile", id, value: profile });
+  const subscriptionChanged = !sameNames(profile.topicNames, known?.topicNames ?? []);
+  const { lacksState } = updateTargets(group, { subscriptionChanged }, turn);
+  const current = reconcile(group, id, { before, profile, subscriptionChanged }, turn);
+  if (current !== before) turn.changes.make({ of: "current", id, value: current });
+
+  const intervalMs = turn.settings.heartbeatIntervalMs;
+  const soonMs = Math.max(WAITING_INTERVAL_MS, group.members.size * WAITING_MS_PER_MEMBER);
+  const mayBeNews =
+    epoch !== before.epoch || request.topicNames !== null || !samePartitions(current.assigned, before.assigned);
+  return {
+    ok: true,
+    epoch: current.epoch,
+    heartbeatIntervalMs: lacksState || group.epoch !== group.targetEpoch ? Math.min(intervalMs, soonMs) : intervalMs,
+    assignment: mayBeNews ? current.assigned : null,
+    lacksState,
+  };
+}
+
+/** The others get its partitions with their next heartbeats. */
+export function removeMember(group: ShareGroup, id: string, turn: Turn): void {
+  for (const change of removalOfMember(id)) turn.changes.make(change);
+  bumpEpoch(group, turn);
+}
+
+/** The member takes its target, but for topics that it has unsubscribed from since. @returns `before` if nothing changes */
+function reconcile(
+  group: ShareGroup,
+  id: string,
+  member: { readonly before: CurrentAssignment; readonly profile: Profile; readonly subscriptionChanged: boolean },
+  turn: Turn,
+): CurrentAssignment {
+  const { before, profile, subscriptionChanged } = member;
+  const isBehind = before.epoch !== group.targetEpoch;
+  if (!isBehind && !subscriptionChanged) return before;
+  const subscribed = new Set(profile.topicNames.map((name) => turn.topics.topic(name)?.id));
+  const offered = isBehind ? (group.targets.get(id) ?? NO_ASSIGNMENT.assigned) : before.assigned;
+  const assigned = new Map([...offered].filter(([topicId]) => subscribed.has(topicId)));
+  if (isBehind) return { epoch: group.targetEpoch, previousEpoch: before.epoch, assigned };
+  return samePartitions(assigned, before.assigned) ? before : { ...before, assigned };
+}
+
+/** @returns the same object if nothing has changed */
+function profileFrom(before: Profile | undefined, request: ShareHeartbeat): Profile {
+  const { clientId, clientHost } = request;
+  const rackId = request.rackId ?? before?.rackId ?? null;
+  const topicNames = request.topicNames === null ? (before?.topicNames ?? []) : sortedNames(request.topicNames);
+  const isSame =
+    before?.clientId === clientId &&
+    before.clientHost === clientHost &&
+    before.rackId === rackId &&
+    sameNames(before.topicNames, topicNames);
+  return isSame ? before : { clientId, clientHost, rackId, topicNames };
+}

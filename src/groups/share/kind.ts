@@ -1,0 +1,18 @@
+/** Share groups, as the shared parts of the coordinator see them. They commit no offsets: their progress is with the share coordinators. */
+import type { ModernKind } from "../modern/kind.js";
+import { removalOf, replay, type Change } from "./change.js";
+import { isBlank, newShareGroup, stateOf, type ShareGroup } from "./group.js";
+import { changeOf, recordOf } from "./records.js";
+
+export const SHARE_KIND: ModernKind<ShareGroup, Change> = {
+  protocolType: "share",
+  yieldsToClassic: false,
+  offsets: null,
+  create: newShareGroup,
+  isBlank,
+  stateOf,
+  replay,
+  recordOf,
+  changeOf,
+  removalOf,
+};
