@@ -6,8 +6,10 @@ import { BrokerListener } from "../broker/broker-listener.js";
 import { BrokerSettings } from "../broker/broker-settings-view.js";
 import { AutoTopicCreation } from "../broker/auto-create.js";
 import { findTransactions } from "../broker/peers/known-transactions.js";
+import { PeerLetterProducer } from "../broker/peers/letter-producer.js";
 import { PeerMarkers } from "../broker/peers/marker-links.js";
 import { PeerLinks } from "../broker/peers/peer-links.js";
+import { PeerPersister } from "../broker/peers/peer-persister.js";
 import { TransactionQuestions } from "../broker/peers/transaction-questions.js";
 import { ProducerIds } from "../broker/producer-ids.js";
 import { RequestTimes } from "../broker/request-times.js";
@@ -29,6 +31,8 @@ import { CORDONED, coversAll } from "../metadata/cordon.js";
 import type { MetadataImage } from "../metadata/image.js";
 import { listOf } from "../metadata/setting-value.js";
 import { initCodecs } from "../records/codecs.js";
+import { DeadLetterWriter } from "../share/dead-letters/writer.js";
+import { ShareCoordinator } from "../share/state/coordinator.js";
 import { TransactionCoordinator } from "../transactions/coordinator.js";
 import type { World } from "../world/world.js";
 import type { BrokerConfig } from "./config.js";
@@ -123,6 +127,10 @@ export async function startBroker(
     tls: config.peerTls,
     verifier,
   });
+  const shareState = new ShareCoordinator(world, { replicas, coordination, settings });
+  const persister = new PeerPersister(world, { nodeId, coordination, coordinator: shareState, links: peers });
+  const producer = new PeerLetterProducer({ nodeId, coordination, replicas, links: peers });
+  const deadLetters = new DeadLetterWriter(world, { coordination, settings, replicas, producer });
   const groups = new GroupCoordinator(world, { replicas, coordination, settings });
   const transactions: TransactionCoordinator = new TransactionCoordinator(world, {
     nodeId,
@@ -167,6 +175,8 @@ export async function startBroker(
     ),
     groups,
     transactions,
+    shareState,
+    persister,
     producerIds,
     peers,
     autoCreation: new AutoTopicCreation(world, coordination, settings),
@@ -247,6 +257,9 @@ export async function startBroker(
         await coordination.shutdown.leave({ waitMs: config.settings.number("kontiki.stop.wait.ms"), moveMs: MOVE_MS });
       groups.close();
       transactions.close();
+      deadLetters.close();
+      persister.close();
+      shareState.close();
       peers.close();
       await coordination.close();
       const closed = Promise.all(listeners.map((listener) => listener.close()));

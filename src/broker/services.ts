@@ -3,6 +3,8 @@ import type { BufferPool } from "../base/buffer-pool.js";
 import type { NodeId } from "../base/ids.js";
 import type { Coordination } from "../coordination/coordination.js";
 import type { GroupCoordinator } from "../groups/coordinator.js";
+import type { Persister } from "../share/persister.js";
+import type { ShareCoordinator } from "../share/state/coordinator.js";
 import type { TransactionCoordinator } from "../transactions/coordinator.js";
 import type { Authorizer } from "./authorizer.js";
 import type { FetchSessions } from "./fetch/sessions.js";
@@ -31,6 +33,8 @@ export interface BrokerServices {
   readonly fetchSessions: FetchSessions;
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
+  readonly shareState: ShareCoordinator;
+  readonly persister: Persister;
   readonly producerIds: ProducerIds;
   readonly peers: Pick<PeerLinks, "linkState">;
   readonly autoCreation: AutoTopicCreation;

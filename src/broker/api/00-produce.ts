@@ -22,6 +22,7 @@ import { failed } from "../../replication/leader/append.js";
 import type { ProduceItem, ProduceOutcome } from "../../replication/replicas.js";
 import { leaderEndpoints } from "../describe.js";
 import { handler } from "../handler.js";
+import { isDeadLetterWrite } from "../peers/letter-producer.js";
 import type { RequestContext } from "../request-context.js";
 import type { HandlerResult } from "../services.js";
 
@@ -43,7 +44,11 @@ export const produce = handler("Produce", async (services, request, context) => 
     return refuseAll("TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
   if (acks !== 0 && acks !== 1 && acks !== -1) return refuseAll("INVALID_REQUIRED_ACKS");
 
-  const allowed = topicData.map((topic) => context.mayUseTopic("write", topic, services.coordination.image));
+  const allowed = topicData.map(
+    (topic) =>
+      isDeadLetterWrite(services, context, topic.topicId) ||
+      context.mayUseTopic("write", topic, services.coordination.image),
+  );
   const items: ProduceItem[] = [];
   topicData.forEach(({ name, topicId, partitionData }, i) => {
     if (allowed[i] === false) return;

@@ -1,13 +1,15 @@
 /**
- * FindCoordinator, versions 0-6: finds the broker that coordinates a group or a transactional id.
+ * FindCoordinator, versions 0-6: finds the broker that coordinates a group, a transactional id or a share partition.
  *
  *   v1  transactional ids (KIP-98), and an error message
  *   v4  several keys (KIP-699)
+ *   v6  share partitions, as `groupId:topicId:partition` (KIP-932)
  *
- * Needs DESCRIBE on the group or the transactional id. Left out: share groups (v6, KIP-932). Their keys get an error that clients do not retry.
+ * Needs DESCRIBE on the group or the transactional id. Share partitions need CLUSTER_ACTION on the cluster.
  */
 import { coordinatorUnknown, type CoordinatorLocation } from "../../shards/find-coordinator.js";
 import { errorCode, type ErrorName } from "../../protocol/errors.js";
+import { parseKey } from "../../share/state/share-state.js";
 import { DENIED } from "../access.js";
 import { asDialled } from "../dialled-address.js";
 import { handler } from "../handler.js";
@@ -18,6 +20,7 @@ import type { Refusal } from "./transactional.js";
 const GROUP = 0;
 const TRANSACTION = 1;
 const SHARE = 2;
+const SHARE_SINCE = 6;
 
 export const findCoordinator = handler("FindCoordinator", (services, request, context) => {
   const find = (key: string) => {
@@ -42,7 +45,7 @@ function placeOf(
     case TRANSACTION:
       return transactionPlaceOf(services, context, key);
     case SHARE:
-      return coordinatorUnknown("INVALID_REQUEST", "This cluster has no share groups.");
+      return sharePlaceOf(services, context, key);
     default:
       return coordinatorUnknown("INVALID_REQUEST", `There is no coordinator of type ${keyType}.`);
   }
@@ -56,4 +59,18 @@ function transactionPlaceOf(
   if (!context.may("describe", "transactional-id", key))
     return coordinatorUnknown(DENIED["transactional-id"].error, DENIED["transactional-id"].message);
   return transactions.find(key, context.connection.listener);
+}
+
+function sharePlaceOf(
+  { shareState }: BrokerServices,
+  context: RequestContext,
+  text: string,
+): CoordinatorLocation<ErrorName> {
+  if (context.version < SHARE_SINCE)
+    return coordinatorUnknown("INVALID_REQUEST", `Share coordinators need version ${SHARE_SINCE} of FindCoordinator.`);
+  if (!context.may("cluster-action", "cluster"))
+    return coordinatorUnknown(DENIED.cluster.error, DENIED.cluster.message);
+  const key = parseKey(text);
+  if (key === null) return coordinatorUnknown("INVALID_REQUEST", "A share key is groupId:topicId:partition.");
+  return shareState.find(key, context.connection.listener);
 }
