@@ -23,6 +23,7 @@ import { MOVE_MS } from "../coordination/shutdown/controlled-shutdown.js";
 import { GroupCoordinator } from "../groups/coordinator.js";
 import type { Reserve } from "../log/directory/room.js";
 import { observeBroker } from "../observe/broker-metrics.js";
+import { EndOffsets } from "../observe/end-offsets.js";
 import { FetchSessions } from "../broker/fetch/sessions.js";
 import { openLogDirectories } from "../replication/log-directories.js";
 import { ReplicaManager } from "../replication/replica-manager.js";
@@ -32,6 +33,7 @@ import type { MetadataImage } from "../metadata/image.js";
 import { listOf } from "../metadata/setting-value.js";
 import { initCodecs } from "../records/codecs.js";
 import { DeadLetterWriter } from "../share/dead-letters/writer.js";
+import { SharePartitions } from "../share/share-partitions.js";
 import { ShareCoordinator } from "../share/state/coordinator.js";
 import { TransactionCoordinator } from "../transactions/coordinator.js";
 import type { World } from "../world/world.js";
@@ -131,7 +133,9 @@ export async function startBroker(
   const persister = new PeerPersister(world, { nodeId, coordination, coordinator: shareState, links: peers });
   const producer = new PeerLetterProducer({ nodeId, coordination, replicas, links: peers });
   const deadLetters = new DeadLetterWriter(world, { coordination, settings, replicas, producer });
-  const groups = new GroupCoordinator(world, { replicas, coordination, settings });
+  const share = new SharePartitions(world, { replicas, coordination, settings, persister, deadLetters });
+  const endOffsets = new EndOffsets(world, replicas, coordination, nodeId, config.interBrokerListener, config.peerTls);
+  const groups = new GroupCoordinator(world, { replicas, coordination, settings, persister, endOffsets });
   const transactions: TransactionCoordinator = new TransactionCoordinator(world, {
     nodeId,
     replicas,
@@ -175,6 +179,7 @@ export async function startBroker(
     ),
     groups,
     transactions,
+    share,
     shareState,
     persister,
     producerIds,
@@ -257,6 +262,7 @@ export async function startBroker(
         await coordination.shutdown.leave({ waitMs: config.settings.number("kontiki.stop.wait.ms"), moveMs: MOVE_MS });
       groups.close();
       transactions.close();
+      share.close();
       deadLetters.close();
       persister.close();
       shareState.close();

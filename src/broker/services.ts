@@ -4,6 +4,7 @@ import type { NodeId } from "../base/ids.js";
 import type { Coordination } from "../coordination/coordination.js";
 import type { GroupCoordinator } from "../groups/coordinator.js";
 import type { Persister } from "../share/persister.js";
+import type { SharePartitions } from "../share/share-partitions.js";
 import type { ShareCoordinator } from "../share/state/coordinator.js";
 import type { TransactionCoordinator } from "../transactions/coordinator.js";
 import type { Authorizer } from "./authorizer.js";
@@ -33,6 +34,7 @@ export interface BrokerServices {
   readonly fetchSessions: FetchSessions;
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
+  readonly share: SharePartitions;
   readonly shareState: ShareCoordinator;
   readonly persister: Persister;
   readonly producerIds: ProducerIds;
