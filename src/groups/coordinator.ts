@@ -5,6 +5,7 @@
  *   group-shard.ts           the groups of one partition, and what all kinds share: offsets, expiry, deletion
  *   classic/                 the classic protocol: rules over a group as plain data, and a driver for what they decide
  *   consumer/                the same for the consumer protocol (KIP-848), which group.ts there explains
+ *   share/                   share groups (KIP-932), likewise
  *   modern/                  what all kinds but the classic one share, and how a kind plugs in
  *   kinds.ts                 what the shared parts need of a group of any kind
  *   group-store.ts           the state of the groups in the log; group-records.ts has its format
@@ -46,6 +47,7 @@ import { OFFSETS_TOPIC } from "./offsets-topic.js";
 import type { TopicPartition } from "./offsets.js";
 import type { Postponement } from "./postpone.js";
 import { readOffsets, type TopicOffsets, type TopicPartitions } from "./read-offsets.js";
+import { ShareGroupService, type ShareParts } from "./share/service.js";
 
 const LOAD_BYTES = 1024 * 1024;
 /** Below the default max.message.bytes of a topic, with room for a header. */
@@ -66,13 +68,13 @@ export interface GroupOutcome {
   readonly each: readonly ErrorName[];
 }
 
-export interface GroupParts {
+export interface GroupParts extends ShareParts {
   readonly replicas: CoordinatorReplicas;
-  readonly coordination: Coordination;
   readonly settings: GroupSettings;
 }
 
 export class GroupCoordinator {
+  readonly share: ShareGroupService;
   readonly #world: World;
   readonly #coordination: Coordination;
   readonly #runtime: CoordinatorRuntime<GroupCoordinatorShard>;
@@ -82,7 +84,8 @@ export class GroupCoordinator {
   readonly #metadataMaxLength: number;
   #closed = false;
 
-  constructor(world: World, { replicas, coordination, settings }: GroupParts) {
+  constructor(world: World, parts: GroupParts) {
+    const { replicas, coordination, settings } = parts;
     this.#world = world;
     this.#coordination = coordination;
     this.#sessionMinMs = settings.number("group.min.session.timeout.ms");
@@ -101,6 +104,7 @@ export class GroupCoordinator {
       recordMaxBytes: GROUP_MAX_BYTES,
       commitTimeoutMs: settings.number("offsets.commit.timeout.ms"),
     });
+    this.share = new ShareGroupService(this.#runtime, parts);
     this.#offsetsTopic = new InternalTopicCreation(world, coordination, {
       name: OFFSETS_TOPIC,
       contents: "committed offsets",
@@ -304,6 +308,7 @@ export class GroupCoordinator {
     const found = this.#runtime.find(groupId);
     if (!found.ok) return found.error;
     const { context } = found;
+    if (context.shard.store.find(groupId)?.group.kind === "share") return await this.share.delete(groupId);
     const error = await new Promise<ErrorName>((resolve) => context.shard.delete(groupId, resolve));
     return (await this.#runtime.confirm(context)) ?? error; // a refusal is a read too: it may rest on a deletion that is not committed yet
   }

@@ -1,0 +1,55 @@
+/**
+ * DescribeShareGroupOffsets, versions 0-1: the start offsets of share groups, below which every record is done (KIP-932).
+ *
+ *   v1  the lag (KIP-1226)
+ *
+ * Needs DESCRIBE on each group and topic. A client that asks for all topics of a group gets those that it may describe.
+ */
+import { NO_UUID } from "../../base/ids.js";
+import type { ShareTopicOffsets } from "../../groups/share/offsets.js";
+import { errorFields } from "../../protocol/errors.js";
+import type { DescribeShareGroupOffsetsRequest } from "../../protocol/messages/90-describe-share-group-offsets.js";
+import { DENIED } from "../access.js";
+import { handler } from "../handler.js";
+import type { RequestContext } from "../request-context.js";
+import type { BrokerServices } from "../services.js";
+
+type AskedGroup = DescribeShareGroupOffsetsRequest["groups"][number];
+
+export const describeShareGroupOffsets = handler("DescribeShareGroupOffsets", async (services, request, context) => ({
+  body: { groups: await Promise.all(request.groups.map((group) => describe(services, context, group))) },
+}));
+
+async function describe(services: BrokerServices, context: RequestContext, { groupId, topics }: AskedGroup) {
+  if (!context.may("describe", "group", groupId)) return { groupId, ...errorFields(DENIED.group) };
+  const denied = new Set(topics?.filter(({ topicName }) => !context.may("describe", "topic", topicName)));
+  const asked = topics
+    ?.filter((one) => !denied.has(one))
+    .map(({ topicName: topic, partitions }) => ({ topic, partitions }));
+  const found = await services.groups.share.describeOffsets(groupId, asked ?? null);
+  if (!found.ok) return { groupId, ...errorFields(found) };
+  const refused = [...denied].map(({ topicName, partitions }) => ({
+    topicName,
+    partitions: partitions.map((partitionIndex) => ({
+      partitionIndex,
+      startOffset: -1n,
+      ...errorFields(DENIED.topic),
+    })),
+  }));
+  const shown = found.topics.filter(({ topic }) => topics !== null || context.could("describe", "topic", topic));
+  return { groupId, topics: [...shown.map(topicResponse), ...refused] };
+}
+
+function topicResponse({ topic, topicId, offsets }: ShareTopicOffsets) {
+  return {
+    topicName: topic,
+    topicId: topicId ?? NO_UUID,
+    partitions: offsets.map(({ partition, startOffset, leaderEpoch, lag, failure }) => ({
+      partitionIndex: partition,
+      startOffset: BigInt(startOffset),
+      leaderEpoch,
+      lag: BigInt(lag),
+      ...(failure && errorFields(failure)),
+    })),
+  };
+}
