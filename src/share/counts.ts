@@ -4,7 +4,7 @@ import { sizeOf } from "./in-flight/ranges.js";
 
 const FAILURE_LOG_INTERVAL_MS = 10_000;
 
-/** Partitions in requests, as Kafka counts them for a topic. */
+/** Partitions in requests,. */
 export interface RequestCounts {
   fetches: number;
   failedFetches: number;
@@ -15,7 +15,6 @@ export interface RequestCounts {
 export class ShareCounts {
   readonly acknowledged: { [type in AcknowledgeType]: number } = { gap: 0, accept: 0, release: 0, reject: 0, renew: 0 };
   readonly requests: RequestCounts = { fetches: 0, failedFetches: 0, acknowledges: 0, failedAcknowledges: 0 };
-  expiredLocks = 0;
   failedWrites = 0;
   loads = 0;
   loadMs = 0;

@@ -48,6 +48,9 @@ export class SharePartition {
   stateEpoch = -1;
   /** When a request last named it. */
   usedMs: number;
+  expiredLocks = 0;
+  /** The stored counts may include an acquisition that was undone. Only this memory knows that it was no delivery. */
+  hasUndone = false;
   /** The wake-up calls of fetches, oldest first. Only the first may acquire: so members take turns, and no two read the same records. */
   readonly #fetches = new Set<() => void>();
   readonly #clock: Expiry["sessions"];
@@ -142,6 +145,7 @@ export class SharePartition {
   settle(holder: Holder, { isDelivered }: { readonly isDelivered: boolean }): void {
     if (this.state === null) return;
     const untilMs = this.nowMs + this.parts.rules().recordLockDurationMs;
+    this.hasUndone ||= !isDelivered;
     if (isDelivered) this.#set(startLocks(this.state, holder, untilMs));
     else this.change(undoAcquisition(this.state, holder));
   }
@@ -275,7 +279,7 @@ export class SharePartition {
     this.#expiry = null;
     if (this.state === null) return;
     const nowMs = Math.max(atMs, this.nowMs);
-    this.parts.counts.expiredLocks += countOf(this.state.ranges, ({ lock }) => (lock?.untilMs ?? Infinity) <= nowMs);
+    this.expiredLocks += countOf(this.state.ranges, ({ lock }) => (lock?.untilMs ?? Infinity) <= nowMs);
     const state = expireLocks(this.state, nowMs, this.parts.rules());
     this.change(state);
     this.#armExpiry(nextExpiryMs(state));

@@ -179,7 +179,8 @@ export class SharePartitions {
   }
 
   #closeIfIdle(partition: SharePartition): void {
-    const isUsed = this.sessions.hasAny(partition.key.groupId) && this.world.clock.nowMs() - partition.usedMs < IDLE_MS;
+    const isWanted = this.sessions.hasAny(partition.key.groupId) || partition.hasUndone;
+    const isUsed = isWanted && this.world.clock.nowMs() - partition.usedMs < IDLE_MS;
     if (!isUsed && partition.isIdle) partition.close({ ...NOT_LEADER, isStale: true });
   }
 

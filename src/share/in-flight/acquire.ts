@@ -40,8 +40,8 @@ export function readEnd(state: InFlight, demand: Demand, limits: Limits): number
   let left = budgetOf(state, demand, limits);
   for (const range of state.ranges) {
     if (!isAvailable(range)) continue;
-    if (sizeOf(range) >= left)
-      return demand.isStrict || range.deliveryCount === 0 ? range.first + left : range.batch.last + 1;
+    const comesWhole = !demand.isStrict && range.deliveryCount > 0 && range.batch.isLoaded !== true;
+    if (sizeOf(range) >= left) return comesWhole ? range.batch.last + 1 : range.first + left;
     left -= sizeOf(range);
   }
   return roomOf(state, limits) > 0 ? state.end + left : state.end;

@@ -39,11 +39,16 @@ export interface Letter extends Pick<DeadRecords, "cause" | "reason"> {
   readonly isSending: boolean;
 }
 
+export interface Batch extends Span {
+  /** It comes from the stored state, where the acquisitions of many members have run together. */
+  readonly isLoaded?: true;
+}
+
 export interface Range extends Span {
   readonly state: RecordState;
   readonly deliveryCount: number;
   /** The offsets that were first acquired together: they are delivered again together. Compared by identity. */
-  readonly batch: Span;
+  readonly batch: Batch;
   /** Of acquired records. */
   readonly lock: Lock | null;
   /** Of archiving records. */
@@ -75,7 +80,7 @@ export function countOf(ranges: readonly Range[], counts: (range: Range) => bool
 }
 
 /** Offsets that were never delivered. */
-export function undelivered(batch: Span): Range {
+export function undelivered(batch: Batch): Range {
   return {
     first: batch.first,
     last: batch.last,

@@ -49,7 +49,7 @@ export function fromStored({ startOffset, stateBatches }: Stored, limits: Limits
 }
 
 function rangeOf({ firstOffset, lastOffset, deliveryState, deliveryCount }: StateBatch, limits: Limits): Range {
-  const range = { ...undelivered({ first: firstOffset, last: lastOffset }), deliveryCount };
+  const range = { ...undelivered({ first: firstOffset, last: lastOffset, isLoaded: true }), deliveryCount };
   if (deliveryState === DELIVERY_STATE.acknowledged) return inState(range, "acknowledged");
   if (deliveryState === DELIVERY_STATE.archived) return inState(range, "archived");
   if (deliveryState !== DELIVERY_STATE.archiving) return range;
