@@ -19,6 +19,8 @@ import { EndOffsets } from "./end-offsets.js";
 import { observeGroups } from "./group-metrics.js";
 import { observePartitions } from "./partition-metrics.js";
 import { observeQuotas } from "./quota-metrics.js";
+import { observeShareLag } from "./share-lag.js";
+import { observeShare } from "./share-metrics.js";
 
 const TRAFFIC: readonly { readonly name: string; readonly help: string; readonly of: keyof TopicTraffic }[] = [
   { name: "messagesin", help: "Records written by clients.", of: "messagesIn" },
@@ -74,10 +76,19 @@ export function observeBroker(broker: ObservedBroker): void {
     },
     byPartition,
   });
+  const ends = new EndOffsets(world, services.replicas, coordination, nodeId, interBrokerListener, tls);
+  observeShare(meter, { share: services.share, byPartition });
+  observeShareLag(meter, {
+    states: () =>
+      coordination.leased ? services.shareState.inspect().flatMap(({ loaded, states }) => (loaded ? states : [])) : [],
+    topicName: (topicId) => coordination.image.topicById(topicId)?.name ?? null,
+    ends,
+    byPartition,
+  });
   observeGroups(meter, {
     // Without its lease another broker may coordinate them by now.
     groups: () => (coordination.leased ? services.groups.summaries() : []),
-    ends: new EndOffsets(world, services.replicas, coordination, nodeId, interBrokerListener, tls),
+    ends,
     byPartition,
   });
 }
