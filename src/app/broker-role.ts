@@ -18,6 +18,7 @@ import { connectionLimits } from "../broker/quotas/connection-limits.js";
 import { concernQuotas } from "../broker/quotas/kept-quotas.js";
 import { Authenticator } from "../broker/sasl/authenticator.js";
 import type { BrokerServices } from "../broker/services.js";
+import { ClientTelemetry } from "../broker/telemetry/client-telemetry.js";
 import type { Coordination } from "../coordination/coordination.js";
 import { MOVE_MS } from "../coordination/shutdown/controlled-shutdown.js";
 import { GroupCoordinator } from "../groups/coordinator.js";
@@ -186,6 +187,7 @@ export async function startBroker(
     peers,
     autoCreation: new AutoTopicCreation(world, coordination, settings),
     quotas,
+    telemetry: new ClientTelemetry(world, coordination, settings),
     times: new RequestTimes(),
     tracing: { recorder: null },
     frames: new BufferPool(FRAMES),

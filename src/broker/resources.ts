@@ -17,6 +17,7 @@ export const CONFIG_SOURCE: { readonly [source in SettingSource]: number } = {
   cluster: 3,
   static: 4,
   default: 5,
+  "client-metrics": 7,
   group: 8,
 };
 

@@ -19,6 +19,7 @@ import type { ProducerIds } from "./producer-ids.js";
 import type { ClientQuotas } from "./quotas/client-quotas.js";
 import type { RequestTimes } from "./request-times.js";
 import type { Authenticator } from "./sasl/authenticator.js";
+import type { ClientTelemetry } from "./telemetry/client-telemetry.js";
 import type { Tracing } from "./trace/recorder.js";
 
 export interface BrokerServices {
@@ -41,6 +42,7 @@ export interface BrokerServices {
   readonly peers: Pick<PeerLinks, "linkState">;
   readonly autoCreation: AutoTopicCreation;
   readonly quotas: ClientQuotas;
+  readonly telemetry: ClientTelemetry;
   readonly times: RequestTimes;
   readonly tracing: Tracing;
   /** Memory for large requests. */

@@ -55,15 +55,30 @@ import { describeTransactions } from "./api/65-describe-transactions.js";
 import { listTransactions } from "./api/66-list-transactions.js";
 import { consumerGroupHeartbeat } from "./api/68-consumer-group-heartbeat.js";
 import { consumerGroupDescribe } from "./api/69-consumer-group-describe.js";
+import { getTelemetrySubscriptions } from "./api/71-get-telemetry-subscriptions.js";
+import { pushTelemetry } from "./api/72-push-telemetry.js";
 import { listConfigResources } from "./api/74-list-config-resources.js";
 import { describeTopicPartitions } from "./api/75-describe-topic-partitions.js";
+import { shareGroupHeartbeat } from "./api/76-share-group-heartbeat.js";
+import { shareGroupDescribe } from "./api/77-share-group-describe.js";
+import { shareFetch } from "./api/78-share-fetch.js";
+import { shareAcknowledge } from "./api/79-share-acknowledge.js";
 import { addRaftVoter } from "./api/80-add-raft-voter.js";
 import { removeRaftVoter } from "./api/81-remove-raft-voter.js";
+import { initializeShareGroupState } from "./api/83-initialize-share-group-state.js";
+import { readShareGroupState } from "./api/84-read-share-group-state.js";
+import { writeShareGroupState } from "./api/85-write-share-group-state.js";
+import { deleteShareGroupState } from "./api/86-delete-share-group-state.js";
+import { readShareGroupStateSummary } from "./api/87-read-share-group-state-summary.js";
+import { describeShareGroupOffsets } from "./api/90-describe-share-group-offsets.js";
+import { alterShareGroupOffsets } from "./api/91-alter-share-group-offsets.js";
+import { deleteShareGroupOffsets } from "./api/92-delete-share-group-offsets.js";
 import { exportCredentials, importCredentials } from "./backup/credentials.js";
 import { holdCommits } from "./backup/hold-commits.js";
 import { appendCopied } from "./copy/append-copied.js";
 import { replaceLogDir } from "./disks/replace-log-dir.js";
 import { giveUpPartition } from "./give-up/give-up-partition.js";
+import { describeHeld } from "./share/describe-held.js";
 import { traceSlow } from "./trace/trace-slow.js";
 
 const BY_NAME: { readonly [api in Exclude<ApiName, ComingApiName>]: Handler } = {
@@ -119,10 +134,24 @@ const BY_NAME: { readonly [api in Exclude<ApiName, ComingApiName>]: Handler } = 
   ListTransactions: listTransactions,
   ConsumerGroupHeartbeat: consumerGroupHeartbeat,
   ConsumerGroupDescribe: consumerGroupDescribe,
+  GetTelemetrySubscriptions: getTelemetrySubscriptions,
+  PushTelemetry: pushTelemetry,
   ListConfigResources: listConfigResources,
   DescribeTopicPartitions: describeTopicPartitions,
+  ShareGroupHeartbeat: shareGroupHeartbeat,
+  ShareGroupDescribe: shareGroupDescribe,
+  ShareFetch: shareFetch,
+  ShareAcknowledge: shareAcknowledge,
   AddRaftVoter: addRaftVoter,
   RemoveRaftVoter: removeRaftVoter,
+  InitializeShareGroupState: initializeShareGroupState,
+  ReadShareGroupState: readShareGroupState,
+  WriteShareGroupState: writeShareGroupState,
+  DeleteShareGroupState: deleteShareGroupState,
+  ReadShareGroupStateSummary: readShareGroupStateSummary,
+  DescribeShareGroupOffsets: describeShareGroupOffsets,
+  AlterShareGroupOffsets: alterShareGroupOffsets,
+  DeleteShareGroupOffsets: deleteShareGroupOffsets,
 };
 
 /** APIs of our own, which are not advertised: see protocol/apis.ts. */
@@ -134,6 +163,7 @@ const OWN: { readonly [api in OwnApiName]: Handler } = {
   HoldCommits: holdCommits,
   ExportCredentials: exportCredentials,
   ImportCredentials: importCredentials,
+  DescribeHeld: describeHeld,
 };
 
 export const HANDLERS: ReadonlyMap<number, Handler> = new Map(

@@ -50,10 +50,14 @@ export class HostMeter implements Meter {
     metric.reads.set(labelText({ ...this.always, ...labels }), read);
   }
 
+  forget(name: string): void {
+    this.#metrics.delete(name);
+  }
+
   async scrape(): Promise<readonly MetricSnapshot[]> {
     const scrape = new HostScrape();
     const snapshots: MetricSnapshot[] = [];
-    for (const { name, help, type, reads } of this.#metrics.values()) {
+    for (const { name, help, type, reads } of [...this.#metrics.values()]) {
       const found: Samples[] = [];
       for (const [labels, read] of reads) found.push(await samplesOf(labels, read, scrape));
       const [first, ...more] = found;

@@ -25,7 +25,7 @@ export interface ShareGroupSettings {
   readonly mayRenew: boolean;
   /** Null: the group has no dead letters. */
   readonly deadLetterTopic: string | null;
-  /** Whether a dead letter has the key, value and headers of its record. */
+  /** Whether a dead letter has the key and value of its record. */
   readonly deadLetterCopiesRecord: boolean;
 }
 

@@ -6,7 +6,7 @@ import type { NodeId } from "../base/ids.js";
 import type { MetadataImage } from "./image.js";
 import { normalised, type ValueRule } from "./setting-value.js";
 
-export type SettingSource = "topic" | "group" | "broker" | "cluster" | "static" | "default";
+export type SettingSource = "topic" | "group" | "client-metrics" | "broker" | "cluster" | "static" | "default";
 
 export interface SettingValue {
   /** Of the setting that gave it: a topic's own, or a broker's that stands for it. */

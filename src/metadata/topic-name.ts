@@ -3,7 +3,29 @@
 /** Belongs to the quorum of a Kafka: its tools and its disks take the name for that. */
 export const CLUSTER_METADATA_TOPIC = "__cluster_metadata";
 
-const INTERNAL: ReadonlySet<string> = new Set(["__consumer_offsets", "__transaction_state", "__share_group_state"]);
+type Settings = ReadonlyMap<string, string>;
+
+const COMPACTED: Settings = new Map([["cleanup.policy", "compact"]]);
+/** All updates of a share partition have one key, so compaction would lose some. The coordinator itself deletes what it no longer needs. */
+const KEPT_WHOLE: Settings = new Map([
+  ["cleanup.policy", "delete"],
+  ["retention.bytes", "-1"],
+  ["retention.ms", "-1"],
+]);
+
+export const SHARE_STATE_TOPIC = "__share_group_state";
+
+const INTERNAL: ReadonlyMap<string, Settings> = new Map([
+  ["__consumer_offsets", COMPACTED],
+  ["__transaction_state", COMPACTED],
+  [SHARE_STATE_TOPIC, KEPT_WHOLE],
+]);
+const NO_SETTINGS: Settings = new Map();
+
+/** What keeps the brokers' defaults from deleting the state of coordinators; empty for other topics. */
+export function internalTopicSettings(name: string): Settings {
+  return INTERNAL.get(name) ?? NO_SETTINGS;
+}
 
 /** Belongs to coordinators: they keep their state in it, and make it with the settings that this needs. */
 export function isInternalTopic(name: string): boolean {

@@ -9,7 +9,7 @@ import {
   type Synonym,
 } from "./setting-layers.js";
 import { listOf, normalised } from "./setting-value.js";
-import { isInternalTopic } from "./topic-name.js";
+import { internalTopicSettings } from "./topic-name.js";
 
 export interface TopicSetting extends LayeredSetting {
   readonly type: "int" | "long" | "double" | "boolean" | "string" | "list";
@@ -69,9 +69,6 @@ export function topicSetting(name: string): TopicSetting | null {
   return BY_NAME.get(name) ?? null;
 }
 
-/** Of a coordinators' topic that says nothing: some builds let a reader's question make it, and committed offsets would go with old records. */
-const COMPACTED: SettingValue = { name: "cleanup.policy", value: "compact", source: "default" };
-
 /** Every value that is set for the setting, the one in force first; empty where not even a default exists. */
 export function topicSettingValues(
   image: MetadataImage,
@@ -80,7 +77,9 @@ export function topicSettingValues(
   defaults: BrokerDefaults,
 ): readonly SettingValue[] {
   const own = image.config("topic", topic).get(setting.name);
-  if (own === undefined && setting.name === "cleanup.policy" && isInternalTopic(topic)) return [COMPACTED];
+  // Some builds let a reader's question create a coordinators' topic without settings, and committed offsets would go with old records.
+  const needed = internalTopicSettings(topic).get(setting.name);
+  if (own === undefined && needed !== undefined) return [{ name: setting.name, value: needed, source: "default" }];
   const inherited = layeredValues(setting, setting.synonyms, brokerLayers(image, defaults));
   return own === undefined
     ? inherited
@@ -128,10 +127,11 @@ export function effectiveTopicSettings(
 ): EffectiveTopicSettings {
   const layers = brokerLayers(image, defaults); // looked up once: thousands of topics may be asked for in a row
   const own = image.config("topic", topic);
+  const needed = internalTopicSettings(topic);
   const values = new Map<string, string>();
   for (const setting of TOPIC_SETTINGS) {
     const value =
-      own.has(setting.name) || setting.name === "cleanup.policy"
+      own.has(setting.name) || needed.has(setting.name)
         ? topicSettingText(image, topic, setting.name, defaults)
         : layeredValues(setting, setting.synonyms, layers)[0]?.value;
     if (value !== null && value !== undefined) values.set(setting.name, value);

@@ -119,6 +119,7 @@ import {
   ImportCredentialsRequest,
   ImportCredentialsResponse,
 } from "./internal/backup.js";
+import { DescribeHeldRequest, DescribeHeldResponse } from "./internal/describe-held.js";
 import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "./internal/replace-log-dir.js";
 import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "./internal/give-up-partition.js";
 import { TraceSlowRequest, TraceSlowResponse } from "./internal/trace-slow.js";
@@ -205,24 +206,7 @@ export const DECLARED = [
 export type ApiName = (typeof DECLARED)[number]["name"];
 
 /** Declared, and without a handler so far. */
-const COMING = [
-  "GetTelemetrySubscriptions",
-  "PushTelemetry",
-  "ShareGroupHeartbeat",
-  "ShareGroupDescribe",
-  "ShareFetch",
-  "ShareAcknowledge",
-  "InitializeShareGroupState",
-  "ReadShareGroupState",
-  "WriteShareGroupState",
-  "DeleteShareGroupState",
-  "ReadShareGroupStateSummary",
-  "StreamsGroupHeartbeat",
-  "StreamsGroupDescribe",
-  "DescribeShareGroupOffsets",
-  "AlterShareGroupOffsets",
-  "DeleteShareGroupOffsets",
-] as const;
+const COMING = ["StreamsGroupHeartbeat", "StreamsGroupDescribe"] as const;
 export type ComingApiName = (typeof COMING)[number];
 export const APIS = DECLARED.filter(({ name }) => !(COMING as readonly string[]).includes(name));
 
@@ -235,6 +219,7 @@ const OWN_APIS = [
   api("HoldCommits", HoldCommitsRequest, HoldCommitsResponse),
   api("ExportCredentials", ExportCredentialsRequest, ExportCredentialsResponse),
   api("ImportCredentials", ImportCredentialsRequest, ImportCredentialsResponse),
+  api("DescribeHeld", DescribeHeldRequest, DescribeHeldResponse),
 ] as const;
 export type OwnApiName = (typeof OWN_APIS)[number]["name"];
 

@@ -9,6 +9,8 @@ export interface Meter {
    * @param type    left out, a name that ends in `_total` is a counter's and any other a gauge's
    */
   observe(name: string, help: string, read: Read, labels?: Labels, type?: MetricType): void;
+  /** Removes a metric. Left out where nothing is scraped. */
+  forget?(name: string): void;
 }
 
 export type Labels = { readonly [name: string]: string | number };

@@ -30,6 +30,7 @@ const NO_RIGHT: readonly Need[] = [];
 
 const GROUP_READ = [{ right: "read group", named: ["groupId"] }] as const;
 const CLUSTER_ALTER = [{ right: "alter cluster" }] as const;
+const CLUSTER_ACTION = [{ right: "cluster-action cluster" }] as const;
 const CLUSTER_DESCRIBE = [{ right: "describe cluster" }] as const;
 
 /** The resources of the config APIs, by Kafka's codes. Settings of brokers and client metrics need rights on the cluster. */
@@ -44,8 +45,8 @@ function ofSettings(operation: "describe-configs" | "alter-configs"): readonly N
 }
 
 /**
- * Other brokers of this cluster need no rights, but a session token. With it they may send a replica's Fetch, WriteTxnMarkers, AddPartitionsToTxn from version 4 on, and
- * list and describe all transactions.
+ * Other brokers of this cluster need no rights, but a session token. With it they may send a replica's Fetch, WriteTxnMarkers, AddPartitionsToTxn from version 4 on, the
+ * five APIs of share state, and list and describe all transactions.
  */
 export const ACCESS: { readonly [api in ApiName]: readonly Need[] } = {
   Produce: [
@@ -73,6 +74,11 @@ export const ACCESS: { readonly [api in ApiName]: readonly Need[] } = {
   FindCoordinator: [
     { right: "describe group", named: ["key", "coordinatorKeys"], where: { keyType: 0 } },
     { right: "describe transactional-id", named: ["key", "coordinatorKeys"], where: { keyType: 1 }, versions: [1, 6] },
+    {
+      right: "cluster-action cluster",
+      where: { keyType: 2, coordinatorKeys: "g:AAAAAAAAAAAAAAAAAAAAAg:0" },
+      versions: [6, 6],
+    },
   ],
   JoinGroup: GROUP_READ,
   Heartbeat: GROUP_READ,
@@ -142,11 +148,39 @@ export const ACCESS: { readonly [api in ApiName]: readonly Need[] } = {
     { right: "describe group", named: ["groupIds"] },
     { right: "describe topic", found: "topics that its members read" },
   ],
+  GetTelemetrySubscriptions: NO_RIGHT,
+  PushTelemetry: NO_RIGHT,
   ListConfigResources: [{ right: "describe-configs cluster" }],
   DescribeTopicPartitions: [
     { right: "describe topic", named: ["topics.name"] },
     { right: "describe topic", where: { topics: [] }, hides: true },
   ],
+  ShareGroupHeartbeat: [...GROUP_READ, { right: "describe topic", named: ["subscribedTopicNames"] }],
+  ShareGroupDescribe: [
+    { right: "describe group", named: ["groupIds"] },
+    { right: "describe topic", found: "topics that its members read" },
+  ],
+  ShareFetch: [...GROUP_READ, { right: "read topic", named: ["topics.topicId"] }],
+  ShareAcknowledge: [...GROUP_READ, { right: "read topic", named: ["topics.topicId"] }],
   AddRaftVoter: CLUSTER_ALTER,
   RemoveRaftVoter: CLUSTER_ALTER,
+  InitializeShareGroupState: CLUSTER_ACTION,
+  ReadShareGroupState: CLUSTER_ACTION,
+  WriteShareGroupState: CLUSTER_ACTION,
+  DeleteShareGroupState: CLUSTER_ACTION,
+  ReadShareGroupStateSummary: CLUSTER_ACTION,
+  StreamsGroupHeartbeat: [...GROUP_READ, { right: "describe topic", found: "topics of its topology" }],
+  StreamsGroupDescribe: [
+    { right: "describe group", named: ["groupIds"] },
+    { right: "describe topic", found: "topics of its topology" },
+  ],
+  DescribeShareGroupOffsets: [
+    { right: "describe group", named: ["groups.groupId"] },
+    { right: "describe topic", named: ["groups.topics.topicName"] },
+  ],
+  AlterShareGroupOffsets: [...GROUP_READ, { right: "read topic", named: ["topics.topicName"] }],
+  DeleteShareGroupOffsets: [
+    { right: "delete group", named: ["groupId"] },
+    { right: "read topic", named: ["topics.topicName"] },
+  ],
 };

@@ -14,6 +14,11 @@ test("groups and transactions of the newer protocols are off until the cluster h
   expect(levels(2)).toEqual({ ...levels(1), "group.version": 1, "transaction.version": 2 });
 });
 
+test("share groups, with dead letters, and streams groups are on from level 4", () => {
+  expect(levels(3)).toEqual(levels(2));
+  expect(levels(4)).toEqual({ ...levels(2), "share.version": 2, "streams.version": 1 });
+});
+
 test("clients that cannot read a minimum of 0 are not shown it", () => {
   const ranges = (version: number) =>
     supportedFeatures(version).map((one) => [one.name, one.minVersion, one.maxVersion]);

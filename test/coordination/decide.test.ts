@@ -520,7 +520,8 @@ describe("topics", () => {
       policy("__consumer_offsets"),
       policy("__share_group_state", [{ name: "segment.bytes", value: "1048576" }]),
       policy("__mine"),
-    ]).toEqual(["compact", "compact", undefined]);
+    ]).toEqual(["compact", "delete", undefined]);
+    expect(model.image.config("topic", "__share_group_state").get("retention.ms")).toBe("-1");
     expect(policy("__transaction_state", [{ name: "cleanup.policy", value: "delete" }])).toBe("delete");
   });
 

@@ -1,8 +1,12 @@
 /** Settings of groups (KIP-848) are judged as Apache Kafka 4.3.1 judged the same values, with its defaults for the broker's bounds. */
 import { expect, test } from "vitest";
 import { decideConfigs } from "../../src/coordination/decide/configs.js";
+import { decideCreateTopics } from "../../src/coordination/decide/topics.js";
 import { brokerSetting } from "../../src/metadata/broker-settings.js";
+import { shareGroupSettings, streamsGroupSettings } from "../../src/metadata/effective-group-settings.js";
 import { GROUP_SETTINGS, groupSettingValues } from "../../src/metadata/group-settings.js";
+import type { ConfigType } from "../../src/metadata/image.js";
+import { effectiveTopicSettings } from "../../src/metadata/topic-settings.js";
 import { Model } from "./model.js";
 
 type Operation = { readonly name: string; readonly op: "set" | "delete" | "append"; readonly value: string | null };
@@ -13,8 +17,11 @@ const BROKER = Object.fromEntries(
     .map((name) => [name, brokerSetting(name)?.default ?? ""]),
 );
 
-function alter(model: Model, group: string, ...operations: readonly Operation[]) {
-  const resources = [{ type: "group", name: group, operations }] as const;
+const alter = (model: Model, group: string, ...operations: readonly Operation[]) =>
+  alterAny(model, "group", group, operations);
+
+function alterAny(model: Model, type: ConfigType, name: string, operations: readonly Operation[]) {
+  const resources = [{ type, name, operations }] as const;
   const command = { kind: "incremental-alter-configs", validateOnly: false, resources } as const;
   return model.do(decideConfigs(model.image, command, model.context)).results[0]?.error;
 }
@@ -33,6 +40,8 @@ const TAKEN: readonly [name: string, values: readonly string[], refused: readonl
   ["share.renew.acknowledge.enable", ["false"], ["no"]],
   ["streams.num.standby.replicas", ["1"], ["3"]],
   ["streams.initial.rebalance.delay.ms", ["100000000"], ["-1"]],
+  ["errors.deadletterqueue.topic.name", ["", "dlq.mails"], ["__consumer_offsets", "a b"]],
+  ["errors.deadletterqueue.copy.record.enable", ["true"], ["yes"]],
   ["session.timeout.ms", [], ["50000"]],
 ];
 
@@ -81,4 +90,69 @@ test("what a group has not set is the broker's", () => {
   alter(model, "g", set("consumer.session.timeout.ms", "50000"));
   expect(values("consumer.session.timeout.ms")).toEqual(["group 50000", "static 46000", "default 45000"]);
   expect(values("share.auto.offset.reset")).toEqual(["default latest"]);
+});
+
+test("share groups and streams groups read their own values, within the bounds that the broker has now", () => {
+  const model = new Model(BROKER);
+  const given = new Map([["group.share.delivery.count.limit", 3]]);
+  const broker = { number: (name: string) => given.get(name) ?? Number(brokerSetting(name)?.default) };
+  const share = () => shareGroupSettings(model.image, "g", broker);
+  expect(share()).toMatchObject({
+    offsetReset: { kind: "latest" },
+    deliveryCountLimit: 3,
+    mayRenew: true,
+    deadLetterTopic: null,
+  });
+  alter(
+    model,
+    "g",
+    set("share.auto.offset.reset", " by_duration:P1DT2H3M4.5S"),
+    set("share.record.lock.duration.ms", "60000"),
+    set("share.renew.acknowledge.enable", "FALSE"),
+    set("errors.deadletterqueue.topic.name", "dlq.g "),
+    set("streams.num.standby.replicas", "2"),
+  );
+  given.set("group.share.max.record.lock.duration.ms", 40_000);
+  expect(share()).toMatchObject({
+    offsetReset: { kind: "by-duration", durationMs: 93_784_500 },
+    recordLockDurationMs: 40_000,
+    mayRenew: false,
+    deadLetterTopic: "dlq.g",
+  });
+  expect(streamsGroupSettings(model.image, "g", broker)).toMatchObject({
+    standbyReplicas: 2,
+    sessionTimeoutMs: 45_000,
+  });
+});
+
+test("subscriptions to client metrics are refused with Kafka's errors", () => {
+  const model = new Model();
+  const errorOf = (name: string, ...operations: readonly Operation[]) =>
+    alterAny(model, "client-metrics", name, operations);
+  expect(["100", "3600000", "99", "3600001", "soon"].map((value) => errorOf("s", set("interval.ms", value)))).toEqual([
+    "NONE",
+    "NONE",
+    "INVALID_REQUEST",
+    "INVALID_REQUEST",
+    "INVALID_CONFIG",
+  ]);
+  expect([errorOf("", set("metrics", "*")), errorOf("s", set("metric", "*"))]).toEqual([
+    "INVALID_REQUEST",
+    "INVALID_REQUEST",
+  ]);
+  for (const value of ["a.", "b."]) errorOf("s", { name: "metrics", op: "append", value });
+  expect(model.image.config("client-metrics", "s").get("metrics")).toBe("a.,b.");
+});
+
+test("the state of share groups can be given neither to compaction nor to retention", () => {
+  const model = new Model();
+  model.up(1);
+  const name = "__share_group_state";
+  const topics = [{ name, partitions: 1, replicationFactor: 1, assignments: [], configs: [] }];
+  model.do(decideCreateTopics(model.image, { kind: "create-topics", topics, validateOnly: false }, model.context));
+  const errorOf = (operation: Operation) => alterAny(model, "topic", name, [operation]);
+  for (const one of [set("cleanup.policy", "compact"), set("retention.ms", "1000"), set("retention.bytes", "1000")])
+    expect(errorOf(one), one.name).toBe("INVALID_CONFIG");
+  expect(errorOf({ name: "retention.ms", op: "delete", value: null })).toBe("NONE");
+  expect(effectiveTopicSettings(model.image, name, model.context.defaults).number("retention.ms")).toBe(-1);
 });

@@ -1,6 +1,6 @@
 /** Our declarations say what Kafka's say: fields, order, types, versions, nulls, defaults, tags, and what may be dropped. */
 import { describe, expect, test } from "vitest";
-import { ADVERTISED, APIS } from "../../src/protocol/apis.js";
+import { ADVERTISED, APIS, DECLARED } from "../../src/protocol/apis.js";
 import { OWN_TAGS, type AnyField, type Fields } from "../../src/protocol/field.js";
 import {
   ConsumerProtocolAssignment,
@@ -11,6 +11,9 @@ import * as control from "../../src/protocol/internal/control-records.js";
 import { GroupMetadataKey, GroupMetadataValue } from "../../src/protocol/internal/group-metadata.js";
 import { OffsetCommitKey, OffsetCommitValue } from "../../src/protocol/internal/offset-commit.js";
 import { ProducerSnapshot } from "../../src/protocol/internal/producer-snapshot.js";
+import * as shareGroup from "../../src/protocol/internal/share-group.js";
+import * as shareState from "../../src/protocol/internal/share-state.js";
+import * as streamsGroup from "../../src/protocol/internal/streams-group.js";
 import { TransactionLogKey, TransactionLogValue } from "../../src/protocol/internal/transaction-log.js";
 import { NO_UUID } from "../../src/base/ids.js";
 import { goldenJson, kafkaDeclarations } from "../golden.js";
@@ -159,7 +162,7 @@ const { messages } = kafkaDeclarations<{ readonly messages: readonly KafkaMessag
 
 describe("messages", () => {
   test.each(
-    APIS.flatMap((api) => [
+    DECLARED.flatMap((api) => [
       { name: `${api.name}Request`, message: anyMessage(api.request) },
       { name: `${api.name}Response`, message: anyMessage(api.response) },
     ]),
@@ -213,6 +216,9 @@ describe("records of internal topics", () => {
     TransactionLogKey,
     TransactionLogValue,
     ...consumerGroup,
+    ...shareGroup,
+    ...shareState,
+    ...streamsGroup,
     ...control,
     ...unread,
   };

@@ -19,9 +19,15 @@ import {
   LEGACY_OFFSET_COMMIT_KEY,
   OFFSET_COMMIT_KEY,
   prefixOf,
+  SHARE_GROUP_KEYS,
+  SHARE_STATE_KEYS,
+  STREAMS_GROUP_KEYS,
   TRANSACTION_LOG_KEY,
 } from "../../src/protocol/internal/prefix.js";
 import { ProducerSnapshot } from "../../src/protocol/internal/producer-snapshot.js";
+import * as shareGroup from "../../src/protocol/internal/share-group.js";
+import * as shareState from "../../src/protocol/internal/share-state.js";
+import * as streamsGroup from "../../src/protocol/internal/streams-group.js";
 import { TransactionLogKey, TransactionLogValue } from "../../src/protocol/internal/transaction-log.js";
 import { ProtocolError } from "../../src/protocol/schema.js";
 import { goldenLines } from "../golden.js";
@@ -38,7 +44,33 @@ interface Vector {
   readonly hex: string;
 }
 
+const NEWER_TYPES: { readonly [name: string]: number } = {
+  ShareGroupMemberMetadata: SHARE_GROUP_KEYS.member,
+  ShareGroupMetadata: SHARE_GROUP_KEYS.group,
+  ShareGroupTargetAssignmentMetadata: SHARE_GROUP_KEYS.targetEpoch,
+  ShareGroupTargetAssignmentMember: SHARE_GROUP_KEYS.target,
+  ShareGroupCurrentMemberAssignment: SHARE_GROUP_KEYS.current,
+  ShareGroupStatePartitionMetadata: SHARE_GROUP_KEYS.statePartitions,
+  StreamsGroupMetadata: STREAMS_GROUP_KEYS.group,
+  StreamsGroupMemberMetadata: STREAMS_GROUP_KEYS.member,
+  StreamsGroupTargetAssignmentMetadata: STREAMS_GROUP_KEYS.targetEpoch,
+  StreamsGroupTargetAssignmentMember: STREAMS_GROUP_KEYS.target,
+  StreamsGroupCurrentMemberAssignment: STREAMS_GROUP_KEYS.current,
+  StreamsGroupTopology: STREAMS_GROUP_KEYS.topology,
+  ShareSnapshot: SHARE_STATE_KEYS.snapshot,
+  ShareUpdate: SHARE_STATE_KEYS.update,
+};
+const newer = (part: "Key" | "Value") =>
+  Object.entries({ ...shareGroup, ...shareState, ...streamsGroup })
+    .filter(([name]) => name.endsWith(part))
+    .map(([name, message]) => ({
+      name,
+      message: anyMessage(message),
+      type: NEWER_TYPES[name.replace(part, "")] ?? -1,
+    }));
+
 const KEYS: { readonly [name: string]: { readonly message: AnyMessage; readonly type: number } } = {
+  ...Object.fromEntries(newer("Key").map((one) => [one.name, one])),
   OffsetCommitKey: { message: anyMessage(OffsetCommitKey), type: OFFSET_COMMIT_KEY },
   LegacyOffsetCommitKey: { message: anyMessage(OffsetCommitKey), type: LEGACY_OFFSET_COMMIT_KEY },
   GroupMetadataKey: { message: anyMessage(GroupMetadataKey), type: GROUP_METADATA_KEY },
@@ -74,6 +106,7 @@ const KEYS: { readonly [name: string]: { readonly message: AnyMessage; readonly 
 };
 
 const VERSIONED: { readonly [name: string]: AnyMessage } = {
+  ...Object.fromEntries(newer("Value").map((one) => [one.name, one.message])),
   OffsetCommitValue: anyMessage(OffsetCommitValue),
   LegacyOffsetCommitValue: anyMessage(OffsetCommitValue),
   GroupMetadataValue: anyMessage(GroupMetadataValue),
@@ -135,6 +168,7 @@ function codecOf(name: string, version: number): Codec | null {
 describe.each([
   "consumer-offsets",
   "transaction-state",
+  "share-group-state",
   "consumer-protocol",
   "control-records",
   "version-prefixed",
@@ -165,19 +199,10 @@ describe.each([
   });
 });
 
-test("keys of the share and streams protocols are known by their type", () => {
-  const mine = new Set<number>([
-    OFFSET_COMMIT_KEY,
-    LEGACY_OFFSET_COMMIT_KEY,
-    GROUP_METADATA_KEY,
-    ...Object.values(CONSUMER_GROUP_KEYS),
-  ]);
+test("every key of __consumer_offsets is known by its type", () => {
   const keys = goldenLines<Vector>("internal/consumer-offsets.ndjson").filter((one) => one.part === "key");
   expect(keys.length).toBeGreaterThan(0);
-  for (const one of keys) {
-    expect(prefixOf(Buffer.from(one.hex, "hex"))).toBe(one.type);
-    expect(mine.has(one.type ?? -1), one.name).toBe(one.name in KEYS);
-  }
+  for (const one of keys) expect(prefixOf(Buffer.from(one.hex, "hex")), one.name).toBe(KEYS[one.name]?.type);
 });
 
 test("keys and values as Kafka's coordinators write them", () => {

@@ -6,6 +6,7 @@
  * Needs DESCRIBE_CONFIGS on each topic or group, and on the cluster for a broker's settings. Left out: documentation (v3), log levels.
  */
 import { NO_UUID } from "../../base/ids.js";
+import { CLIENT_METRICS_SETTINGS, clientMetricsValues } from "../../metadata/client-metrics-settings.js";
 import { GROUP_SETTINGS, groupSettingValues } from "../../metadata/group-settings.js";
 import type { SettingValue } from "../../metadata/setting-layers.js";
 import { TOPIC_SETTINGS, topicSettingValues } from "../../metadata/topic-settings.js";
@@ -85,8 +86,13 @@ function describe(
         ),
       };
     }
-    case "client-metrics":
-      return { configs: [] };
+    case "client-metrics": {
+      if (name === "") return refuse("INVALID_REQUEST", "Client metrics subscription name must not be empty");
+      const shown = CLIENT_METRICS_SETTINGS.filter((setting) => isWanted(setting.name));
+      return {
+        configs: shown.map((setting) => toConfig(setting, clientMetricsValues(image, name, setting), synonyms)),
+      };
+    }
   }
 }
 

@@ -8,10 +8,12 @@ import { alterEach, resultAt, splitDuplicates, type Outcome, type Verdict } from
 import type { RequestContext } from "../request-context.js";
 import { configTypeOf } from "../resources.js";
 import type { BrokerServices } from "../services.js";
+import { wrongMatch } from "../telemetry/subscriptions.js";
 
 interface Resource {
   readonly resourceType: number;
   readonly resourceName: string;
+  readonly configs: readonly { readonly name: string; readonly value: string | null }[];
 }
 
 const DEADLINE_MS = 30_000;
@@ -44,7 +46,7 @@ export async function alterResources<R extends Resource, Change>(
 }
 
 /** The type of a valid resource, or why it is refused. */
-function typeOf(context: RequestContext, { resourceType, resourceName }: Resource): ConfigType | Outcome {
+function typeOf(context: RequestContext, { resourceType, resourceName, configs }: Resource): ConfigType | Outcome {
   const type = configTypeOf(resourceType);
   if (type === null)
     return { error: "INVALID_REQUEST", message: `resource type ${resourceType} cannot be altered here` };
@@ -52,6 +54,10 @@ function typeOf(context: RequestContext, { resourceType, resourceName }: Resourc
   if (denial !== null) return denial;
   if (type === "topic" && resourceName === "")
     return { error: "INVALID_REQUEST", message: "Default topic resources are not allowed." };
+  if (type === "client-metrics") {
+    const wrong = wrongMatch(configs.flatMap(({ name, value }) => (name === "match" ? (value ?? []) : [])).join(","));
+    return wrong === null ? type : { error: "INVALID_CONFIG", message: wrong };
+  }
   const fault = type === "topic" ? topicNameFault(resourceName) : null;
   return fault === null ? type : { error: "INVALID_TOPIC_EXCEPTION", message: fault };
 }

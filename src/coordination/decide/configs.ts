@@ -1,6 +1,7 @@
-/** Dynamic settings of topics, groups and brokers: checked by name, type and range; each resource on its own. KIP-226, KIP-339. */
+/** Dynamic settings of topics, groups, brokers and subscriptions to client metrics: checked by name, type and range; each resource on its own. KIP-226, KIP-339. */
 import type { AdminReply, AdminResult, CommandOf, ConfigAlteration, ConfigReplacement } from "../admin.js";
 import { brokerSetting } from "../../metadata/broker-settings.js";
+import { clientMetricsSetting } from "../../metadata/client-metrics-settings.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import { CORDONED } from "../../metadata/cordon.js";
 import {
@@ -14,6 +15,7 @@ import type { MetadataRecord } from "../../metadata/records.js";
 import { replay } from "../../metadata/replay.js";
 import { UNDER_PRESSURE_DEFAULT } from "../../metadata/setting-layers.js";
 import { invalidReason, listOf, readValue, type ValueRule } from "../../metadata/setting-value.js";
+import { internalTopicSettings, SHARE_STATE_TOPIC } from "../../metadata/topic-name.js";
 import { topicSetting, topicSettingText } from "../../metadata/topic-settings.js";
 import type { ErrorName } from "../../protocol/errors.js";
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
@@ -136,7 +138,9 @@ function conflictIn(
       return groupSettingsConflict(
         (setting) => groupSettingValues(image, name, setting, context.defaults)[0]?.value ?? null,
       );
-    default:
+    case "client-metrics":
+      return null;
+    case "broker":
       return brokerConflict(changes, image, name, context);
   }
 }
@@ -171,7 +175,7 @@ function checkResource(image: ClusterImage, type: ConfigType, name: string): Ver
     return { ok: false, error: "UNKNOWN_TOPIC_OR_PARTITION", message: `there is no topic ${name}` };
   if (type === "broker" && name !== "" && !/^\d+$/.test(name)) return refuse(`${name} is no broker id`);
   if (type === "group" && name === "") return refuse("Default group resources are not allowed.");
-  if (type === "client-metrics") return refuse("settings of this kind of resource are not built yet");
+  if (type === "client-metrics" && name === "") return refuse("Subscription name can't be empty");
   return null;
 }
 
@@ -235,7 +239,7 @@ const SETTINGS: { readonly [type in ConfigType]: (name: string) => ValueRule | n
   topic: topicSetting,
   group: groupSetting,
   broker: brokerSetting,
-  "client-metrics": brokerSetting,
+  "client-metrics": clientMetricsSetting,
 };
 
 /**
@@ -257,9 +261,10 @@ function wrongChange(
   context: DecideContext,
 ): Verdict | null {
   const said = (wrong: string | null): Verdict | null => (wrong === null ? null : invalid(name, wrong));
-  if (type === "topic") return said(value === null ? null : wrongTopicSetting(name, value));
+  if (type === "topic") return said(value === null ? null : wrongTopicSetting(name, value, resource));
   if (value === null) return null;
   if (type === "group") return said(wrongGroupSetting(name, value, (one) => context.setting(one)));
+  if (type === "client-metrics") return wrongSubscription(name, value);
   const setting = brokerSetting(name);
   if (AT_THE_START.test(name) && (setting === null || setting.update === "read-only"))
     return said(
@@ -279,10 +284,22 @@ function wrongChange(
   return said(invalidReason(setting, value));
 }
 
-export function wrongTopicSetting(name: string, value: string): string | null {
+/** With Kafka's errors, which differ between a value of the wrong type and one out of range. */
+function wrongSubscription(name: string, value: string): Verdict | null {
+  const setting = clientMetricsSetting(name);
+  if (setting === null) return refuse(`Unknown client metrics configuration: ${name}`);
+  const wrong = invalidReason(setting, value);
+  if (wrong === null) return null;
+  return readValue({ type: setting.type }, value).ok ? refuse(`${name}: ${wrong}`) : invalid(name, wrong);
+}
+
+export function wrongTopicSetting(name: string, value: string, topic: string): string | null {
   const setting = topicSetting(name);
   if (setting === null) return "no such topic setting";
   const reading = readValue(setting, value);
   if (!reading.ok) return reading.wrong;
+  const needed = topic === SHARE_STATE_TOPIC ? internalTopicSettings(topic).get(name) : undefined;
+  if (needed !== undefined && reading.text !== needed)
+    return `must be ${needed} for ${topic}, or share groups would lose their progress`;
   return name === "remote.storage.enable" && reading.text === "true" ? "tiered storage is not built" : null;
 }

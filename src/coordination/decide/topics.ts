@@ -8,7 +8,13 @@ import { REPLICAS_MAX, type PartitionState } from "../../metadata/partition-colu
 import { replay } from "../../metadata/replay.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import { tooFewBrokers } from "../../metadata/too-few-brokers.js";
-import { CLUSTER_METADATA_TOPIC, foldedTopicName, isInternalTopic, topicNameFault } from "../../metadata/topic-name.js";
+import {
+  CLUSTER_METADATA_TOPIC,
+  foldedTopicName,
+  internalTopicSettings,
+  isInternalTopic,
+  topicNameFault,
+} from "../../metadata/topic-name.js";
 import { brokerLayers, layeredValues } from "../../metadata/setting-layers.js";
 import { TOPIC_SETTINGS, topicSettingText } from "../../metadata/topic-settings.js";
 import { checkAssignment, Refused } from "./assignment.js";
@@ -81,12 +87,11 @@ function createOne(
   context: DecideContext,
 ): { readonly records: readonly MetadataRecord[]; readonly topicId: Uuid; readonly rows: readonly PartitionState[] } {
   // Retention must not delete the state of coordinators, also where a client creates their topic.
-  const compacted =
-    isInternalTopic(topic.name) && !topic.configs.some(({ name }) => name === "cleanup.policy")
-      ? [{ name: "cleanup.policy", value: "compact" }]
-      : [];
-  const changes = [...compacted, ...topic.configs].map(({ name, value }) => {
-    const wrong = value === null ? "a value is missing" : wrongTopicSetting(name, value);
+  const needed = Array.from(internalTopicSettings(topic.name), ([name, value]) => ({ name, value })).filter(
+    (one) => !topic.configs.some(({ name }) => name === one.name),
+  );
+  const changes = [...needed, ...topic.configs].map(({ name, value }) => {
+    const wrong = value === null ? "a value is missing" : wrongTopicSetting(name, value, topic.name);
     if (wrong !== null) throw new Refused("INVALID_CONFIG", `${name}: ${wrong}`);
     return { name, value };
   });

@@ -38,6 +38,13 @@ export const LEFT_OUT: { readonly [rule: string]: string } = {
   "books-balance": "It needs the accounts of the simulator's bank.",
   "copied-once": "Only the application knows which record is a copy of which.",
   unseen: "A test may end before its consumers have reached the end.",
+  "follower-in-range": "The brokers of a test have no racks.",
+  ...Object.fromEntries(
+    ["records", "acknowledged", "delivery-count", "lost", "dead-letters"].map((rule) => [
+      `share-${rule}`,
+      "The requests of share groups are not translated.",
+    ]),
+  ),
 };
 
 /** The lines of `kontiki simulate --history`, as objects. */

@@ -3,7 +3,7 @@ import { unsupportedApiVersions } from "../../broker/api/18-api-versions.js";
 import { errorResponse } from "../../broker/error-answers.js";
 import { errorCode, type ErrorName } from "../../protocol/errors.js";
 import { ApiVersionsResponse } from "../../protocol/messages/18-api-versions.js";
-import { levelsOf } from "./layouts.js";
+import { hasShareSession, levelsOf } from "./layouts.js";
 import { type Request, withoutLength } from "./request.js";
 import { withError, without } from "./targets.js";
 import type { ErrorStrike, Ruled } from "./verdict.js";
@@ -25,6 +25,8 @@ export function requestDespite(errors: Errors, request: Request, frame: Buffer):
     levelsOf(api, version),
     unhandled.flatMap(({ targets }) => targets),
   );
+  // The broker's share session counts requests, so it gets each one, also without partitions.
+  if (hasShareSession(api)) return request.withBody({ ...(rest ?? { ...body, topics: [] }), maxWaitMs: 0 });
   return rest === null ? null : request.withBody(rest);
 }
 
@@ -38,7 +40,12 @@ export function responseWith(errors: Errors, request: Request, response: Buffer 
   for (const { error, depth, targets } of partial) {
     const levels = levelsOf(request.api, request.version).slice(0, depth);
     const code = errorCode(error);
-    const fields = { errorCode: code, partitionErrorCode: code, errorMessage: messageOf(error) };
+    const fields = {
+      errorCode: code,
+      partitionErrorCode: code,
+      acknowledgeErrorCode: code,
+      errorMessage: messageOf(error),
+    };
     for (const target of targets) body = withError(body, levels, target, fields);
   }
   return request.respond(body);

@@ -35,6 +35,8 @@ const topics = level("topic");
 const partitions = level("partition");
 
 const TOPICS = topics(["topics", "name"], ["topics", "name"]);
+/** These have no field for a name: the id is read in its place. */
+const BY_ID = topics(["topics", "name"], ["responses", "name"]);
 const INDEXED = ["partitions", "partitionIndex"] as const;
 const PARTITIONS = partitions(INDEXED, INDEXED);
 const LEADERS = partitions(null, INDEXED, { failed: { leaderId: -1 }, keepsFields: true });
@@ -71,6 +73,11 @@ const LAYOUTS: { readonly [api in ApiName]?: (version: number) => readonly Level
   DescribeProducers: () => [TOPICS, partitions(["partitionIndexes"], INDEXED)],
   ConsumerGroupDescribe: () => [groups(["groupIds"], ["groups", "groupId"])],
   DescribeTopicPartitions: () => [TOPICS, LEADERS],
+  ShareGroupDescribe: () => [groups(["groupIds"], ["groups", "groupId"])],
+  ShareFetch: () => [BY_ID, PARTITIONS],
+  ShareAcknowledge: () => [BY_ID, PARTITIONS],
+  StreamsGroupDescribe: () => [groups(["groupIds"], ["groups", "groupId"])],
+  DescribeShareGroupOffsets: () => [groups(["groups", "groupId"], ["groups", "groupId"])],
 };
 
 /** From the outside in. */
@@ -90,7 +97,12 @@ export function isKnownByResponse(api: ApiName): boolean {
   return api === "Metadata" || api === "OffsetFetch" || api === "DescribeTopicPartitions";
 }
 
+export function hasShareSession(api: ApiName): boolean {
+  return api === "ShareFetch" || api === "ShareAcknowledge";
+}
+
 const OF_FETCH_SESSIONS = /FETCH_SESSION/;
+const OF_SHARE_SESSIONS = /SHARE_SESSION|GROUP_AUTHORIZATION|UNSUPPORTED_VERSION/;
 const OF_OFFSETS = /TOPIC|UNSTABLE_OFFSET_COMMIT/;
 
 /**
@@ -101,6 +113,7 @@ const OF_OFFSETS = /TOPIC|UNSTABLE_OFFSET_COMMIT/;
 export function errorDepth(api: ApiName, version: number, error: ErrorName, filtered: readonly Kind[]): number {
   const levels = levelsOf(api, version);
   if (api === "Fetch") return OF_FETCH_SESSIONS.test(error) ? 0 : levels.length;
+  if (hasShareSession(api)) return OF_SHARE_SESSIONS.test(error) ? 0 : levels.length;
   if (api === "Metadata" || api === "DescribeTopicPartitions") {
     if (error === "REBOOTSTRAP_REQUIRED") return 0;
     return filtered.includes("partition") || error === "LISTENER_NOT_FOUND" ? 2 : 1;

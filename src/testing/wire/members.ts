@@ -17,13 +17,8 @@ interface Member {
   heartbeat: Pick<Facts, "api" | "version">;
 }
 
-const OF_MEMBERS: ReadonlySet<string> = new Set([
-  "JoinGroup",
-  "SyncGroup",
-  "Heartbeat",
-  "OffsetCommit",
-  "ConsumerGroupHeartbeat",
-]);
+const HEARTBEATS = ["Heartbeat", "ConsumerGroupHeartbeat", "ShareGroupHeartbeat", "StreamsGroupHeartbeat"];
+const OF_MEMBERS: ReadonlySet<string> = new Set(["JoinGroup", "SyncGroup", "OffsetCommit", ...HEARTBEATS]);
 
 export class Members {
   readonly #members = new Map<string, Member>();
@@ -78,7 +73,7 @@ export class Members {
       heartbeat: { api: "Heartbeat", version: null },
     };
     if (!peer.isClosedByClient) member.peer = peer; // a late response says nothing about a client that has reconnected
-    if (api === "Heartbeat" || api === "ConsumerGroupHeartbeat") member.heartbeat = { api, version };
+    if (HEARTBEATS.includes(api)) member.heartbeat = { api, version };
     this.#members.set(key, member);
     return member;
   }

@@ -60,7 +60,7 @@ describe.each(APIS.map((api) => [api.name, api] as const))("%s", (api, { request
           if (api === "ApiVersions" && error === "UNSUPPORTED_VERSION" && version > 0) continue; // below
           const { forwarded, places } = strike(version, { error, handled }, errorCode(error));
           expect(places, `${error} in version ${version}`).not.toEqual([]);
-          const isRead = /^(Fetch|Metadata|OffsetFetch|DescribeTopicPartitions)$/.test(api);
+          const isRead = /^(Fetch|ShareFetch|ShareAcknowledge|Metadata|OffsetFetch|DescribeTopicPartitions)$/.test(api);
           if (!isRead) expect(forwarded !== null, `${error} in version ${version}`).toBe(handled);
         }
   });
@@ -79,7 +79,7 @@ describe.each(APIS.map((api) => [api.name, api] as const))("%s", (api, { request
       expect(forwarded).not.toBeNull();
       const wanted = kind === "partition" ? "other/1" : "other";
       const groups = api === "OffsetFetch" && version >= 8 ? ["orders/", "other/"] : [""];
-      expect(places, `version ${version}`).toEqual(groups.map((group) => group + wanted));
+      expect([...new Set(places)], `version ${version}`).toEqual(groups.map((group) => group + wanted));
     }
   });
 });

@@ -1,0 +1,30 @@
+/** The settings of a subscription to metrics of clients (KIP-714). A subscription exists while it has one of them. */
+import type { MetadataImage } from "./image.js";
+import type { LayeredSetting, SettingValue } from "./setting-layers.js";
+import { normalised } from "./setting-value.js";
+
+export const DEFAULT_PUSH_INTERVAL_MS = 300_000;
+
+export const CLIENT_METRICS_SETTINGS: readonly LayeredSetting[] = [
+  { name: "interval.ms", type: "int", default: String(DEFAULT_PUSH_INTERVAL_MS), min: 100, max: 3_600_000 },
+  { name: "match", type: "list", default: "" }, // the broker that takes a change checks its patterns
+  { name: "metrics", type: "list", default: "" },
+];
+
+export function clientMetricsSetting(name: string): LayeredSetting | null {
+  return CLIENT_METRICS_SETTINGS.find((setting) => setting.name === name) ?? null;
+}
+
+/** Every value that is set for the setting, the one in force first. */
+export function clientMetricsValues(
+  image: Pick<MetadataImage, "config">,
+  subscription: string,
+  setting: LayeredSetting,
+): readonly SettingValue[] {
+  const { name } = setting;
+  const own = image.config("client-metrics", subscription).get(name);
+  const standard: SettingValue = { name, value: setting.default ?? "", source: "default" };
+  return own === undefined
+    ? [standard]
+    : [{ name, value: normalised(setting, own), source: "client-metrics" }, standard];
+}
