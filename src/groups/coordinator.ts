@@ -197,18 +197,20 @@ export class GroupCoordinator {
 
   // ---- offsets
 
-  /** Resolves when the offsets are committed. `retentionMs` is null for the broker's own. */
+  /** Resolves when the offsets are committed. `retentionMs` is null for the broker's own; `notFound` is the error for a member of a group that does not exist. */
   async commitOffsets(
     groupId: string,
     member: Caller,
     offsets: readonly OffsetToCommit[],
-    { retentionMs }: { readonly retentionMs: number | null },
+    { retentionMs, notFound }: { readonly retentionMs: number | null; readonly notFound: ErrorName },
   ): Promise<readonly ErrorName[]> {
     const expireMs = retentionMs === null ? -1 : this.#world.clock.wallMs() + retentionMs;
     const { items, refusals } = this.#plan(offsets, { expireMs, inTransaction: false });
     const found = this.#runtime.find(groupId);
     const error = found.ok
-      ? await new Promise<ErrorName>((resolve) => found.context.shard.commitOffsets(groupId, member, items, resolve))
+      ? await new Promise<ErrorName>((resolve) =>
+          found.context.shard.commitOffsets(groupId, member, { items, notFound }, resolve),
+        )
       : found.error;
     return refusals.map((refusal) => refusal ?? error);
   }

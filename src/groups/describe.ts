@@ -1,7 +1,7 @@
 /** Groups for DescribeGroups, ListGroups and metrics. */
 import { NO_BYTES } from "./classic/group.js";
 import type { GroupStore } from "./group-store.js";
-import { summaryOf } from "./kinds.js";
+import { summaryOf, type AnyGroup } from "./kinds.js";
 import type { Client, MemberName } from "./member.js";
 import { eachOffset } from "./offsets.js";
 
@@ -37,6 +37,7 @@ export function describeGroup(store: GroupStore, groupId: string): GroupDescript
 /** For metrics: its newest record may not be committed yet. */
 export interface GroupSummary {
   readonly id: string;
+  readonly kind: AnyGroup["kind"];
   readonly members: number;
   readonly offsets: ReturnType<typeof eachOffset>;
 }
@@ -44,7 +45,7 @@ export interface GroupSummary {
 /** Groups may be created and deleted while this is iterated. */
 export function* summariesOf(store: GroupStore): Generator<GroupSummary> {
   for (const [id, { group, book }] of store.groups)
-    yield { id, members: group.members.size, offsets: eachOffset(book) };
+    yield { id, kind: group.kind, members: group.members.size, offsets: eachOffset(book) };
 }
 
 export interface GroupFilter {

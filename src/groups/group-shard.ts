@@ -10,7 +10,14 @@ import type { StoredRecord } from "../shards/stored-record.js";
 import { expiryOf } from "../world/expiry.js";
 import type { World } from "../world/world.js";
 import { ClassicGroups, isClassic } from "./classic/classic-groups.js";
-import { joinError, newGroup, type GroupLimits, type JoinResponse, type SyncResponse } from "./classic/group.js";
+import {
+  joinError,
+  newGroup,
+  syncError,
+  type GroupLimits,
+  type JoinResponse,
+  type SyncResponse,
+} from "./classic/group.js";
 import type { JoinRequest } from "./classic/join.js";
 import { groupError, type SyncRequest } from "./classic/sync.js";
 import { ConsumerGroups, isConsumer } from "./consumer/consumer-groups.js";
@@ -85,7 +92,8 @@ export class GroupCoordinatorShard implements CoordinatorShard {
   sync(groupId: string, request: Omit<SyncRequest, "waiter">, reply: (answer: SyncResponse) => void): void {
     const entry = this.store.flushed(groupId);
     if (entry !== null && isConsumer(entry)) this.consumer.sync(entry, request, reply);
-    else this.classic.sync(groupId, request, reply);
+    else if (entry === null || isClassic(entry)) this.classic.sync(groupId, request, reply);
+    else reply(syncError("INCONSISTENT_GROUP_PROTOCOL"));
   }
 
   heartbeat(groupId: string, caller: Caller): ErrorName {
@@ -106,11 +114,11 @@ export class GroupCoordinatorShard implements CoordinatorShard {
   commitOffsets(
     groupId: string,
     caller: Caller,
-    items: readonly CommitItem[],
+    { items, notFound }: { readonly items: readonly CommitItem[]; readonly notFound: ErrorName },
     reply: (error: ErrorName) => void,
   ): void {
     this.#commit(groupId, items, null, {
-      notFound: caller.generation >= 0 ? "GROUP_ID_NOT_FOUND" : null, // without one it comes from a simple consumer, whatever its member id
+      notFound: caller.generation >= 0 ? notFound : null, // without one it comes from a simple consumer, whatever its member id
       check: ({ group }) =>
         group.kind === "classic"
           ? this.classic.checkCommit(groupId, caller)

@@ -133,7 +133,7 @@ step(`${OFFSETS} offsets of one group, ${PER_COMMIT} a commit`, () => {
       };
       return { topic: `orders-${at}`, partition: i, value };
     });
-    turn(() => shard.commitOffsets("offsets", caller, items, () => undefined));
+    turn(() => shard.commitOffsets("offsets", caller, { items, notFound: "GROUP_ID_NOT_FOUND" }, () => undefined));
   }
 });
 console.log(`memory: ${(heap() - start).toFixed(1)} MiB`);

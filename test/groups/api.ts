@@ -16,6 +16,11 @@ import { deleteGroups } from "../../src/broker/api/42-delete-groups.js";
 import { offsetDelete } from "../../src/broker/api/47-offset-delete.js";
 import { consumerGroupHeartbeat } from "../../src/broker/api/68-consumer-group-heartbeat.js";
 import { consumerGroupDescribe } from "../../src/broker/api/69-consumer-group-describe.js";
+import { shareGroupHeartbeat } from "../../src/broker/api/76-share-group-heartbeat.js";
+import { shareGroupDescribe } from "../../src/broker/api/77-share-group-describe.js";
+import { describeShareGroupOffsets } from "../../src/broker/api/90-describe-share-group-offsets.js";
+import { alterShareGroupOffsets } from "../../src/broker/api/91-alter-share-group-offsets.js";
+import { deleteShareGroupOffsets } from "../../src/broker/api/92-delete-share-group-offsets.js";
 import { ALLOW_ALL, type Authorizer } from "../../src/broker/authorizer.js";
 import type { Handler } from "../../src/broker/handler.js";
 import type { RequestContext } from "../../src/broker/request-context.js";
@@ -40,6 +45,26 @@ import {
   ConsumerGroupDescribeRequest,
   ConsumerGroupDescribeResponse,
 } from "../../src/protocol/messages/69-consumer-group-describe.js";
+import {
+  ShareGroupHeartbeatRequest,
+  ShareGroupHeartbeatResponse,
+} from "../../src/protocol/messages/76-share-group-heartbeat.js";
+import {
+  ShareGroupDescribeRequest,
+  ShareGroupDescribeResponse,
+} from "../../src/protocol/messages/77-share-group-describe.js";
+import {
+  DescribeShareGroupOffsetsRequest,
+  DescribeShareGroupOffsetsResponse,
+} from "../../src/protocol/messages/90-describe-share-group-offsets.js";
+import {
+  AlterShareGroupOffsetsRequest,
+  AlterShareGroupOffsetsResponse,
+} from "../../src/protocol/messages/91-alter-share-group-offsets.js";
+import {
+  DeleteShareGroupOffsetsRequest,
+  DeleteShareGroupOffsetsResponse,
+} from "../../src/protocol/messages/92-delete-share-group-offsets.js";
 import type { Message } from "../../src/protocol/schema.js";
 import { expectKnownErrors } from "../broker/error-table.js";
 import { requestContext } from "../broker/request-context.js";
@@ -78,6 +103,27 @@ export class GroupApi {
     consumerGroupDescribe,
     ConsumerGroupDescribeRequest,
     ConsumerGroupDescribeResponse,
+  );
+  readonly shareGroupHeartbeat = this.#api(
+    shareGroupHeartbeat,
+    ShareGroupHeartbeatRequest,
+    ShareGroupHeartbeatResponse,
+  );
+  readonly shareGroupDescribe = this.#api(shareGroupDescribe, ShareGroupDescribeRequest, ShareGroupDescribeResponse);
+  readonly describeShareGroupOffsets = this.#api(
+    describeShareGroupOffsets,
+    DescribeShareGroupOffsetsRequest,
+    DescribeShareGroupOffsetsResponse,
+  );
+  readonly alterShareGroupOffsets = this.#api(
+    alterShareGroupOffsets,
+    AlterShareGroupOffsetsRequest,
+    AlterShareGroupOffsetsResponse,
+  );
+  readonly deleteShareGroupOffsets = this.#api(
+    deleteShareGroupOffsets,
+    DeleteShareGroupOffsetsRequest,
+    DeleteShareGroupOffsetsResponse,
   );
 
   #api<Q, QIn, R, In>(handler: Handler, request: Message<Q, QIn>, _response: Message<R, In>) {

@@ -8,6 +8,7 @@ import { errorName, type ErrorName } from "../../src/protocol/errors.js";
 import type { LeaderLog } from "../../src/replication/replicas.js";
 import type { CoordinatorReplicas } from "../../src/shards/runtime.js";
 import { GroupApi, type Asking } from "./api.js";
+import { MemoryPersister } from "./share/memory-persister.js";
 import { Partition, SimTime } from "./world.js";
 
 type ImageListener = (image: MetadataImage, previous: MetadataImage | null, changes: ImageChanges) => void;
@@ -40,6 +41,14 @@ export const DEFAULTS: { readonly [name: string]: number } = {
   "group.consumer.max.assignment.interval.ms": 15_000,
   "group.consumer.assignment.interval.ms": 0,
   "group.consumer.regex.refresh.interval.ms": 600_000,
+  "group.share.session.timeout.ms": 45_000,
+  "group.share.min.session.timeout.ms": 45_000,
+  "group.share.max.session.timeout.ms": 60_000,
+  "group.share.heartbeat.interval.ms": 5_000,
+  "group.share.min.heartbeat.interval.ms": 5_000,
+  "group.share.max.heartbeat.interval.ms": 15_000,
+  "group.share.assignment.interval.ms": 0,
+  "group.share.max.size": 200,
   "offsets.commit.timeout.ms": 5_000,
   "offset.metadata.max.bytes": 4_096,
   "offsets.retention.minutes": 10_080,
@@ -58,6 +67,9 @@ export class GroupSim {
     { name: "t", id: TOPIC_IDS.t, partitions: 3 },
     { name: "u", id: TOPIC_IDS.u, partitions: 2 },
   ];
+  readonly persister = new MemoryPersister();
+  /** By `topic/partition`. */
+  readonly endOffsets = new Map<string, { readonly end: number }>();
   readonly admin: unknown[] = [];
   adminError: ErrorName = "NONE";
   featureLevel = 2;
@@ -73,6 +85,7 @@ export class GroupSim {
   #listener: ((partition: number, leadership: { readonly epoch: Epoch } | null) => void) | null = null;
   #images: ImageListener[] = [];
   #log: LeaderLog | null = null;
+  #seen = { topics: "", position: 0n };
 
   constructor(readonly settings: { readonly [name: string]: number } = {}) {}
 
@@ -90,6 +103,8 @@ export class GroupSim {
     this.groups = new GroupCoordinator(this.clock.world(), {
       replicas: this.#replicas(),
       coordination: this.coordination(),
+      persister: this.persister,
+      endOffsets: { find: () => Promise.resolve(this.endOffsets) },
       settings: { number: (name) => this.settings[name] ?? DEFAULTS[name] ?? NaN, text: () => null },
     });
   }
@@ -151,6 +166,13 @@ export class GroupSim {
     };
   }
 
+  /** Moves on when a test has changed the topics. */
+  #position(): bigint {
+    const topics = this.topics.map(({ id, partitions }) => `${id} ${partitions}`).join();
+    if (topics !== this.#seen.topics) this.#seen = { topics, position: this.#seen.position + 1n };
+    return this.#seen.position;
+  }
+
   #image(): MetadataImage {
     const images: TopicImage[] = this.topics.map((topic) => ({
       id: topic.id,
@@ -185,6 +207,7 @@ export class GroupSim {
       ],
     };
     return {
+      position: this.#position(),
       featureLevel: this.featureLevel,
       topics: () => images,
       topic: (name: string) => images.find((one) => one.name === name) ?? null,

@@ -21,13 +21,13 @@ export const offsetCommit = handler("OffsetCommit", async (services, request, co
   const retentionMs = context.version <= 4 && request.retentionTimeMs >= 0n ? Number(request.retentionTimeMs) : null;
   return await commitOffsets(topics, named, async (offsets) => {
     const member = { memberId, instanceId, generation };
-    const errors = await services.groups.commitOffsets(groupId, member, offsets, { retentionMs });
+    const notFound = context.version >= 9 ? "GROUP_ID_NOT_FOUND" : "ILLEGAL_GENERATION";
+    const errors = await services.groups.commitOffsets(groupId, member, offsets, { retentionMs, notFound });
     return errors.map((error) => inVersion(error, context.version));
   });
 });
 
 function inVersion(error: ErrorName, version: number): ErrorName {
-  if (version >= 9) return error;
-  if (error === "STALE_MEMBER_EPOCH") return "UNSUPPORTED_VERSION"; // members of the consumer protocol need a version with member epochs
-  return error === "GROUP_ID_NOT_FOUND" ? "ILLEGAL_GENERATION" : error;
+  // Members of the consumer protocol need a version with member epochs.
+  return version < 9 && error === "STALE_MEMBER_EPOCH" ? "UNSUPPORTED_VERSION" : error;
 }

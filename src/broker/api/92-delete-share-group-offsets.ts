@@ -25,7 +25,7 @@ export const deleteShareGroupOffsets = handler("DeleteShareGroupOffsets", async 
   const failures = deleted.each.values();
   const responses = topics.map(({ topicName, topicId, refusal }) => {
     const failure = refusal ?? failures.next().value;
-    return { topicName, topicId, ...(failure && errorFields(failure)) };
+    return failure ? { topicName, ...errorFields(failure) } : { topicName, topicId };
   });
   return { body: { responses } };
 });

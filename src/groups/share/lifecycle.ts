@@ -12,7 +12,7 @@ import { Semaphore } from "../../base/semaphore.js";
 import type { ErrorName } from "../../protocol/errors.js";
 import type { CoordinatorContext } from "../../shards/context.js";
 import type { CoordinatorRuntime } from "../../shards/runtime.js";
-import type { InitialState, Persisted, Persister, SharePartitionKey } from "../../share/persister.js";
+import type { Persisted, Persister } from "../../share/persister.js";
 import type { NamedPartitions } from "../consumer/describe.js";
 import type { GroupCoordinatorShard } from "../group-shard.js";
 import { NO_LONGER_HERE, NOT_HERE, refuse, type Refusal } from "../member.js";
@@ -109,27 +109,35 @@ export class StateLifecycle {
       if (offsets.length === 0) return { ok: true, each: [] };
       const intent = await this.#write(context, groupId, (state) => withInitializing(state, byTopic(offsets)));
       if (!intent.ok) return intent;
-      const each = await Promise.all(
-        offsets.map(({ topicId, partition, startOffset }) =>
-          this.#reset(context, { groupId, topicId, partition }, { stateEpoch: intent.stateEpoch, startOffset }),
-        ),
-      );
+      const reset = (stateEpoch: number) =>
+        Promise.all(
+          offsets.map(({ topicId, partition, startOffset }) =>
+            this.persister.initialize({ groupId, topicId, partition }, { stateEpoch, startOffset }, wanted(context)),
+          ),
+        );
+      let results = await reset(intent.stateEpoch);
+      if (results.some(isFenced)) {
+        const above = await this.#epochAbove(context, groupId, offsets);
+        if (!above.ok) return above;
+        results = await reset(above.stateEpoch);
+      }
+      const each = results.map((one) => firstFailure([one]));
       const done = byTopic(offsets.filter((_, i) => each[i] === null));
       const written = await this.#write(context, groupId, (state) => withInitialized(state, done));
       return written.ok ? { ok: true, each } : written;
     });
   }
 
-  async #reset(context: Context, key: SharePartitionKey, state: InitialState): Promise<Refusal | null> {
-    const first = await this.persister.initialize(key, state, wanted(context));
-    if (!isFenced(first)) return firstFailure([first]);
-    // Either another broker coordinates the group by now, or the offsets of the log have passed 2^31 and the epochs have begun again.
-    const stored = await this.persister.readSummary(key, wanted(context));
-    if (!stored.ok) return stored;
-    const error = await this.runtime.confirmLeadership(context);
-    if (error !== null) return refuse(error, NO_LONGER_HERE);
-    const above = { ...state, stateEpoch: stored.value.stateEpoch + 1 };
-    return firstFailure([await this.persister.initialize(key, above, wanted(context))]);
+  /** After a call was fenced. Either another broker coordinates the group by now, or the offsets of the log have passed 2^31, and the epochs have begun again. */
+  async #epochAbove(context: Context, groupId: string, offsets: readonly StartOffset[]): Promise<StateWritten> {
+    const stored = await Promise.all(
+      offsets.map(({ topicId, partition }) =>
+        this.persister.readSummary({ groupId, topicId, partition }, wanted(context)),
+      ),
+    );
+    const highest = stored.reduce((max, one) => Math.max(max, one.ok ? one.value.stateEpoch : 0), 0);
+    const written = await this.#write(context, groupId, (state) => state); // only the coordinator can commit a record
+    return written.ok ? { ok: true, stateEpoch: Math.max(highest + 1, written.stateEpoch) } : written;
   }
 
   /** Deletes the state of these topics. */
