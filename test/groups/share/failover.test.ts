@@ -87,10 +87,10 @@ test("assigned partitions keep their state through any faults, and the group rec
     expect(new Set(members.flatMap(({ has }) => has))).toEqual(new Set(all));
     check(all);
     const describe = async () => {
- const group = await describeGroup(sim);
- return { ...group, members: new Set(group.members) };
-};
-const described = await describe();
+      const group = await describeGroup(sim);
+      return { ...group, members: new Set(group.members) };
+    };
+    const described = await describe();
     await sim.failover();
     await settle(...members);
     expect(await describe()).toEqual(described);
