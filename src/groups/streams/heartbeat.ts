@@ -1,0 +1,202 @@
+/** StreamsGroupHeartbeat: members join, stay and leave by the same request. If nothing changes, its cost does not depend on the size of the group. */
+import { refuse, type Client, type Found, type Refusal } from "../member.js";
+import { assignIfDue, bumpEpoch, bumpEpochIf, type Running } from "./assign.js";
+import { removalOfMember } from "./change.js";
+import { configure, isCurrent } from "./configure.js";
+import {
+  epochOf,
+  isSettled,
+  NO_ASSIGNMENT,
+  NO_METADATA,
+  NO_PROFILE,
+  targetEpochOf,
+  type Member,
+  type Profile,
+  type StreamsGroup,
+} from "./group.js";
+import { reconcile } from "./reconcile.js";
+import type { Status } from "./status.js";
+import { eachTask, has, includes, keyOf, NO_TASKS, ROLES, sameTasks, type Tasks } from "./tasks.js";
+import { sameTopology, type InternalTopic, type Topology } from "./topology.js";
+import type { Turn } from "./turn.js";
+
+/** A member gets tasks only in heartbeat responses, so while it waits for some the interval is shorter. */
+export const WAITING_INTERVAL_MS = 500;
+/** Limits these early heartbeats to 500 a second for each group. */
+const WAITING_MS_PER_MEMBER = 2;
+
+/** The request. Null: unchanged. */
+export interface Heartbeat extends Client {
+  readonly memberId: string;
+  /** The member's own; 0 to join, -1 to leave. */
+  readonly epoch: number;
+  readonly rackId: string | null;
+  readonly rebalanceTimeoutMs: number | null;
+  /** Valid, and given when a member joins. */
+  readonly topology: Topology | null;
+  readonly processId: string | null;
+  readonly endpoint: Profile["endpoint"];
+  readonly clientTags: Profile["clientTags"] | null;
+  readonly owned: Tasks | null;
+  /** Asks all members to shut down. */
+  readonly shutdown: boolean;
+  /** Rises with each connection that this broker accepts. */
+  readonly connection: number;
+}
+
+export interface Accepted {
+  readonly ok: true;
+  readonly epoch: number;
+  readonly heartbeatIntervalMs: number;
+  /** Null: unchanged. */
+  readonly assignment: Tasks | null;
+  readonly statuses: readonly Status[];
+  /** For the broker to create. */
+  readonly missingTopics: readonly InternalTopic[];
+}
+
+export function onHeartbeat(group: StreamsGroup, request: Heartbeat, turn: Turn): Accepted | Refusal {
+  if (request.epoch < 0) return leave(group, request, turn);
+  const found = request.epoch === 0 ? enter(group, request, turn) : find(group, request);
+  if (!found.ok) return found;
+  const running = runningOf(group, request.topology, turn);
+  if ("error" in running) return running;
+  const wrong = checkOwned(found.member, request.owned, running);
+  if (wrong !== null) return wrong;
+
+  if (group.members.size === 0) {
+    group.shutdownBy = null;
+    if (group.delayedUntilMs <= turn.nowMs) group.delayedUntilMs = turn.nowMs + turn.rules.initialRebalanceDelayMs;
+  }
+  const before = found.member;
+  const { id } = before;
+  if (request.shutdown) group.shutdownBy ??= id;
+  // A request on an older connection than the last one may report tasks as they were long ago.
+  const isStale = isLate(group, request);
+  const profile = isStale ? before.profile : profileFrom(before.profile, request);
+  if (profile !== before.profile) turn.changes.make({ of: "profile", id, value: profile });
+  const wasLeftOut = !group.targets.has(id) && epochOf(group) === targetEpochOf(group); // the log took only a part of its first heartbeat
+  bumpEpochIf(profile !== before.profile || wasLeftOut, group, running, turn);
+  const delay = assignIfDue(group, running, turn);
+  const isDone = isStale || isSettled(before.current, group);
+  const current = isDone ? before.current : reconcile(group, { ...before, profile }, request.owned);
+  if (current !== before.current) turn.changes.make({ of: "current", id, value: current });
+
+  // What the member reports shows whether a response was lost.
+  const mayLack = request.epoch === 0 || (request.owned !== null && !sameTasks(request.owned, current.assigned));
+  const waitMs = current.state === "unreleased" ? 0 : (delay?.leftMs ?? Infinity);
+  return {
+    ok: true,
+    epoch: current.epoch,
+    heartbeatIntervalMs: intervalOf(group, running, waitMs, turn),
+    assignment: mayLack || !sameTasks(current.assigned, before.current.assigned) ? current.assigned : null,
+    statuses: [staleness(profile, running), delay?.status, running.configured.problem, shutdownOf(group)].filter(
+      (status) => status != null,
+    ),
+    missingTopics: running.configured.missing,
+  };
+}
+
+/** Removes a member, so that its tasks are reassigned. */
+export function removeMember(group: StreamsGroup, id: string, turn: Turn): void {
+  for (const change of removalOfMember(id)) turn.changes.make(change);
+  bumpEpoch(group, turn, group.metadata ?? NO_METADATA);
+  // Records since when the group is empty: the retention of its offsets counts from there.
+  if (group.members.size === 0)
+    turn.changes.make({ of: "target-epoch", value: { epoch: targetEpochOf(group), atMs: turn.wallMs } });
+}
+
+export function isLate(group: StreamsGroup, { memberId, connection }: Heartbeat): boolean {
+  return connection < (group.sessions.get(memberId)?.connection ?? -1);
+}
+
+function leave(group: StreamsGroup, request: Heartbeat, turn: Turn): Accepted | Refusal {
+  if (request.shutdown) group.shutdownBy ??= request.memberId; // even of a member that was removed
+  if (!group.members.has(request.memberId)) return unknown(request.memberId);
+  if (!isLate(group, request)) removeMember(group, request.memberId, turn);
+  return { ok: true, epoch: request.epoch, heartbeatIntervalMs: 0, assignment: null, statuses: [], missingTopics: [] };
+}
+
+/** A member joins: for the first time, or again after it was fenced. */
+function enter(group: StreamsGroup, { memberId: id }: Heartbeat, { rules }: Turn): Found<Member> {
+  const known = group.members.get(id);
+  if (known === undefined && group.members.size >= rules.membersMax)
+    return refuse("GROUP_MAX_SIZE_REACHED", `The group has reached its maximum of ${rules.membersMax} members.`);
+  return { ok: true, member: known ?? { id, profile: NO_PROFILE, current: NO_ASSIGNMENT } };
+}
+
+function find(group: StreamsGroup, { memberId, epoch, owned }: Heartbeat): Found<Member> {
+  const member = group.members.get(memberId);
+  if (member === undefined) return unknown(memberId);
+  const { current } = member;
+  const hasMissedResponse = epoch === current.previousEpoch && owned !== null && includes(current.assigned, owned);
+  if (epoch === current.epoch || hasMissedResponse) return { ok: true, member };
+  const message = `The member is at epoch ${current.epoch}, not ${epoch}: release all tasks and rejoin.`;
+  return refuse("FENCED_MEMBER_EPOCH", message);
+}
+
+function unknown(memberId: string): Refusal {
+  return refuse("UNKNOWN_MEMBER_ID", `The group has no member ${memberId}.`);
+}
+
+/** The first member's topology becomes the group's. As in Kafka 4.3 it cannot be replaced, not even in an empty group. */
+function runningOf(group: StreamsGroup, sent: Topology | null, turn: Turn): Running | Refusal {
+  if (group.topology === null && sent !== null) turn.changes.make({ of: "topology", value: sent });
+  const { topology } = group;
+  if (topology === null) return refuse("FENCED_MEMBER_EPOCH", "The group has no topology: rejoin.");
+  if (sent !== null && sent.epoch >= topology.epoch && !sameTopology(sent, topology))
+    return refuse(
+      "INVALID_REQUEST",
+      `Group ${group.id} has another topology, which cannot be updated. Stop all instances and start one with group.protocol=classic once, ` +
+        "which keeps the offsets, or use another application.id.",
+    );
+  if (group.configured === null || !isCurrent(group.configured, turn.topics))
+    group.configured = configure(topology, turn.topics);
+  return { topology, configured: group.configured };
+}
+
+function checkOwned({ current }: Member, owned: Tasks | null, { configured }: Running): Refusal | null {
+  if (current.state === "unknown" && (owned === null || !includes(NO_TASKS, owned)))
+    return refuse("FENCED_MEMBER_EPOCH", "Unknown member assignment: release all tasks and rejoin.");
+  if (owned === null || configured.problem !== null) return null;
+  // A task that it was given may be gone by now, with the partitions of a topic that was created anew.
+  const wrong = ROLES.flatMap((role) =>
+    eachTask(owned[role]).filter((task) => !has(current.assigned[role], task) && !has(current.revoking[role], task)),
+  ).find(({ subtopology, partition }) => partition < 0 || partition >= (configured.taskCounts.get(subtopology) ?? 0));
+  return wrong === undefined ? null : refuse("INVALID_REQUEST", `The topology has no task ${keyOf(wrong)}.`);
+}
+
+/** @returns the same object if nothing has changed */
+function profileFrom(before: Profile, request: Heartbeat): Profile {
+  const after: Profile = {
+    clientId: request.clientId,
+    clientHost: request.clientHost,
+    rackId: request.rackId ?? before.rackId,
+    rebalanceTimeoutMs: request.rebalanceTimeoutMs ?? before.rebalanceTimeoutMs,
+    topologyEpoch: request.topology?.epoch ?? before.topologyEpoch,
+    processId: request.processId ?? before.processId,
+    endpoint: request.endpoint ?? before.endpoint,
+    clientTags: request.clientTags ?? before.clientTags,
+  };
+  const isSame = (name: keyof Profile) =>
+    after[name] === before[name] || JSON.stringify(after[name]) === JSON.stringify(before[name]);
+  return (Object.keys(after) as (keyof Profile)[]).every(isSame) ? before : after;
+}
+
+function intervalOf(group: StreamsGroup, { configured }: Running, waitMs: number, { rules }: Turn): number {
+  // Kafka Streams gives up after two intervals without its source topics.
+  if (configured.problem?.code === "MISSING_SOURCE_TOPICS") return rules.heartbeatIntervalMs;
+  const soonMs = Math.max(Math.ceil(waitMs), WAITING_INTERVAL_MS, group.members.size * WAITING_MS_PER_MEMBER);
+  return Math.min(rules.heartbeatIntervalMs, soonMs);
+}
+
+function staleness({ topologyEpoch }: Profile, { topology }: Running): Status | null {
+  if (topologyEpoch >= topology.epoch) return null;
+  const detail = `The member has topology epoch ${topologyEpoch}, and the group ${topology.epoch}.`;
+  return { code: "STALE_TOPOLOGY", detail };
+}
+
+function shutdownOf({ shutdownBy }: StreamsGroup): Status | null {
+  if (shutdownBy === null) return null;
+  return { code: "SHUTDOWN_APPLICATION", detail: `Member ${shutdownBy} has asked the application to shut down.` };
+}
