@@ -6,6 +6,7 @@
  *   classic/                 the classic protocol: rules over a group as plain data, and a driver for what they decide
  *   consumer/                the same for the consumer protocol (KIP-848), which group.ts there explains
  *   share/                   share groups (KIP-932), likewise
+ *   streams/                 streams groups (KIP-1071), likewise
  *   modern/                  what all kinds but the classic one share, and how a kind plugs in
  *   kinds.ts                 what the shared parts need of a group of any kind
  *   group-store.ts           the state of the groups in the log; group-records.ts has its format
@@ -48,6 +49,7 @@ import type { TopicPartition } from "./offsets.js";
 import type { Postponement } from "./postpone.js";
 import { readOffsets, type TopicOffsets, type TopicPartitions } from "./read-offsets.js";
 import { ShareGroupService, type ShareParts } from "./share/service.js";
+import { StreamsGroupService } from "./streams/service.js";
 
 const LOAD_BYTES = 1024 * 1024;
 /** Below the default max.message.bytes of a topic, with room for a header. */
@@ -75,6 +77,7 @@ export interface GroupParts extends ShareParts {
 
 export class GroupCoordinator {
   readonly share: ShareGroupService;
+  readonly streams: StreamsGroupService;
   readonly #world: World;
   readonly #coordination: Coordination;
   readonly #runtime: CoordinatorRuntime<GroupCoordinatorShard>;
@@ -105,6 +108,7 @@ export class GroupCoordinator {
       commitTimeoutMs: settings.number("offsets.commit.timeout.ms"),
     });
     this.share = new ShareGroupService(this.#runtime, parts);
+    this.streams = new StreamsGroupService(world, this.#runtime, coordination);
     this.#offsetsTopic = new InternalTopicCreation(world, coordination, {
       name: OFFSETS_TOPIC,
       contents: "committed offsets",

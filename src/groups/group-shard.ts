@@ -41,6 +41,7 @@ import { GroupWriter } from "./modern/writer.js";
 import { committed, eachKnown, eachOffset, isBlank, isKnown, partitionsOf, type TopicPartition } from "./offsets.js";
 import type { Postponement } from "./postpone.js";
 import { ShareGroups } from "./share/share-groups.js";
+import { StreamsGroups } from "./streams/streams-groups.js";
 
 export type ShardOptions = Pick<DriverParts, "image" | "settings">;
 
@@ -49,6 +50,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
   readonly classic: ClassicGroups;
   readonly consumer: ConsumerGroups;
   readonly share: ShareGroups;
+  readonly streams: StreamsGroups;
   readonly #drivers: { readonly [name in ModernKindName]: ModernDriver };
   readonly #writer: GroupWriter;
   readonly #deadlines: Deadlines;
@@ -66,7 +68,8 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     const parts = { ...options, world, store: this.store, writer: this.#writer, deadlines: this.#deadlines };
     this.consumer = new ConsumerGroups(parts, this.classic);
     this.share = new ShareGroups(parts);
-    this.#drivers = { consumer: this.consumer, share: this.share };
+    this.streams = new StreamsGroups(parts);
+    this.#drivers = { consumer: this.consumer, share: this.share, streams: this.streams };
   }
 
   // ---- members that speak the classic protocol, in classic groups and those of the consumer protocol

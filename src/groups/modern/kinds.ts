@@ -3,9 +3,11 @@ import type { ConsumerGroup } from "../consumer/group.js";
 import { CONSUMER_KIND } from "../consumer/kind.js";
 import type { ShareGroup } from "../share/group.js";
 import { SHARE_KIND } from "../share/kind.js";
+import type { StreamsGroup } from "../streams/group.js";
+import { STREAMS_KIND } from "../streams/kind.js";
 import type { KeyedChange, ModernKind } from "./kind.js";
 
-export type ModernGroup = ConsumerGroup | ShareGroup;
+export type ModernGroup = ConsumerGroup | ShareGroup | StreamsGroup;
 
 export type ModernKindName = ModernGroup["kind"];
 
@@ -13,6 +15,7 @@ export type ModernKindName = ModernGroup["kind"];
 export const MODERN_KINDS: { readonly [name in ModernKindName]: ModernKind<ModernGroup, KeyedChange> } = {
   consumer: CONSUMER_KIND,
   share: SHARE_KIND,
+  streams: STREAMS_KIND,
 };
 
 export const MODERN_KIND_NAMES = Object.keys(MODERN_KINDS) as readonly ModernKindName[];
