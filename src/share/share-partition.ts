@@ -57,6 +57,8 @@ export class SharePartition {
   readonly #unwatch: () => void;
   #writer: StateWriter | null = null;
   #nextOffset = Infinity;
+  /** The last write has failed. Nothing is acquired then, or each fetch would wait here with the records of its other partitions. */
+  #isStalled = false;
   #expiry: { readonly atMs: number; readonly timer: Timer } | null = null;
   /** Infinity while a read is in flight. */
   #validatedMs = Infinity;
@@ -213,7 +215,9 @@ export class SharePartition {
     const { key, stateEpoch, leaderEpoch } = this;
     const write = { ...changes, stateEpoch, leaderEpoch };
     const outcome = await this.parts.persister.write(key, write, { isWanted: this.#isWanted });
-    if (!outcome.ok && this.closed === null) this.#onFailed(outcome);
+    this.#isStalled = !outcome.ok;
+    if (outcome.ok) this.#wakeFirst();
+    else if (this.closed === null) this.#onFailed(outcome);
     return outcome;
   };
 
@@ -261,7 +265,7 @@ export class SharePartition {
   }
 
   get #hasRecords(): boolean {
-    return this.#nextOffset < this.replica.highWatermark && this.#nextOffset < this.readableEnd;
+    return !this.#isStalled && this.#nextOffset < this.replica.highWatermark && this.#nextOffset < this.readableEnd;
   }
 
   #wakeFirst(): void {

@@ -10,7 +10,7 @@ import { countOf, isDone, type InFlight } from "./in-flight/ranges.js";
 import { changedBatches, toStored, type Stored } from "./in-flight/stored.js";
 import type { Persisted, StateWrite } from "./persister.js";
 
-const RETRY = { firstMs: 20, maxMs: 1_000 };
+const RETRY = { firstMs: 20, maxMs: 100 };
 const INT32_MAX = 0x7fffffff;
 const COMMITTED: Persisted = { ok: true, value: null };
 const CLOSED: Persisted = { ok: false, error: "FENCED_LEADER_EPOCH", message: "The partition is no longer led here." };
@@ -74,7 +74,7 @@ export class StateWriter {
       const state = this.#unwritten;
       this.#unwritten = null;
       this.#waitingForThis = this.#waitingForNext.splice(0);
-      const outcome = await this.#writeChanges(state);
+      const outcome = await this.#writeChanges(state, { isRetry: failures > 0 });
       failures = outcome.ok ? 0 : failures + 1;
       if (!outcome.ok) this.#unwritten ??= state;
       for (const resolve of this.#waitingForThis.splice(0)) resolve(outcome);
@@ -82,10 +82,11 @@ export class StateWriter {
     this.#isWriting = false;
   }
 
-  async #writeChanges(state: InFlight): Promise<Persisted> {
+  /** A retry is written even if nothing is left of the change: it shows when the coordinator is back. */
+  async #writeChanges(state: InFlight, { isRetry }: { readonly isRetry: boolean }): Promise<Persisted> {
     const next = toStored(state);
     const stateBatches = changedBatches(this.#stored, next);
-    if (stateBatches.length === 0 && next.startOffset === this.#stored.startOffset) return COMMITTED;
+    if (!isRetry && stateBatches.length === 0 && next.startOffset === this.#stored.startOffset) return COMMITTED;
     const deliveryCompleteCount = Math.min(INT32_MAX, countOf(state.ranges, isDone));
     const outcome = await this.write({ startOffset: next.startOffset, deliveryCompleteCount, stateBatches });
     if (outcome.ok) this.#stored = next;

@@ -40,7 +40,7 @@ export class MemoryCoordinator implements Pick<Persister, "read" | "write"> {
   readonly writes: StateWrite[] = [];
   /** Writes wait for it. */
   held: Promise<void> | null = null;
-  /** "lost": writes fail. "unanswered": they take effect, and fail. */
+  /** "lost": writes of partition 0 fail. "unanswered": they take effect, and fail. */
   fault: "lost" | "unanswered" | null = null;
 
   initialize(partition: number, startOffset: number): void {
@@ -66,14 +66,15 @@ export class MemoryCoordinator implements Pick<Persister, "read" | "write"> {
   async write({ partition }: SharePartitionKey, write: StateWrite): Promise<Persisted> {
     await this.held;
     const state = this.states.get(partition);
-    if (this.fault === "lost") return failed("COORDINATOR_NOT_AVAILABLE");
+    const fault = partition === 0 ? this.fault : null;
+    if (fault === "lost") return failed("COORDINATOR_NOT_AVAILABLE");
     if (state === undefined) return failed("INVALID_REQUEST");
     if (write.leaderEpoch < state.leaderEpoch) return failed("FENCED_LEADER_EPOCH");
     if (write.stateEpoch !== state.stateEpoch) return failed("FENCED_STATE_EPOCH");
     this.writes.push(write);
     state.startOffset = write.startOffset;
     state.stateBatches = mergeBatches(state.stateBatches, write.stateBatches, write.startOffset);
-    return this.fault === null ? { ok: true, value: null } : failed("COORDINATOR_NOT_AVAILABLE");
+    return fault === null ? { ok: true, value: null } : failed("COORDINATOR_NOT_AVAILABLE");
   }
 }
 

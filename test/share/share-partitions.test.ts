@@ -219,6 +219,18 @@ describe("the stored state", () => {
     },
   );
 
+  test("a partition whose state cannot be written does not hold up the others, and is served as soon as it can", async () => {
+    const [a] = await start([2], { partitions: 2 });
+    cluster.coordinator.fault = "lost";
+    expect(await a.fetch()).toBe("");
+    await cluster.produce(1, { partition: 1 });
+    expect(await a.fetch({ maxRecords: 1 })).toBe("1:0-0×1");
+    const waiting = a.fetch(LONG);
+    expect(await isPending(waiting, 5_000)).toBe(true);
+    cluster.coordinator.fault = null;
+    expect([await isPending(waiting, 150), await waiting]).toEqual([false, "0-1×1"]);
+  });
+
   test("records for a member that is gone before they leave are no delivery", async () => {
     const [a, b] = await start([2]);
     const go = cluster.coordinator.hold();

@@ -19,6 +19,7 @@ export const shareAcknowledge = handler("ShareAcknowledge", async (services, req
   if ("error" in session) return { body: errorFields(session) };
   const acknowledging = acknowledgeAll(services, session, request, partitionCheck(coordination.image, context));
   if (request.shareSessionEpoch === FINAL_EPOCH) share.sessions.close(session);
+  context.admit(); // they have taken effect: pipelined requests share a write
   const listed = listPartitions(services, context, await acknowledging, ({ refusal }) => ({
     fields: errorFields(refusal ?? NO_ERROR),
     refusals: [refusal],
