@@ -23,6 +23,7 @@ type Responses = {
   ) => Input<Messages<Name>["response"]> | null;
 };
 
+const withCode = ({ errorCode }: WholeError) => ({ errorCode });
 const withReason = ({ errorCode, why }: WholeError) => ({ errorCode, errorMessage: why });
 const withMeaning = ({ errorCode, meaning }: WholeError) => ({ errorCode, errorMessage: meaning });
 
@@ -41,12 +42,14 @@ const ofResources = ({ resources }: { readonly resources: readonly Resource[] },
 const codeOfGroups = ({ groupIds }: { readonly groupIds: readonly string[] }, { errorCode }: WholeError) => ({
   groups: groupIds.map((groupId) => ({ groupId, errorCode })),
 });
-const ofSharePartitions = ({ topics }: { readonly topics: readonly SharePartitions[] }, error: WholeError) => ({
-  results: topics.map(({ topicId, partitions }) => ({
-    topicId,
-    partitions: partitions.map(({ partition }) => ({ partition, ...withMeaning(error) })),
-  })),
-});
+const ofSharePartitions =
+  (fields: (error: WholeError) => object) =>
+  ({ topics }: { readonly topics: readonly SharePartitions[] }, error: WholeError) => ({
+    results: topics.map(({ topicId, partitions }) => ({
+      topicId,
+      partitions: partitions.map(({ partition }) => ({ partition, ...fields(error) })),
+    })),
+  });
 
 interface SharePartitions {
   readonly topicId: Uuid;
@@ -219,15 +222,15 @@ const RESPONSES: Responses = {
   ShareAcknowledge: codeAlone,
   AddRaftVoter: codeAndMeaning,
   RemoveRaftVoter: codeAndMeaning,
-  InitializeShareGroupState: ofSharePartitions,
-  ReadShareGroupState: ofSharePartitions,
-  WriteShareGroupState: ofSharePartitions,
-  DeleteShareGroupState: ofSharePartitions,
-  ReadShareGroupStateSummary: ofSharePartitions,
+  InitializeShareGroupState: ofSharePartitions(withCode),
+  ReadShareGroupState: ofSharePartitions(withMeaning),
+  WriteShareGroupState: ofSharePartitions(withMeaning),
+  DeleteShareGroupState: ofSharePartitions(withCode),
+  ReadShareGroupStateSummary: ofSharePartitions(withMeaning),
   StreamsGroupHeartbeat: codeAlone,
   StreamsGroupDescribe: codeOfGroups,
   DescribeShareGroupOffsets: ({ groups }, error) => ({
-    groups: groups.map(({ groupId }) => ({ groupId, ...withMeaning(error) })),
+    groups: groups.map(({ groupId }) => ({ groupId, ...withReason(error) })),
   }),
   AlterShareGroupOffsets: codeAndMeaning,
   DeleteShareGroupOffsets: codeAndMeaning,

@@ -37,7 +37,8 @@ export async function readGroups(nodes: Nodes): Promise<TestGroup[]> {
 }
 
 async function readGroup(nodes: Nodes, coordinator: GroupCoordinator, listed: ListedGroup): Promise<TestGroup> {
-  const { groupId: id, state } = listed;
+  if (listed.type === "share") return readShareGroup(coordinator, listed);
+  const id = listed.groupId;
   const [members, committed] = await Promise.all([
     membersOf(coordinator, listed),
     coordinator.fetchOffsets(id, null, ANY_OFFSETS),
@@ -49,9 +50,30 @@ async function readGroup(nodes: Nodes, coordinator: GroupCoordinator, listed: Li
     for (const [topic, partitions] of Object.entries(assignment)) for (const one of partitions) note(topic, one, null);
   for (const { topic, offsets } of valueOf(committed))
     for (const { partition, offset } of offsets) note(topic, partition, Number(offset));
-  const offsets = [...known.values()].sort((a, b) =>
-    a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
+  return groupOf(coordinator, listed, members, [...known.values()]);
+}
+
+/** Its offsets are the start offsets, and its lag counts the records from there on that are not done. */
+async function readShareGroup(coordinator: GroupCoordinator, listed: ListedGroup): Promise<TestGroup> {
+  const [members, read] = await Promise.all([
+    membersOf(coordinator, listed),
+    coordinator.share.describeOffsets(listed.groupId, null),
+  ]);
+  if (!read.ok) throw new Error(`${WHAT}: the coordinator answers ${read.error}`);
+  const known = (value: number) => (value < 0 ? null : value);
+  const offsets = read.topics.flatMap(({ topic, offsets: some }) =>
+    some.map(({ partition, startOffset, lag }) => ({ topic, partition, offset: known(startOffset), lag: known(lag) })),
   );
+  return groupOf(coordinator, listed, members, offsets);
+}
+
+function groupOf(
+  coordinator: GroupCoordinator,
+  { groupId: id, state }: ListedGroup,
+  members: GroupMember[],
+  offsets: GroupOffset[],
+): TestGroup {
+  offsets.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
   const { nodeId } = coordinator.find(id, "INTERNAL");
   const lag = offsets.reduce((sum, one) => sum + (one.lag ?? 0), 0);
   return { id, state, coordinator: nodeId, members, offsets, lag };
@@ -64,20 +86,26 @@ function lagOf(nodes: Nodes, topic: string, index: number, offset: number | null
   return replica === undefined ? null : Math.max(0, replica.highWatermark - Math.max(offset ?? 0, replica.log.start));
 }
 
+interface AssignedMember {
+  readonly memberId: string;
+  readonly clientId: string;
+  readonly assigned: readonly { readonly topicName: string; readonly partitions: readonly number[] }[];
+}
+
 async function membersOf(coordinator: GroupCoordinator, group: ListedGroup): Promise<GroupMember[]> {
   const member = (id: string, clientId: string, topics: readonly (readonly [string, readonly number[]])[]) => ({
     id,
     clientId,
     assignment: Object.fromEntries(topics.map(([topic, some]) => [topic, [...some].sort((a, b) => a - b)])),
   });
+  const assignedByBroker = (one: AssignedMember) =>
+    member(one.memberId, one.clientId, one.assigned.map(({ topicName, partitions }) => [topicName, partitions]));
   if (group.type === "consumer")
-    return (valueOf(await coordinator.describeConsumer(group.groupId))?.members ?? []).map((one) =>
-      member(
-        one.memberId,
-        one.clientId,
-        one.assigned.map(({ topicName, partitions }) => [topicName, partitions]),
-      ),
-    );
+    return (valueOf(await coordinator.describeConsumer(group.groupId))?.members ?? []).map(assignedByBroker);
+  if (group.type === "share") {
+    const described = await coordinator.share.describe(group.groupId);
+    return described.ok ? described.members.map(assignedByBroker) : [];
+  }
   return (valueOf(await coordinator.describe(group.groupId))?.members ?? []).map((one) =>
     member(one.memberId, one.clientId, group.protocolType === "consumer" ? assigned(one.assignment) : []),
   );

@@ -6,6 +6,8 @@ import type { AnyField, Fields } from "../../src/protocol/field.js";
 
 /** Names of what is there, and of what is not. A request that would take something away is given the latter. */
 export const THERE = { topic: "orders-1", group: "billing-1", "transactional-id": "ledger-1" } as const;
+/** Offsets of a share group cannot be changed in a group of another kind. */
+export const SHARE_GROUP = "mails-1";
 const ABSENT = "absent-1";
 
 /** What a request has to say to get as far as its rights, or to be answered at all. */
@@ -13,6 +15,8 @@ const SAID: { readonly [api in ApiName]?: { readonly [member: string]: unknown }
   Produce: { acks: 1 },
   Fetch: { replicaId: -1 },
   DescribeCluster: { endpointType: 1 },
+  ShareFetch: { memberId: "m" },
+  ShareAcknowledge: { memberId: "m", shareSessionEpoch: 1 },
   ApiVersions: { clientSoftwareName: "wire", clientSoftwareVersion: "1" },
 };
 
@@ -47,6 +51,7 @@ function caseOf(api: ApiName, version: number, asked: readonly Need[]): Case {
     needs.map((need) => {
       const [operation, type] = need.right.split(" ") as [string, keyof typeof THERE | "cluster"];
       if (type === "cluster") return [need, "kafka-cluster"];
+      if (type === "group" && api.endsWith("ShareGroupOffsets")) return [need, SHARE_GROUP];
       if (type === "topic" && creates) return [need, `new-${api}-${version}`];
       return [need, type === "topic" && operation === "delete" ? ABSENT : THERE[type]];
     }),

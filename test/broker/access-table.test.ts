@@ -14,7 +14,7 @@ import {
   type ResourceType,
 } from "../../src/security/acl/operation.js";
 import type { Json } from "../protocol/vectors.js";
-import { casesOf, THERE, usersOf, type User } from "./access-cases.js";
+import { casesOf, SHARE_GROUP, THERE, usersOf, type User } from "./access-cases.js";
 import { ADMIN, startSaslCluster, type SaslCluster } from "./sasl/sasl-cluster.js";
 import { WireClient } from "./wire-client.js";
 
@@ -45,6 +45,7 @@ beforeAll(async () => {
     "listener.name.clients.plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required ${passwords};`,
     "connection.failed.authentication.delay.ms": "0",
     "transaction.state.log.num.partitions": "1",
+    "share.coordinator.state.topic.num.partitions": "1",
   });
   root = await clientOf(ADMIN.username, ADMIN.password);
   const creations = [...users.values()].flatMap(({ id, rights }) =>
@@ -65,6 +66,7 @@ beforeAll(async () => {
   expect(new Set((made?.["results"] as readonly Json[]).map((one) => one["errorCode"]))).toEqual(new Set([0]));
   topicId = await createTopic();
   await haveTransaction();
+  await haveShareGroup();
 });
 afterAll(async () => {
   for (const client of clients.values()) client.close();
@@ -97,6 +99,13 @@ async function haveTransaction(): Promise<void> {
     await root.ask("FindCoordinator", 1, { key: transactionalId, keyType: 1 });
     const begun = await root.ask("InitProducerId", 4, { transactionalId, transactionTimeoutMs: 60_000 });
     return begun?.["errorCode"] === 0 ? true : null;
+  });
+}
+
+async function haveShareGroup(): Promise<void> {
+  await eventually(async () => {
+    await root.ask("FindCoordinator", 1, { key: SHARE_GROUP, keyType: 0 });
+    return errorsIn(await root.ask("AlterShareGroupOffsets", 0, { groupId: SHARE_GROUP })).length === 0 ? true : null;
   });
 }
 
@@ -157,7 +166,11 @@ describe.each(apis)("$name", ({ name, versions }) => {
       await haveGroup();
       const { may, lack } = usersOf(one);
       const idOf = ({ name: user }: User) => users.get(user)?.id ?? "";
-      const ask = async (user: User) => (await clientOf(idOf(user))).ask(name, one.version, one.question(topicId));
+      const ask = async (user: User) => {
+        const client = await clientOf(idOf(user));
+        if (name === "ShareAcknowledge") await client.ask("ShareFetch", 1, { groupId: THERE.group, memberId: "m" }); // its session
+        return client.ask(name, one.version, one.question(topicId));
+      };
       const where = (user: User) => `version ${one.version} with: ${user.name}`;
       for (const user of lack) {
         const answer = await ask(user);

@@ -1,6 +1,7 @@
 /**
  * Requests that come where a client has to show a token, and what an Apache Kafka 4.3.1 broker answered to each, byte for byte: every API and version.
- * fixtures/login-interrupted.ndjson.gz has both, `answer` null where the connection ended without one.
+ * fixtures/login-interrupted.ndjson.gz has both, `answer` null where the connection ended without one. From key 71 on, but for 74, 75, 80 and 81, the answers were made by
+ * calling what that broker calls, `getErrorResponse` of its request classes.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -28,7 +28,6 @@ interface Deviation {
   readonly because: string;
 }
 
-const NOT_ADVERTISED = "an API that is not in our list of versions ends the connection, as every unknown API does";
 const ALL_TOPICS: Deviation = {
   we: "name=__consumer_offsets",
   because: "topics come in the order of their names",
@@ -47,7 +46,10 @@ const DEVIATIONS: { readonly [name: string]: Deviation } = {
     we: "errorCode=25",
     because: "a member whose group is gone joins anew, which it does for UNKNOWN_MEMBER_ID alone",
   },
-  "telemetry-no-receiver": { we: "closes", because: NOT_ADVERTISED },
+  "telemetry-no-receiver": {
+    we: "pushIntervalMs=300000",
+    because: "the id of a subscription is a checksum of our own, and sums are asked for as totals",
+  },
   "records-null": {
     we: "errorCode=87",
     because: "Kafka never answers, by a bug of its own; the client would wait for its timeout",
