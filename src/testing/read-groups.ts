@@ -99,7 +99,11 @@ async function membersOf(coordinator: GroupCoordinator, group: ListedGroup): Pro
     assignment: Object.fromEntries(topics.map(([topic, some]) => [topic, [...some].sort((a, b) => a - b)])),
   });
   const assignedByBroker = (one: AssignedMember) =>
-    member(one.memberId, one.clientId, one.assigned.map(({ topicName, partitions }) => [topicName, partitions]));
+    member(
+      one.memberId,
+      one.clientId,
+      one.assigned.map(({ topicName, partitions }) => [topicName, partitions]),
+    );
   if (group.type === "consumer")
     return (valueOf(await coordinator.describeConsumer(group.groupId))?.members ?? []).map(assignedByBroker);
   if (group.type === "share") {

@@ -2,8 +2,9 @@
 // Takes a running cluster from a released build to the build in the current folder, node by node, while a client writes; with --back it then returns
 // the same way, as people do when an upgrade disappoints. With --for-good it then comes here to stay: a client's first transaction raises the feature level, the topic of
 // committed offsets shrinks, and the released build is refused from then on. Every acknowledged record must be there at the end.
+// --share: it comes here to stay, too, and the first share consumer raises the level; as long as one node is older, that consumer is refused.
 // --zookeeper: the cluster stands on a ZooKeeper server of this build, as clusters do that compare the two.
-//   check-upgrade.mjs COMMIT [--back] [--for-good] [--zookeeper] [--port N]      COMMIT: a released build; it is cloned from the current folder and built once, under ~/.cache
+//   check-upgrade.mjs COMMIT [--back] [--for-good] [--share] [--zookeeper] [--port N]      COMMIT: a released build; it is cloned from the current folder and built once, under ~/.cache
 import { execFileSync, execSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, openSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -13,13 +14,16 @@ import { join, resolve } from "node:path";
 const [commit, ...options] = process.argv.slice(2);
 const port = options.includes("--port") ? Number(options[options.indexOf("--port") + 1]) : 28092; // below the ports that Linux gives to outgoing connections
 const forGood = options.includes("--for-good");
+const withShare = options.includes("--share");
+const stays = forGood || withShare;
 const onZooKeeper = options.includes("--zookeeper");
 const here = process.cwd();
 if (!commit || !existsSync("dist/main.js")) {
-  console.error("usage, in a built checkout: check-upgrade COMMIT [--back] [--for-good] [--port N]");
+  console.error("usage, in a built checkout: check-upgrade COMMIT [--back] [--for-good] [--share] [--port N]");
   process.exit(2);
 }
 const { Kafka, logLevel } = createRequire(resolve("package.json"))("kafkajs");
+const share = await import("./share-groups.mjs");
 const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
 const old = join(process.env.KONTIKI_RELEASED_CACHE ?? join(homedir(), ".cache/kontiki-released"), commit);
@@ -32,6 +36,7 @@ if (!existsSync(join(old, "dist/main.js"))) {
 }
 
 const SEGMENT_BYTES = 1 << 20;
+const JOBS = 10;
 const COMMITS = 300; // of some 12 KB: several segments
 const folder = mkdtempSync(join(tmpdir(), "upgrade-"));
 const ids = [1, 2, 3],
@@ -61,6 +66,7 @@ for (const id of ids)
       "default.replication.factor=3",
       "min.insync.replicas=2",
       "offsets.topic.num.partitions=1",
+      "share.coordinator.state.topic.num.partitions=1",
       `offsets.topic.segment.bytes=${SEGMENT_BYTES}`,
       "log.cleaner.backoff.ms=500", // the released build says that it has no meaning
       "",
@@ -105,9 +111,12 @@ const status = (build) => {
     return false;
   }
 };
-async function roll(to) {
+/** @param refusesShare check, before the last node is upgraded, that share groups are refused */
+async function roll(to, refusesShare = false) {
   for (const id of ids) {
+    if (refusesShare && id === 3) await share.refusedBesideOlder(port);
     await stop(id);
+    if (refusesShare && id === 3) await share.refusedWithoutOlder(port);
     await start(id, to);
     for (let i = 0; !status(to); i++) {
       if (i === 100) throw new Error(`not healthy again after node ${id}`);
@@ -216,10 +225,15 @@ try {
   await admin.connect();
   await admin.createTopics({
     waitForLeaders: true,
-    topics: ["rolled", "read", "moved"].map((topic) => ({ topic, numPartitions: 3, replicationFactor: 3 })),
+    topics: ["rolled", "read", "moved", "jobs"].map((topic) => ({
+      topic,
+      numPartitions: topic === "jobs" ? 1 : 3,
+      replicationFactor: 3,
+    })),
   });
   await admin.disconnect();
   await producer.connect();
+  await producer.send({ topic: "jobs", acks: -1, messages: Array(JOBS).fill({ value: "job" }) });
   if (forGood) {
     await commitMany(kafka, producer);
     if (ids.some((id) => offsetsBytes(id) < 3 * SEGMENT_BYTES)) throw new Error("__consumer_offsets did not grow");
@@ -245,19 +259,26 @@ try {
     }
   })();
   await sleep(1000);
-  await roll(here);
-  if (options.includes("--back")) await roll(old);
+  await roll(here, withShare); // a share consumer that was refused leaves the way back open
+  await share.prepare(port);
+  if (options.includes("--back")) {
+    await roll(old);
+    if (stays) await roll(here);
+  }
   if (forGood) {
-    if (options.includes("--back")) await roll(here);
     await transact(kafka);
     await shrinks();
     await refuses(3, old);
+  }
+  if (withShare) {
+    await share.consume(port, JOBS);
+    if (!forGood) await refuses(3, old);
   }
   await sleep(1000);
   writing = false;
   await written;
   await producer.disconnect();
-  const last = options.includes("--back") && !forGood ? old : here;
+  const last = options.includes("--back") && !stays ? old : here;
   const read = new Map();
   for (const line of execFileSync(
     "node",
@@ -272,7 +293,7 @@ try {
   const lost = [...acknowledged].filter(([value, at]) => !read.get(value)?.includes(at)),
     twice = [...read].filter(([, places]) => places.length > 1);
   console.log(
-    `${commit} to this build${options.includes("--back") ? " and back" : ""}${forGood ? ", then for good" : ""}${onZooKeeper ? ", on ZooKeeper" : ""}: ${acknowledged.size} records acknowledged, ${lost.length} lost, ${twice.length} twice; longest gap ${longest} ms; errors shown to the client: ${[...errors].map(([what, count]) => `${count} x ${what}`).join("; ") || "none"}`,
+    `${commit} to this build${options.includes("--back") ? " and back" : ""}${stays ? ", then for good" : ""}${withShare ? " with a share group" : ""}${onZooKeeper ? ", on ZooKeeper" : ""}: ${acknowledged.size} records acknowledged, ${lost.length} lost, ${twice.length} twice; longest gap ${longest} ms; errors shown to the client: ${[...errors].map(([what, count]) => `${count} x ${what}`).join("; ") || "none"}`,
   );
   code = lost.length === 0 && twice.length === 0 && acknowledged.size > 100 ? 0 : 1;
 } catch (error) {

@@ -3,7 +3,7 @@
 # and what programs could rely on. Three checks a release: its data opens whole, nothing of its surface is gone, and a running cluster goes
 # from it to this build, back, and here again for good while a client writes. A folder may hold the surface alone: what that build stores is then seen by the last check.
 #
-#   test/released/run.sh [commit...]    all of them when none is named
+#   test/released/run.sh [commit...]    all of them when none is named, but for the upgrade from ebd229b1
 #   KONTIKI_CI_COUNTS=FILE              takes a line "passed failed skipped" at the end, for .ci/run
 set -u
 cd "$(dirname "$0")/../.."
@@ -20,8 +20,11 @@ check() { # seconds, command...
 for release in "${releases[@]}"; do
   [ -d "$here/$release/expected" ] && check 900 "$here/check-data" "$here/$release"
   check 120 "$here/check-surface.mjs" --against "$here/$release/surface.txt"
-  if git cat-file -e "$release^{commit}" 2>/dev/null; then
-    forgood=(); [ "$release" = 2cf57af ] && forgood=(--for-good) # the oldest data, and what becomes of it once nobody can go back
+  if [ "$release" = ebd229b1 ] && [ $# -eq 0 ]; then
+    continue # its upgrade takes too long for each run: name it
+  elif git cat-file -e "$release^{commit}" 2>/dev/null; then
+    forgood=(); [ "$release" = 2cf57af ] && forgood=(--for-good --share) # the oldest data, and what becomes of it once nobody can go back
+    [ "$release" = ebd229b1 ] && forgood=(--share) # the last build before share groups
     check 300 "$here/check-upgrade.mjs" "$release" --back "${forgood[@]}"
   else
     skipped=$((skipped + 1)); echo "skipped: check-upgrade $release: this clone does not hold that commit (git fetch --unshallow)"
