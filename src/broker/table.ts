@@ -1,7 +1,7 @@
 /**
  * The handlers of all APIs. Exactly these are advertised: an API of protocol/apis.ts that is missing here does not compile.
  */
-import type { ApiName, ComingApiName, OwnApiName } from "../protocol/apis.js";
+import type { ApiName, OwnApiName } from "../protocol/apis.js";
 import type { Handler } from "./handler.js";
 import { produce } from "./api/00-produce.js";
 import { fetch } from "./api/01-fetch.js";
@@ -81,7 +81,7 @@ import { giveUpPartition } from "./give-up/give-up-partition.js";
 import { describeHeld } from "./share/describe-held.js";
 import { traceSlow } from "./trace/trace-slow.js";
 
-const BY_NAME: { readonly [api in Exclude<ApiName, ComingApiName>]: Handler } = {
+const BY_NAME: { readonly [api in ApiName]: Handler } = {
   Produce: produce,
   Fetch: fetch,
   ListOffsets: listOffsets,

@@ -129,7 +129,7 @@ function api<const Name extends string, Q, R>(name: Name, request: Q, response: 
   return { name, request, response };
 }
 
-export const DECLARED = [
+export const APIS = [
   api("Produce", ProduceRequest, ProduceResponse),
   api("Fetch", FetchRequest, FetchResponse),
   api("ListOffsets", ListOffsetsRequest, ListOffsetsResponse),
@@ -203,12 +203,7 @@ export const DECLARED = [
   api("AlterShareGroupOffsets", AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse),
   api("DeleteShareGroupOffsets", DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse),
 ] as const;
-export type ApiName = (typeof DECLARED)[number]["name"];
-
-/** Declared, and without a handler so far. */
-const COMING = ["StreamsGroupHeartbeat", "StreamsGroupDescribe"] as const;
-export type ComingApiName = (typeof COMING)[number];
-export const APIS = DECLARED.filter(({ name }) => !(COMING as readonly string[]).includes(name));
+export type ApiName = (typeof APIS)[number]["name"];
 
 /** Used by our own commands only, and not listed in ApiVersions, where they could confuse other clients. */
 const OWN_APIS = [
@@ -223,7 +218,7 @@ const OWN_APIS = [
 ] as const;
 export type OwnApiName = (typeof OWN_APIS)[number]["name"];
 
-const ALL = [...DECLARED, ...OWN_APIS] as const;
+const ALL = [...APIS, ...OWN_APIS] as const;
 export const API_NAMES: ReadonlyMap<number, string> = new Map(ALL.map(({ name, request }) => [request.key, name]));
 
 type AnyName = ApiName | OwnApiName;

@@ -2,7 +2,7 @@
 import type { BufferPool } from "../base/buffer-pool.js";
 import type { Encoded, Message } from "./schema.js";
 import { ProtocolError, Reader } from "./reader.js";
-import { DECLARED } from "./apis.js";
+import { APIS } from "./apis.js";
 import { readTags } from "./codec-read.js";
 import { Writer } from "./writer.js";
 
@@ -24,7 +24,7 @@ export interface RequestHeader {
 }
 
 const flexibleSince: ReadonlyMap<number, number> = new Map(
-  DECLARED.map(({ request }) => [request.key, request.declaration.flexibleSince ?? Infinity]),
+  APIS.map(({ request }) => [request.key, request.declaration.flexibleSince ?? Infinity]),
 );
 
 /** Flexible versions have request header 2 and response header 1, except that responses of ApiVersions always have header 0 (KIP-511). */

@@ -75,7 +75,7 @@ afterAll(async () => {
 
 async function clientOf(user: string, password = PASSWORD): Promise<WireClient> {
   const known = clients.get(user);
-  if (known !== undefined) return known;
+  if (known?.socket.destroyed === false) return known; // one that was idle for long has ended
   const client = await WireClient.open(cluster.saslPort);
   expect(errorName(await client.logIn(user, password))).toBe("NONE");
   clients.set(user, client);

@@ -1,6 +1,6 @@
 /** Our declarations say what Kafka's say: fields, order, types, versions, nulls, defaults, tags, and what may be dropped. */
 import { describe, expect, test } from "vitest";
-import { ADVERTISED, APIS, DECLARED } from "../../src/protocol/apis.js";
+import { ADVERTISED, APIS } from "../../src/protocol/apis.js";
 import { OWN_TAGS, type AnyField, type Fields } from "../../src/protocol/field.js";
 import {
   ConsumerProtocolAssignment,
@@ -162,7 +162,7 @@ const { messages } = kafkaDeclarations<{ readonly messages: readonly KafkaMessag
 
 describe("messages", () => {
   test.each(
-    DECLARED.flatMap((api) => [
+    APIS.flatMap((api) => [
       { name: `${api.name}Request`, message: anyMessage(api.request) },
       { name: `${api.name}Response`, message: anyMessage(api.response) },
     ]),

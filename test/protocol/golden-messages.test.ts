@@ -1,6 +1,6 @@
 /** Requests and responses, byte for byte as Apache Kafka 4.3.1 writes them: every advertised API, every version. */
 import { describe, expect, test } from "vitest";
-import { DECLARED } from "../../src/protocol/apis.js";
+import { APIS } from "../../src/protocol/apis.js";
 import { goldenLines, goldenList } from "../golden.js";
 import { anyMessage, decoded, hex, input, plain, type Json } from "./vectors.js";
 
@@ -13,7 +13,7 @@ interface Vector {
   readonly unstable?: boolean;
 }
 
-const sides = DECLARED.flatMap((api) => [
+const sides = APIS.flatMap((api) => [
   { name: `${api.name} request`, folder: "requests", message: anyMessage(api.request) },
   { name: `${api.name} response`, folder: "responses", message: anyMessage(api.response) },
 ]);
