@@ -70,6 +70,8 @@ import { readShareGroupState } from "./api/84-read-share-group-state.js";
 import { writeShareGroupState } from "./api/85-write-share-group-state.js";
 import { deleteShareGroupState } from "./api/86-delete-share-group-state.js";
 import { readShareGroupStateSummary } from "./api/87-read-share-group-state-summary.js";
+import { streamsGroupHeartbeat } from "./api/88-streams-group-heartbeat.js";
+import { streamsGroupDescribe } from "./api/89-streams-group-describe.js";
 import { describeShareGroupOffsets } from "./api/90-describe-share-group-offsets.js";
 import { alterShareGroupOffsets } from "./api/91-alter-share-group-offsets.js";
 import { deleteShareGroupOffsets } from "./api/92-delete-share-group-offsets.js";
@@ -149,6 +151,8 @@ const BY_NAME: { readonly [api in ApiName]: Handler } = {
   WriteShareGroupState: writeShareGroupState,
   DeleteShareGroupState: deleteShareGroupState,
   ReadShareGroupStateSummary: readShareGroupStateSummary,
+  StreamsGroupHeartbeat: streamsGroupHeartbeat,
+  StreamsGroupDescribe: streamsGroupDescribe,
   DescribeShareGroupOffsets: describeShareGroupOffsets,
   AlterShareGroupOffsets: alterShareGroupOffsets,
   DeleteShareGroupOffsets: deleteShareGroupOffsets,
