@@ -29,7 +29,7 @@ const HOMES: { readonly [name: string]: readonly string[] } = {
   commander: ["src/cli/command-line.ts"],
   msgpackr: ["src/metadata/records.ts", "src/metadata/snapshot.ts", "src/coordination/calls/envelope.ts"],
   "node-forge": ["src/app/security/pkcs12.ts"],
-  protobufjs: ["src/raft/wire.ts", "src/coordination/calls/envelope.ts"],
+  protobufjs: ["src/raft/wire.ts", "src/broker/telemetry/otlp.ts", "src/coordination/calls/envelope.ts"],
   testcontainers: ["src/testcontainers.ts"],
   yaml: ["src/cluster-file/yaml.ts"],
   snappy: ["src/records/snappy.ts"],
