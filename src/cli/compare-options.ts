@@ -2,7 +2,7 @@
 import type { CompareOptions } from "../lab/compare/compare.js";
 import { ARMS, METRICS, type Arm, type MetricId } from "../lab/compare/results.js";
 import { UsageError } from "./errors.js";
-import { VERSION } from "./version.js";
+import { VERSION } from "../client/version.js";
 
 export interface CompareGiven {
   readonly arms?: readonly string[];

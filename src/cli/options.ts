@@ -1,5 +1,6 @@
 /** Parses the values of options. Each function throws a UsageError that says what it accepts. */
 
+import { readAddress } from "../world/address.js";
 import { UsageError } from "./errors.js";
 import type { Address } from "./client/kafka-client.js";
 
@@ -100,10 +101,9 @@ export function addresses(text: string): readonly Address[] {
     .filter((part) => part !== "");
   if (parts.length === 0) throw new UsageError("must be host:port, or several separated by commas");
   return parts.map((part) => {
-    const match = /^(?:[A-Za-z][\w+]*:\/\/)?(?:\[(.+)\]|([^:/\s]+))(?::(\d+))?$/.exec(part);
-    const port = Number(match?.[3] ?? PORT);
-    if (match === null || port < 1 || port > 65_535) throw new UsageError(`${part} is not host:port`);
-    return { host: match[1] ?? match[2] ?? "", port };
+    const address = readAddress(part, PORT);
+    if (address === null) throw new UsageError(`${part} is not host:port`);
+    return address;
   });
 }
 

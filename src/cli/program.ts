@@ -31,7 +31,7 @@ import { usersCommands } from "./commands/users.js";
 import { votersCommands } from "./commands/voters.js";
 import { zookeeperCommand } from "./commands/zookeeper.js";
 import { groupHelp } from "./help-groups.js";
-import { VERSION } from "./version.js";
+import { VERSION } from "../client/version.js";
 
 const COMMANDS = [
   devCommand,

@@ -99,6 +99,7 @@ export class BrokerClient {
     const { clock, random } = this.reach;
     if (login === undefined) return;
     if (this.versions.newest(SaslAuthenticateRequest) === null) throw new LoginRefused({ kind: "unsupported" });
+    if ("prepare" in login) await login.prepare?.();
     const lifetimeMs = await logIn((...request) => this.#send(...request), login, random.uuid());
     this.#renewAtMs = lifetimeMs > 0 ? clock.nowMs() + lifetimeMs * RENEW_AFTER : Infinity;
   }

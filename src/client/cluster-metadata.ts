@@ -37,6 +37,11 @@ export class ClusterMetadata {
     return found === undefined || found.id < 0 ? null : found;
   }
 
+  /** Whether the broker leads any known partition. */
+  leads(broker: number): boolean {
+    return [...this.#topics.values()].some(({ partitions }) => partitions.some(({ id }) => id === broker));
+  }
+
   /** Brokers may be behind: a leader of an older epoch than the known one is ignored (KIP-320). */
   update({ brokers, topics }: Pick<MetadataResponse, "brokers" | "topics">): void {
     if (brokers.length > 0) this.#brokers = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));

@@ -60,6 +60,8 @@ interface InFlight {
 }
 
 export class BrokerConnection {
+  /** Called when it ends, after the requests in flight have failed. */
+  onLost: (() => void) | null = null;
   #correlationId = 0;
   readonly #inFlight: InFlight[] = [];
   readonly #splitter: FrameSplitter;
@@ -223,6 +225,7 @@ export class BrokerConnection {
       one.timer?.cancel();
       if (one.respond !== null) one.fail(this.#loss(this.#lost));
     }
+    this.onLost?.();
   }
 
   #loss({ reason, detail }: { readonly reason: LossReason; readonly detail: string }, sent = true): ConnectionLost {

@@ -22,6 +22,8 @@ export interface TokenLogin {
   readonly mechanism: "OAUTHBEARER";
   /** Called for each login, since tokens are renewed. */
   token(): string;
+  /** Awaited before that, where a token has to be fetched. */
+  prepare?(): Promise<void>;
   readonly extensions: ReadonlyMap<string, string>;
 }
 

@@ -6,3 +6,10 @@ export function hostText(host: string): string {
 export function addressText({ host, port }: { readonly host: string; readonly port: number }): string {
   return `${hostText(host)}:${port}`;
 }
+
+/** `host:port`, `[::1]:port` or `host`, also after `PLAINTEXT://`. Null: it is none of these. */
+export function readAddress(text: string, defaultPort: number): { host: string; port: number } | null {
+  const match = /^(?:[A-Za-z][\w+]*:\/\/)?(?:\[(.+)\]|([^:/\s]+))(?::(\d+))?$/.exec(text);
+  const port = Number(match?.[3] ?? defaultPort);
+  return match === null || port < 1 || port > 65_535 ? null : { host: match[1] ?? match[2] ?? "", port };
+}

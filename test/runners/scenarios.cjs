@@ -1,6 +1,7 @@
 // What every sample does with the package, whatever its runner. It imports the package by itself, and passes it in.
 const assert = require("node:assert/strict");
 const { Kafka, logLevel, Partitioners } = require("kafkajs");
+const { openQueue } = require("kontiki/queue");
 
 const TRIES = 2_000;
 
@@ -39,6 +40,13 @@ async function firstValue(cluster, topic) {
   });
 }
 
+async function firstJob({ bootstrap }, topic) {
+  for await (const job of openQueue({ brokers: bootstrap, group: "packers", from: "earliest" }).take(topic)) {
+    assert.equal(await job.done(), true);
+    return job.text();
+  }
+}
+
 const values = async (kafka, topic) => (await kafka.records(topic)).map(({ value }) => value).join();
 
 async function closing(cluster, work) {
@@ -74,6 +82,7 @@ exports.withRealTimers = ({ startCluster, startTestCluster }) => ({
       await send(kafka, "orders", "a");
       assert.equal(fault.struck, 2);
       assert.equal(await firstValue(kafka, "orders"), "a");
+      assert.equal(await firstJob(kafka, "orders"), "a");
       const before = await kafka.snapshot();
       await kafka.broker(2).kill();
       await send(kafka, "orders", "b");
@@ -95,6 +104,7 @@ exports.withFakeTimers = ({ startCluster, startTestCluster }) => ({
       kafka.fail({ api: "Produce", delay: 20, times: 1 });
       const empty = await kafka.snapshot();
       await send(kafka, "orders", "a");
+      assert.equal(await firstJob(kafka, "orders"), "a");
       await kafka.advance("1m");
       assert.equal(await values(kafka, "orders"), "a");
       await kafka.restore(empty);

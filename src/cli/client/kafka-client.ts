@@ -17,7 +17,7 @@ import { CliError } from "../errors.js";
 import { AccessRefused, answered, Retriable, Unanswered } from "./faults.js";
 import { isAuthorized } from "./authorized-operations.js";
 import { type ClientSecurity, diallingOf, lossFault, loginAdvice, tlsRefusal } from "./security.js";
-import { VERSION } from "../version.js";
+import { VERSION } from "../../client/version.js";
 
 export { type Address, CliError, NO_UUID, Retriable, type ReportedState };
 

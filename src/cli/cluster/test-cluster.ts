@@ -15,7 +15,7 @@ import { createTopic, deleteTopic } from "./topics.js";
 import type { CommandResult } from "../output/result.js";
 import { errorOf } from "../access/missing-right.js";
 import { describeMembers, laggingVoters } from "../voters/members.js";
-import { VERSION } from "../version.js";
+import { VERSION } from "../../client/version.js";
 
 const PREFIX = "kontiki-test-";
 const NAME = /^kontiki-test-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-\d+$/;

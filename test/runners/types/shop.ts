@@ -1,6 +1,7 @@
 // run.mjs also checks it as shop.mts and shop.cts. The project has no types of Node.
 import { startCluster, type Cluster } from "kontiki";
 import type { ClusterOptions } from "kontiki/dist/app/cluster.js";
+import { openQueue, QueueError, type Job } from "kontiki/queue";
 import { startTestCluster, type Fault, type TestCluster } from "kontiki/testing";
 
 export async function shop(options: ClusterOptions, fault: Fault): Promise<string | null> {
@@ -13,4 +14,13 @@ export async function shop(options: ClusterOptions, fault: Fault): Promise<strin
   // @ts-expect-error: nor are these
   await startCluster({ coordination: "none" });
   return (await kafka.records("orders"))[0].value;
+}
+
+export async function mail(brokers: readonly string[]): Promise<Job | QueueError> {
+  for await (const job of openQueue({ brokers, group: "mailers" }).take("mails")) {
+    // @ts-expect-error: a job is not `any`
+    await job.reject(job.json<{ size: number }>().size);
+    if (await job.done()) return job;
+  }
+  return new QueueError("closed", "no job");
 }

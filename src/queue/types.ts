@@ -1,0 +1,110 @@
+/** What users of `kontiki/queue` see. */
+import type { QueueError } from "./queue-error.js";
+
+declare global {
+  /** So that a project without the types of Node or the DOM compiles. It merges with theirs. */
+  interface AbortSignal {
+    readonly aborted: boolean;
+  }
+}
+
+export interface QueueOptions {
+  /** `host:port` of one or more brokers: a list, or separated by commas. */
+  readonly brokers: string | readonly string[];
+  /** The share group. Each record goes to one of its workers. */
+  readonly group: string;
+  /**
+   * Where the group begins in a partition that it has never read. This sets the group's `share.auto.offset.reset`. Left out, that setting stays as it is; its default
+   * is `latest`, which skips the records that are there already.
+   */
+  readonly from?: "earliest" | "latest" | undefined;
+  /** Shown by `kontiki groups describe`. Default: `kontiki-queue`. */
+  readonly clientId?: string | undefined;
+  /** `true` trusts the authorities of the system. */
+  readonly tls?: boolean | QueueTls | undefined;
+  readonly sasl?: QueueSasl | undefined;
+  /** How long a loop tries to reach the cluster at its start. Afterwards it never gives up. Default: 10,000. */
+  readonly connectTimeoutMs?: number | undefined;
+  /** Gets trouble that does not end a loop. Default: `process.emitWarning`. */
+  readonly onWarning?: ((warning: QueueError) => void) | undefined;
+}
+
+/** PEM text, not paths. */
+export interface QueueTls {
+  readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
+  readonly cert?: string | Uint8Array | undefined;
+  readonly key?: string | Uint8Array | undefined;
+  /** The name that brokers' certificates must be for. Default: the host that is dialled. `null`: any. */
+  readonly servername?: string | null | undefined;
+}
+
+type AnyCase<Name extends string> = Name | Lowercase<Name>;
+
+export type QueueSasl =
+  | {
+      readonly mechanism: AnyCase<"PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512">;
+      readonly username: string;
+      readonly password: string;
+    }
+  | {
+      readonly mechanism: AnyCase<"OAUTHBEARER">;
+      /** A function is called before each login. */
+      readonly token: string | (() => string | Promise<string>);
+      readonly extensions?: { readonly [name: string]: string } | undefined;
+    };
+
+export interface TakeOptions {
+  /** How many jobs may be handed out and unanswered at once. Default: 1. */
+  readonly concurrency?: number | undefined;
+  /** The most jobs that are fetched ahead. Fewer are where jobs take long, and none where they take a second. Default: 100. */
+  readonly prefetch?: number | undefined;
+  /** A job without an answer after this time is given back, and its signal aborts. Default: no limit. */
+  readonly jobTimeoutMs?: number | undefined;
+  /** Ends the loop, without an error, once the jobs in progress are answered. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface Queue {
+  /**
+   * The jobs of these topics. Each needs an answer: `done`, `retry` or `reject`. Leaving the loop gives back those that have none.
+   *
+   * @throws QueueError from the loop, for what a retry cannot mend
+   */
+  take(topics: string | readonly string[], options?: TakeOptions): AsyncIterableIterator<Job>;
+  /** Calls `handle` for each job. Unless it answers itself, the job is done when it returns, and retried when it throws. Resolves when the loop has ended. */
+  work(topics: string | readonly string[], handle: (job: Job) => unknown, options?: TakeOptions): Promise<void>;
+  /** Ends all loops now: sends the answers that were given, and gives back all other jobs. */
+  close(): Promise<void>;
+}
+
+/**
+ * A record that is locked for this worker. The lock is renewed until the job is answered.
+ *
+ * Answers never reject. `true`: the cluster has stored the answer. `false`: it has not said so, the job may come again, and `signal.reason` says why.
+ */
+export interface Job {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  /** Milliseconds since 1970. */
+  readonly timestamp: number;
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[];
+  /** 1 the first time. */
+  readonly deliveryCount: number;
+  /** Aborts with a QueueError when the job is no longer this worker's: another one may have it. */
+  readonly signal: AbortSignal;
+  /** The value as UTF-8; empty for null. */
+  text(): string;
+  /** The last header of this name, as UTF-8; null if there is none. */
+  header(name: string): string | null;
+  /** The type is not checked. @throws SyntaxError */
+  json<Value = unknown>(): Value;
+  /** It never comes again. */
+  done(): Promise<boolean>;
+  /** It comes again at once, to any worker, unless its deliveries are used up. */
+  retry(): Promise<boolean>;
+  /** It never comes again, and goes to the group's dead letters if there are any. Kontiki writes the reason into the letter. */
+  reject(reason?: string | Error): Promise<boolean>;
+}
