@@ -1,5 +1,5 @@
 /**
- * A file that describes topics, users, ACLs, quotas and settings of a cluster. What it does not name is left alone. docs/apply.md is the manual.
+ * A file that describes topics, groups, users, ACLs, quotas and settings of a cluster. What it does not name is left alone. docs/apply.md is the manual.
  *
  *     bytes ─▶ yaml.ts ─▶ read.ts ─▶ ClusterFile ─┬─▶ plan.ts ─▶ changes ─▶ data-loss.ts
  *                                   ClusterState ─┴─▶ write.ts ─▶ text
@@ -11,6 +11,7 @@ import type { ScramMechanism } from "../security/scram.js";
 
 export interface ClusterFile {
   readonly topics: readonly WantedTopic[];
+  readonly groups: readonly WantedGroup[];
   readonly users: readonly WantedUser[];
   readonly acls: readonly WantedAcl[];
   readonly quotas: readonly WantedQuota[];
@@ -24,6 +25,13 @@ export interface WantedTopic {
   /** Null: as it is, or the cluster's default for a new topic. */
   readonly partitions: number | null;
   readonly replicas: number | null;
+  readonly config: readonly WantedSetting[];
+}
+
+/** Only its settings: a group comes into being when a member joins. */
+export interface WantedGroup {
+  readonly line: number;
+  readonly name: string;
   readonly config: readonly WantedSetting[];
 }
 
@@ -64,6 +72,8 @@ export interface WantedQuota {
 /** The part of a cluster that a file can describe. */
 export interface ClusterState {
   readonly topics: ReadonlyMap<string, TopicState>;
+  /** Their own settings. */
+  readonly groups: ReadonlyMap<string, ReadonlyMap<string, string>>;
   readonly users: ReadonlyMap<string, readonly Credential[]>;
   readonly acls: readonly Acl[];
   readonly quotas: readonly { readonly entity: QuotaEntity; readonly values: { readonly [name: string]: number } }[];

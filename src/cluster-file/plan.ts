@@ -11,6 +11,7 @@ import {
   type Problem,
   type QuotaEntity,
   type TopicState,
+  type WantedGroup,
   type WantedSetting,
   type WantedTopic,
   type WantedUser,
@@ -32,7 +33,7 @@ export type Change = { readonly line: number | null; readonly name: string } & (
       readonly replicas: number | null;
       readonly config: readonly Difference<string>[];
     }
-  | { readonly kind: "configure-topic"; readonly config: readonly Difference<string>[] }
+  | { readonly kind: "configure-topic" | "configure-group"; readonly config: readonly Difference<string>[] }
   | { readonly kind: "add-partitions"; readonly from: number; readonly to: number }
   | { readonly kind: "add-replicas"; readonly from: number; readonly to: number }
   | { readonly kind: "delete-topic"; readonly partitions: number }
@@ -69,6 +70,7 @@ export function planChanges(file: ClusterFile, state: ClusterState, options: Pla
     ...clusterFindings(file.settings, state),
     ...file.topics.flatMap((topic) => topicFindings(topic, state.topics.get(topic.name))),
     ...(options.deleteTopics ? deletions(file, state) : []),
+    ...file.groups.flatMap((group) => groupFindings(group, state)),
     ...file.users.flatMap((user) => userFindings(user, state, options)),
     ...file.acls
       .filter(({ acl }) => !acls.has(aclKey(acl)))
@@ -118,6 +120,11 @@ function topicFindings(topic: WantedTopic, now: TopicState | undefined): readonl
     });
   else if (replicas > least) findings.push({ kind: "add-replicas", line, name, from: least, to: replicas });
   return findings;
+}
+
+function groupFindings({ line, name, config: wanted }: WantedGroup, { groups }: ClusterState): readonly Finding[] {
+  const config = differences("group", wanted, (key) => groups.get(name)?.get(key));
+  return config.length === 0 ? [] : [{ kind: "configure-group", line, name, config }];
 }
 
 /** Names that begin with `_` belong to brokers and tools, as `_schemas` does. */

@@ -9,6 +9,7 @@ import {
   ENTITY_TYPES,
   entityText,
   type Problem,
+  type WantedGroup,
   type WantedQuota,
   type WantedTopic,
   type WantedUser,
@@ -18,11 +19,12 @@ import { readSetting } from "./settings.js";
 import { amountOf, expectedAmount, wholeNumber } from "./units.js";
 import { attempt, type Entry, Mistake, parseTree, type Tree } from "./yaml.js";
 
-const SECTIONS = ["topics", "users", "acls", "quotas", "settings"] as const;
+const SECTIONS = ["topics", "groups", "users", "acls", "quotas", "settings"] as const;
 const QUOTAS = [...CLIENT_QUOTAS, CONNECTION_RATE] as const;
+const GROUP_EXAMPLE = "{config: {share.auto.offset.reset: earliest}}";
 const PARTITIONS_MAX = 1_000_000;
 const REPLICAS_MAX = 32_767;
-const NOTHING: ClusterFile = { topics: [], users: [], acls: [], quotas: [], settings: [] };
+const NOTHING: ClusterFile = { topics: [], groups: [], users: [], acls: [], quotas: [], settings: [] };
 
 /** The file lacks the entries that have problems. */
 export function readClusterFile(bytes: Uint8Array): { file: ClusterFile; problems: readonly Problem[] } {
@@ -45,6 +47,9 @@ export function readClusterFile(bytes: Uint8Array): { file: ClusterFile; problem
   const topics = section("topics", (tree) => namedEntries(tree, "orders: {partitions: 12}")).flatMap((entry) =>
     collect(`topic ${entry.key}: `, () => [readTopic(entry)]),
   );
+  const groups = section("groups", (tree) => namedEntries(tree, `mailers: ${GROUP_EXAMPLE}`)).flatMap((entry) =>
+    collect(`group ${entry.key}: `, () => [readGroup(entry)]),
+  );
   const users = section("users", (tree) => namedEntries(tree, "shop: {passwordFrom: {file: PATH}}")).flatMap((entry) =>
     collect(`user ${entry.key}: `, () => [readUser(entry)]),
   );
@@ -55,6 +60,7 @@ export function readClusterFile(bytes: Uint8Array): { file: ClusterFile; problem
   );
   const file = {
     topics: unique(topics, ({ name }) => `topic ${name}`),
+    groups: unique(groups, ({ name }) => `group ${name}`),
     users: unique(users, ({ name }) => `user ${name}`),
     acls: [...new Map(acls.map((one) => [aclKey(one.acl), one])).values()],
     quotas: unique(quotas, ({ entity }) => `the quota of ${entityText(entity)}`),
@@ -96,6 +102,13 @@ function readTopic({ line, key: name, value }: Entry): WantedTopic {
     replicas: replicas ? countOf(replicas, REPLICAS_MAX) : null,
     config: config ? entriesOf(config.value, "{retention.ms: 7d}").map((one) => readSetting("topic", one)) : [],
   };
+}
+
+function readGroup({ line, key: name, value }: Entry): WantedGroup {
+  if (name === "") throw new Mistake(line, "the name is empty");
+  const { config } = fieldsOf(entriesOf(value, GROUP_EXAMPLE), ["config"], { configs: "config" });
+  const entries = config ? entriesOf(config.value, "{share.auto.offset.reset: earliest}") : [];
+  return { line, name, config: entries.map((one) => readSetting("group", one)) };
 }
 
 function countOf(entry: Entry, most: number): number {

@@ -1,6 +1,7 @@
-/** Settings of topics and brokers in a file. Only their form is checked here: ranges, and names that this build does not know, are up to the cluster. */
+/** Settings of topics, groups and brokers in a file. Only their form is checked here: ranges, and names that this build does not know, are up to the cluster. */
 import { nearestOf } from "../base/similar-names.js";
 import { BROKER_SETTINGS, brokerSetting } from "../metadata/broker-settings.js";
+import { GROUP_SETTINGS, groupSetting } from "../metadata/group-settings.js";
 import { listOf, readValue, type ValueRule } from "../metadata/setting-value.js";
 import { TOPIC_SETTINGS, topicSetting } from "../metadata/topic-settings.js";
 import type { WantedSetting } from "./cluster-file.js";
@@ -8,13 +9,13 @@ import { itemsOf, textOf } from "./fields.js";
 import { amountOf, expectedAmount, wholeNumber } from "./units.js";
 import { type Entry, Mistake } from "./yaml.js";
 
-export type Scope = "topic" | "broker";
+export type Scope = "topic" | "group" | "broker";
 
 /** Among names without a rule, such as those of one listener. A plan would print their values. */
 const SECRET = /(password|secret|jaas\.config|keystore\.key)$/i;
 
 const ruleOf = (scope: Scope, name: string): ValueRule | null =>
-  scope === "topic" ? topicSetting(name) : brokerSetting(name);
+  scope === "topic" ? topicSetting(name) : scope === "group" ? groupSetting(name) : brokerSetting(name);
 
 /** @throws Mistake */
 export function readSetting(scope: Scope, entry: Entry): WantedSetting {
@@ -46,8 +47,12 @@ function refuseMisspelled(scope: Scope, { line, key }: Entry): void {
   const counterpart =
     scope === "topic"
       ? TOPIC_SETTINGS.find(({ synonyms }) => synonyms.some(({ name }) => name === key || name === `log.${key}`))
-      : topicSetting(key)?.synonyms[0];
-  const known = (scope === "topic" ? TOPIC_SETTINGS : BROKER_SETTINGS).map(({ name }) => name);
+      : scope === "group"
+        ? GROUP_SETTINGS.find(({ name, broker }) => key === broker || `share.${key}` === name)
+        : topicSetting(key)?.synonyms[0];
+  const known = { topic: TOPIC_SETTINGS, group: GROUP_SETTINGS, broker: BROKER_SETTINGS }[scope].map(
+    ({ name }) => name,
+  );
   const near = counterpart?.name ?? nearestOf(key.replace(/[_-]/g, "."), known);
   if (near !== null) throw new Mistake(line, `${scope}s have no setting ${key}; did you mean ${near}?`);
 }

@@ -24,6 +24,9 @@ export function describeCluster(state: ClusterState): Description {
   const isWildcard = ({ entity }: ClusterState["quotas"][number]) => Object.values(entity).includes("*");
   const sections = {
     topics: sorted(topics.map(([name, topic]) => [name, topicEntry(topic)])),
+    groups: sorted(
+      [...state.groups].filter(([, own]) => own.size > 0).map(([name, own]) => [name, { config: values([...own]) }]),
+    ),
     users: sorted(
       [...state.users].map(([name, all]) => [name, { mechanisms: all.map((one) => one.mechanism).sort() }]),
     ),

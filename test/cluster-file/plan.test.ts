@@ -19,6 +19,7 @@ function topic(own: { [name: string]: string } = {}, replicas = [2, 2]): TopicSt
 function cluster(topics: { [name: string]: TopicState }, more: Partial<ClusterState> = {}): ClusterState {
   return {
     topics: new Map(Object.entries(topics)),
+    groups: new Map(),
     users: new Map(),
     acls: [],
     quotas: [],

@@ -110,6 +110,7 @@ function interestOf(file: ClusterFile): Interest {
   const configured = new Set(file.topics.filter(({ config }) => config.length > 0).map(({ name }) => name));
   return {
     configsOf: changesDefaultRetention(file) ? () => true : (name) => configured.has(name),
+    groups: file.groups.map(({ name }) => name),
     users: file.users.length > 0,
     acls: file.acls.length > 0,
     quotas: file.quotas.length > 0,

@@ -14,7 +14,16 @@ const USUAL_PARTITIONS = 12;
  * said. ACLs that deny are there before those that allow and before their users, and topics are deleted only if all that came before is done.
  */
 const ORDER = [
-  ...["configure-topic", "configure-cluster", "reset-topic", "create-topic", "add-partitions", "set-quota", "add-acl"],
+  ...[
+    "configure-topic",
+    "configure-cluster",
+    "reset-topic",
+    "create-topic",
+    "add-partitions",
+    "configure-group",
+    "set-quota",
+    "add-acl",
+  ],
   ...["create-user", "set-password", "delete-topic", "add-replicas", "own-password"],
 ] as const;
 

@@ -7,6 +7,7 @@ import { type FIRST_RIGHTS, missingRight, type Refusal, refusalOf, allowedBy } f
 import { isAuthorized } from "../client/authorized-operations.js";
 import type { ClusterClient } from "../client/cluster-client.js";
 import { CliError } from "../client/kafka-client.js";
+import { groupRight } from "../groups/settings.js";
 import { reassign, type ReassignOptions } from "../reassign/reassign.js";
 import { batchesOf } from "./batches.js";
 import { movesFor, waitForPartitions } from "./more-replicas.js";
@@ -123,6 +124,9 @@ async function sendPatiently(cluster: ClusterClient, batch: readonly Change[], h
 
 function problemOf(change: Change, answer: Refusal): Problem {
   const api = APIS[change.kind];
-  const advice = api === undefined ? "" : missingRight(api, answer.errorCode, change.name);
+  const advice =
+    api === undefined
+      ? groupRight("alter-configs", change.name, answer.errorCode)
+      : missingRight(api, answer.errorCode, change.name);
   return { line: change.line, message: refusalOf(subjectOf(change), answer).message + advice };
 }

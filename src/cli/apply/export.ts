@@ -4,7 +4,9 @@ import { DescribeAclsRequest } from "../../protocol/messages/29-describe-acls.js
 import { DescribeClientQuotasRequest } from "../../protocol/messages/48-describe-client-quotas.js";
 import { DescribeUserScramCredentialsRequest } from "../../protocol/messages/50-describe-user-scram-credentials.js";
 import type { KafkaClient } from "../client/kafka-client.js";
+import { configuredGroups, ownSettings } from "../groups/settings.js";
 import type { CommandResult } from "../output/result.js";
+import { someNames } from "../output/sizes.js";
 import { observe } from "./observe.js";
 
 /** @param note says what is left out */
@@ -25,7 +27,11 @@ export async function exportCluster(client: KafkaClient, note: (text: string) =>
     quotas: await can("quotas", client.speaks(DescribeClientQuotasRequest), "describe-configs"),
     settings: await can("settings", true, "describe-configs"),
   });
-  const { text, data, leftOut } = describeCluster(state);
+  const groups = await ownSettings(client, (await configuredGroups(client)) ?? []);
+  const [refusal] = groups.refused.values();
+  if (refusal !== undefined)
+    note(`the settings of ${someNames([...groups.refused.keys()])} are left out: ${refusal.message}`);
+  const { text, data, leftOut } = describeCluster({ ...state, groups: groups.settings });
   for (const one of leftOut) note(`left out: ${one}`);
   return { text: text.trimEnd(), data };
 }

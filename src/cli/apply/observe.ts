@@ -13,6 +13,7 @@ import { filtersOf } from "../access/rules.js";
 import { usersOf } from "../access/users.js";
 import type { KafkaClient } from "../client/kafka-client.js";
 import { BROKER, TOPIC } from "../cluster/settings.js";
+import { ownSettings } from "../groups/settings.js";
 import { partitionKey } from "../topic-partition.js";
 
 const TOPICS_PER_REQUEST = 500;
@@ -23,6 +24,8 @@ const TIMEOUT_MS = 30_000;
 export interface Interest {
   /** Whose settings are wanted. */
   readonly configsOf: (topic: string) => boolean;
+  /** Whose settings are wanted. Left out: none. */
+  readonly groups?: readonly string[];
   readonly users: boolean;
   readonly acls: boolean;
   readonly quotas: boolean;
@@ -51,7 +54,10 @@ export async function observe(client: KafkaClient, interest: Interest): Promise<
   });
   const acls = interest.acls ? await rulesThatMatch(client, filtersOf({}, "match")).catch(withoutAuthorizer) : [];
   const users = interest.users ? await usersOf(client, null) : [];
+  const groups = await ownSettings(client, interest.groups ?? []);
+  for (const refusal of groups.refused.values()) throw refusal;
   return {
+    groups: groups.settings,
     brokers: metadata.brokers.length,
     topics: new Map(topics),
     users: new Map(users.map(({ name, credentials }) => [name, credentials])),

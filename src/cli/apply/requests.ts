@@ -20,7 +20,7 @@ import { creationOf } from "../access/acls.js";
 import type { Refusal } from "../access/missing-right.js";
 import { upsertionOf } from "../access/users.js";
 import { type KafkaClient, NO_UUID } from "../client/kafka-client.js";
-import { BROKER, configChanges, TOPIC } from "../cluster/settings.js";
+import { BROKER, configChanges, GROUP, TOPIC } from "../cluster/settings.js";
 
 /** Below the time for which the client waits, so that the broker's answer arrives. */
 const TIMEOUT_MS = 25_000;
@@ -35,6 +35,7 @@ export interface SendOptions {
 export const VALIDATED: readonly Change["kind"][] = [
   "create-topic",
   "configure-topic",
+  "configure-group",
   "configure-cluster",
   "add-partitions",
   "set-quota",
@@ -68,9 +69,10 @@ export async function send(
       return inOrder((await client.ask(CreateTopicsRequest, CreateTopicsResponse, request)).topics, (one) => one.name);
     }
     case "configure-topic":
+    case "configure-group":
     case "configure-cluster": {
       const resources = of(kind).map(({ name, config }) => ({
-        resourceType: kind === "configure-topic" ? TOPIC : BROKER,
+        resourceType: kind === "configure-topic" ? TOPIC : kind === "configure-group" ? GROUP : BROKER,
         resourceName: name,
         configs: configChanges(config.map((one) => [one.name, one.to])),
       }));

@@ -14,6 +14,7 @@ const VERBS: { readonly [kind in Change["kind"]]: string } = {
   "add-replicas": "move",
   "delete-topic": "DELETE",
   "configure-cluster": "change",
+  "configure-group": "change",
   "create-user": "create",
   "set-password": "change",
   "add-acl": "create",
@@ -22,6 +23,7 @@ const VERBS: { readonly [kind in Change["kind"]]: string } = {
 
 export function subjectOf({ kind, name }: Change): string {
   if (kind === "configure-cluster") return "settings";
+  if (kind === "configure-group") return `group ${name}`;
   if (kind === "create-user" || kind === "set-password") return `user ${name}`;
   return `${kind === "add-acl" ? "ACL of" : kind === "set-quota" ? "quota of" : "topic"} ${name}`;
 }
@@ -48,6 +50,7 @@ function detailsOf(change: Change, same: readonly Change[]): string {
         ...change.config.map(({ name, to }) => `${name}=${valueText(name, to)}`),
       ].join(", ");
     case "configure-topic":
+    case "configure-group":
     case "configure-cluster":
       return differencesText(change.config);
     case "set-quota":

@@ -17,10 +17,10 @@ import { Side } from "../copy/side.js";
 import { timeText } from "../options.js";
 import { someNames } from "../output/sizes.js";
 import { partitionKey, type TopicPartition } from "../topic-partition.js";
-import { VERSION } from "../version.js";
+import { VERSION } from "../../client/version.js";
 import { eachAtOnce, type Line, Pace } from "./at-once.js";
 import { readCatalog, readManifest, scopeOf, storedFiles } from "./catalog.js";
-import { readCluster, topicSettings } from "./cluster-state.js";
+import { groupSettings, readCluster, topicSettings } from "./cluster-state.js";
 import { PATIENCE, positionOf, positions, TopicGone } from "./leaders.js";
 import { type Job, LogBackup } from "./log-backup.js";
 import {
@@ -164,20 +164,21 @@ class Backup {
       const deleted = point.topics.filter(({ id }) => !topics.some((one) => one.id === id)).map(({ name }) => name);
       const logs = topics.flatMap((topic) => this.#logsOf(topic));
       const truncated = namesOf(logs.filter((one) => one.isTruncated));
+      const stored = logs.map((one) => one.stored);
+      const groups = within(point.groups, new Map(stored.map((log) => [partitionKey(log), { offset: log.end }])));
+      const ofGroups = this.#scope.groups ? await groupSettings(side, groups, this.#scope.topics === null) : null;
       const warnings = [
+        ...(ofGroups?.warnings ?? []),
         ...(truncated === "" ? [] : [`${truncated} lost records that were backed up: only earlier backups have them`]),
         ...(gaps.length === 0 ? [] : [`compaction went past the point in ${someNames(gaps)}: keys may be missing`]),
         ...(deleted.length === 0 ? [] : [`deleted during the backup, and not in it: ${someNames(deleted)}`]),
       ];
-      return {
-        manifest: this.#manifest(point, { topics, cluster, logs: logs.map((one) => one.stored) }, warnings),
-        point,
-        logs,
-      };
+      const contents = { topics, cluster, logs: stored, groups, groupSettings: ofGroups?.found ?? [] };
+      return { manifest: this.#manifest(point, contents, warnings), point, logs };
     }
   }
 
-  #manifest(point: Point, parts: Pick<Manifest, "topics" | "cluster" | "logs">, warnings: readonly string[]): Manifest {
+  #manifest(point: Point, parts: Omit<Manifest, "header">, warnings: readonly string[]): Manifest {
     const { side } = this.job;
     const possible: readonly Part[] = this.#scope.topics === null ? PARTS : ["groups"];
     const header = {
@@ -192,8 +193,7 @@ class Backup {
       bytes: sum(parts.logs, bytesOf),
       warnings,
     };
-    const ends = new Map(parts.logs.map((log) => [partitionKey(log), { offset: log.end }]));
-    return { header, ...parts, groups: within(point.groups, ends) };
+    return { header, ...parts };
   }
 
   /** From the newest backup of each series. */

@@ -1,4 +1,4 @@
-/** What a backup has beside records and offsets: settings of topics and of the cluster, users, ACLs and quotas. */
+/** What a backup has beside records and offsets: settings of topics, groups and the cluster, users, ACLs and quotas. */
 import { errorName } from "../../protocol/errors.js";
 import { ExportCredentialsRequest, ExportCredentialsResponse } from "../../protocol/internal/backup.js";
 import { allowedBy, refusalOf } from "../access/missing-right.js";
@@ -6,7 +6,9 @@ import { observe } from "../apply/observe.js";
 import { CliError, type KafkaClient, Retriable } from "../client/kafka-client.js";
 import { ABOUT_RECORDS, type SourceSetting } from "../copy/settings.js";
 import type { Side } from "../copy/side.js";
-import type { StoredCluster } from "./manifest.js";
+import { configuredGroups, ownSettings } from "../groups/settings.js";
+import { someNames } from "../output/sizes.js";
+import type { StoredCluster, StoredGroup, StoredGroupSettings } from "./manifest.js";
 import type { ClusterPart } from "./parts.js";
 
 /** Each topic's own settings, and those about records that it has from its brokers. A topic that was deleted meanwhile is left out. */
@@ -24,6 +26,25 @@ export async function topicSettings(side: Side, topics: readonly { readonly name
       );
   }
   return found;
+}
+
+/** A backup does not fail for settings that its user may not read: it warns. @param groups that are in the backup. @param isAll also those of other groups */
+export function groupSettings(side: Side, groups: readonly StoredGroup[], isAll: boolean) {
+  return side.run(async (client) => {
+    const stored = new Set(groups.map(({ group }) => group));
+    const names =
+      (await configuredGroups(client))?.filter((group) => isAll || stored.has(group)) ??
+      groups.filter(({ type }) => type === "share").map(({ group }) => group);
+    const { settings, refused } = await ownSettings(client, [...names].sort());
+    const found = [...settings].flatMap(([group, own]): StoredGroupSettings[] =>
+      own.size === 0 ? [] : [{ group, settings: Object.fromEntries(own) }],
+    );
+    const [first] = refused.values();
+    const warnings = first
+      ? [`the settings of ${someNames([...refused.keys()])} are not in the backup: ${first.message}`]
+      : [];
+    return { found, warnings };
+  });
 }
 
 export async function readCluster(side: Side, parts: readonly ClusterPart[]) {

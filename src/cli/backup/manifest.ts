@@ -23,7 +23,7 @@ export const DATA = "data/";
 export const OFFSETS_TOPIC = "__consumer_offsets";
 
 export const isInternal = (name: string | undefined): boolean =>
-  name === OFFSETS_TOPIC || name === "__transaction_state";
+  name === OFFSETS_TOPIC || name === "__transaction_state" || name === "__share_group_state";
 
 export interface Header {
   readonly format: number;
@@ -79,7 +79,14 @@ export interface StoredTopic {
 
 export interface StoredGroup {
   readonly group: string;
+  /** Then the offsets are its start offsets. */
+  readonly type?: "share";
   readonly offsets: readonly Committed[];
+}
+
+export interface StoredGroupSettings {
+  readonly group: string;
+  readonly settings: { readonly [name: string]: string };
 }
 
 /** Null: left out of the backup. */
@@ -96,9 +103,18 @@ export interface Manifest {
   readonly topics: readonly StoredTopic[];
   readonly logs: readonly StoredLog[];
   readonly groups: readonly StoredGroup[];
+  readonly groupSettings: readonly StoredGroupSettings[];
 }
 
-type Line = Partial<{ cluster: StoredCluster; topic: StoredTopic; log: StoredLog; group: StoredGroup }>;
+/** A build skips the lines that it does not know. So a share group has its own, which no older build takes for a consumer group. */
+type Line = Partial<{
+  cluster: StoredCluster;
+  topic: StoredTopic;
+  log: StoredLog;
+  group: StoredGroup;
+  shareGroup: StoredGroup;
+  groupSettings: StoredGroupSettings;
+}>;
 
 /** Part of a backup is missing, or not what was written. */
 export class Damaged extends CliError {}
@@ -128,14 +144,15 @@ const lineOf = (value: object) => Buffer.from(`${JSON.stringify(value)}\n`);
 
 /** @throws CliError if it is too large to be read back */
 export function encodeManifest(
-  { header, cluster, topics, logs, groups }: Manifest,
+  { header, cluster, topics, logs, groups, groupSettings }: Manifest,
   maxBytes = GET_MAX_BYTES,
 ): Uint8Array {
   const lines: readonly Line[] = [
     { cluster },
     ...topics.map((topic) => ({ topic })),
     ...logs.map((log) => ({ log })),
-    ...groups.map((group) => ({ group })),
+    ...groups.map((group) => (group.type === "share" ? { shareGroup: group } : { group })),
+    ...groupSettings.map((one) => ({ groupSettings: one })),
   ];
   const body = Buffer.concat([header, ...lines].map(lineOf));
   const last = lineOf({ sha256: sha256(body) });
@@ -179,6 +196,7 @@ export function decodeManifest(id: string, bytes: Uint8Array): Manifest {
     cluster,
     topics: lines.flatMap((one) => one.topic ?? []),
     logs: lines.flatMap((one) => one.log ?? []),
-    groups: lines.flatMap((one) => one.group ?? []),
+    groups: lines.flatMap((one) => one.group ?? one.shareGroup ?? []),
+    groupSettings: lines.flatMap((one) => one.groupSettings ?? []),
   };
 }

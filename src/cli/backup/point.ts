@@ -16,6 +16,7 @@ import { CliError, type KafkaClient, Retriable } from "../client/kafka-client.js
 import { retryFor } from "../client/retry.js";
 import { didYouMeanTopic } from "../client/similar-names.js";
 import type { Side } from "../copy/side.js";
+import { startOffsets } from "../groups/share-offsets.js";
 import { partitionKey, type TopicPartition } from "../topic-partition.js";
 import { PATIENCE, type Position, positionOf, positions } from "./leaders.js";
 import { OFFSETS_TOPIC, type StoredGroup } from "./manifest.js";
@@ -130,9 +131,15 @@ async function topicsOf(side: Side, scope: Scope): Promise<Survey["topics"]> {
 async function groupsAt(coordinator: KafkaClient): Promise<readonly StoredGroup[]> {
   const listed = await coordinator.ask(ListGroupsRequest, ListGroupsResponse, {});
   if (listed.errorCode !== 0) throw errorOf("cannot list the groups", listed);
-  const found: StoredGroup[] = [];
-  for (let i = 0; i < listed.groups.length; i += GROUPS_PER_REQUEST) {
-    const groups = listed.groups.slice(i, i + GROUPS_PER_REQUEST).map(({ groupId }) => ({ groupId, topics: null }));
+  const isShare = ({ groupType }: { readonly groupType: string }) => groupType.toLowerCase() === "share";
+  const found: StoredGroup[] = await Promise.all(
+    listed.groups.filter(isShare).map(async ({ groupId: group }) => {
+      return { group, type: "share" as const, offsets: await startOffsets(coordinator, group) };
+    }),
+  );
+  const committing = listed.groups.filter((one) => !isShare(one));
+  for (let i = 0; i < committing.length; i += GROUPS_PER_REQUEST) {
+    const groups = committing.slice(i, i + GROUPS_PER_REQUEST).map(({ groupId }) => ({ groupId, topics: null }));
     const answer = await coordinator.ask(OffsetFetchRequest, OffsetFetchResponse, { groups }, TOPICS_BY_NAME);
     for (const { groupId: group, errorCode, topics } of answer.groups) {
       const refusal = (code: number) =>
@@ -153,8 +160,8 @@ async function groupsAt(coordinator: KafkaClient): Promise<readonly StoredGroup[
 /** Only the offsets in these partitions, and none beyond its end: anybody may commit any number. */
 export function within(groups: readonly StoredGroup[], ends: ReadonlyMap<string, { readonly offset: number }>) {
   return groups
-    .map(({ group, offsets }) => ({
-      group,
+    .map(({ offsets, ...group }) => ({
+      ...group,
       offsets: offsets.flatMap((one) => {
         const end = ends.get(partitionKey(one))?.offset;
         return end === undefined || one.offset < 0 ? [] : [{ ...one, offset: Math.min(one.offset, end) }];

@@ -49,6 +49,11 @@ export function backupResult(manifest: Manifest, { store, sent, pace }: Job, hel
     `backup ${header.id} in ${store.location}: ${contents.flatMap(([n, what]) => (n === null ? [] : counted(n, what))).join(", ")}`,
     `consistent at ${timeText(header.pointMs)}: it has all that was committed by then, each transaction whole or not at all, and no group is ahead of its records`,
     `sent ${sizeText(sent.bytes)} of ${sizeText(header.bytes)} in ${seconds(pace.spentMs)}; commits were held for ${Math.ceil(heldMs)} ms`,
+    ...(groups.some(({ type }) => type === "share")
+      ? [
+          "share groups are kept with their start offsets and settings, without acknowledgements beyond them and delivery counts",
+        ]
+      : []),
     ...header.warnings.map((one) => `but: ${one}`),
   ];
   const data = {

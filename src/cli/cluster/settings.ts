@@ -5,7 +5,7 @@ import { answered } from "../client/faults.js";
 import type { KafkaClient } from "../client/kafka-client.js";
 
 /** Types of resources, as the protocol numbers them. */
-export const [TOPIC, BROKER] = [2, 4] as const;
+export const [TOPIC, BROKER, GROUP] = [2, 4, 32] as const;
 
 export type Settings = ReadonlyMap<string, string | null>;
 

@@ -15,7 +15,7 @@ export function applyCommands(program: Command): void {
     .command("apply")
     .summary("Make a cluster match a file")
     .description(
-      "Create and change the topics, users, ACLs, quotas and settings that a YAML or JSON file describes. What it does not name is left alone. All changes are checked before the first is made.",
+      "Create and change the topics, groups, users, ACLs, quotas and settings that a YAML or JSON file describes. What it does not name is left alone. All changes are checked before the first is made.",
     )
     .requiredOption("-f, --file <path>", "The file; - is standard input", oneFile)
     .option("--dry-run", "Show the changes, and make none")
@@ -42,7 +42,9 @@ export function applyCommands(program: Command): void {
   program
     .command("export")
     .summary("Print the file that describes a cluster")
-    .description("Print the topics, users, ACLs, quotas and settings of a cluster, as a file for kontiki apply.")
+    .description(
+      "Print the topics, groups, users, ACLs, quotas and settings of a cluster, as a file for kontiki apply.",
+    )
     .examples("kontiki export > cluster.yaml")
     .onCluster("knowledge", async (client) => (await import("../apply/export.js")).exportCluster(client, note));
 }

@@ -1,12 +1,14 @@
 /** `kontiki groups`. */
 import { printBytes } from "../../host/process.js";
-import { type Command, offering, Option, parsed, repeated } from "../command-line.js";
+import { type Command, offering, Option, parsed, repeatable, repeated } from "../command-line.js";
 import { UsageError } from "../errors.js";
+import type { AlterGroupOptions } from "../groups/alter.js";
 import { readPlan, type TopicChoice, topicChoice } from "../groups/reset-plan.js";
 import { readFileOf } from "../input.js";
 import { startAt, type StartAt } from "../options.js";
 import { typedYes } from "../output/confirm.js";
 import { note } from "../output/note.js";
+import { settings } from "./topics.js";
 
 interface ResetGiven {
   readonly to?: StartAt;
@@ -19,6 +21,7 @@ interface ResetGiven {
   readonly toDatetime?: StartAt;
   readonly byDuration?: StartAt;
   readonly topic?: readonly TopicChoice[];
+  readonly share?: boolean;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
   readonly json?: boolean;
@@ -40,25 +43,39 @@ const namesInKafka = () =>
   ].map((option) => option.hideHelp());
 
 export function groupsCommands(program: Command): void {
-  const groups = program.command("groups").description("List, describe, reset and delete consumer groups");
+  const groups = program.command("groups").description("List, describe, alter, reset and delete groups");
   groups
     .command("list")
-    .description("List consumer groups")
+    .description("List consumer groups, share groups and streams groups")
     .examples("kontiki groups list")
     .onCluster("knowledge", async (client) => (await import("../groups/show.js")).listGroups(client, note));
   groups
     .command("describe <group>")
-    .description("Show committed offsets, lag and members of a group")
+    .summary("Show committed offsets, lag and members of a group")
+    .description(
+      "Show committed offsets, lag and members of a group. For a share group also the records that are held: by whom, for how long, and how often they have failed.",
+    )
     .examples("kontiki groups describe billing")
     .onCluster("knowledge", async (client, group: string) =>
       (await import("../groups/show.js")).describeGroup(client, group),
+    );
+
+  groups
+    .command("alter <group>")
+    .summary("Change the settings of a group")
+    .description("Change the settings of a group, which need not exist yet, and show those that it has.")
+    .option("--config <name=value>", "Setting to change; repeatable", settings)
+    .option("--remove-config <name>", "Setting to reset to its default; repeatable", repeatable)
+    .examples("kontiki groups alter mailers --config share.auto.offset.reset=earliest")
+    .onCluster("decision", async (client, group: string, options: AlterGroupOptions) =>
+      (await import("../groups/alter.js")).alterGroup(client, group, options),
     );
 
   const reset = groups
     .command("reset <group>")
     .summary("Change the committed offsets of a group")
     .description(
-      "Change the committed offsets of a group: to an offset, to a time, or back to where they were before. The group must have no members. All changes are shown before one is made.",
+      "Change the committed offsets of a group, or the start offsets of a share group: to an offset, to a time, or back to where they were before. The group must have no members. All changes are shown before one is made.",
     )
     .option(
       "--to <where>",
@@ -73,6 +90,7 @@ export function groupsCommands(program: Command): void {
         .argParser(repeated(parsed(topicChoice)))
         .conflicts(["fromFile", "undo"]),
     )
+    .option("--share", "Where the group does not exist, create it as a share group")
     .option("--dry-run", "Show what would change, and change nothing")
     .addOption(new Option("--execute, --yes", "Do not ask before the change").conflicts("dryRun"))
     .examples(
@@ -82,14 +100,14 @@ export function groupsCommands(program: Command): void {
     )
     .preparedOnCluster("leaders", (group: string, options: ResetGiven) => {
       const goal = goalOf(group, options);
-      const { topic: topics = [], dryRun = false, yes, json } = options;
+      const { topic: topics = [], share = false, dryRun = false, yes, json } = options;
       const show = async (text: string) => {
         if (json !== true) await printBytes(Buffer.from(`${text}\n`));
         return true;
       };
       return async (client) =>
         (await import("../groups/reset.js")).resetGroup(client, group, {
-          ...{ goal, topics, dryRun, note },
+          ...{ goal, topics, share, dryRun, note },
           ask: yes === true ? show : typedYes,
         });
     });

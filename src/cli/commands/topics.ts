@@ -8,7 +8,7 @@ import { giveUpCommand } from "./give-up.js";
 
 type Setting = readonly [name: string, value: string];
 
-const settings = repeated(
+export const settings = repeated(
   parsed((text): Setting => {
     const cut = text.indexOf("=");
     if (cut < 1) throw new UsageError("must be name=value");

@@ -7,6 +7,7 @@ import { initCodecs } from "../../records/codecs.js";
 import type { KafkaClient } from "../client/kafka-client.js";
 import { noteDuring, type ProgressLine } from "../output/live-line.js";
 import type { CommandResult } from "../output/result.js";
+import { someNames } from "../output/sizes.js";
 import { copyGroups } from "./groups.js";
 import { PartitionCopy } from "./partition.js";
 import { RecordsCopy } from "./records.js";
@@ -55,6 +56,11 @@ export async function copy(
     await during(records.run(), () => progressText(partitions, spentMs(), follow));
     const ends = new Map(partitions.map(({ key, end }) => [key, end]));
     const groups = await during(copyGroups(sides, options.groups, ends), () => "copying the offsets of groups");
+    const shared = groups.filter(({ type }) => type === "share").map(({ group }) => group);
+    if (shared.length > 0)
+      line.warn(
+        `of share group ${someNames(shared)} only the start offsets are copied: records beyond them come again, and "kontiki export" and "kontiki apply" bring the settings`,
+      );
     return resultOf({ topics, partitions, groups, spentMs: spentMs() }, final || (isStopped() && !follow));
   } finally {
     source.close();

@@ -1,4 +1,4 @@
-/** Copies the offsets that groups have committed in the copied partitions. They need no translation. */
+/** Copies the offsets that groups have committed in the copied partitions, and the start offsets of share groups. They need no translation. */
 import { groupBy } from "../../base/group-by.js";
 import { Semaphore } from "../../base/semaphore.js";
 import { errorName } from "../../protocol/errors.js";
@@ -7,7 +7,9 @@ import { OffsetFetchRequest, OffsetFetchResponse } from "../../protocol/messages
 import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/messages/16-list-groups.js";
 import { errorOf, missingRight } from "../access/missing-right.js";
 import { CliError, type KafkaClient, Retriable } from "../client/kafka-client.js";
-import { membershipOf, withCoordinator } from "../groups/coordinator.js";
+import { withCoordinator } from "../groups/coordinator.js";
+import { isAbsent, type Membership, membershipOf } from "../groups/members.js";
+import { setStartOffsets, startOffsets } from "../groups/share-offsets.js";
 import { partitionKey, type TopicPartition } from "../topic-partition.js";
 import type { Side } from "./side.js";
 
@@ -29,6 +31,8 @@ export interface GroupOffset extends TopicPartition {
 
 export interface CopiedGroup {
   readonly group: string;
+  /** Left out for the types that commit offsets. */
+  readonly type?: "share";
   /** moved: it has members in the target, or is further there. behind: the source has a later offset. active: it has members in the source. */
   readonly state: "copied" | "moved" | "behind" | "active";
   readonly offsets: readonly GroupOffset[];
@@ -61,7 +65,7 @@ function listGroups(source: Side): Promise<readonly string[]> {
       source.atBroker(broker, async (client) => {
         const answer = await client.ask(ListGroupsRequest, ListGroupsResponse, {});
         if (answer.errorCode !== 0) throw errorOf(`groups of broker ${broker}`, answer);
-        return answer.groups.filter((one) => one.protocolType !== "share").map((one) => one.groupId);
+        return answer.groups.map((one) => one.groupId);
       }),
     );
     return (await Promise.all(lists)).flat();
@@ -75,33 +79,50 @@ async function copyGroup(
 ): Promise<CopiedGroup> {
   const atCoordinator = <T>(side: Side, run: (coordinator: KafkaClient) => Promise<T>) =>
     side.run((client) => withCoordinator(client, group, run));
-  const hasMembers = async (at: KafkaClient) => (await membershipOf(at, group)).members.length > 0;
-  const { isActive, committed } = await atCoordinator(source, async (coordinator) => ({
-    isActive: await hasMembers(coordinator), // first: a member commits as it leaves
-    committed: (await committedOf(coordinator, group)).filter((one) => ends.has(partitionKey(one))),
-  }));
+  const { membership, committed } = await atCoordinator(source, async (coordinator) => {
+    const membership = await membershipOf(coordinator, group); // first: a member commits as it leaves
+    const all = await offsetsOf(membership).read(coordinator, group);
+    return { membership, committed: all.filter((one) => ends.has(partitionKey(one))) };
+  });
   if (committed.length === 0) return { group, state: "copied", offsets: [] };
+  const { read, write } = offsetsOf(membership);
   return atCoordinator(target, async (coordinator) => {
-    const isMoved = await hasMembers(coordinator);
-    const own = new Map((await committedOf(coordinator, group)).map((one) => [partitionKey(one), one.offset]));
+    const there = await membershipOf(coordinator, group);
+    if (isOtherType(membership, there))
+      throw new CliError(
+        `group ${group} is a share group in only one of the clusters: delete it here, or name others with --group`,
+      );
+    const [isActive, isMoved] = [membership.members.length > 0, there.members.length > 0];
+    const own = new Map((await read(coordinator, group)).map((one) => [partitionKey(one), one.offset]));
     const changes = committed.flatMap((one) => {
       const key = partitionKey(one);
       const offset = offsetFor(one.offset, { target: own.get(key) ?? null, end: ends.get(key) ?? 0 });
       return offset === null || isMoved ? [] : [{ ...one, offset }];
     });
-    if (changes.length > 0) await commit(coordinator, group, changes);
+    if (changes.length > 0) await write(coordinator, group, changes);
     for (const one of changes) own.set(partitionKey(one), one.offset);
     const offsets = committed.map(({ topic, partition, offset }): GroupOffset => {
       return { topic, partition, source: offset, target: own.get(partitionKey({ topic, partition })) ?? null };
     });
     const isBehind = offsets.some((one) => one.source > (one.target ?? -1));
     const isAhead = isMoved || offsets.some((one) => one.source < (one.target ?? -1));
-    return { group, state: isActive ? "active" : isBehind ? "behind" : isAhead ? "moved" : "copied", offsets };
+    const state = isActive ? "active" : isBehind ? "behind" : isAhead ? "moved" : "copied";
+    return { group, ...(membership.type === "share" && { type: "share" }), state, offsets };
   });
 }
 
+/** How a group of this type has its offsets read and written. */
+export function offsetsOf({ type }: { readonly type?: string }) {
+  return type === "share" ? { read: startOffsets, write: setStartOffsets } : { read: committedOf, write: commit };
+}
+
+/** Whether the group that is there cannot take the offsets of this one. */
+export function isOtherType({ type }: { readonly type?: string }, there: Membership): boolean {
+  return !isAbsent(there) && (type === "share") !== (there.type === "share");
+}
+
 /** Waits for transactions that are about to change them. */
-export async function committedOf(coordinator: KafkaClient, groupId: string): Promise<readonly Committed[]> {
+async function committedOf(coordinator: KafkaClient, groupId: string): Promise<readonly Committed[]> {
   const question = (version: number) => ({
     ...(version >= SEVERAL_GROUPS ? { groups: [{ groupId, topics: null }] } : { groupId, topics: null }),
     requireStable: version >= STABLE_SINCE,

@@ -10,6 +10,8 @@ const STATES: { readonly [state: string]: string } = { gone: "unregistered", "fa
 const OF_INTERNAL: { readonly [topic: string]: string } = {
   __consumer_offsets:
     "Groups that this partition coordinates lose those commits: they go back to an earlier one, or to their auto.offset.reset.",
+  __share_group_state:
+    "Share groups lose the progress that this partition stored: acknowledged records may come again, or a group begins anew at its share.auto.offset.reset.",
   __transaction_state:
     'Transactional ids that this partition coordinates lose that state: restart their producers. Their open transactions may hang: "kontiki transactions list".',
 };

@@ -1,7 +1,10 @@
 /** First and last offsets of the partitions of a topic, and the offset for a time, from their leaders. */
+import { groupBy } from "../../base/group-by.js";
+import { answered } from "../client/faults.js";
 import type { KafkaClient } from "../client/kafka-client.js";
 import { listOffsets } from "../client/list-offsets.js";
 import { TopicLeaders } from "../client/topic-leaders.js";
+import { partitionKey, type TopicPartition } from "../topic-partition.js";
 
 export interface Bounds {
   readonly start: number;
@@ -40,4 +43,18 @@ export async function boundsOf(
   } finally {
     leaders.close();
   }
+}
+
+/** Partitions whose leader does not answer are left out. */
+export async function knownBounds(
+  client: KafkaClient,
+  places: readonly TopicPartition[],
+): Promise<ReadonlyMap<string, Bounds>> {
+  const found = new Map<string, Bounds>();
+  for (const [topic, ones] of groupBy(places, (one) => one.topic)) {
+    const partitions = ones.map((one) => one.partition);
+    for (const [partition, bounds] of (await answered(boundsOf(client, topic, partitions))) ?? [])
+      found.set(partitionKey({ topic, partition }), bounds);
+  }
+  return found;
 }

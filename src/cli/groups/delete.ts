@@ -7,7 +7,8 @@ import { errorOf, missingRight } from "../access/missing-right.js";
 import type { KafkaClient } from "../client/kafka-client.js";
 import { CliError } from "../errors.js";
 import type { CommandResult } from "../output/result.js";
-import { isAbsent, lookUpGroup, withCoordinator } from "./coordinator.js";
+import { lookUpGroup, withCoordinator } from "./coordinator.js";
+import { isAbsent } from "./members.js";
 import { refuseMembers } from "./reset.js";
 import { unknownGroup } from "./show.js";
 

@@ -1,4 +1,4 @@
-/** `kontiki groups reset`: changes the committed offsets of a group. It must have no members, which would commit their own offsets over these. */
+/** `kontiki groups reset`: changes the committed offsets of a group, or the start offsets of a share group. It must have no members, which would commit their own offsets over these. */
 import { groupBy } from "../../base/group-by.js";
 import { counted } from "../../base/counted.js";
 import { table } from "../../base/table.js";
@@ -15,14 +15,18 @@ import type { Ask } from "../output/confirm.js";
 import type { CommandResult } from "../output/result.js";
 import { partitionKey, partitionOf } from "../topic-partition.js";
 import { boundsOf, type Bounds } from "./bounds.js";
-import { isAbsent, lookUpGroup, type Membership, withCoordinator } from "./coordinator.js";
+import { lookUpGroup, withCoordinator } from "./coordinator.js";
+import { isAbsent, type Membership } from "./members.js";
 import { askedOffset, resetOffset, type Change, type Goal, type TopicChoice, type Wanted } from "./reset-plan.js";
+import { deleteStartOffsets, setStartOffsets } from "./share-offsets.js";
 import { unknownGroup } from "./show.js";
 
 export interface ResetOptions {
   readonly goal: { readonly to: StartAt } | { readonly shift: number } | { readonly wanted: Wanted };
   /** None: all that the group has committed. */
   readonly topics: readonly TopicChoice[];
+  /** It is a share group, or is created as one. */
+  readonly share?: boolean;
   readonly dryRun: boolean;
   /** Shown all changes before one is made. */
   readonly ask: Ask;
@@ -33,6 +37,8 @@ export async function resetGroup(client: KafkaClient, group: string, options: Re
   const { membership, committed } = await lookUpGroup(client, group);
   refuseMembers(group, membership, options.dryRun ? "" : "; nothing was changed");
   const isNew = isAbsent(membership) && committed.size === 0;
+  const isShare = isNew ? options.share === true : membership.type === "share";
+  if (options.share === true && !isShare) throw new CliError(`group ${group} is no share group; nothing was changed`);
   if (isNew && options.topics.length === 0 && !("wanted" in options.goal)) throw await unknownGroup(client, group);
   const changes = await planned(client, committed, options);
   if (changes.length === 0)
@@ -44,7 +50,9 @@ export async function resetGroup(client: KafkaClient, group: string, options: Re
     changed: !options.dryRun,
     partitions: changes.map(({ topic, partition, before, after }) => ({ topic, partition, before, after })),
   };
-  const moved = changes.filter((one) => one.before !== one.after);
+  // The same start offset is a change too: what was done beyond it comes again.
+  const moved = changes.filter((one) => one.before !== one.after || (isShare && one.after !== null));
+  const forgotten = isShare ? forgottenTopics(changes, committed) : [];
   const many = counted(moved.length, "partition");
   const cut = changes.filter((one) => one.cutFrom !== null);
   if (cut.length > 0) options.note(cutText(cut));
@@ -53,18 +61,19 @@ export async function resetGroup(client: KafkaClient, group: string, options: Re
     const text = `${shown}\ngroup ${group} has these offsets already; nothing was changed`;
     return { text, data: { ...data, changed: false } };
   }
-  const creates = isNew ? `There is no group ${group}: this creates it.\n` : "";
-  if (!(await options.ask(`${shown}\n\n${creates}Group ${group} is going to continue at AFTER in ${many}.`)))
+  const creates = isNew ? `There is no group ${group}: this creates it${isShare ? " as a share group" : ""}.\n` : "";
+  const again = isShare && !isNew ? " Every record from there on is delivered again, also if it was done." : "";
+  if (!(await options.ask(`${shown}\n\n${creates}Group ${group} is going to continue at AFTER in ${many}.${again}`)))
     throw new CliError("nothing was changed");
-  await commit(client, group, changes);
-  const undo = `"kontiki groups reset ${group} --undo FILE", with the table above or the output of --json in FILE, undoes it`;
+  await (isShare ? restart(client, group, changes, forgotten) : commit(client, group, changes));
+  const undo = `"kontiki groups reset ${group} --undo FILE", with the table above or the output of --json in FILE, ${isShare ? "brings the start offsets back" : "undoes it"}`;
   return { text: `reset ${many} of ${group}; ${undo}`, data };
 }
 
 /** @throws CliError */
 export function refuseMembers(group: string, { members }: Membership, after: string): void {
   if (members.length === 0) return;
-  const named = [...new Set(members)].slice(0, 5).join(", ");
+  const named = [...new Set(members.map(({ name }) => name))].slice(0, 5).join(", ");
   throw new CliError(
     `group ${group} has ${counted(members.length, "member")} (${named}): stop its consumers first, and wait until their session has ended if they were killed${after}`,
   );
@@ -150,6 +159,27 @@ function goalOf(goal: ResetOptions["goal"], sinceMs: number | null, key: string)
   if (goal.to === "beginning") return "earliest";
   if (goal.to === "latest") return "latest";
   return sinceMs !== null || typeof goal.to !== "number" ? "since" : { offset: goal.to };
+}
+
+/** A share group loses its offsets only in whole topics. @throws CliError where that would take others along */
+function forgottenTopics(changes: readonly Change[], committed: ReadonlyMap<string, number>): readonly string[] {
+  const topics = new Set(changes.filter((one) => one.after === null && one.before !== null).map((one) => one.topic));
+  const named = new Set(changes.map(partitionKey));
+  const other = [...committed.keys()].find((key) => topics.has(partitionOf(key).topic) && !named.has(key));
+  if (other === undefined) return [...topics];
+  throw new CliError(
+    `a share group can only lose the offsets of a whole topic, and the file leaves out ${other}: use --to; nothing was changed`,
+  );
+}
+
+function restart(client: KafkaClient, group: string, changes: readonly Change[], forgotten: readonly string[]) {
+  const offsets = changes.flatMap(({ topic, partition, after }) =>
+    after === null ? [] : { topic, partition, offset: after },
+  );
+  return withCoordinator(client, group, async (coordinator) => {
+    if (forgotten.length > 0) await deleteStartOffsets(coordinator, group, forgotten);
+    if (offsets.length > 0) await setStartOffsets(coordinator, group, offsets);
+  });
 }
 
 /** Errors of a coordinator whose group has members. */

@@ -1,20 +1,20 @@
-/** `kontiki groups list|describe`: consumer groups, their members and their lag. */
-import { groupBy } from "../../base/group-by.js";
+/** `kontiki groups list|describe`: groups, their members and their lag. */
 import { counted } from "../../base/counted.js";
 import { table } from "../../base/table.js";
 import { didYouMean } from "../../base/similar-names.js";
 import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/messages/16-list-groups.js";
 import { errorOf } from "../access/missing-right.js";
 import { silenceText } from "../client/advertised.js";
-import { answered } from "../client/faults.js";
 import { CliError, type KafkaClient } from "../client/kafka-client.js";
 import { visibleTopics } from "../client/similar-names.js";
 import { withAllBrokers } from "../client/retry.js";
 import { gather } from "../gather.js";
 import type { CommandResult } from "../output/result.js";
 import { byPartition, partitionKey, partitionOf, type TopicPartition } from "../topic-partition.js";
-import { boundsOf, type Bounds } from "./bounds.js";
-import { isAbsent, lookUpGroup } from "./coordinator.js";
+import { type Bounds, knownBounds } from "./bounds.js";
+import { lookUpGroup } from "./coordinator.js";
+import { isAbsent, ownersOf } from "./members.js";
+import { describeShareGroup } from "./show-share.js";
 
 /** @param note names brokers that do not answer */
 export async function listGroups(
@@ -55,7 +55,9 @@ export async function unknownGroup(client: KafkaClient, group: string): Promise<
 
 export async function describeGroup(client: KafkaClient, group: string): Promise<CommandResult> {
   const { membership, committed } = await lookUpGroup(client, group);
-  const { type, state, owners } = membership;
+  const { type, state, members } = membership;
+  if (type === "share") return describeShareGroup(client, group, membership);
+  const owners = ownersOf(membership);
   const places = new Map([...owners.keys(), ...committed.keys()].map((key) => [key, partitionOf(key)]));
   if (places.size === 0 && isAbsent(membership)) throw await unknownGroup(client, group);
   const bounds = await knownBounds(client, await visible(client, [...places.values()], committed));
@@ -63,7 +65,7 @@ export async function describeGroup(client: KafkaClient, group: string): Promise
     .map(([key, place]) => ({
       ...place,
       ...progress(committed.get(key) ?? null, bounds.get(key) ?? null),
-      member: owners.get(key) ?? null,
+      member: owners.get(key)?.at(-1)?.name ?? null,
     }))
     .sort(byPartition);
   const rows = partitions.map((one) => [
@@ -74,12 +76,15 @@ export async function describeGroup(client: KafkaClient, group: string): Promise
     one.lag ?? "-",
     one.member ?? "-",
   ]);
+  const tasks = members.flatMap(({ id, name, tasks }) => (tasks === undefined ? [] : { id, member: name, ...tasks }));
+  const taskRows = tasks.map((one) => [one.member, one.active.join(" ") || "-", one.standby.join(" ") || "-"]);
   const text = [
-    `${group}  ${state ?? "members unknown"}${type === "consumer" ? "  consumer protocol" : ""}`,
+    `${group}  ${state ?? "members unknown"}${type === "classic" ? "" : `  ${type} protocol`}`,
     table(["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "MEMBER"], rows),
+    ...(tasks.length === 0 ? [] : ["", table(["MEMBER", "ACTIVE TASKS", "STANDBY TASKS"], taskRows)]),
     ...outOfRangeNotes(group, partitions),
   ].join("\n");
-  return { text, data: { group, type, state, partitions } };
+  return { text, data: { group, type, state, partitions, ...(type === "streams" && { members: tasks }) } };
 }
 
 interface Progress {
@@ -128,18 +133,4 @@ async function visible(
   if (places.every(({ topic }) => known.has(topic))) return places;
   for (const topic of await visibleTopics(client)) known.add(topic);
   return places.filter(({ topic }) => known.has(topic));
-}
-
-/** Partitions whose leader does not answer are left out. */
-async function knownBounds(
-  client: KafkaClient,
-  places: readonly TopicPartition[],
-): Promise<ReadonlyMap<string, Bounds>> {
-  const found = new Map<string, Bounds>();
-  for (const [topic, ones] of groupBy(places, (one) => one.topic)) {
-    const partitions = ones.map((one) => one.partition);
-    for (const [partition, bounds] of (await answered(boundsOf(client, topic, partitions))) ?? [])
-      found.set(partitionKey({ topic, partition }), bounds);
-  }
-  return found;
 }

@@ -323,7 +323,7 @@ export function jsonOf(topic: string, { partition, offset, timestamp, key, value
   return Buffer.from(`${JSON.stringify(shown)}\n`);
 }
 
-function textOrBase64(bytes: Uint8Array | null): string | null | { readonly base64: string } {
+export function textOrBase64(bytes: Uint8Array | null): string | null | { readonly base64: string } {
   if (bytes === null) return null;
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const text = buffer.toString("utf8");

@@ -1,16 +1,19 @@
-/** The offsets of groups in a restore. */
+/** The offsets and settings of groups in a restore. */
 import { groupBy } from "../../../base/group-by.js";
 import { NO_UUID } from "../../../base/ids.js";
 import { OffsetCommitKey, OffsetCommitValue } from "../../../protocol/internal/offset-commit.js";
 import { decodeKey, decodeVersioned, OFFSET_COMMIT_KEY, prefixOf } from "../../../protocol/internal/prefix.js";
 import { ProtocolError } from "../../../protocol/schema.js";
 import { eachRecord, type RecordView } from "../../../records/record.js";
-import { commit, type Committed, committedOf } from "../../copy/groups.js";
+import { type Committed, isOtherType, offsetsOf } from "../../copy/groups.js";
 import type { Side } from "../../copy/side.js";
-import { membershipOf, withCoordinator } from "../../groups/coordinator.js";
+import { CliError } from "../../errors.js";
+import { withCoordinator } from "../../groups/coordinator.js";
+import { membershipOf } from "../../groups/members.js";
+import { addSettings } from "../../groups/settings.js";
 import { partitionKey } from "../../topic-partition.js";
 import { eachAtOnce } from "../at-once.js";
-import { type Manifest, OFFSETS_TOPIC, type StoredGroup } from "../manifest.js";
+import { type Manifest, OFFSETS_TOPIC, type StoredGroup, type StoredGroupSettings } from "../manifest.js";
 import type { Store } from "../store/store.js";
 import { committedBatches, cutOf, mayLackKeys } from "./committed.js";
 
@@ -46,15 +49,22 @@ export async function groupsAt(store: Store, manifest: Manifest, untilMs: number
     group,
     offsets: some,
   }));
-  return { groups, isExact };
+  const shared = manifest.groups.filter(({ type }) => type === "share"); // their history is in no backup
+  const others = groups.filter(({ group }) => !shared.some((one) => one.group === group));
+  return { groups: [...others, ...shared], isExact };
 }
 
-/** Those that have members in the target. */
+/** Those that have members in the target. @throws CliError for one that has another type there */
 export async function activeGroups(side: Side, groups: readonly StoredGroup[]): Promise<readonly string[]> {
   const active: string[] = [];
-  await eachAtOnce(groups, async ({ group }) => {
-    const { members } = await side.run((client) => withCoordinator(client, group, (at) => membershipOf(at, group)));
-    if (members.length > 0) active.push(group);
+  await eachAtOnce(groups, async (stored) => {
+    const { group } = stored;
+    const there = await side.run((client) => withCoordinator(client, group, (at) => membershipOf(at, group)));
+    if (isOtherType(stored, there))
+      throw new CliError(
+        `nothing was restored: group ${group} is a share group in only one of backup and cluster; delete it, or use --without groups`,
+      );
+    if (there.members.length > 0) active.push(group);
   });
   return active.sort();
 }
@@ -65,19 +75,31 @@ export type GroupState = "restored" | "kept" | "active";
 /** @param resumed topics that an earlier run had begun: there no offset is moved back */
 export async function restoreGroups(side: Side, groups: readonly StoredGroup[], resumed: ReadonlySet<string>) {
   const states = new Map<string, GroupState>();
-  await eachAtOnce(groups, async ({ group, offsets }) => {
+  await eachAtOnce(groups, async (stored) => {
+    const { group, offsets } = stored;
+    const { read, write } = offsetsOf(stored);
     const state = await side.run((client) =>
       withCoordinator(client, group, async (at): Promise<GroupState> => {
         if ((await membershipOf(at, group)).members.length > 0) return "active";
-        const own = new Map((await committedOf(at, group)).map((one) => [partitionKey(one), one.offset]));
+        const own = new Map((await read(at, group)).map((one) => [partitionKey(one), one.offset]));
         const changes = offsets.filter(
           (one) => !resumed.has(one.topic) || (own.get(partitionKey(one)) ?? -1) <= one.offset,
         );
-        if (changes.length > 0) await commit(at, group, changes);
+        if (changes.length > 0) await write(at, group, changes);
         return changes.length < offsets.length ? "kept" : "restored";
       }),
     );
     states.set(group, state);
   });
   return groups.map(({ group, offsets }) => ({ group, offsets: offsets.length, state: states.get(group) }));
+}
+
+/** A setting that a group has in the target stays. @returns why some were refused */
+export async function restoreGroupSettings(side: Side, all: readonly StoredGroupSettings[]) {
+  const refusals: string[] = [];
+  await eachAtOnce(all, async ({ group, settings }) => {
+    const refusal = await side.run((client) => addSettings(client, group, new Map(Object.entries(settings))));
+    if (refusal !== null) refusals.push(refusal);
+  });
+  return refusals.sort();
 }

@@ -17,6 +17,7 @@ import {
   type Manifest,
   OFFSETS_TOPIC,
   type StoredGroup,
+  type StoredGroupSettings,
   type StoredTopic,
 } from "../manifest.js";
 import { CLUSTER_PARTS, isWanted, type WantedParts } from "../parts.js";
@@ -55,6 +56,7 @@ export interface Plan {
   readonly untilMs: number;
   readonly topics: readonly TopicPlan[];
   readonly groups: readonly StoredGroup[];
+  readonly groupSettings: readonly StoredGroupSettings[];
   readonly cluster: readonly ClusterPlan[];
   readonly notes: readonly string[];
 }
@@ -108,10 +110,19 @@ export async function planRestore(
       "the commits of groups were compacted before the backup: offsets may be older than at --until, or missing",
     );
   const ends = new Map(topics.flatMap(({ cuts }) => cuts.map(({ log, end }) => [partitionKey(log), { offset: end }])));
-  const groups = within(history.groups, ends).map(({ group, offsets }) => ({
-    group,
+  const groups = within(history.groups, ends).map(({ offsets, ...group }) => ({
+    ...group,
     offsets: offsets.map((one) => ({ ...one, topic: options.as ?? one.topic })),
   }));
+  const shared = someNames(groups.filter(({ type }) => type === "share").map(({ group }) => group));
+  if (shared !== "")
+    notes.push(
+      `share group ${shared} goes on at its start offsets${untilMs < Infinity ? " of the backup's time, not of --until" : ""}: records beyond them come again, with new delivery counts`,
+    );
+  const groupSettings = manifest.groupSettings.filter(
+    ({ group }) =>
+      isWanted("groups", options) && (options.topics === null || groups.some((one) => one.group === group)),
+  );
   const active = await activeGroups(side, groups);
   if (active.length > 0)
     throw new CliError(
@@ -129,7 +140,8 @@ export async function planRestore(
     notes.push(
       `this cluster may be in use, so it gets no ${spared.join(", ")}; --with ${spared.join(",")} adds those that it lacks`,
     );
-  return { manifest, untilMs, topics, groups, cluster: await planCluster(side, manifest.cluster, parts), notes };
+  const cluster = await planCluster(side, manifest.cluster, parts);
+  return { manifest, untilMs, topics, groups, groupSettings, cluster, notes };
 }
 
 /** A mistyped year would otherwise make empty topics, in place of living ones with --replace. */

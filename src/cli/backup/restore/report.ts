@@ -14,6 +14,8 @@ export interface Restored {
   readonly records: ReadonlyMap<string, number>;
   /** Partitions whose first records were deleted meanwhile. */
   readonly shortened: readonly string[];
+  /** Of settings of groups. */
+  readonly refusals: readonly string[];
   readonly groups: readonly {
     readonly group: string;
     readonly offsets: number;
@@ -38,6 +40,7 @@ export function restoreResult(plan: Plan, done: Restored | null, notes: readonly
   const cluster = plan.cluster.map(({ part, added, kept }) => ({ part, added, kept }));
   const active = groups.filter(({ state }) => state === "active").map(({ group }) => group);
   const problems = [
+    ...(done?.refusals ?? []),
     ...(active.length === 0 ? [] : [`consumers have joined ${someNames(active)}: stop them, and run this again`]),
     ...(done === null || done.shortened.length === 0
       ? []

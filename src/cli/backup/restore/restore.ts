@@ -20,7 +20,7 @@ import type { Store } from "../store/store.js";
 import { damageIn } from "../verify.js";
 import { chooseBackup } from "./choose.js";
 import { chunksOf } from "./committed.js";
-import { restoreGroups } from "./groups.js";
+import { restoreGroups, restoreGroupSettings } from "./groups.js";
 import { restoreLog } from "./log-restore.js";
 import { type Plan, planRestore, type RestoreOptions, type TopicPlan } from "./plan.js";
 import { type Restored, restoreResult } from "./report.js";
@@ -52,9 +52,10 @@ export async function restore(client: KafkaClient, store: Store, options: Restor
     );
     const records = await restoreTopics(side, store, topics, pace);
     const resumed = new Set(plan.topics.filter(({ action }) => action === "resume").map(({ name }) => name));
+    const refusals = await restoreGroupSettings(side, plan.groupSettings);
     const groups = await pace.during(restoreGroups(side, plan.groups, resumed), "committing the offsets of groups");
     for (const one of plan.cluster) if (one.part !== "settings") await one.carryOut();
-    return restoreResult(plan, { ...records, groups }, notes, pace.spentMs);
+    return restoreResult(plan, { ...records, groups, refusals }, notes, pace.spentMs);
   } finally {
     side.close();
   }
@@ -135,7 +136,7 @@ async function restoreTopics(
   store: Store,
   topics: readonly Shaped[],
   pace: Pace,
-): Promise<Omit<Restored, "groups">> {
+): Promise<Omit<Restored, "groups" | "refusals">> {
   const create = async (topic: Shaped) => {
     const { name, action, existing } = topic;
     if (action === "fill" || action === "resume") return configure(side, name, topic.settings.during);
