@@ -59,6 +59,8 @@ export class SharePartition {
   #nextOffset = Infinity;
   /** The last write has failed. Nothing is acquired then, or each fetch would wait here with the records of its other partitions. */
   #isStalled = false;
+  /** Nothing is acquired before the next validation. */
+  #isDistrusted = false;
   #expiry: { readonly atMs: number; readonly timer: Timer } | null = null;
   /** Infinity while a read is in flight. */
   #validatedMs = Infinity;
@@ -112,7 +114,8 @@ export class SharePartition {
   enqueue(wake: () => void): void {
     this.#fetches.add(wake);
     if (this.state !== null) this.#plan(this.state); // the settings may have changed
-    if ((this.usedMs = this.world.clock.nowMs()) - this.#validatedMs > VALIDATE_MS) this.validate();
+    this.usedMs = this.world.clock.nowMs();
+    if (this.#isDistrusted || this.usedMs - this.#validatedMs > VALIDATE_MS) this.validate();
   }
 
   dequeue(wake: () => void): void {
@@ -163,6 +166,11 @@ export class SharePartition {
     this.#set(state);
     this.#writer?.save(state);
     if (letters.length > 0) this.world.own(this.#sendLetters(letters), "writing dead letters");
+  }
+
+  /** The group may be empty now, which is when its offsets are altered. */
+  distrust(): void {
+    this.#isDistrusted = this.state !== null;
   }
 
   /** Asks whether the stored state is still this one's. Fetches go on meanwhile: their writes would be fenced. */
@@ -227,6 +235,8 @@ export class SharePartition {
     this.#validatedMs = this.world.clock.nowMs();
     if (!read.ok) this.#closeIfFenced(read);
     else if (read.value.stateEpoch !== this.stateEpoch || read.value.startOffset < committedStart) this.close(STALE);
+    this.#isDistrusted = false;
+    this.#wakeFirst();
   }
 
   #onFailed(failed: Failed): void {
@@ -265,7 +275,8 @@ export class SharePartition {
   }
 
   get #hasRecords(): boolean {
-    return !this.#isStalled && this.#nextOffset < this.replica.highWatermark && this.#nextOffset < this.readableEnd;
+    if (this.#isStalled || this.#isDistrusted) return false;
+    return this.#nextOffset < this.replica.highWatermark && this.#nextOffset < this.readableEnd;
   }
 
   #wakeFirst(): void {

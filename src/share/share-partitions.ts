@@ -98,7 +98,6 @@ export class SharePartitions {
       this.counts.requests.fetches++;
       if (refusal !== null) this.counts.requests.failedFetches++;
     }
-    if (session.isClosed) this.#retire(session.groupId);
     return outcome;
   }
 
@@ -165,17 +164,10 @@ export class SharePartitions {
   }
 
   #onMemberGone({ groupId, memberId }: Member): void {
-    for (const partition of this.partitions(groupId)) partition.release(memberId);
-    this.#retire(groupId);
-  }
-
-  #retire(groupId: string): void {
-    if (this.sessions.hasAny(groupId)) return;
-    for (const partition of this.partitions(groupId))
-      this.world.own(
-        partition.committed().then(() => this.#closeIfIdle(partition)),
-        "closing a share partition",
-      );
+    for (const partition of this.partitions(groupId)) {
+      partition.release(memberId);
+      if (!this.sessions.hasAny(groupId)) partition.distrust();
+    }
   }
 
   #closeIfIdle(partition: SharePartition): void {

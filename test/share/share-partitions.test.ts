@@ -254,6 +254,14 @@ describe("the stored state", () => {
     expect(await a.fetch()).toBe("0-1×1");
   });
 
+  test("the first fetch after the group was empty has the altered offsets", async () => {
+    const [a, b] = await start([2, 2]);
+    await a.fetch();
+    a.disconnect();
+    cluster.coordinator.initialize(0, 3);
+    expect(await b.fetch()).toBe("3-3×1");
+  });
+
   test("a leader with the state of a deleted group delivers nothing", async () => {
     const [a] = await start([2, 2]);
     await a.fetch({ maxRecords: 1 });
@@ -266,7 +274,7 @@ describe("the stored state", () => {
     const [a, b] = await start([2]);
     await a.fetch();
     a.disconnect();
-    await sleep(10);
+    await sleep(30_000);
     expect(cluster.share().inspect()).toEqual({ partitions: [], sessions: 0, waitingFetches: 0 });
     expect(await b.fetch()).toBe("0-1×2");
     await sleep(IDLE_MS - 1_000);
