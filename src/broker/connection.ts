@@ -278,6 +278,7 @@ export class ClientConnection {
   #end(): void {
     assert(!this.#ended, "a connection ends once");
     this.#ended = true;
+    this.#context.isFinished = true;
     for (const closer of [...this.#closers]) closer();
     this.#closers.clear();
     for (const reply of this.#queue.abandon()) reply.release?.();

@@ -217,6 +217,12 @@ export class SharePartition {
     this.#writer = new StateWriter(this.world, stored, this.#write);
     const state = dropBelow(fromStored({ ...stored, startOffset }, parts.rules()), this.replica.log.start);
     this.change(giveUpExhausted(state, parts.rules()));
+    const { topic, partition, log } = this.replica;
+    if (state.end > log.end)
+      this.world.logger.warn(
+        { group: key.groupId, topic, partition, endOffset: state.end, logEnd: log.end },
+        "share group is ahead of the log: it skips new records up to there, unless its offsets are reset",
+      );
   }
 
   readonly #write: Write = async (changes) => {

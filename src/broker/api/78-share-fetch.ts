@@ -54,6 +54,8 @@ function sessionOf(
   if ("error" in member) return member;
   const wrong = whatIsWrong(request);
   if (wrong !== null) return refusal("INVALID_REQUEST", wrong);
+  if (epoch === INITIAL_EPOCH && context.connection.isFinished === true)
+    return refusal("SHARE_SESSION_NOT_FOUND", "The connection is closing."); // nothing might end the session
   const session = epoch === INITIAL_EPOCH ? sessions.open(member, context.connection) : sessions.resume(member, epoch);
   if ("error" in session || epoch === FINAL_EPOCH) return session;
   const added = request.topics.flatMap(({ topicId, partitions }) =>
