@@ -26,7 +26,7 @@ import { askCoordinator, type StateItem, type StateLinks } from "./share-state-m
 export const PERSIST_DEADLINE_MS = 10_000;
 /** A link is considered dead this long after the coordinator should have reported a timeout. */
 const RESPONSE_MARGIN_MS = 2_000;
-/** A call is retried after a share of the time that it has taken so far. */
+/** A call is retried after a share of the time since it began, or since the last image if that came later. */
 const RETRY = { leastMs: 2, mostMs: 250, share: 0.1 };
 /** Share partitions in one request. */
 const REQUEST_ITEMS_MAX = 1_000;
@@ -57,6 +57,7 @@ export class PeerPersister implements Persister {
   readonly #outgoing = new Map<string, { readonly to: NodeId; readonly calls: Call[] }>();
   #waiting: Call[] = [];
   #retry: { readonly atMs: number; readonly timer: Timer } | null = null;
+  #imageMs = -Infinity;
   #closed = false;
 
   constructor(
@@ -168,13 +169,15 @@ export class PeerPersister implements Persister {
     call.failure = failure;
     this.#waiting.push(call);
     const nowMs = clock.nowMs();
-    const delayMs = Math.min(RETRY.mostMs, Math.max(RETRY.leastMs, (nowMs - call.sinceMs) * RETRY.share));
+    const waitedMs = nowMs - Math.max(call.sinceMs, this.#imageMs);
+    const delayMs = Math.min(RETRY.mostMs, Math.max(RETRY.leastMs, waitedMs * RETRY.share));
     if (this.#retry !== null && this.#retry.atMs <= nowMs + delayMs) return;
     this.#retry?.timer.cancel();
     this.#retry = { atMs: nowMs + delayMs, timer: clock.after(delayMs, () => this.#retryAll()) };
   }
 
   #onImage(): void {
+    this.#imageMs = this.world.clock.nowMs();
     for (const call of this.#calls) {
       if (call.attempt === null || call.attempt.to === this.parts.coordinator.coordinatorOf(call.key)) continue;
       call.attempt = null;

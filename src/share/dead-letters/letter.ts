@@ -32,7 +32,12 @@ export class LetterBatch {
 
   constructor(
     readonly origin: Origin,
-    readonly rules: { readonly copies: boolean; readonly maxBytes: number; readonly wallMs: number },
+    readonly rules: {
+      readonly copies: boolean;
+      readonly maxBytes: number;
+      readonly maxLetters: number;
+      readonly wallMs: number;
+    },
   ) {}
 
   get count(): number {
@@ -41,8 +46,9 @@ export class LetterBatch {
 
   /** The first letter is always taken, if need be without its copy. The source's bytes are copied. @returns false if the batch is full */
   add(offset: number, dead: DeadRecords, source: Source): boolean {
-    const { copies, maxBytes } = this.rules;
+    const { copies, maxBytes, maxLetters } = this.rules;
     const isFirst = this.count === 0;
+    if (!isFirst && this.count >= maxLetters) return false;
     let content: Source | NotCopied | null = copies ? source : null;
     let letter = this.#letter(offset, dead, content);
     let bytes = this.#sizeOf(letter);

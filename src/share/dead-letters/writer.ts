@@ -2,6 +2,7 @@
  * Writes dead letters. Each share partition with dead records has a loop: find the destination, read, produce with acks=all. Whatever fails is tried again, with
  * each new image and after a pause, so nothing is given up. An obstacle that lasts is logged, counted and shown by `kontiki groups describe`.
  */
+import { Semaphore } from "../../base/semaphore.js";
 import type { Coordination } from "../../coordination/coordination.js";
 import { shareGroupSettings } from "../../metadata/effective-group-settings.js";
 import type { ErrorName } from "../../protocol/errors.js";
@@ -42,8 +43,8 @@ export interface WriterParts {
 interface Lane {
   readonly key: SharePartitionKey;
   readonly queue: LetterQueue;
-  /** Below the size of a batch that was refused as too large although the topic's limit allowed it: the topic compresses, or its segments are smaller. */
-  maxBytes: number;
+  /** Halved when a batch is refused as too large although it seemed to fit. No copy is left out for that: the leader may not know the new limit yet. */
+  maxLetters: number;
   failure: { readonly sinceMs: number; why: string; logged: string | null } | null;
 }
 
@@ -52,8 +53,7 @@ export class DeadLetterWriter implements DeadLetters {
   readonly #creating = new Map<string, Promise<string>>();
   readonly #imageChanged: Signal;
   readonly #metrics: LetterMetrics;
-  readonly #turns: (() => void)[] = [];
-  #writing = 0;
+  readonly #writing = new Semaphore(WRITING_MAX);
   #closed = false;
 
   constructor(
@@ -82,7 +82,7 @@ export class DeadLetterWriter implements DeadLetters {
     return new Promise((resolve) => {
       const name = keyText(key);
       const known = this.#lanes.get(name);
-      const lane = known ?? { key, queue: new LetterQueue(), maxBytes: Infinity, failure: null };
+      const lane = known ?? { key, queue: new LetterQueue(), maxLetters: Infinity, failure: null };
       lane.queue.add({ ranges, isWanted, resolve });
       if (known !== undefined) return;
       this.#lanes.set(name, lane);
@@ -101,25 +101,25 @@ export class DeadLetterWriter implements DeadLetters {
   }
 
   async #run(name: string, lane: Lane): Promise<void> {
-    const { coordination, settings } = this.parts;
-    await this.#takeTurn();
-    while (!this.#closed) {
-      lane.queue.dropUnwanted();
-      if (lane.queue.isEmpty) break;
+    const { coordination } = this.parts;
+    while (!this.#closed && !lane.queue.isEmpty) {
       const { image } = coordination;
-      const why = await this.#attempt(lane, destinationOf(image, settings, lane.key));
-      this.#endTurn();
+      const why = await this.#writing.run(() => this.#attempt(lane));
       const pauseMs = this.#note(lane, why);
       if (why !== null && coordination.image === image && !this.#closed) await this.#imageChanged.wait(pauseMs);
-      await this.#takeTurn();
     }
-    this.#endTurn();
     this.#lanes.delete(name);
     lane.queue.end("abandoned");
   }
 
   /** @returns what is in the way; null after progress */
-  async #attempt(lane: Lane, destination: Destination): Promise<string | null> {
+  async #attempt(lane: Lane): Promise<string | null> {
+    lane.queue.dropUnwanted();
+    if (this.#closed || lane.queue.isEmpty) {
+      lane.failure = null; // it is the next leader's to report
+      return null;
+    }
+    const destination = destinationOf(this.parts.coordination.image, this.parts.settings, lane.key);
     switch (destination.kind) {
       case "none":
         lane.queue.end("disabled");
@@ -140,17 +140,17 @@ export class DeadLetterWriter implements DeadLetters {
     if (topic === undefined) return "the source topic has been deleted";
     const rules = {
       copies: to.copies,
-      maxBytes: Math.min(to.maxBytes, lane.maxBytes),
+      maxBytes: to.maxBytes,
+      maxLetters: lane.maxLetters,
       wallMs: this.world.clock.wallMs(),
     };
     const batch = new LetterBatch({ groupId, topic, partition }, rules);
     const progress = await fillBatch(replicas, lane.key, lane.queue.ranges, batch);
     if (typeof progress === "string") return progress;
     if (batch.count > 0) {
-      const bytes = batch.build();
-      const { error, message } = await producer.produce(to, bytes);
+      const { error, message } = await producer.produce(to, batch.build());
       this.#metrics.produced(groupId, error === "NONE" ? batch : null);
-      lane.maxBytes = TOO_LARGE.has(error) && bytes.length <= rules.maxBytes ? bytes.length * 0.9 : Infinity;
+      lane.maxLetters = TOO_LARGE.has(error) ? batch.count / 2 : Infinity;
       if (error !== "NONE") return `${to.topic}-${to.partition} refuses them: ${message ?? error}`;
     }
     lane.queue.written(progress);
@@ -198,16 +198,5 @@ export class DeadLetterWriter implements DeadLetters {
       );
     }
     return Math.min(RETRY.mostMs, Math.max(RETRY.leastMs, forMs / 2));
-  }
-
-  async #takeTurn(): Promise<void> {
-    if (this.#writing < WRITING_MAX) this.#writing++;
-    else await new Promise<void>((resolve) => this.#turns.push(resolve));
-  }
-
-  #endTurn(): void {
-    const next = this.#turns.shift();
-    if (next === undefined) this.#writing--;
-    else next();
   }
 }

@@ -17,7 +17,7 @@ import type { World } from "../../world/world.js";
 import type { SharePartitionKey } from "../persister.js";
 import { decide, type StateRequest } from "./decide.js";
 import { hasPartition, keyText, NO_STATE, SHARE_STATE_TOPIC, type StateView } from "./share-state.js";
-import { StateShard } from "./state-shard.js";
+import { PRUNE_LEAST_BYTES, StateShard } from "./state-shard.js";
 
 /** Below the default max.message.bytes of a topic, with room for a header. */
 const BATCH_MAX_BYTES = 1_000_000;
@@ -57,13 +57,14 @@ export class ShareCoordinator {
   readonly #updatesPerSnapshot: number;
 
   constructor(world: World, { replicas, coordination, settings }: ShareCoordinatorParts) {
+    const segmentBytes = settings.number("share.coordinator.state.topic.segment.bytes");
     this.#world = world;
     this.#coordination = coordination;
     this.#updatesPerSnapshot = settings.number("share.coordinator.snapshot.update.records.per.snapshot");
     this.commitTimeoutMs = settings.number("share.coordinator.write.timeout.ms");
     this.#runtime = new CoordinatorRuntime(world, replicas, coordination, {
       topic: SHARE_STATE_TOPIC,
-      shard: () => new StateShard(world, coordination),
+      shard: () => new StateShard(world, coordination, Math.min(PRUNE_LEAST_BYTES, segmentBytes)),
       loadBytes: settings.number("share.coordinator.load.buffer.size"),
       batchMaxBytes: BATCH_MAX_BYTES,
       commitTimeoutMs: this.commitTimeoutMs,
@@ -76,7 +77,7 @@ export class ShareCoordinator {
       replicationFactor: settings.number("share.coordinator.state.topic.replication.factor"),
       factorSetting: "share.coordinator.state.topic.replication.factor",
       brokersExpected: settings.number("kontiki.brokers.expected"),
-      segmentBytes: settings.number("share.coordinator.state.topic.segment.bytes"),
+      segmentBytes,
       minInSync: settings.number("share.coordinator.state.topic.min.isr"),
       isPruned: true,
     });

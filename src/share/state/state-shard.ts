@@ -46,6 +46,7 @@ export class StateShard implements CoordinatorShard {
   constructor(
     readonly world: World,
     readonly metadata: { readonly image: Pick<MetadataImage, "topicById"> },
+    readonly pruneLeastBytes = PRUNE_LEAST_BYTES,
   ) {}
 
   get log(): PrunedLog {
@@ -139,7 +140,8 @@ export class StateShard implements CoordinatorShard {
   }
 
   #pruneIfDue(): void {
-    if (this.#isPruning || this.#logBytes < Math.max(PRUNE_LEAST_BYTES, PRUNE_AT_FACTOR * this.#snapshotBytes)) return;
+    if (this.#isPruning || this.#logBytes < Math.max(this.pruneLeastBytes, PRUNE_AT_FACTOR * this.#snapshotBytes))
+      return;
     this.#isPruning = true;
     this.world.own(this.#prune(), "pruning the state of share groups");
   }

@@ -1,0 +1,49 @@
+/** The log that Apache Kafka 4.3.1 wrote. */
+import * as fs from "node:fs";
+import * as path from "node:path";
+import { gunzipSync } from "node:zlib";
+import { expect, test } from "vitest";
+import { splitBatches } from "../../../src/records/batch.js";
+import { readRecords } from "../../../src/records/record.js";
+import { replayBatch } from "../../../src/shards/replay.js";
+import { decodeStateRecord, stateRecord } from "../../../src/share/state/state-records.js";
+import { StateShard } from "../../../src/share/state/state-shard.js";
+import type { World } from "../../../src/world/world.js";
+import { batch } from "./states.js";
+
+const FILE = "../../fixtures/golden/disk/broker/__share_group_state-0/00000000000000000000.log.gz";
+const LOG = gunzipSync(fs.readFileSync(path.join(__dirname, FILE)));
+const { spans } = splitBatches(LOG);
+
+function loaded() {
+  const shard = new StateShard({} as World, { image: { topicById: () => null } }); // replay uses neither
+  for (const span of spans) replayBatch(shard, LOG, span);
+  return [...shard.entries()];
+}
+
+test("Kafka's log loads", () => {
+  const [untouched, used] = loaded();
+  expect(untouched).toMatchObject({
+    key: { groupId: "share-group", partition: 1 },
+    state: { stateEpoch: 2, startOffset: -1 },
+  });
+  expect(used?.state).toMatchObject({ stateEpoch: 2, startOffset: 0, deliveryCompleteCount: 12, updates: 1 });
+  expect(used?.state.stateBatches).toHaveLength(12);
+  expect(used?.state.stateBatches.slice(-3)).toEqual([batch(14, 14, 4, 1), batch(15, 15, 0, 1), batch(16, 16, 4, 1)]);
+});
+
+test("its snapshots and its update are written again byte for byte", () => {
+  const records = spans.flatMap(({ position, bytes }) => readRecords(LOG.subarray(position, position + bytes)));
+  const next = loaded()[1]?.state;
+  expect(records).toHaveLength(3);
+  for (const { key, value } of records) {
+    if (key === null || next === undefined) throw new Error("not the golden log");
+    const read = decodeStateRecord({ key, value });
+    const written =
+      read.kind === "update"
+        ? stateRecord(read.key, { do: "update", next, update: read.update }, 0)
+        : stateRecord(read.key, { do: "snapshot", next: read.state ?? next }, read.state?.createdMs ?? 0);
+    const hex = (...parts: (Uint8Array | null)[]) => parts.map((one) => Buffer.from(one ?? []).toString("hex"));
+    expect(hex(written.key, written.value)).toEqual(hex(key, value));
+  }
+});
