@@ -23,6 +23,12 @@ export interface Origin {
 /** The record at an offset, or why it cannot be read. */
 export type Source = Pick<NewRecord, "key" | "value"> | Exclude<NotCopied, "too-large">;
 
+interface Letter {
+  readonly record: NewRecord;
+  readonly bytes: number;
+  readonly lacksCopy: boolean;
+}
+
 /** Letters for one produce request. */
 export class LetterBatch {
   readonly #letters: NewRecord[] = [];
@@ -44,31 +50,31 @@ export class LetterBatch {
     return this.#letters.length;
   }
 
-  /** The first letter is always taken, if need be without its copy. The source's bytes are copied. @returns false if the batch is full */
+  /** The first letter is always taken; without its copy if it fits only so. The source's bytes are copied. @returns false if the batch is full */
   add(offset: number, dead: DeadRecords, source: Source): boolean {
     const { copies, maxBytes, maxLetters } = this.rules;
-    const isFirst = this.count === 0;
-    if (!isFirst && this.count >= maxLetters) return false;
-    let content: Source | NotCopied | null = copies ? source : null;
-    let letter = this.#letter(offset, dead, content);
-    let bytes = this.#sizeOf(letter);
-    if (this.#bytes + bytes > (isFirst ? maxBytes : Math.min(maxBytes, BATCH_MAX_BYTES))) {
-      if (!isFirst) return false;
-      if (content !== null && typeof content !== "string") content = "too-large";
-      letter = this.#letter(offset, dead, content);
-      bytes = this.#sizeOf(letter);
+    const whole = this.#letter(offset, dead, copies ? source : null);
+    if (this.count > 0) {
+      if (this.count >= maxLetters || this.#bytes + whole.bytes > Math.min(maxBytes, BATCH_MAX_BYTES)) return false;
+      return this.#take(whole);
     }
-    if (typeof content === "string") this.notCopied++;
-    this.#letters.push({ ...letter, key: copyOf(letter.key), value: copyOf(letter.value) });
-    this.#bytes += bytes;
-    return true;
+    if (this.#bytes + whole.bytes <= maxBytes) return this.#take(whole);
+    const bare = this.#letter(offset, dead, "too-large");
+    return this.#take(this.#bytes + bare.bytes <= maxBytes ? bare : whole);
   }
 
   build(): Uint8Array {
     return buildBatch(this.#letters);
   }
 
-  #letter(offset: number, dead: DeadRecords, content: Source | NotCopied | null): NewRecord {
+  #take({ record, bytes, lacksCopy }: Letter): true {
+    this.#letters.push({ ...record, key: copyOf(record.key), value: copyOf(record.value) });
+    this.#bytes += bytes;
+    if (lacksCopy) this.notCopied++;
+    return true;
+  }
+
+  #letter(offset: number, dead: DeadRecords, content: Source | NotCopied | null): Letter {
     const { groupId, topic, partition } = this.origin;
     const headers = [
       header(LETTER_HEADERS.topic, topic),
@@ -81,13 +87,10 @@ export class LetterBatch {
     if (dead.reason !== null) headers.push(header(LETTER_HEADERS.reason, dead.reason.slice(0, REASON_MAX_CHARS)));
     if (typeof content === "string") headers.push(header(LETTER_HEADERS.notCopied, content));
     const { key, value } = content === null || typeof content === "string" ? { key: null, value: null } : content;
-    return { key, value, headers, timestamp: this.rules.wallMs };
-  }
-
-  #sizeOf(letter: NewRecord): number {
+    const record = { key, value, headers, timestamp: this.rules.wallMs };
     const section = new Section();
-    section.record(letter, { timestamp: 0, offset: this.count });
-    return section.view().length;
+    section.record(record, { timestamp: 0, offset: this.count });
+    return { record, bytes: section.view().length, lacksCopy: typeof content === "string" };
   }
 }
 
