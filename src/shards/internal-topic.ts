@@ -2,17 +2,12 @@
 import type { Coordination } from "../coordination/coordination.js";
 import { defaultReplicationFactor } from "../metadata/default-replication-factor.js";
 import { tooFewBrokers } from "../metadata/too-few-brokers.js";
+import { internalTopicSettings } from "../metadata/topic-name.js";
 import type { ErrorName } from "../protocol/errors.js";
 import type { World } from "../world/world.js";
 
 const CREATE_DEADLINE_MS = 30_000;
 const SEGMENT_LEAST_BYTES = 1024 * 1024;
-const COMPACTED = [{ name: "cleanup.policy", value: "compact" }] as const;
-const PRUNED = [
-  { name: "cleanup.policy", value: "delete" },
-  { name: "retention.ms", value: "-1" },
-  { name: "retention.bytes", value: "-1" },
-] as const;
 
 export interface InternalTopic {
   readonly name: string;
@@ -29,8 +24,6 @@ export interface InternalTopic {
   readonly segmentBytes: number;
   /** `min.insync.replicas`, at most the replication factor; left out for the cluster's default. */
   readonly minInSync?: number;
-  /** Its coordinator deletes old records itself: neither compaction nor retention may. */
-  readonly isPruned?: boolean;
 }
 
 export class InternalTopicCreation {
@@ -56,10 +49,10 @@ export class InternalTopicCreation {
   }
 
   async #create(): Promise<void> {
-    const { name, partitions, segmentBytes, minInSync, isPruned = false } = this.topic;
+    const { name, partitions, segmentBytes, minInSync } = this.topic;
     const replicationFactor = this.#factor;
     const configs = [
-      ...(isPruned ? PRUNED : COMPACTED),
+      ...[...internalTopicSettings(name)].map(([name, value]) => ({ name, value })),
       { name: "compression.type", value: "producer" },
       // The broker's setting may be as low as 1, a topic's segment.bytes 1 MiB. Smaller ones, for tests, go into Kafka's internal setting.
       {

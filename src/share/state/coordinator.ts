@@ -7,16 +7,18 @@
 import type { NodeId } from "../../base/ids.js";
 import type { Coordination } from "../../coordination/coordination.js";
 import { SHARE_GROUPS_LEVEL } from "../../metadata/records.js";
+import { SHARE_STATE_TOPIC } from "../../metadata/topic-name.js";
 import type { ErrorName } from "../../protocol/errors.js";
 import { coordinatorPartition } from "../../protocol/hashes.js";
 import { coordinatorUnknown, findCoordinator, type CoordinatorLocation } from "../../shards/find-coordinator.js";
 import { InternalTopicCreation } from "../../shards/internal-topic.js";
 import { CLIENT_ERRORS } from "../../shards/pending-replies.js";
 import { CoordinatorRuntime, type CoordinatorReplicas } from "../../shards/runtime.js";
+import { samples, type Meter } from "../../world/meter.js";
 import type { World } from "../../world/world.js";
 import type { SharePartitionKey } from "../persister.js";
 import { decide, type StateRequest } from "./decide.js";
-import { hasPartition, keyText, NO_STATE, SHARE_STATE_TOPIC, type StateView } from "./share-state.js";
+import { hasPartition, keyText, NO_STATE, type StateView } from "./share-state.js";
 import { PRUNE_LEAST_BYTES, StateShard } from "./state-shard.js";
 
 /** Below the default max.message.bytes of a topic, with room for a header. */
@@ -47,14 +49,13 @@ export interface ShareCoordinatorParts {
 }
 
 export class ShareCoordinator {
-  /** Writes of partition leaders that were committed here. */
-  writes = 0;
   readonly commitTimeoutMs: number;
   readonly #world: World;
   readonly #coordination: Coordination;
   readonly #runtime: CoordinatorRuntime<StateShard>;
   readonly #topic: InternalTopicCreation;
   readonly #updatesPerSnapshot: number;
+  #writes = 0;
 
   constructor(world: World, { replicas, coordination, settings }: ShareCoordinatorParts) {
     const segmentBytes = settings.number("share.coordinator.state.topic.segment.bytes");
@@ -79,8 +80,8 @@ export class ShareCoordinator {
       brokersExpected: settings.number("kontiki.brokers.expected"),
       segmentBytes,
       minInSync: settings.number("share.coordinator.state.topic.min.isr"),
-      isPruned: true,
     });
+    this.#observe(world.meter);
     coordination.onImage((_image, _previous, { topicsDeleted }) => {
       if (topicsDeleted.size === 0) return;
       for (const { loaded, shard } of this.#runtime.contexts()) if (loaded) shard.dropDeletedTopics();
@@ -128,7 +129,7 @@ export class ShareCoordinator {
       return decision.do === "reply" ? served(state) : refusal(decision.error, decision.message);
     }
     const error = await new Promise<ErrorName | null>((resolve) => shard.change(name, key, decision, resolve));
-    if (error === null && request.kind === "write") this.writes++;
+    if (error === null && request.kind === "write") this.#writes++;
     if (error === null) return served(decision.next);
     const message = `${SHARE_STATE_TOPIC}-${context.partition} has not committed the record: ${error}.`;
     return refusal(CLIENT_ERRORS[error] ?? "COORDINATOR_NOT_AVAILABLE", message);
@@ -145,6 +146,18 @@ export class ShareCoordinator {
 
   close(): void {
     this.#runtime.close();
+  }
+
+  #observe(meter: Meter): void {
+    const prefix = "kafka_server_share_coordinator_metrics";
+    const count = (isLoaded: boolean) => this.#runtime.contexts().filter(({ loaded }) => loaded === isLoaded).length;
+    meter.observe(`${prefix}_write_total`, "Writes of share state that were committed here.", () => this.#writes);
+    meter.observe(`${prefix}_num_partitions`, `Partitions of ${SHARE_STATE_TOPIC} that are led here.`, () =>
+      samples([
+        [{ state: "loading" }, count(false)],
+        [{ state: "active" }, count(true)],
+      ]),
+    );
   }
 
   #createTopic(): string {

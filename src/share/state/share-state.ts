@@ -4,8 +4,6 @@ import type { MetadataImage } from "../../metadata/image.js";
 import type { SharePartitionKey, ShareState, StateSummary, StateWrite } from "../persister.js";
 import { mergeBatches } from "./state-batches.js";
 
-export const SHARE_STATE_TOPIC = "__share_group_state";
-
 /** The leader epoch of a state that no leader has read or written. */
 export const NEVER_READ = -1;
 

@@ -1,9 +1,10 @@
 /** The persister and the share coordinator together, on three nodes in simulated time. */
 import { afterEach, describe, expect, test } from "vitest";
 import { PERSIST_DEADLINE_MS } from "../../../src/broker/peers/peer-persister.js";
+import { SHARE_STATE_TOPIC } from "../../../src/metadata/topic-name.js";
 import { errorName } from "../../../src/protocol/errors.js";
 import type { SharePartitionKey, StateWrite } from "../../../src/share/persister.js";
-import { keyText, SHARE_STATE_TOPIC } from "../../../src/share/state/share-state.js";
+import { keyText } from "../../../src/share/state/share-state.js";
 import { ask, ShareSim } from "./share-sim.js";
 import { batch } from "./states.js";
 

@@ -5,13 +5,14 @@ import { Side } from "../../../src/cli/copy/side.js";
 import { Logs } from "../../../src/cli/dead-letters/logs.js";
 import { withCoordinator } from "../../../src/cli/groups/coordinator.js";
 import { messagesOf, type ApiName, type Messages } from "../../../src/protocol/apis.js";
+import { SHARE_STATE_TOPIC } from "../../../src/metadata/topic-name.js";
 import { errorName } from "../../../src/protocol/errors.js";
 import { coordinatorPartition } from "../../../src/protocol/hashes.js";
 import type { Infer, Input } from "../../../src/protocol/schema.js";
 import type { NewRecord } from "../../../src/records/builder.js";
 import type { RecordView } from "../../../src/records/record.js";
 import type { SharePartitionKey } from "../../../src/share/persister.js";
-import { keyText, SHARE_STATE_TOPIC } from "../../../src/share/state/share-state.js";
+import { keyText } from "../../../src/share/state/share-state.js";
 import { LiveCluster } from "../../app/live-cluster.js";
 
 type Settings = Readonly<Record<string, string>>;
