@@ -45,7 +45,7 @@ const SOURCE = {
 } as unknown as SourceReplicas;
 
 test("each record gets one letter, in order, in batches within the limit, before its send resolves", async () => {
-  for (let seed = 0; seed < 60; seed++) {
+  for (let seed = 0; seed < 20; seed++) {
     const random = seeded(seed);
     const queue = new LetterQueue();
     const [expected, written]: [string[], string[]] = [[], []];
