@@ -11,6 +11,7 @@ import { completionCommands } from "./commands/completion.js";
 import { consumeCommand } from "./commands/consume.js";
 import { controlCommand } from "./commands/control.js";
 import { copyCommand } from "./commands/copy.js";
+import { deadLettersCommands } from "./commands/dead-letters.js";
 import { devCommand } from "./commands/dev.js";
 import { disksCommands } from "./commands/disks.js";
 import { groupsCommands } from "./commands/groups.js";
@@ -48,6 +49,7 @@ const COMMANDS = [
   copyCommand,
   backupCommands,
   groupsCommands,
+  deadLettersCommands,
   transactionsCommands,
   traceCommands,
   usersCommands,

@@ -5,6 +5,7 @@ import { answered } from "../client/faults.js";
 import { CliError } from "../client/kafka-client.js";
 import { describeSettings, TOPIC } from "../cluster/settings.js";
 import { lookUpGroup } from "../groups/coordinator.js";
+import { ownersOf } from "../groups/members.js";
 import { allGroups } from "../groups/show.js";
 import type { ProgressLine } from "../output/live-line.js";
 import { someNames } from "../output/sizes.js";
@@ -102,5 +103,5 @@ async function sideEffects(box: LetterBox, targets: readonly string[]): Promise<
 
 async function topicsOf({ logs }: LetterBox, group: string): Promise<ReadonlySet<string>> {
   const { membership, committed } = await logs.side.run((client) => lookUpGroup(client, group));
-  return new Set([...committed.keys(), ...membership.owners.keys()].map((key) => partitionOf(key).topic));
+  return new Set([...committed.keys(), ...ownersOf(membership).keys()].map((key) => partitionOf(key).topic));
 }

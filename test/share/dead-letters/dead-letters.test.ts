@@ -82,9 +82,9 @@ describe("dead letters", () => {
     await isHeld("does not begin with dlq.");
     await cluster.configure("group", "mailers", { [TOPIC]: "dlq.mails" });
     await isHeld("does not exist");
-    await cluster.createTopic("dlq.mails", [2]);
+    await cluster.createTopic("dlq.mails", [2], { "max.message.bytes": "100" });
     await isHeld("needs errors.deadletterqueue.group.enable=true");
-    await cluster.configure("topic", "dlq.mails", { ...OPT_IN, "max.message.bytes": "100" });
+    await cluster.configure("topic", "dlq.mails", OPT_IN);
     await isHeld("dlq.mails-0 refuses them");
     await cluster.configure("topic", "dlq.mails", { "max.message.bytes": "1000" });
     await cluster.archivedUpTo("mailers", 2);
