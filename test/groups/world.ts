@@ -133,6 +133,10 @@ export class Partition {
       get leading() {
         return leadership.leading;
       },
+      raiseStart(to: Offset) {
+        while ((partition.batches[0]?.last ?? Infinity) < to && partition.batches.length > 1) partition.batches.shift();
+        return Promise.resolve();
+      },
       read(from: Offset, maxBytes: number) {
         if (partition.damaged) return Promise.reject(new LogError("corrupt-batch", "damaged", from));
         const parts: Uint8Array[] = [];
