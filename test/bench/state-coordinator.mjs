@@ -7,7 +7,8 @@ const dist = (file) => createRequire(import.meta.url)(`../../dist/${file}.js`);
 const { buildBatch } = dist("records/builder");
 const { replayBatch } = dist("shards/replay");
 const { stateRecord } = dist("share/state/state-records");
-const { PRUNE_LEAST_BYTES, StateShard } = dist("share/state/state-shard");
+const { PRUNE_LEAST_BYTES } = dist("share/state/state-shard");
+const { StateLoader } = dist("share/state/state-loader");
 
 const count = Number(process.argv[2] ?? 8);
 const key = { groupId: "workers", topicId: "PmRb93rASta9p6pybINxSg", partition: 0 };
@@ -28,11 +29,12 @@ for (let i = 0, bytes = 0; bytes < PRUNE_LEAST_BYTES; i++) {
   batches.push(Buffer.from(buildBatch([{ ...record, timestamp: 0 }], { baseOffset: i })));
 }
 
-const shard = new StateShard({}, {});
+const loader = new StateLoader();
+const shard = { replay: (record) => loader.add(record) };
 const sinceMs = performance.now();
 const before = process.cpuUsage();
 for (const bytes of batches) replayBatch(shard, bytes, { position: 0, bytes: bytes.length });
-const [{ state }] = shard.entries();
+const [{ state }] = loader.finish().entries;
 const { user, system } = process.cpuUsage(before);
 const took = `${(performance.now() - sinceMs).toFixed(1)} ms, ${((user + system) / 1000).toFixed(1)} ms of CPU`;
 console.log(`${batches.length} records, ${state.stateBatches.length} state batches: ${took}`);

@@ -4,7 +4,6 @@ import {
   decodeVersioned,
   encodeKey,
   encodeVersioned,
-  prefixOf,
   SHARE_STATE_KEYS,
 } from "../../protocol/internal/prefix.js";
 import {
@@ -21,10 +20,6 @@ import type { StateUpdate, StoredState } from "./share-state.js";
 import { isValidBatch, mergeBatches } from "./state-batches.js";
 
 type WireBatch = ShareUpdateValue["stateBatches"][number];
-
-export type StateRecord =
-  | { readonly kind: "snapshot"; readonly key: SharePartitionKey; readonly state: StoredState | null }
-  | { readonly kind: "update"; readonly key: SharePartitionKey; readonly update: StateUpdate };
 
 export function stateRecord(key: SharePartitionKey, change: Change, wallMs: number): CoordinatorRecord {
   if (change.do === "update") {
@@ -54,24 +49,22 @@ export function stateRecord(key: SharePartitionKey, change: Change, wallMs: numb
   return { key: encodeKey(ShareSnapshotKey, SHARE_STATE_KEYS.snapshot, key), value };
 }
 
-/** @throws ProtocolError on bytes that are not such a record */
-export function decodeStateRecord({ key, value }: CoordinatorRecord): StateRecord {
-  const type = prefixOf(key);
-  if (type === SHARE_STATE_KEYS.snapshot)
-    return { kind: "snapshot", key: decodeKey(ShareSnapshotKey, key), state: value && decodeSnapshot(value) };
-  if (type !== SHARE_STATE_KEYS.update) throw new ProtocolError(`unexpected record type ${type}`);
-  if (value === null) throw new ProtocolError("an update without a value");
+/** Of either type. @throws ProtocolError on other bytes, as the next two do */
+export function decodeStateKey(key: Uint8Array): SharePartitionKey {
+  return decodeKey(ShareSnapshotKey, key);
+}
+
+export function decodeUpdate(value: Uint8Array): StateUpdate {
   const read = decodeVersioned(ShareUpdateValue, value, "refuse");
-  const update = {
+  return {
     leaderEpoch: read.leaderEpoch,
     startOffset: Number(read.startOffset),
     deliveryCompleteCount: read.deliveryCompleteCount,
     stateBatches: validBatches(read.stateBatches),
   };
-  return { kind: "update", key: decodeKey(ShareUpdateKey, key), update };
 }
 
-function decodeSnapshot(value: Uint8Array): StoredState {
+export function decodeSnapshot(value: Uint8Array): StoredState {
   const read = decodeVersioned(ShareSnapshotValue, value, "refuse");
   const startOffset = Number(read.startOffset);
   return {

@@ -7,41 +7,34 @@
 import { assert } from "../../base/assert.js";
 import type { MetadataImage } from "../../metadata/image.js";
 import type { ErrorName } from "../../protocol/errors.js";
-import { ProtocolError } from "../../protocol/schema.js";
 import { PendingReplies, type Reply } from "../../shards/pending-replies.js";
 import type { CoordinatorShard, PrunedLog } from "../../shards/shard.js";
 import type { StoredRecord } from "../../shards/stored-record.js";
 import type { World } from "../../world/world.js";
 import type { SharePartitionKey } from "../persister.js";
 import type { Change } from "./decide.js";
-import { applyUpdate, hasPartition, keyText, snapshotOf, type StoredState } from "./share-state.js";
-import { decodeStateRecord, stateRecord } from "./state-records.js";
+import { hasPartition, keyText, snapshotOf, type StoredState } from "./share-state.js";
+import { StateLoader, type StateEntry } from "./state-loader.js";
+import { stateRecord } from "./state-records.js";
 
-/** Bytes of keys and values between two prunings: some 1,500 updates, which load in a few milliseconds. Each pruning costs every replica a sync. */
-export const PRUNE_LEAST_BYTES = 128 * 1024;
+/** Bytes of keys and values between two prunings: some 800 updates. Each pruning costs every replica a sync. */
+export const PRUNE_LEAST_BYTES = 64 * 1024;
 /** A larger state is pruned once the log has this many times its size, so that snapshots are at most a third of what is written. */
 const PRUNE_AT_FACTOR = 3;
-
-interface Entry {
-  readonly key: SharePartitionKey;
-  state: StoredState;
-  /** Of its last snapshot. */
-  readonly bytes: number;
-}
 
 export class StateShard implements CoordinatorShard {
   /** On the monotonic clock. */
   loadedMs = Infinity;
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, StateEntry>();
   /** Share partitions with a record that is not appended yet. */
   readonly #queued = new Set<string>();
   readonly #replies = new PendingReplies();
+  readonly #loader = new StateLoader();
   #log: PrunedLog | null = null;
   /** Keys and values in the log, and those of the snapshots in force. */
   #logBytes = 0;
   #snapshotBytes = 0;
   #isPruning = false;
-  #skipped = 0;
 
   constructor(
     readonly world: World,
@@ -74,8 +67,7 @@ export class StateShard implements CoordinatorShard {
       records: [record],
       appended: () => {
         this.#queued.delete(name);
-        if (change.do === "update") this.#update(name, () => change.next, bytes);
-        else this.#snapshot(name, key, change.next, bytes);
+        this.#apply(name, key, change, bytes);
       },
       refused: (error) => {
         this.#queued.delete(name);
@@ -96,19 +88,9 @@ export class StateShard implements CoordinatorShard {
         this.change(name, key, { do: "delete", next: null }, () => undefined);
   }
 
-  replay(stored: StoredRecord): void {
-    const { offset } = stored;
-    const bytes = stored.keyBytes + Math.max(0, stored.valueBytes);
-    try {
-      const record = decodeStateRecord(stored);
-      const name = keyText(record.key);
-      if (record.kind === "update") this.#update(name, (state) => applyUpdate(state, record.update), bytes);
-      else this.#snapshot(name, record.key, record.state, bytes);
-    } catch (error) {
-      if (!(error instanceof ProtocolError)) throw error;
-      if (this.#skipped++ === 0)
-        this.world.logger.warn({ offset, detail: error.message }, "unreadable record of share state skipped");
-    }
+  replay(record: StoredRecord): void {
+    this.#logBytes += record.keyBytes + Math.max(0, record.valueBytes);
+    this.#loader.add(record);
   }
 
   replayMarker(): void {
@@ -116,6 +98,16 @@ export class StateShard implements CoordinatorShard {
   }
 
   onLoaded(log: PrunedLog): void {
+    const { entries, faults } = this.#loader.finish();
+    for (const entry of entries) {
+      this.#entries.set(keyText(entry.key), entry);
+      this.#snapshotBytes += entry.bytes;
+    }
+    if (faults.length > 0)
+      this.world.logger.error(
+        { count: faults.length, detail: faults[0] },
+        "unreadable state of share partitions skipped",
+      );
     this.#log = log;
     this.loadedMs = this.world.clock.nowMs();
     this.dropDeletedTopics();
@@ -125,18 +117,17 @@ export class StateShard implements CoordinatorShard {
     this.#replies.close();
   }
 
-  /** An update whose snapshot was pruned is followed by a newer snapshot, or by the deletion. */
-  #update(name: string, next: (state: StoredState) => StoredState, bytes: number): void {
+  #apply(name: string, key: SharePartitionKey, change: Change, bytes: number): void {
+    const before = this.#entries.get(name);
     this.#logBytes += bytes;
-    const entry = this.#entries.get(name);
-    if (entry !== undefined) entry.state = next(entry.state);
-  }
-
-  #snapshot(name: string, key: SharePartitionKey, state: StoredState | null, bytes: number): void {
-    this.#logBytes += bytes;
-    this.#snapshotBytes += (state === null ? 0 : bytes) - (this.#entries.get(name)?.bytes ?? 0);
-    if (state === null) this.#entries.delete(name);
-    else this.#entries.set(name, { key, state, bytes });
+    if (change.do === "update") {
+      assert(before !== undefined, "an update follows a snapshot");
+      before.state = change.next;
+      return;
+    }
+    this.#snapshotBytes += (change.next === null ? 0 : bytes) - (before?.bytes ?? 0);
+    if (change.next === null) this.#entries.delete(name);
+    else this.#entries.set(name, { key, state: change.next, bytes });
   }
 
   #pruneIfDue(): void {

@@ -3,12 +3,14 @@ import * as fs from "node:fs";
 import * as path from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
+import { prefixOf, SHARE_STATE_KEYS } from "../../../src/protocol/internal/prefix.js";
 import { splitBatches } from "../../../src/records/batch.js";
 import { readRecords } from "../../../src/records/record.js";
 import { replayBatch } from "../../../src/shards/replay.js";
-import { decodeStateRecord, stateRecord } from "../../../src/share/state/state-records.js";
-import { StateShard } from "../../../src/share/state/state-shard.js";
-import type { World } from "../../../src/world/world.js";
+import type { CoordinatorShard } from "../../../src/shards/shard.js";
+import type { Change } from "../../../src/share/state/decide.js";
+import { StateLoader } from "../../../src/share/state/state-loader.js";
+import { decodeSnapshot, decodeStateKey, decodeUpdate, stateRecord } from "../../../src/share/state/state-records.js";
 import { batch } from "./states.js";
 
 const FILE = "../../fixtures/golden/disk/broker/__share_group_state-0/00000000000000000000.log.gz";
@@ -16,9 +18,10 @@ const LOG = gunzipSync(fs.readFileSync(path.join(__dirname, FILE)));
 const { spans } = splitBatches(LOG);
 
 function loaded() {
-  const shard = new StateShard({} as World, { image: { topicById: () => null } }); // replay uses neither
+  const loader = new StateLoader();
+  const shard = { replay: (record) => loader.add(record) } as CoordinatorShard;
   for (const span of spans) replayBatch(shard, LOG, span);
-  return [...shard.entries()];
+  return loader.finish().entries;
 }
 
 test("Kafka's log loads", () => {
@@ -37,12 +40,11 @@ test("its snapshots and its update are written again byte for byte", () => {
   const next = loaded()[1]?.state;
   expect(records).toHaveLength(3);
   for (const { key, value } of records) {
-    if (key === null || next === undefined) throw new Error("not the golden log");
-    const read = decodeStateRecord({ key, value });
-    const written =
-      read.kind === "update"
-        ? stateRecord(read.key, { do: "update", next, update: read.update }, 0)
-        : stateRecord(read.key, { do: "snapshot", next: read.state ?? next }, read.state?.createdMs ?? 0);
+    if (key === null || value === null || next === undefined) throw new Error("not the golden log");
+    const snapshot = prefixOf(key) === SHARE_STATE_KEYS.snapshot ? decodeSnapshot(value) : null;
+    const change: Change =
+      snapshot === null ? { do: "update", next, update: decodeUpdate(value) } : { do: "snapshot", next: snapshot };
+    const written = stateRecord(decodeStateKey(key), change, snapshot?.createdMs ?? 0);
     const hex = (...parts: (Uint8Array | null)[]) => parts.map((one) => Buffer.from(one ?? []).toString("hex"));
     expect(hex(written.key, written.value)).toEqual(hex(key, value));
   }
