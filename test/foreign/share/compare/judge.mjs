@@ -36,9 +36,10 @@ export function replay(address, transcript) {
         (one) => kafka[one] !== ours[one],
       );
       const context = { step, answers: { kafka, ours }, before: transcript.slice(0, index) };
-      const reasons = fields.map((field) =>
-        KNOWN.find(({ matches }) => matches({ ...context, field, kafka: kafka[field], ours: ours[field] })),
-      );
+      const reasons = fields.map((key) => {
+        const [field, at] = key.split(".").reverse();
+        return KNOWN.find(({ matches }) => matches({ ...context, field, at, kafka: kafka[key], ours: ours[key] }));
+      });
       const divergence = reasons.find((reason) => reason?.diverges);
       if (divergence !== undefined) return { compared: index + 1, known: [...known, divergence] };
       const unknown = fields.filter((_, i) => reasons[i] === undefined);

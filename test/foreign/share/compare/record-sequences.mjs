@@ -121,6 +121,8 @@ class Sequence {
   *reset() {
     const { random } = this;
     for (const member of this.members) yield* this.close(member);
+    // Apache Kafka serves from its cache of the old state until the members' connections have ended.
+    for (const { who } of this.members) yield { op: "disconnect", who };
     yield { op: "heartbeat", who: "m1", epoch: "leave" };
     const at = random.pick(this.partitions);
     yield random.pick([

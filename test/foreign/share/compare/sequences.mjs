@@ -109,6 +109,8 @@ function* stateSequence(random, length) {
   yield { op: "create", topic: "a", partitions: 2 };
   const now = { stateEpoch: 1, leaderEpoch: 0, start: 0 };
   let exists = false;
+  // Most sequences keep to what leaders do, since the known differences of the others end a comparison early.
+  const isOrderly = chance(0.7);
   const near = (value) => (chance(0.75) ? value : pick([value - 1, value + 1, value + 2, -1]));
   const batches = (from) => {
     const ranges = [];
@@ -131,6 +133,12 @@ function* stateSequence(random, length) {
     }
     if (call !== "initialize" && call !== "delete") step.leaderEpoch = near(now.leaderEpoch);
     if (call === "write") Object.assign(step, { batches: batches(now.start), complete: between(-1, 9) });
+    if (isOrderly) {
+      if (call === "initialize") step.stateEpoch = chance(0.8) ? now.stateEpoch + 1 : 0;
+      if (call === "write") step.leaderEpoch = Math.min(step.leaderEpoch, now.leaderEpoch);
+      if (call === "write" && step.start >= 0) step.start = Math.max(step.start, now.start);
+      for (const name of ["stateEpoch", "leaderEpoch"]) if (step[name] < 0) step[name] = 0;
+    }
     if (chance(0.04)) Object.assign(step, pick([{ groupId: "" }, { without: "topics" }, { without: "partitions" }]));
     const { error } = yield step;
     if (error !== "NONE" || step.at !== "a0" || call === "summary") continue;
