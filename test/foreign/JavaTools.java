@@ -56,7 +56,7 @@ public class JavaTools {
     else OUT.printf("FAILED: %s %s: %s; it said: %s%n", script, line, fault.replaceAll("\\s+", " "), text.substring(0, Math.min(600, text.length())).replaceAll("\\s+", " "));
   }
 
-  public static void main(String[] arguments) {
+  public static void main(String[] arguments) throws Exception {
     Exit.setExitProcedure((with, message) -> end(with));
     Exit.setHaltProcedure((with, message) -> end(with));
     topics();

@@ -18,6 +18,8 @@ for node in 1 2 3; do
     tool --files "$(files "$at" -path '*/dumped-compacted-*/*.log')" --print-data-log
     tool --files "$(files "$at" -path '*/__consumer_offsets-*/*.log')" --offsets-decoder
     tool --files "$(files "$at" -path '*/__transaction_state-*/*.log')" --transaction-log-decoder
+    shared=$(files "$at" -path '*/__share_group_state-*/*.log') # if share.sh has run
+    [ -z "$shared" ] || tool --files "$shared" --share-group-state-decoder
     tool --files "$(files "$at" '(' -name '*.index' -o -name '*.timeindex' -o -name '*.txnindex' -o -name '*.snapshot' ')')"
   } >"$ends.$node"
   node dump.mjs read "$ends" "$node" <"$ends.$node"

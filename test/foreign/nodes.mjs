@@ -6,7 +6,7 @@
  */
 import { execFile, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import kafkajs from "kafkajs";
@@ -230,12 +230,18 @@ export async function ended(child, anyhow = false) {
   if (!anyhow && child.exitCode !== 0) throw new Error(`${child.spawnargs.join(" ")} ended with ${child.exitCode ?? child.signalCode}`); // prettier-ignore
 }
 
+/** Ports that were handed out, and that nobody may be listening on yet. */
+const promised = new Set();
+
 /** Below the ports that outgoing connections take: a node that was killed has to get its own again. */
 export async function freeRow(count) {
   for (let i = 0; i < 100; i++) {
     const first = 20_300 + Math.floor(Math.random() * 7_500); // the released builds, beside which this runs, have those around
-    const free = await Promise.all(Array.from({ length: count }, (_, at) => isPortFree(HOST, first + at)));
-    if (free.every(Boolean)) return first;
+    const row = Array.from({ length: count }, (_, at) => first + at);
+    const free = await Promise.all(row.map((port) => !promised.has(port) && isPortFree(HOST, port)));
+    if (!free.every(Boolean)) continue;
+    for (const port of row) promised.add(port);
+    return first;
   }
   throw new Error("no ports are free");
 }
@@ -247,10 +253,30 @@ const PROMPT = {
   "group.consumer.heartbeat.interval.ms": 200,
   "group.consumer.min.session.timeout.ms": 1000,
   "group.consumer.session.timeout.ms": 4000,
+  "group.share.min.heartbeat.interval.ms": 100,
+  "group.share.heartbeat.interval.ms": 200,
+  "group.share.assignment.interval.ms": 0,
+  "group.share.min.record.lock.duration.ms": 1000,
+  "share.coordinator.state.topic.num.partitions": 6,
 };
 
+/** Each node is a rack of its own. The file `http` in the folder has the addresses of their metrics. */
+async function hold(folder) {
+  const first = await freeRow(3);
+  const http = [0, 1, 2].map((i) => `${HOST}:${first + i}`);
+  const nodes = await Nodes.start(folder, 3, (id) => ({
+    ...PROMPT,
+    "broker.rack": `rack-${id}`,
+    ...(KAFKA
+      ? { "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector" }
+      : { "kontiki.http.listener": http[id - 1] }),
+  }));
+  writeFileSync(join(folder, "http"), http.join(","));
+  return nodes;
+}
+
 if (process.argv[2] === "hold") {
-  const starting = Nodes.start(process.argv[3], 3, PROMPT);
+  const starting = hold(process.argv[3]);
   const stop = () => starting.then((nodes) => nodes.close({ keep: true, signal: "SIGTERM" }));
   process.on("SIGTERM", () => void stop()); // also before they are ready: none may be left behind
   console.log((await starting).brokers.join(","));

@@ -3,13 +3,16 @@
 # skipped. Those of the first group share three nodes; when these have stopped, Kafka's own dump tool reads what they left on disk. The others start nodes of
 # their own and kill them.
 #
-#   test/foreign/run.sh [client...]     when none is named: kcat librdkafka confluent-js java java-4.4.0 groups tools dump copy-librdkafka control testcontainers image s3
+#   test/foreign/run.sh [client...]     when none is named: kcat librdkafka confluent-js java java-4.4.0 groups tools share dump copy-librdkafka control testcontainers image s3
 #                                       by name only: copy-java copy-kafkajs copy-franz-go copy-sarama streams connect secure control-go
 #                                       migrate-copy migrate-mirror: from Apache Kafka, by `kontiki copy` and by MirrorMaker 2
 #                                       image-compose image-clients image-testcontainers: see image.sh
 #                                       apply: `kontiki apply` and `kontiki export`
 #                                       log-dirs: moves between the folders of log.dirs, by Kafka's tools
 #                                       s3-minio s3-seaweedfs: as s3, which tests backups on MinIO, with all checks of the store
+#                                       share-4.4.0 share-franz-go share-franz-suite share-compare: share groups, see share.sh
+#                                       streams-group streams-compared: Kafka Streams in a streams group; its requests to Apache Kafka and to ours
+#                                       telemetry: metrics that Java and librdkafka push
 #                                       pipeline: Flume in, HBase out
 #                                       secure-CLIENT: kcat java librdkafka kafkajs platformatic franz-go or sarama alone
 #   KONTIKI_FOREIGN_NODES=kafka         asks Apache Kafka the same, to see whether a check is right
@@ -19,7 +22,7 @@ cd "$(dirname "$0")/../.."
 here=test/foreign
 clients=("$@")
 if [ ${#clients[@]} -eq 0 ]; then
-  clients=(kcat librdkafka confluent-js java java-4.4.0 groups tools dump copy-librdkafka control testcontainers image s3)
+  clients=(kcat librdkafka confluent-js java java-4.4.0 groups tools share dump copy-librdkafka control testcontainers image s3)
   export COPY_KILLS=3 # of 5: a coordinator, a leader and the job
 fi
 [ -f dist/main.js ] || { echo "there is no build: npm run build"; exit 1; }
@@ -57,12 +60,14 @@ for client in "${clients[@]}"; do
   minutes=4
   case "$client" in
     java-*) words=(java.sh "${client#java-}"); [ -z "$nodes" ] && start_nodes ;;
+    share-compare) words=(share.sh compare); minutes=15 ;;
+    share-*) words=(share.sh "${client#share-}"); minutes=10; [ -z "$nodes" ] && start_nodes ;;
     confluent-js) minutes=10; [ -z "$nodes" ] && start_nodes ;; # the first time it is built
     copy-*) words=(copy.sh "${client#copy-}"); minutes=15 ;;
     secure) words=(secure.sh); minutes=10 ;;
     secure-*) words=(secure.sh "${client#secure-}"); minutes=10 ;;
     migrate-*) words=(migrate.sh "${client#migrate-}"); minutes=15 ;;
-    streams | connect) minutes=10 ;;
+    streams | streams-* | connect) minutes=10 ;;
     image) ;;
     s3) minutes=10 ;; # the first time its server is fetched
     s3-*) words=(s3.sh "${client#s3-}"); minutes=10 ;;
@@ -70,7 +75,7 @@ for client in "${clients[@]}"; do
     pipeline) minutes=20 ;; # the first time its jars are fetched
     control-go) words=(control.sh go); minutes=10 ;;
     apply | log-dirs) minutes=10 ;;
-    control | testcontainers) ;;
+    control | testcontainers | telemetry) ;;
     *) [ -z "$nodes" ] && start_nodes ;;
   esac
   if [ "$client" = dump ]; then
@@ -83,7 +88,7 @@ for client in "${clients[@]}"; do
   if [ "$code" -ne 0 ] || ! grep -qE '^(ok|FAILED|skipped): ' "$work/out"; then
     echo "FAILED: $client ended with code $code" | tee -a "$work/results"
     cat "$work/out" "$work/err" | tail -n 30
-  elif [[ "$client" =~ ^(copy-.*|secure.*|migrate-.*|pipeline|streams|connect)$ ]] && grep -q '^FAILED: ' "$work/out"; then
+  elif [[ "$client" =~ ^(copy-.*|secure.*|migrate-.*|pipeline|streams.*|connect)$ ]] && grep -q '^FAILED: ' "$work/out"; then
     tail -n 150 "$work/err" # their nodes are gone; this is what they said last
   fi
   echo "   $client took $((SECONDS - started)) s"
