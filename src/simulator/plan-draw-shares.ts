@@ -25,6 +25,10 @@ export function withShareGroups(seeded: SeededRandom, plan: Plan): Plan {
   const jobs = seeded.fork("jobs");
   const partitions = 1 + jobs.below(3);
   const { "kontiki.acks.durable": _, ...configs } = drawTopicConfigs(jobs.fork("topic"), jobs.pick([0, 0, 1]));
+  const letterConfigs = {
+    "errors.deadletterqueue.group.enable": "true",
+    ...(seeded.fork("letters").chance(0.3) && { "min.insync.replicas": "3" }), // letters wait while any replica is away
+  };
   const bank: ClientPlan = {
     kind: "bank",
     name: "bank",
@@ -44,7 +48,7 @@ export function withShareGroups(seeded: SeededRandom, plan: Plan): Plan {
       topic(JOBS, partitions, configs),
       ...(addsBank ? [topic(ACCOUNTS, 2)] : []),
       ...(groups.some(({ deadLetters }) => deadLetters !== undefined)
-        ? [topic(DEAD_LETTERS, 1 + jobs.below(2), { "errors.deadletterqueue.group.enable": "true" })]
+        ? [topic(DEAD_LETTERS, 1 + jobs.below(2), letterConfigs)]
         : []),
     ],
     clients: [
@@ -117,9 +121,7 @@ function drawSettings(draws: SeededRandom): Plan["settings"] {
     "group.share.heartbeat.interval.ms": "1000",
     "group.share.assignment.interval.ms": pick(0, 1_000),
     "share.coordinator.state.topic.num.partitions": pick(1, 2), // the default of 50 only takes time
-    "share.coordinator.state.topic.segment.bytes": pick(4_096, 16_384),
-    "share.coordinator.state.topic.prune.interval.ms": pick(500, 3_000),
-    "share.coordinator.cold.partition.snapshot.interval.ms": pick(2_000, 10_000),
+    "share.coordinator.state.topic.segment.bytes": pick(4_096, 16_384), // it is pruned at this size, too
     "share.coordinator.snapshot.update.records.per.snapshot": pick(0, 5, 5, 50),
   };
 }

@@ -210,7 +210,7 @@ class Tale {
   /** The log has this one value, and the share group has no lag. */
   drained(value: number, letters: readonly DeadLetter[] = [], hidden: readonly number[] = []): void {
     this.final([value], { lastStable: 1, hidden });
-    const share = { group: this.group, partition: this.p, letters, lettersIn: [this.q] };
+    const share = { group: this.group, partition: this.p, start: 0, letters, lettersIn: [this.q] };
     this.add({ f: "final-share", atMs: this.tick(), share });
   }
 

@@ -25,13 +25,13 @@ export const shareDeadLetters: Rule = {
       for (const letter of share.letters) {
         const isCompacted =
           log.values[letter.offset - log.start] === undefined && allowances.isCompacted(log.partition);
-        if (letter.offset < log.start || isCompacted) continue;
+        if (letter.offset < share.start || isCompacted) continue;
         const fault = faultOf(share, dueAt(share, log, letter.offset), letter);
         if (fault !== null) return fail(letter.offset, `has a dead letter, which ${fault}`);
       }
       if (share.letters.length > 0) cover("dead letter written");
       const lettered = new Set(share.letters.map(({ offset }) => offset));
-      for (let offset = log.start; offset < log.end; offset++)
+      for (let offset = share.start; offset < log.end; offset++)
         if (
           dueAt(share, log, offset) !== null &&
           !lettered.has(offset) &&

@@ -54,6 +54,8 @@ export interface DeadLetter {
 
 /** At the end of the run, after the partition's final log, when the group has nothing left to do. */
 export interface FinalShare extends SharePartition {
+  /** The log start offset by then: retention may have taken records that the final log still has. */
+  readonly start: number;
   readonly letters: readonly DeadLetter[];
   /** The partitions of the dead-letter topic. */
   readonly lettersIn: readonly Partition[];

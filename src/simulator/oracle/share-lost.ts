@@ -14,7 +14,7 @@ export const shareLost: Rule = {
       const log = shares.finalLogs.get(share.partition);
       if (log === undefined || mayForget(allowances, share.partition)) return;
       const { unknowns } = shares.of(share);
-      for (let offset = log.start; offset < log.end; offset++) {
+      for (let offset = share.start; offset < log.end; offset++) {
         if (dueAt(share, log, offset) === null) continue;
         const record = shares.record(share, offset);
         const seen = Math.max(0, ...record.deliveries.map(({ count }) => count));

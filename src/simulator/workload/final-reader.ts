@@ -223,7 +223,8 @@ export class FinalReader implements Actor {
       all.push(...(await this.#insist(`the dead letters in ${one.text}`, () => readDeadLetters(this.#view, one))));
     for (const partition of partitions) {
       const letters = all.filter(({ group, source }) => group === plan.group && source === partition.text);
-      context.add({ f: "final-share", share: { group: shareGroupOf(plan), partition, letters, lettersIn } });
+      const start = await this.#offset(partition, "earliest");
+      context.add({ f: "final-share", share: { group: shareGroupOf(plan), partition, start, letters, lettersIn } });
     }
   }
 
