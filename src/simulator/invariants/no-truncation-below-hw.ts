@@ -1,5 +1,9 @@
 import { type Invariant } from "./invariant.js";
 
+/**
+ * In a compacted log, recovery may cut batches that the replica had never synced, and so never acknowledged: a gap among them cannot be told from damage, since the mark
+ * that allows gaps was not synced either.
+ */
 export const noTruncationBelowHw: Invariant = {
   name: "no-truncation-below-hw",
   source: "KIP-101; KIP-279; KIP-595",
@@ -11,6 +15,7 @@ export const noTruncationBelowHw: Invariant = {
       const lost = gone.find(
         (fact) =>
           fact.base >= facts.start &&
+          !(facts.compacted && fact.base >= replica.unsyncedFrom) &&
           fact.last < facts.committedEnd &&
           facts.committed[facts.committedFrom(fact.base)] === fact,
       );

@@ -104,7 +104,8 @@ export class LogProbe extends LogEvents {
   reread(node: number, volume = ""): void {
     const of = this.#nodes.get(node);
     if (of === undefined) return;
-    for (const replica of this.#on(node, volume)) {
+    const before = this.#on(node, volume);
+    for (const replica of before) {
       this.#forget(replica);
       of.replicas.delete(replica.folder);
     }
@@ -112,6 +113,10 @@ export class LogProbe extends LogEvents {
       const root = of.disk.tree.find(path);
       if (root?.kind !== "directory") continue;
       for (const name of [...root.entries.keys()].sort()) this.#find(node, `${path}/${name}`);
+    }
+    for (const { folder, facts, durableEnd, unsyncedFrom } of before) {
+      const now = of.replicas.get(folder);
+      if (now?.facts === facts) now.unsyncedFrom = Math.min(durableEnd, unsyncedFrom);
     }
   }
 

@@ -51,6 +51,8 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
     readonly written: DirectoryView<readonly RecordFile<BatchFact>[]>;
     readonly durable: DirectoryView<readonly RecordFile<BatchFact>[]>;
   };
+  /** Batches from here on outlived a power loss without a sync. Infinity once the log has grown again. */
+  unsyncedFrom = Infinity;
   #quiet = true;
   /** Some changes of names are not durable yet. */
   #unsettled = true;
@@ -196,6 +198,7 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
   added(_file: RecordFile<BatchFact>, fact: BatchFact): void {
     const before = this.#tail;
     this.#tail = fact;
+    if (!this.#quiet) this.unsyncedFrom = Infinity;
     if (!this.#quiet) this.events.onAdded.emit({ replica: this, fact, before });
   }
 

@@ -662,6 +662,29 @@ describe("partitions", () => {
     expect(stage.violations).toEqual(one);
   });
 
+  test.each([
+    ["compact", "never synced", []],
+    ["compact", "synced", one],
+    ["compact", "followed by another since", one],
+    ["delete", "never synced", one],
+  ])(
+    "no-truncation-below-hw: after a power loss, with cleanup.policy=%s, a batch is cut that was %s",
+    (policy, was, violations) => {
+      const stage = new Stage(noTruncationBelowHw);
+      const changes = [{ name: "cleanup.policy", value: policy }];
+      stage.metadata(...BROKERS, MADE, [{ kind: "config-changed", type: "topic", name: "t", changes }]);
+      stage.append(1, first);
+      stage.mark(1, { epoch: 0, highWatermark: 2, isr: [1] });
+      stage.append(2, [{ offset: 0 }]);
+      const path = stage.append(2, [{ offset: 1 }], was === "synced");
+      stage.run.cluster.node(2).machine.disk.losePower("all");
+      stage.run.cluster.node(2).machine.disk.losePower("all"); // again, before its recovery
+      if (was === "followed by another since") stage.append(2, [{ offset: 2 }]);
+      stage.truncate(2, path, batchBytes({ offset: 0 }).length);
+      expect(stage.violations).toEqual(violations);
+    },
+  );
+
   test("committed-kept: a new leader, or a member of the ISR, lacks what is committed", () => {
     const stage = new Stage(committedKept);
     stage.metadata(...BROKERS, MADE);
