@@ -7,7 +7,7 @@ import { withShareGroups } from "./plan-draw-shares.js";
 /** In the order in which they are added, each with its share of the seeds. */
 const EXTRAS = [
   { name: "racks", share: 0.2, add: withRacks },
-  { name: "share-groups", share: 0, add: withShareGroups },
+  { name: "share-groups", share: 0.12, add: withShareGroups },
 ] as const;
 
 export type Extra = (typeof EXTRAS)[number]["name"];

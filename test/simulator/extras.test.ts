@@ -33,14 +33,23 @@ test.each([
   ["racks", ["records read from a follower", "consumer fell back from a follower"]],
   [
     "share-groups",
-    ["last delivery of a record", "record delivered again by another leader", "dead letter written", "share state pruned"],
+    [
+      "last delivery of a record",
+      "record delivered again by another leader",
+      "dead letter written",
+      "share state pruned",
+    ],
   ],
-])("the plan of the mutants of %s passes without them, and gets where it should", async (name, points) => {
-  const plan = readPlan(readFileSync(join(__dirname, `../mutants/plans/${name}.json`), "utf8"));
-  const { violations, sometimes } = await runPlan(plan, PARTS);
-  expect(violations).toEqual([]);
-  expect(Object.keys(sometimes)).toEqual(expect.arrayContaining(points));
-}, 120_000);
+])(
+  "the plan of the mutants of %s passes without them, and gets where it should",
+  async (name, points) => {
+    const plan = readPlan(readFileSync(join(__dirname, `../mutants/plans/${name}.json`), "utf8"));
+    const { violations, sometimes } = await runPlan(plan, PARTS);
+    expect(violations).toEqual([]);
+    expect(Object.keys(sometimes)).toEqual(expect.arrayContaining(points));
+  },
+  120_000,
+);
 
 test("a member takes the acquired offsets of a batch, and those without a record as gaps", () => {
   const values = [0, 1, 2].map((counter) => ({ key: null, value: payload(valueOf(1, counter), 20), timestamp: 1 }));

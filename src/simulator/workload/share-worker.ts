@@ -24,12 +24,12 @@ const MAX_WAIT_MS = 500;
 const DRAIN_RECORDS = 500;
 const ALONE = 0.25; // share of acknowledgements that do not wait for the next fetch
 const GOLDEN = 0.618_033_988_75; // spreads poisoned offsets evenly, the same for all members
-const NONE: Verdicts = new Map();
+const NONE: ReadonlyMap<Partition, never> = new Map<Partition, never>();
 
 export class ShareWorker {
   #session: ShareSession | null = null;
   /** Not sent yet. */
-  #verdicts = NONE;
+  #verdicts: Verdicts = NONE;
 
   constructor(
     readonly body: ClientProcess,
