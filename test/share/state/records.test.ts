@@ -19,7 +19,13 @@ const { spans } = splitBatches(LOG);
 
 function loaded() {
   const loader = new StateLoader();
-  const shard = { replay: (record) => loader.add(record) } as CoordinatorShard;
+  const none = () => undefined;
+  const shard: CoordinatorShard = {
+    replay: (record) => loader.add(record),
+    replayMarker: none,
+    onLoaded: none,
+    onClosed: none,
+  };
   for (const span of spans) replayBatch(shard, LOG, span);
   return loader.finish().entries;
 }

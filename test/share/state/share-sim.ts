@@ -8,7 +8,7 @@ import { messagesOf, type ApiName, type Messages } from "../../../src/protocol/a
 import { SHARE_STATE_TOPIC } from "../../../src/metadata/topic-name.js";
 import { errorName } from "../../../src/protocol/errors.js";
 import { coordinatorPartition } from "../../../src/protocol/hashes.js";
-import type { Infer, Input } from "../../../src/protocol/schema.js";
+import type { Infer, Input, Message } from "../../../src/protocol/schema.js";
 import type { NewRecord } from "../../../src/records/builder.js";
 import type { RecordView } from "../../../src/records/record.js";
 import type { SharePartitionKey } from "../../../src/share/persister.js";
@@ -25,7 +25,7 @@ export function ask<Name extends ApiName>(
   value: Input<Messages<Name>["request"]> & object,
 ): Promise<Infer<Messages<Name>["response"]>> {
   const { request, response } = messagesOf(api);
-  return client.ask(request, response, value);
+  return client.ask(request as Message<unknown, object>, response, value); // each request is an object
 }
 
 export class ShareSim extends LiveCluster {
