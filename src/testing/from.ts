@@ -73,6 +73,13 @@ function* commandsOf(file: ClusterFile): Generator<readonly [line: number, subje
     const topic = { name, partitions: partitions ?? -1, replicationFactor: replicas ?? -1, assignments: [], configs };
     yield [line, `topic ${name}`, { kind: "create-topics", validateOnly: false, topics: [topic] }];
   }
+  for (const { line, name, config } of file.groups) {
+    const operations = config.flatMap(({ name, value }) =>
+      value === null ? [] : [{ name, op: "set", value } as const],
+    );
+    const resources = [{ type: "group", name, operations }] as const;
+    yield [line, `group ${name}`, { kind: "incremental-alter-configs", validateOnly: false, resources }];
+  }
   for (const [name, rules] of groupBy(file.acls, ({ acl }) => resourceText(acl))) {
     const changes = rules.map(({ acl }) => ({ name: entryText(acl), value: "" }));
     yield [rules[0]?.line ?? 1, "acls", { kind: "alter-security", alterations: [{ type: "acl", name, changes }] }];

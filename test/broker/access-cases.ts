@@ -15,8 +15,12 @@ const SAID: { readonly [api in ApiName]?: { readonly [member: string]: unknown }
   Produce: { acks: 1 },
   Fetch: { replicaId: -1 },
   DescribeCluster: { endpointType: 1 },
-  ShareFetch: { memberId: "m" },
-  ShareAcknowledge: { memberId: "m", shareSessionEpoch: 1 },
+  ShareFetch: { memberId: "m", "topics.partitions.acknowledgementBatches": [] },
+  ShareAcknowledge: {
+    memberId: "m",
+    shareSessionEpoch: 1,
+    "topics.partitions.acknowledgementBatches.acknowledgeTypes": 1,
+  },
   ApiVersions: { clientSoftwareName: "wire", clientSoftwareVersion: "1" },
 };
 
