@@ -201,6 +201,8 @@ test("features are told at the level that is built, with what they were read at"
       ["group.version", 1],
       ["kraft.version", 1],
       ["metadata.version", 30],
+      ["share.version", 2],
+      ["streams.version", 1],
       ["transaction.version", 2],
     ];
     expect(answer.finalizedFeatures.map((one) => [one.name, one.maxVersionLevel])).toEqual(levels);

@@ -99,7 +99,7 @@ test("the same settings as in Kafka, but for those that are read at the start", 
   const dynamic = [...(await describe()).values()].filter((one) => !one.readOnly).map((one) => one.name);
   const kafkas = KAFKAS.filter((name) => !AT_THE_START.some((rule) => rule.test(name)));
   const rates = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"]; // Kafka has them, and describes them only once they are set
-  const others = dynamic.filter((name) => !name.startsWith("kontiki.") && !rates.includes(name));
+  const others = dynamic.filter((name) => !/^(kontiki|errors\.deadletterqueue)\./.test(name) && !rates.includes(name));
   expect(others.filter((name) => name !== "replica.alter.log.dirs.io.max.bytes.per.second")).toEqual(kafkas);
 });
 

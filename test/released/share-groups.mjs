@@ -18,7 +18,9 @@ const topic = "jobs";
 async function withBroker(port, talk) {
   const socket = connect(port, "127.0.0.1");
   const splitter = new FrameSplitter(1 << 24);
-  socket.on("data", (chunk) => splitter.push(chunk).forEach((frame) => socket.emit("frame", frame)));
+  socket.on("data", (chunk) => {
+    for (const frame of splitter.push(chunk)) socket.emit("frame", frame);
+  });
   socket.on("error", () => {}); // `once` rejects with it
   socket.on("end", () => socket.destroy(new Error(`the broker at port ${port} has closed the connection`)));
   try {
