@@ -126,9 +126,11 @@ test("every metric that the chart's rules and its dashboard use is served", asyn
     [...rules, ...panels.flatMap(({ targets }) => targets.map(({ expr }) => expr))].flatMap(metricsIn),
   );
   const served = new Set((await all()).map(({ name }) => name));
-  expect(rules).toHaveLength(15);
+  expect(rules).toHaveLength(18);
   expect(used.size).toBeGreaterThan(20);
-  expect([...used].filter((name) => !served.has(name))).toEqual(["up"]); // that one is Prometheus' own
+  // `up` is Prometheus' own, and this cluster has no share group.
+  const absent = ["kafka_sharegroup_lag", "kontiki_dead_letters_blocked_partitions", "up"];
+  expect([...used].filter((name) => !served.has(name) && !absent.includes(name))).toEqual([]);
 });
 
 test("by topic instead of by partition the sums stay, and the lines are few", async () => {

@@ -110,6 +110,30 @@ groups:
           summary: 'Group {{ $labels.consumergroup }} has a lag of {{ $value }} records on {{ $labels.topic }}, and it is growing'
           runbook: 'kontiki groups describe shows its members and the lag of each partition. Check whether a member has failed, or add members up to the number of partitions.'
 
+      - alert: KontikiShareGroupFallsBehind
+        expr: sum by (group, topic) (kafka_sharegroup_lag{job="JOB"}) > 1000 and sum by (group, topic) (kafka_sharegroup_lag{job="JOB"}) > 1.1 * sum by (group, topic) (kafka_sharegroup_lag{job="JOB"} offset 30m)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Share group {{ $labels.group }} has {{ $value }} records to do on {{ $labels.topic }}, and they are getting more'
+          runbook: 'kontiki groups describe shows what is held and by whom. One record that is held for long stops its partition at share.partition.max.record.locks; otherwise add members.'
+
+      - alert: KontikiShareStateNotWritten
+        expr: sum by (pod) (increase(kontiki_share_state_write_failures_total{job="JOB"}[2m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.pod }} cannot store the state of share groups, and delivers no records of the partitions concerned'
+          runbook: 'Its log names a group and the cause. kontiki status shows whether partitions of __share_group_state lack a leader or in-sync replicas; start the missing brokers.'
+
+      - alert: KontikiDeadLettersBlocked
+        expr: sum by (pod) (kontiki_dead_letters_blocked_partitions{job="JOB"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.pod }} cannot write the dead letters of {{ $value }} partitions, which will stop at their in-flight limit'
+          runbook: 'kontiki groups describe says what is in the way, such as a dead-letter topic that does not exist. No record is lost meanwhile.'
+
       - alert: KontikiNodeOverloaded
         expr: max by (pod, thread) (nodejs_eventloop_lag_p99_seconds{job="JOB"}) > 0.25
         for: 10m
