@@ -24,6 +24,7 @@ test("a leader reports what is in flight, held, acknowledged and expired", async
     [5, 5, "reject"],
   ]);
   await cluster.hand.sim.sleep(20_000);
+  await cluster.hand.end(); // simulated time would run on during a scrape
   const scrape = (each: boolean) =>
     lines((meter) => observeShare(meter, { share: cluster.share(), byPartition: () => each }));
   expect(await scrape(true)).toEqual(
@@ -38,7 +39,6 @@ test("a leader reports what is in flight, held, acknowledged and expired", async
     ]),
   );
   expect(await scrape(false)).toContain("kafka_server_sharepartitionmetrics_inflightmessagecount g t 11");
-  await cluster.hand.end();
 });
 
 test("lag leaves out what is done or deleted, and is missing where the end is unknown", async () => {
