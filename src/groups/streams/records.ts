@@ -137,17 +137,16 @@ function encodeCurrent({ epoch, previousEpoch, state, assigned, revoking, assign
         (partition) => assignedIn.get(keyOf({ subtopology: one.subtopologyId, partition })) ?? epoch,
       ),
     }));
-  const plain = (tasks: TaskSet) => toTaskIds(tasks).map((one) => ({ ...one, assignmentEpochs: null }));
   return encodeVersioned(declared.StreamsGroupCurrentMemberAssignmentValue, VERSION, {
     memberEpoch: epoch,
     previousMemberEpoch: previousEpoch,
     state: STATE_CODES[state],
     activeTasks: withEpochs(assigned.active),
-    standbyTasks: plain(assigned.standby),
-    warmupTasks: plain(assigned.warmup),
+    standbyTasks: toTaskIds(assigned.standby),
+    warmupTasks: toTaskIds(assigned.warmup),
     activeTasksPendingRevocation: withEpochs(revoking.active),
-    standbyTasksPendingRevocation: plain(revoking.standby),
-    warmupTasksPendingRevocation: plain(revoking.warmup),
+    standbyTasksPendingRevocation: toTaskIds(revoking.standby),
+    warmupTasksPendingRevocation: toTaskIds(revoking.warmup),
   });
 }
 

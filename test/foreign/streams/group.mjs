@@ -10,13 +10,16 @@ import { Side } from "./side.mjs";
 
 const WORDS = ["sea", "wind", "log", "raft", "wave", "sail", "mast"];
 const PARTITIONS = 4;
+/** For a busy machine. */
+const PATIENT = ["transaction.timeout.ms=30000", "commit.interval.ms=1000", "topic.segment.ms=3600000"];
 const folder = mkdtempSync(join(tmpdir(), "kontiki-streams-"));
 const nodes = await Nodes.start(join(folder, "nodes"), 3, {
   "offsets.topic.num.partitions": 3,
+  "transaction.state.log.num.partitions": 3,
   "group.streams.min.heartbeat.interval.ms": 1_000,
   "group.streams.heartbeat.interval.ms": 1_000,
-  "group.streams.min.session.timeout.ms": 10_000,
-  "group.streams.session.timeout.ms": 10_000,
+  "group.streams.min.session.timeout.ms": 20_000,
+  "group.streams.session.timeout.ms": 20_000,
   "group.streams.num.standby.replicas": 1,
 });
 const writer = await nodes.writer();
@@ -26,7 +29,7 @@ let lines = [];
 function start(number, protocol = "streams") {
   Object.assign(process.env, { STREAMS_BOOTSTRAP: nodes.brokers.join(","), STREAMS_STATE: join(folder, `${number}`) });
   const settings = [`group.protocol=${protocol}`, "num.stream.threads=2", `application.server=localhost:${number}`];
-  const child = java("WordCount", ...settings, { stdio: ["ignore", "pipe", "pipe"] });
+  const child = java("WordCount", ...PATIENT, ...settings, { stdio: ["ignore", "pipe", "pipe"] });
   const instance = { child, restored: 0, endpoints: "" };
   child.stdout.on("data", (chunk) => {
     for (const [, count] of String(chunk).matchAll(/^restored (\d+)$/gm)) instance.restored += Number(count);
