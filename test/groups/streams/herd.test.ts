@@ -81,5 +81,5 @@ test("no task is active twice, or twice in a process, and in the end every membe
     );
     expect(herd.threads.flatMap(({ active }) => active)).toHaveLength(6);
   });
-  await fc.assert(property, { seed: 1071, numRuns: Number(process.env["STREAMS_RUNS"] ?? 15) });
+  await fc.assert(property, { seed: 1071, numRuns: 15 });
 });
