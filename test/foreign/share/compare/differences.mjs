@@ -66,6 +66,14 @@ const MEMBERS = [
 
 const RECORDS = [
   {
+    reason:
+      "acknowledging finished records together with ones never delivered is INVALID_RECORD_STATE; Kafka has a NullPointerException if nothing is in flight",
+    diverges: true,
+    matches: ({ step, answers: { kafka, ours } }) =>
+      kafka.error === "UNKNOWN_SERVER_ERROR" &&
+      Object.keys(step.acks ?? {}).some((at) => ours[`${at}.acknowledged`] === "INVALID_RECORD_STATE"),
+  },
+  {
     reason: "a response has only the batches with acquired records; Kafka sends those between them too",
     matches({ field, at, kafka, ours, answers }) {
       if (field !== "batches" || !isSameDelivery({ answers, at })) return false;
