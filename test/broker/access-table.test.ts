@@ -105,7 +105,10 @@ async function haveTransaction(): Promise<void> {
 async function haveShareGroup(): Promise<void> {
   await eventually(async () => {
     await root.ask("FindCoordinator", 1, { key: SHARE_GROUP, keyType: 0 });
-    return errorsIn(await root.ask("AlterShareGroupOffsets", 0, { groupId: SHARE_GROUP })).length === 0 ? true : null;
+    const topics = [{ topicName: THERE.topic, partitions: [{ partitionIndex: 0 }] }];
+    return errorsIn(await root.ask("AlterShareGroupOffsets", 0, { groupId: SHARE_GROUP, topics })).length === 0
+      ? true
+      : null;
   });
 }
 

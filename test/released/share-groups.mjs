@@ -86,6 +86,7 @@ export async function prepare(port) {
     ({ groups }) => errorName(groups[0].errorCode) === "GROUP_ID_NOT_FOUND",
   );
   await askCoordinator(port, "DescribeShareGroupOffsets", { groups: [{ groupId, topics: null }] });
+  await askCoordinator(port, "AlterShareGroupOffsets", { groupId }); // of no partition
   await askCoordinator(port, "DeleteShareGroupOffsets", { groupId, topics: [{ topicName: topic }] });
   if ((await shareVersion(port)) !== 0) throw new Error("share.version is on before any share consumer");
 }
@@ -99,7 +100,11 @@ const isRefused =
 export async function refusedBesideOlder(port) {
   await until(
     "a share group is not refused beside an older node",
-    () => askOnce(port, "AlterShareGroupOffsets", { groupId }),
+    () =>
+      askOnce(port, "AlterShareGroupOffsets", {
+        groupId,
+        topics: [{ topicName: topic, partitions: [{ partitionIndex: 0 }] }],
+      }),
     isRefused(/^Share groups need a newer feature level: .*upgrade (node 3|all nodes)/),
   );
 }
