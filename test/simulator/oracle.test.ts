@@ -1799,6 +1799,18 @@ describe("outcomes", () => {
   });
 });
 
+test("in a compacted log a share group may miss what its leader has removed, and nothing else", () => {
+  const judged = (tombstone: boolean) => {
+    const tale = new Tale({ isCompacted: () => true });
+    const job = tale.job({ keys: [{ key: "k", tombstone }] });
+    tale.delivers(null, 1);
+    tale.drained(job);
+    return tale.violations;
+  };
+  expect(judged(true)).toEqual([]);
+  expect(judged(false)).toEqual(["share-records", "share-lost"]);
+});
+
 test("a lookup by time in a compacted log may miss only what compaction may have taken by then", () => {
   const judged = (...story: [readonly [string, string], ("before" | "after")?]) => {
     const tale = new Tale({ isCompacted: () => true });

@@ -1,5 +1,5 @@
 import { type FinalLog, valueText } from "./history.js";
-import { dueAt, mayBe, recordText } from "./observed-shares.js";
+import { dueAt, mayBe, recordText, removableIn } from "./observed-shares.js";
 import { mayForget, type Rule } from "./rule.js";
 import { type DeadLetter, type FinalShare, shareText } from "./share-history.js";
 
@@ -8,7 +8,7 @@ export const shareDeadLetters: Rule = {
   name: "share-dead-letters",
   source: "KIP-1191",
   says: "In a share group with a dead-letter topic, each record that was not accepted is in that topic in the end, with its value if that is copied. It has only records that were rejected or have reached their limit.",
-  watch({ allowances, shares, cover }, violate) {
+  watch({ allowances, observed, shares, cover }, violate) {
     function faultOf(share: FinalShare, due: number | null, { offset, count, value }: DeadLetter): string | null {
       const { deliveryLimit, deadLetters } = share.group;
       if (due === null) return "is no record for this group";
@@ -22,10 +22,9 @@ export const shareDeadLetters: Rule = {
     function check(share: FinalShare, log: FinalLog): void {
       const fail = (offset: number, text: string) =>
         violate(`${shareText(share)}: offset ${offset} ${text}: ${recordText(shares.record(share, offset))}`);
+      const isRemovable = removableIn(log, { allowances, observed });
       for (const letter of share.letters) {
-        const isCompacted =
-          log.values[letter.offset - log.start] === undefined && allowances.isCompacted(log.partition);
-        if (letter.offset < share.start || isCompacted) continue;
+        if (letter.offset < share.start || isRemovable(letter.offset)) continue;
         const fault = faultOf(share, dueAt(share, log, letter.offset), letter);
         if (fault !== null) return fail(letter.offset, `has a dead letter, which ${fault}`);
       }
@@ -34,6 +33,7 @@ export const shareDeadLetters: Rule = {
       for (let offset = share.start; offset < log.end; offset++)
         if (
           dueAt(share, log, offset) !== null &&
+          !isRemovable(offset) &&
           !lettered.has(offset) &&
           !mayBe(shares.record(share, offset), "accept")
         )

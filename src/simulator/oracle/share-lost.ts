@@ -1,4 +1,4 @@
-import { dueAt, mayBe, recordText } from "./observed-shares.js";
+import { dueAt, mayBe, recordText, removableIn } from "./observed-shares.js";
 import { mayForget, type Rule } from "./rule.js";
 import { shareText } from "./share-history.js";
 
@@ -7,15 +7,16 @@ export const shareLost: Rule = {
   name: "share-lost",
   source: "KIP-932",
   says: "When a share group has no lag left, each record was accepted, rejected, or delivered as often as its limit allows.",
-  watch({ allowances, shares }, violate) {
+  watch({ allowances, observed, shares }, violate) {
     return (entry) => {
       if (entry.f !== "final-share") return;
       const { share } = entry;
       const log = shares.finalLogs.get(share.partition);
       if (log === undefined || mayForget(allowances, share.partition)) return;
       const { unknowns } = shares.of(share);
+      const isRemovable = removableIn(log, { allowances, observed });
       for (let offset = share.start; offset < log.end; offset++) {
-        if (dueAt(share, log, offset) === null) continue;
+        if (dueAt(share, log, offset) === null || isRemovable(offset)) continue;
         const record = shares.record(share, offset);
         const seen = Math.max(0, ...record.deliveries.map(({ count }) => count));
         if (mayBe(record, "accept") || mayBe(record, "reject") || seen + unknowns >= share.group.deliveryLimit)

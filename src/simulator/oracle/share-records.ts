@@ -1,5 +1,5 @@
 import { type FinalLog, MARKER, transactionText, valueText } from "./history.js";
-import { dueAt, recordText } from "./observed-shares.js";
+import { dueAt, recordText, removableIn } from "./observed-shares.js";
 import type { Rule } from "./rule.js";
 import { type Delivery, type SharePartition, shareText } from "./share-history.js";
 
@@ -25,9 +25,9 @@ export const shareRecords: Rule = {
     }
 
     function compare(share: SharePartition, log: FinalLog): void {
+      const isRemovable = removableIn(log, { allowances, observed });
       for (const [offset, record] of shares.of(share).records) {
-        const isCompacted = log.values[offset - log.start] === undefined && allowances.isCompacted(log.partition);
-        if (offset < log.start || isCompacted) continue;
+        if (offset < log.start || isRemovable(offset)) continue;
         const due = dueAt(share, log, offset);
         const wrong = record.deliveries.find(({ value }) => (value === MARKER ? null : value) !== due);
         if (wrong !== undefined)
