@@ -61,7 +61,7 @@ for client in "${clients[@]}"; do
   case "$client" in
     java-*) words=(java.sh "${client#java-}"); [ -z "$nodes" ] && start_nodes ;;
     share-compare) words=(share.sh compare); minutes=15 ;;
-    share-*) words=(share.sh "${client#share-}"); minutes=10; [ -z "$nodes" ] && start_nodes ;;
+    share-*) words=(share.sh "${client#share-}"); minutes=15; [ -z "$nodes" ] && start_nodes ;;
     confluent-js) minutes=10; [ -z "$nodes" ] && start_nodes ;; # the first time it is built
     copy-*) words=(copy.sh "${client#copy-}"); minutes=15 ;;
     secure) words=(secure.sh); minutes=10 ;;
