@@ -1,7 +1,9 @@
 /** How many jobs to fetch. A worker holds only what it is about to begin, since no other worker can have a job that waits here. Pure. */
 
-/** Jobs are fetched ahead for half of this time. */
-const WINDOW_MS = 200;
+/** Jobs are fetched ahead for so much work. */
+const AHEAD_MS = 100;
+/** The weight of a job that was quicker than the estimate. */
+const QUICKER_WEIGHT = 0.25;
 
 export interface Demand {
   /** Jobs that could begin now. */
@@ -15,38 +17,29 @@ export interface Load {
   readonly free: number;
   /** Fetched, and not handed out. */
   readonly waiting: number;
-  /** Answered in the last window. */
-  readonly recent: number;
-  readonly prefetch: number;
+  /** How many are worth fetching ahead. */
+  readonly ahead: number;
 }
 
-export function demandOf({ free, waiting, recent, prefetch }: Load): Demand {
-  const ahead = Math.min(prefetch, Math.floor(recent / 2));
+export function demandOf({ free, waiting, ahead }: Load): Demand {
   const needed = Math.max(0, free - waiting);
   const isLow = needed > 0 || waiting - free <= ahead / 2; // or each job would cost a fetch
   return { needed, wanted: isLow ? Math.max(0, free + ahead - waiting) : 0 };
 }
 
-/** Counts events in a window that slides. */
+/** How long jobs take. Not how many are done in a second: with a distant broker that stays low until more are fetched ahead. */
 export class Pace {
-  #window = 0;
-  #count = 0;
-  #before = 0;
+  #jobMs = 0;
+  #jobs = 0;
 
-  add(nowMs: number): void {
-    this.#slide(nowMs);
-    this.#count++;
+  /** One slow job counts in full. */
+  add(tookMs: number): void {
+    this.#jobMs = Math.max(tookMs, this.#jobMs + (tookMs - this.#jobMs) * QUICKER_WEIGHT);
+    this.#jobs++;
   }
 
-  recent(nowMs: number): number {
-    this.#slide(nowMs);
-    return this.#count + this.#before * (this.#window + 1 - nowMs / WINDOW_MS);
-  }
-
-  #slide(nowMs: number): void {
-    const window = Math.floor(nowMs / WINDOW_MS);
-    if (window === this.#window) return;
-    [this.#before, this.#count] = [window === this.#window + 1 ? this.#count : 0, 0];
-    this.#window = window;
+  /** At most half as many as it has seen: the first may be the only quick one. */
+  ahead({ concurrency, prefetch }: { readonly concurrency: number; readonly prefetch: number }): number {
+    return Math.floor(Math.min(prefetch, this.#jobs / 2, (concurrency * AHEAD_MS) / this.#jobMs));
   }
 }

@@ -8,6 +8,7 @@
  *     new ─▶ open ─▶ draining (the signal has aborted) ─▶ closing (also by break, close() or an error) ─▶ closed
  */
 import { toError } from "../base/realm.js";
+import type { Timer } from "../world/clock.js";
 import { within } from "../world/within.js";
 import { Brokers } from "./brokers.js";
 import type { Context, LoopWorld } from "./context.js";
@@ -21,6 +22,9 @@ import type { Job } from "./types.js";
 
 /** After that, brokers take the jobs back when they see the connections end. */
 const CLOSE_MS = 5_000;
+/** A job that was fetched ahead and has not begun by then is left to other workers. */
+const WAITS_MAX_MS = 5_000;
+const LOOK_MS = 500;
 const END = { done: true, value: undefined } as const;
 
 export interface LoopHost {
@@ -38,10 +42,12 @@ export class Loop implements AsyncIterableIterator<Job> {
   #state: "new" | "open" | "draining" | "closing" | "closed" = "new";
   #world: LoopWorld | null = null;
   #sessions: Sessions | null = null;
-  readonly #waiting = new Map<Lock, Job>();
+  readonly #waiting = new Map<Lock, { readonly job: Job; readonly sinceMs: number }>();
   readonly #running = new Set<Lock>();
   readonly #takers: Taker[] = [];
-  readonly #pace = new Pace();
+  #pace = new Pace();
+  /** Runs while jobs wait. */
+  #giveBack: Timer | null = null;
   /** Thrown once, by `next`. */
   #error: Error | null = null;
   #onClosed: () => void = () => undefined;
@@ -104,7 +110,10 @@ export class Loop implements AsyncIterableIterator<Job> {
     }));
     const context = { world, settings: this.settings, warn: this.host.warn, fail: this.#fail };
     const brokers = new Brokers(context);
-    const customer = { demand: () => this.#demand(world), deliver: (jobs: readonly Fetched[]) => this.#receive(jobs) };
+    const customer = {
+      demand: () => this.#demand(),
+      deliver: (jobs: readonly Fetched[]) => this.#receive(world, jobs),
+    };
     const join = () => {
       if (this.#state === "open") this.#sessions = new Sessions(context, brokers, customer);
     };
@@ -136,18 +145,29 @@ export class Loop implements AsyncIterableIterator<Job> {
     this.#serve();
   }
 
-  #demand({ clock }: LoopWorld): Demand {
+  #demand(): Demand {
     if (this.#state !== "open") return { needed: 0, wanted: 0 };
-    const { concurrency, prefetch } = this.settings;
+    const { concurrency } = this.settings;
     const free = this.#takers.length === 0 ? 0 : concurrency - this.#running.size;
-    return demandOf({ free, waiting: this.#waiting.size, recent: this.#pace.recent(clock.nowMs()), prefetch });
+    return demandOf({ free, waiting: this.#waiting.size, ahead: this.#pace.ahead(this.settings) });
   }
 
-  #receive(jobs: readonly Fetched[]): void {
+  #receive({ clock }: LoopWorld, jobs: readonly Fetched[]): void {
     for (const { lock, job } of jobs) {
-      this.#waiting.set(lock, job);
+      this.#waiting.set(lock, { job, sinceMs: clock.nowMs() });
       lock.onSettled = () => this.#waiting.delete(lock);
       if (this.#state !== "open") lock.revoke("closed", "its loop has ended");
+    }
+    this.#serve();
+  }
+
+  /** That costs a delivery, so it happens to a job at most once, and never in its last. */
+  #giveBackWaiting({ clock }: LoopWorld): void {
+    this.#giveBack = null;
+    for (const [lock, { job, sinceMs }] of [...this.#waiting]) {
+      if (job.deliveryCount > 1 || clock.nowMs() - sinceMs < WAITS_MAX_MS) continue;
+      this.#pace = new Pace(); // or this worker would fetch it ahead again
+      lock.revoke("closed", "it has waited");
     }
     this.#serve();
   }
@@ -161,16 +181,19 @@ export class Loop implements AsyncIterableIterator<Job> {
         this.#error = null;
       }
     if (this.#state !== "open" || this.#world === null) return;
-    for (const [lock, job] of this.#waiting) {
+    for (const [lock, { job }] of this.#waiting) {
       if (this.#takers.length === 0 || this.#running.size >= this.settings.concurrency) break;
       expireIfDue(lock, this.#world.clock.nowMs()); // no timer has run, if the last job has blocked the thread
       if (lock.isOpen) this.#handOut(this.#world, lock, job);
     }
+    const world = this.#world;
+    if (this.#waiting.size > 0) this.#giveBack ??= world.clock.after(LOOK_MS, () => this.#giveBackWaiting(world));
     this.#sessions?.wake();
   }
 
   #handOut({ clock }: LoopWorld, lock: Lock, job: Job): void {
     const { jobTimeoutMs } = this.settings;
+    const beganMs = clock.nowMs();
     const timeOut = () => lock.revoke("timed-out", `it had no answer within jobTimeoutMs, ${jobTimeoutMs} ms`);
     const timer = jobTimeoutMs === Infinity ? null : clock.after(jobTimeoutMs, timeOut);
     this.#waiting.delete(lock);
@@ -178,7 +201,7 @@ export class Loop implements AsyncIterableIterator<Job> {
     lock.onSettled = () => {
       timer?.cancel();
       this.#running.delete(lock);
-      if (this.#state === "open") this.#pace.add(clock.nowMs());
+      if (this.#state === "open") this.#pace.add(clock.nowMs() - beganMs);
       this.#serve();
     };
     this.#takers.shift()?.resolve({ done: false, value: job });

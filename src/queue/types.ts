@@ -56,7 +56,7 @@ export type QueueSasl =
 export interface TakeOptions {
   /** How many jobs may be handed out and unanswered at once. Default: 1. */
   readonly concurrency?: number | undefined;
-  /** The most jobs that are fetched ahead. Fewer are where jobs take long, and none where they take a second. Default: 100. */
+  /** The most jobs that are fetched ahead. No more are than the worker can do in 0.1 s. Default: 100. */
   readonly prefetch?: number | undefined;
   /** A job without an answer after this time is given back, and its signal aborts. Default: no limit. */
   readonly jobTimeoutMs?: number | undefined;

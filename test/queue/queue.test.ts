@@ -67,6 +67,21 @@ test("a slow worker holds one job, and leaves the others to the group", async ()
   expect(await held.done()).toBe(true);
 });
 
+test("a quick worker that meets a slow job gives back what it has fetched ahead", async () => {
+  const { take } = await jobs(cluster, numbers(40));
+  const quick = take();
+  for (let i = 0; i < 30; i++) void (await quick.next()).done();
+  const slow = await quick.next();
+  const other = take();
+  const offsets: number[] = [];
+  while (offsets.length < 9) {
+    const job = await other.next();
+    offsets.push(job.offset);
+    await job.done();
+  }
+  expect([offsets.sort(), await slow.done()]).toEqual([[31, 32, 33, 34, 35, 36, 37, 38, 39], true]);
+});
+
 test("where locks may not be renewed the signal says that one is lost, and other answers still count", async () => {
   const settings = { ...SHORT_LOCK, "share.renew.acknowledge.enable": "false" };
   const { take } = await jobs(cluster, numbers(2), { settings });

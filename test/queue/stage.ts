@@ -12,9 +12,10 @@ import { withClient } from "../broker/client.js";
 
 type Cluster = Parameters<typeof withClient>[0];
 
-/** Brokers refuse short locks, and create 50 partitions of each internal topic. */
+/** Brokers refuse short locks, assign once a second, and create 50 partitions of each internal topic. */
 export const QUICK = {
   "group.share.min.record.lock.duration.ms": "1000",
+  "group.share.assignment.interval.ms": "0",
   "offsets.topic.num.partitions": "1",
   "share.coordinator.state.topic.num.partitions": "1",
 };
