@@ -1,4 +1,4 @@
-// The second step of the build: `kontiki/testing` as a few files, in place of the 600 that tsc has written. Each test file of a user loads it anew, and most of
+// The second step of the build: `kontiki/testing` and `kontiki/queue` as a few files, in place of the hundreds that tsc has written. Each test file of a user loads them anew, and most of
 // that time goes into finding and compiling modules one by one. Nodes and `kontiki` itself run on the files of tsc, so that their stack traces and deep imports stay.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute, resolve } from "node:path";
@@ -6,27 +6,31 @@ import { dirname, isAbsolute, resolve } from "node:path";
 const root = resolve(import.meta.dirname, "..");
 rmSync(resolve(root, "dist/_virtual"), { recursive: true, force: true }); // helpers of transpile.mjs, whose files tsc has replaced
 const bundler = await import("rolldown").catch((error) => {
-  console.error(`kontiki/testing is not bundled, and loads more slowly: ${error.message.split("\n")[0]}`);
+  console.error(
+    `kontiki/testing and kontiki/queue are not bundled, and load more slowly: ${error.message.split("\n")[0]}`,
+  );
   process.exit();
 });
-const { output } = await bundler.build({
-  cwd: root,
-  input: "src/testing.ts",
-  platform: "node",
-  external: (name, importer) => importer !== undefined && !name.startsWith(".") && !isAbsolute(name),
-  write: false,
-  output: {
-    format: "cjs",
-    strict: true,
-    comments: false,
-    dynamicImportInCjs: false, // Jest refuses import() in CommonJS
-    entryFileNames: "testing.js",
-    chunkFileNames: "testing-bundle/[name].js",
-  },
-});
-for (const { fileName, code } of output) {
-  const file = resolve(root, "dist", fileName);
-  if (existsSync(file) && readFileSync(file, "utf8") === code) continue; // a test may be reading it
-  mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(file, code);
+for (const entry of ["testing", "queue"]) {
+  const { output } = await bundler.build({
+    cwd: root,
+    input: `src/${entry}.ts`,
+    platform: "node",
+    external: (name, importer) => importer !== undefined && !name.startsWith(".") && !isAbsolute(name),
+    write: false,
+    output: {
+      format: "cjs",
+      strict: true,
+      comments: false,
+      dynamicImportInCjs: false, // Jest refuses import() in CommonJS
+      entryFileNames: `${entry}.js`,
+      chunkFileNames: `${entry}-bundle/[name].js`,
+    },
+  });
+  for (const { fileName, code } of output) {
+    const file = resolve(root, "dist", fileName);
+    if (existsSync(file) && readFileSync(file, "utf8") === code) continue; // a test may be reading it
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, code);
+  }
 }
