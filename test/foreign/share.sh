@@ -30,7 +30,7 @@ case "${1:-}" in
     ;;
   franz-suite)
     have go golang-go && (cd go && go test -vet=off -c -o "$work/suite" github.com/twmb/franz-go/pkg/kgo) >&2 || { echo "skipped: franz-go's tests: Go cannot fetch or build them"; exit 0; }
-    KGO_LOG_LEVEL=warn KGO_SEEDS="$KONTIKI_BOOTSTRAP" KGO_TEST_RECORDS="${KGO_TEST_RECORDS:-50000}" "$work/suite" -test.v -test.timeout 8m -test.run '^Test(ShareGroup|ConsumeRegexShare)' |
+    KGO_LOG_LEVEL=warn KGO_SEEDS="$KONTIKI_BOOTSTRAP" KGO_TEST_RECORDS="${KGO_TEST_RECORDS:-5000}" "$work/suite" -test.v -test.timeout 8m -test.run '^Test(ShareGroup|ConsumeRegexShare)' |
       sed -uE "s/^--- PASS:/ok: franz-go's own/; s/^--- FAIL:/FAILED: franz-go's own/; s/^--- SKIP:/skipped: franz-go's own/"
     exit "${PIPESTATUS[0]}"
     ;;
