@@ -51,12 +51,17 @@ async function feed(count) {
     for (const word of words) counts.set(word, counts.get(word) + 1);
     return { partition: i % PARTITIONS, value: words.join(" ") };
   });
-  await writer.send({ topic: "lines", acks: -1, messages });
+  // One partition a request: when a leader moves, kafkajs repeats or drops parts of a send to several brokers.
+  for (let partition = 0; partition < PARTITIONS; partition++)
+    await writer.send({ topic: "lines", acks: -1, messages: messages.filter((one) => one.partition === partition) });
 }
 
 /** Waits until every word has come to its count, and checks that it got there one by one. */
 async function countExactly() {
   await feed(200);
+  const written = (await nodes.read("lines")).flatMap(({ value }) => value.split(" "));
+  const isAmiss = (word) => written.filter((one) => one === word).length !== counts.get(word);
+  if (WORDS.some(isAmiss)) throw new Error("the input topic does not have what was sent");
   let records = [];
   await until(120, "all is counted", async () => {
     await pause(500);
