@@ -1,14 +1,13 @@
 /** kafka-records.txt has the keys and values that Apache Kafka 4.3.1 wrote for one group: two members joined, got standbys and left, and the group was deleted. */
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 import { replay } from "../../../src/groups/streams/change.js";
 import { isBlank, newStreamsGroup, stateOf } from "../../../src/groups/streams/group.js";
 import { changeOf, recordOf } from "../../../src/groups/streams/records.js";
 import { prefixOf } from "../../../src/protocol/internal/prefix.js";
 
-const lines = readFileSync(new URL("kafka-records.txt", import.meta.url), "utf8")
-  .trimEnd()
-  .split("\n");
+const lines = readFileSync(join(__dirname, "kafka-records.txt"), "utf8").trimEnd().split("\n");
 const hex = (bytes: Uint8Array | null) => (bytes === null ? "-" : Buffer.from(bytes).toString("hex"));
 
 function read(line: string) {
