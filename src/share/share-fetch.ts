@@ -112,7 +112,9 @@ export class ShareFetch {
       this.#isWoken = false;
       for (const entry of this.#entries) this.#open(entry);
       const isLast = this.#isDue || this.#hasErrorsToReport();
-      const hasRead = (isLast || this.#hasMinBytes()) && (await this.#acquireAll());
+      const isEnough = isLast || this.#hasMinBytes();
+      if (!isEnough) for (const { partition } of this.#entries) partition?.passTurn(this.#wake);
+      const hasRead = isEnough && (await this.#acquireAll());
       if (isLast || this.#records > 0 || this.#isWithheld) return;
       if (hasRead)
         await this.world.clock.yield(); // nothing but gaps or aborted records, and there may be millions

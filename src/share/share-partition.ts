@@ -11,6 +11,7 @@ import { expiryOf, type Expiry } from "../world/expiry.js";
 import type { World } from "../world/world.js";
 import type { ShareCounts } from "./counts.js";
 import type { DeadLetters, DeadRecords } from "./dead-letters/dead-letters.js";
+import { FetchQueue } from "./fetch-queue.js";
 import { acknowledge, type Acknowledgement } from "./in-flight/acknowledge.js";
 import { dropBelow, nextOffset } from "./in-flight/acquire.js";
 import { checkInFlight, countOf, isDone, NOT_STARTED } from "./in-flight/ranges.js";
@@ -51,8 +52,7 @@ export class SharePartition {
   expiredLocks = 0;
   /** The stored counts may include an acquisition that was undone. Only this memory knows that it was no delivery. */
   hasUndone = false;
-  /** The wake-up calls of fetches, oldest first. Only the first may acquire: so members take turns, and no two read the same records. */
-  readonly #fetches = new Set<() => void>();
+  readonly #fetches = new FetchQueue();
   readonly #clock: Expiry["sessions"];
   readonly #unwatch: () => void;
   #writer: StateWriter | null = null;
@@ -90,7 +90,7 @@ export class SharePartition {
   /** Nothing is lost if it leaves memory. */
   get isIdle(): boolean {
     const isBusy = this.state?.ranges.some(({ lock, letter }) => lock !== null || letter !== null) === true;
-    return !isBusy && !this.isWriting && this.#fetches.size === 0;
+    return !isBusy && !this.isWriting && this.#fetches.isEmpty;
   }
 
   /** The end of what the group may read. */
@@ -125,7 +125,14 @@ export class SharePartition {
 
   /** Where this fetch may acquire now; null if there is nothing, or it is not its turn. */
   offerTo(wake: () => void): number | null {
-    return this.#hasRecords && this.#fetches.values().next().value === wake ? this.#nextOffset : null;
+    return this.#hasRecords && this.#fetches.hasTurn(wake) ? this.#nextOffset : null;
+  }
+
+  /** This fetch waits for more than there is: the next one may have it. */
+  passTurn(wake: () => void): void {
+    if (!this.#hasRecords || this.#fetches.first !== wake) return;
+    this.#fetches.pass(wake);
+    this.#wakeFirst();
   }
 
   /** Resolves once the acknowledgements are committed. After COORDINATOR_NOT_AVAILABLE they may still take effect. */
@@ -187,6 +194,7 @@ export class SharePartition {
     if (epoch > this.leaderEpoch + 1) return this.close({ ...NOT_LEADER, isStale: true });
     this.leaderEpoch = epoch;
     if (this.state !== null) this.change(dropBelow(this.state, log.start));
+    this.#fetches.requeuePassed();
     this.#wakeFirst();
   }
 
@@ -199,7 +207,7 @@ export class SharePartition {
     this.#expiry?.timer.cancel();
     this.#writer?.close();
     this.parts.onClosed();
-    for (const wake of this.#fetches) wake();
+    for (const wake of this.#fetches.all) wake();
   }
 
   readonly #isWanted = (): boolean => this.closed === null;
@@ -270,6 +278,7 @@ export class SharePartition {
   #set(state: InFlight): void {
     checkInFlight(state);
     assert(state.start >= (this.state?.start ?? 0), "the start offset of a share partition never falls");
+    this.#fetches.requeuePassed();
     this.state = state;
     this.#plan(state);
     this.#armExpiry(nextExpiryMs(state));
@@ -286,7 +295,7 @@ export class SharePartition {
   }
 
   #wakeFirst(): void {
-    if (this.#fetches.size > 0 && this.#hasRecords) this.#fetches.values().next().value?.();
+    if (!this.#fetches.isEmpty && this.#hasRecords) this.#fetches.first?.();
   }
 
   /** An earlier timer is left alone: it finds nothing, and sets the next. */

@@ -112,6 +112,23 @@ describe("waiting", () => {
     await cluster.produce(1);
     expect(await a.fetch({ minBytes: 2_000 })).toBe("2-2×1");
   });
+
+  test("a member that waits for MinBytes keeps no record from the others, and is served when there is enough", async () => {
+    const [a, b, c] = await start([1]);
+    const [much, more] = [a.fetch({ minBytes: 2_000, ...LONG }), b.fetch({ minBytes: 1 << 20, ...LONG })];
+    await sleep(10);
+    expect(await c.fetch()).toBe("0-0×1");
+    const waiting = c.fetch({ maxWaitMs: 1_000 });
+    await cluster.produce(1);
+    expect(await waiting).toBe("1-1×1");
+    await cluster.produce(1);
+    await cluster.produce(1, { bytes: 2_000 });
+    expect([await isPending(much, 10), await much]).toEqual([false, "2-3×1"]);
+    await cluster.produce(1);
+    expect(await c.fetch({ minBytes: 2_000 })).toBe("4-4×1");
+    b.disconnect();
+    expect(await more).toBe("");
+  });
 });
 
 describe("the log", () => {
