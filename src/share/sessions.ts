@@ -12,6 +12,8 @@ export const FINAL_EPOCH = -1;
 const INT32_MAX = 0x7fffffff;
 /** Partitions that do not exist count too. */
 export const SESSION_PARTITIONS_MAX = 20_000;
+/** All sessions together have at most so many for each session that the broker allows: a million by default, or some 150 MB. */
+const MEAN_PARTITIONS_MAX = 500;
 
 export interface TopicPartition {
   readonly topicId: Uuid;
@@ -58,6 +60,17 @@ export class ShareSessions {
     for (const sessions of this.#byGroup.values())
       for (const { partitions } of sessions.values()) count += partitions.size;
     return count;
+  }
+
+  /** Ends a session that has grown, if all together have too many partitions now. */
+  closeIfExcessive(session: ShareSession): Refusal | null {
+    const max = Math.max(SESSION_PARTITIONS_MAX, MEAN_PARTITIONS_MAX * this.parts.maxSessions());
+    if (this.partitionCount <= max) return null;
+    this.close(session);
+    return refusal(
+      "SHARE_SESSION_LIMIT_REACHED",
+      `The share sessions of this broker have at most ${max} partitions: raise group.share.max.share.sessions.`,
+    );
   }
 
   hasAny(groupId: string): boolean {

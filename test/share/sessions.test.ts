@@ -91,6 +91,16 @@ test("sessions and their partitions have limits", async () => {
   expect(await b.fetch()).toBe("0-1×2");
 });
 
+test("all sessions together have a limit of partitions", async () => {
+  const { cluster, a, b } = await start();
+  cluster.settings.set("group.share.max.share.sessions", 2);
+  const partitions = Array.from({ length: SESSION_PARTITIONS_MAX }, (_, partitionIndex) => ({ partitionIndex }));
+  await a.fetch({ topics: [{ topicId: cluster.topicId, partitions }], maxRecords: 0 });
+  expect([await b.fetch(), cluster.share().sessions.count]).toEqual(["SHARE_SESSION_LIMIT_REACHED", 1]);
+  a.disconnect();
+  expect(await cluster.member("b").fetch()).toBe("0-1×1");
+});
+
 test("invalid requests are refused", async () => {
   const { cluster, a } = await start();
   for (const wrong of [

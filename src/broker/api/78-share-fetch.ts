@@ -64,9 +64,12 @@ function sessionOf(
   const forgotten = request.forgottenTopicsData.flatMap(({ topicId, partitions }) =>
     partitions.map((partition) => ({ topicId, partition })),
   );
-  if (updateSession(session, added, epoch === INITIAL_EPOCH ? [] : forgotten)) return session;
-  sessions.close(session);
-  return refusal("INVALID_REQUEST", `A share session has at most ${SESSION_PARTITIONS_MAX} partitions.`);
+  const before = session.partitions.size;
+  if (!updateSession(session, added, epoch === INITIAL_EPOCH ? [] : forgotten)) {
+    sessions.close(session);
+    return refusal("INVALID_REQUEST", `A share session has at most ${SESSION_PARTITIONS_MAX} partitions.`);
+  }
+  return (session.partitions.size > before ? sessions.closeIfExcessive(session) : null) ?? session;
 }
 
 function whatIsWrong(request: ShareFetchRequest): string | null {
