@@ -11,6 +11,8 @@ export class ProtocolError extends Error {
  * 100 MiB could take gigabytes. Real requests have far fewer.
  */
 export const ELEMENTS_MAX = 1 << 20;
+/** Numbers have a limit so many times as high. An acknowledge type has one byte, and a handler may make an object of it too. */
+const NUMBERS_FACTOR = 4;
 /** Kafka's limit in every version, though compact strings could be longer. */
 const STRING_MAX_BYTES = 0x7fff;
 /** Length of U+FFFD, which replaces a malformed byte. */
@@ -22,12 +24,14 @@ const HALF_SAFE = 0x20_0000;
 export class Reader {
   readonly #bytes: Buffer;
   #elementsLeft: number;
+  #numbersLeft: number;
   position = 0;
 
   /** @param elementsMax see ELEMENTS_MAX */
   constructor(bytes: Uint8Array, elementsMax = ELEMENTS_MAX) {
     this.#bytes = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.#elementsLeft = elementsMax;
+    this.#numbersLeft = elementsMax * NUMBERS_FACTOR;
   }
 
   get remaining(): number {
@@ -114,8 +118,9 @@ export class Reader {
   judgeCount(count: number, least: number, heavy: boolean): void {
     if (count * least > this.remaining)
       throw new ProtocolError(`${count} elements cannot fit into ${this.remaining} bytes`);
-    if (!heavy) return;
-    this.#elementsLeft -= count;
+    if (heavy) this.#elementsLeft -= count;
+    else this.#numbersLeft -= count;
+    if (this.#numbersLeft < 0) throw new ProtocolError("too many numbers");
     if (this.#elementsLeft < 0) throw new ProtocolError("too many elements");
   }
 

@@ -6,7 +6,7 @@ import { APIS } from "../../src/protocol/apis.js";
 import { decodeRequestHeader, FrameSplitter } from "../../src/protocol/frame.js";
 import { ApiVersionsRequest } from "../../src/protocol/messages/18-api-versions.js";
 import { MetadataRequest } from "../../src/protocol/messages/03-metadata.js";
-import { ELEMENTS_MAX } from "../../src/protocol/reader.js";
+import { ELEMENTS_MAX, Reader } from "../../src/protocol/reader.js";
 import { ProtocolError } from "../../src/protocol/schema.js";
 import { goldenLines, goldenList } from "../golden.js";
 import { anyMessage, type AnyMessage } from "./vectors.js";
@@ -138,6 +138,13 @@ describe("claims", () => {
     };
     expect(topics(ELEMENTS_MAX)).toBe(ELEMENTS_MAX);
     expect(() => topics(ELEMENTS_MAX + 1)).toThrow(/too many elements/);
+  });
+
+  test("numbers have a limit of their own, for all arrays together", () => {
+    const reader = new Reader(Buffer.alloc(40), 10);
+    reader.judgeCount(40, 1, false);
+    reader.judgeCount(10, 1, true);
+    expect(() => reader.judgeCount(1, 1, false)).toThrow(/too many numbers/);
   });
 });
 
