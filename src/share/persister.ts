@@ -85,7 +85,7 @@ export interface Persister {
   /** Also fences leaders of lower epochs. A leader reads before it writes. */
   read(key: SharePartitionKey, leaderEpoch: number, options?: CallOptions): Promise<Persisted<ShareState>>;
   write(key: SharePartitionKey, write: StateWrite, options?: CallOptions): Promise<Persisted>;
-  /** Succeeds too where there is no state, or no topic. */
-  delete(key: SharePartitionKey, options?: CallOptions): Promise<Persisted>;
+  /** Succeeds too where there is no state, or no topic. State of an epoch above `stateEpoch` stays: the call is fenced. */
+  delete(key: SharePartitionKey, stateEpoch: number, options?: CallOptions): Promise<Persisted>;
   readSummary(key: SharePartitionKey, options?: CallOptions): Promise<Persisted<StateSummary>>;
 }

@@ -1,11 +1,14 @@
 /**
  * DeleteShareGroupState, version 0: a group coordinator deletes the state of share partitions (KIP-932).
  *
- * Needs CLUSTER_ACTION on the cluster, or the session token of another broker.
+ * Needs CLUSTER_ACTION on the cluster, or the session token of another broker. Our brokers name a state epoch, so that a request that is late deletes nothing newer.
  */
 import { handler } from "../handler.js";
 import { serveShareState } from "./share-state.js";
 
 export const deleteShareGroupState = handler("DeleteShareGroupState", (services, request, context) =>
-  serveShareState(services, request, context, { request: () => ({ kind: "delete" }), result: () => ({}) }),
+  serveShareState(services, request, context, {
+    request: ({ stateEpoch }) => ({ kind: "delete", stateEpoch }),
+    result: () => ({}),
+  }),
 );

@@ -80,8 +80,8 @@ export class PeerPersister implements Persister {
     return withoutValue(await this.#call(key, { kind: "write", write }, options));
   }
 
-  async delete(key: SharePartitionKey, options?: CallOptions): Promise<Persisted> {
-    const outcome = await this.#call(key, { kind: "delete" }, options);
+  async delete(key: SharePartitionKey, stateEpoch: number, options?: CallOptions): Promise<Persisted> {
+    const outcome = await this.#call(key, { kind: "delete", stateEpoch }, options);
     return outcome.ok || outcome.error === "UNKNOWN_TOPIC_OR_PARTITION" ? DONE : outcome;
   }
 

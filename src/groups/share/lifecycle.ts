@@ -34,10 +34,13 @@ const BY_RESET_POLICY = -1;
 
 type Context = CoordinatorContext<GroupCoordinatorShard>;
 
-export interface StartOffset {
+interface Place {
   readonly topicId: Uuid;
-  readonly topicName: string;
   readonly partition: number;
+}
+
+export interface StartOffset extends Place {
+  readonly topicName: string;
   readonly startOffset: number;
 }
 
@@ -109,29 +112,42 @@ export class StateLifecycle {
       if (offsets.length === 0) return { ok: true, each: [] };
       const intent = await this.#write(context, groupId, (state) => withInitializing(state, byTopic(offsets)));
       if (!intent.ok) return intent;
-      const reset = (stateEpoch: number) =>
-        Promise.all(
-          offsets.map(({ topicId, partition, startOffset }) =>
-            this.persister.initialize({ groupId, topicId, partition }, { stateEpoch, startOffset }, wanted(context)),
-          ),
-        );
-      let results = await reset(intent.stateEpoch);
-      if (results.some(isFenced)) {
-        const above = await this.#epochAbove(context, groupId, offsets);
-        if (!above.ok) return above;
-        results = await reset(above.stateEpoch);
-      }
-      const each = results.map((one) => firstFailure([one]));
+      const called = await this.#callAll(
+        context,
+        groupId,
+        offsets,
+        intent,
+        ({ topicId, partition, startOffset }, stateEpoch) =>
+          this.persister.initialize({ groupId, topicId, partition }, { stateEpoch, startOffset }, wanted(context)),
+      );
+      if (!called.ok) return called;
+      const each = called.results.map((one) => firstFailure([one]));
       const done = byTopic(offsets.filter((_, i) => each[i] === null));
       const written = await this.#write(context, groupId, (state) => withInitialized(state, done));
       return written.ok ? { ok: true, each } : written;
     });
   }
 
+  /** Calls for each partition with the epoch of the intent, and once more with a higher one if that is fenced. */
+  async #callAll<Item extends Place>(
+    context: Context,
+    groupId: string,
+    items: readonly Item[],
+    intent: { readonly stateEpoch: number },
+    call: (item: Item, stateEpoch: number) => Promise<Persisted>,
+  ): Promise<Refusal | { readonly ok: true; readonly results: readonly Persisted[] }> {
+    const results = await Promise.all(items.map((item) => call(item, intent.stateEpoch)));
+    if (!results.some(isFenced)) return { ok: true, results };
+    const above = await this.#epochAbove(context, groupId, items);
+    return above.ok
+      ? { ok: true, results: await Promise.all(items.map((item) => call(item, above.stateEpoch))) }
+      : above;
+  }
+
   /** After a call was fenced. Either another broker coordinates the group by now, or the offsets of the log have passed 2^31, and the epochs have begun again. */
-  async #epochAbove(context: Context, groupId: string, offsets: readonly StartOffset[]): Promise<StateWritten> {
+  async #epochAbove(context: Context, groupId: string, places: readonly Place[]): Promise<StateWritten> {
     const stored = await Promise.all(
-      offsets.map(({ topicId, partition }) =>
+      places.map(({ topicId, partition }) =>
         this.persister.readSummary({ groupId, topicId, partition }, wanted(context)),
       ),
     );
@@ -171,10 +187,11 @@ export class StateLifecycle {
     if (!intent.ok) return intent;
     const deleteTopic = async (topicId: Uuid) => {
       const partitions = partitionsIn(this.runtime.coordination.image.topicById(topicId) ?? { partitionCount: 0 });
-      const calls = partitions.map((partition) =>
-        this.persister.delete({ groupId, topicId, partition }, wanted(context)),
+      const places = partitions.map((partition) => ({ topicId, partition }));
+      const called = await this.#callAll(context, groupId, places, intent, (place, stateEpoch) =>
+        this.persister.delete({ groupId, ...place }, stateEpoch, wanted(context)),
       );
-      const failure = firstFailure(await Promise.all(calls));
+      const failure = called.ok ? firstFailure(called.results) : called;
       if (failure !== null) failures.set(topicId, failure);
     };
     await Promise.all([...topics.keys()].map(deleteTopic));

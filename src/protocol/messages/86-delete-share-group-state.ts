@@ -1,5 +1,5 @@
 /** DeleteShareGroupState, Kafka protocol key 86. A group coordinator has the share coordinator forget share partitions (KIP-932). */
-import { array, defaults, int16, int32, nullable, request, response, string, struct, uuid, type Infer } from "../schema.js";
+import { array, defaults, int16, int32, nullable, OWN_TAGS, request, response, string, struct, tagged, uuid, type Infer } from "../schema.js";
 
 export const DeleteShareGroupStateRequest = request({ key: 86, versions: [0, 0], flexibleSince: 0 }, {
   groupId: string(),
@@ -7,6 +7,7 @@ export const DeleteShareGroupStateRequest = request({ key: 86, versions: [0, 0],
     topicId: uuid(),
     partitions: array(struct({
       partition: int32(),
+      stateEpoch: tagged(OWN_TAGS, defaults(-1, int32())), // ours: state of a higher epoch stays; -1: any is deleted
     })),
   })),
 });

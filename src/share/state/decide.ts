@@ -10,7 +10,8 @@ export type StateRequest =
   | { readonly kind: "initialize"; readonly state: InitialState }
   | { readonly kind: "read"; readonly leaderEpoch: number }
   | { readonly kind: "write"; readonly write: StateWrite }
-  | { readonly kind: "delete" }
+  /** State of a higher epoch stays, unless this one is negative. */
+  | { readonly kind: "delete"; readonly stateEpoch: number }
   | { readonly kind: "summary" };
 
 export interface DecideContext {
@@ -56,7 +57,9 @@ export function decide(state: StoredState | null, request: StateRequest, context
       return write(state, request.write, context);
     case "delete":
       if (!context.exists) return UNKNOWN_PARTITION;
-      return state === null ? REPLY : { do: "delete", next: null };
+      if (state === null) return REPLY;
+      if (request.stateEpoch >= 0 && state.stateEpoch > request.stateEpoch) return FENCED_STATE;
+      return { do: "delete", next: null };
     case "summary":
       return context.exists ? REPLY : UNKNOWN_PARTITION;
   }

@@ -8,6 +8,7 @@ import type {
 } from "../../../src/share/persister.js";
 
 const DONE = { ok: true, value: null } as const;
+const FENCED = { ok: false, error: "FENCED_STATE_EPOCH", message: "fenced" } as const;
 const NONE: StateSummary = { stateEpoch: 0, leaderEpoch: 0, startOffset: -1, deliveryCompleteCount: -1 };
 
 export class MemoryPersister implements Pick<Persister, "initialize" | "delete" | "readSummary"> {
@@ -25,7 +26,7 @@ export class MemoryPersister implements Pick<Persister, "initialize" | "delete" 
   async initialize(key: SharePartitionKey, { stateEpoch, startOffset }: InitialState): Promise<Persisted> {
     return await this.#call(key, (name) => {
       const stored = this.states.get(name)?.stateEpoch ?? -1;
-      if (stateEpoch < stored) return { ok: false, error: "FENCED_STATE_EPOCH", message: "fenced" };
+      if (stateEpoch < stored) return FENCED;
       const deliveryCompleteCount = startOffset < 0 ? -1 : 0;
       if (stateEpoch > stored)
         this.states.set(name, { stateEpoch, leaderEpoch: 0, startOffset, deliveryCompleteCount });
@@ -33,8 +34,9 @@ export class MemoryPersister implements Pick<Persister, "initialize" | "delete" 
     });
   }
 
-  async delete(key: SharePartitionKey): Promise<Persisted> {
+  async delete(key: SharePartitionKey, stateEpoch: number): Promise<Persisted> {
     return await this.#call(key, (name) => {
+      if (stateEpoch < (this.states.get(name)?.stateEpoch ?? -1)) return FENCED;
       this.states.delete(name);
       return DONE;
     });

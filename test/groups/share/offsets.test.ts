@@ -76,7 +76,7 @@ test("offsets are altered one by one, each time anew, and in a group that does n
   expect(await offsets(sim)).toContain("t1 2 lag -1");
 });
 
-test("state with a higher epoch than the log gives is altered all the same", async () => {
+test("state with a higher epoch than the log gives is altered and deleted all the same", async () => {
   const sim = await used();
   sim.persister.states.set(keyOf("t", 0), {
     stateEpoch: 1e9,
@@ -86,6 +86,7 @@ test("state with a higher epoch than the log gives is altered all the same", asy
   });
   expect(await altered(sim, ["t", 0, 4])).toEqual(["NONE"]);
   expect(sim.persister.states.get(keyOf("t", 0))).toMatchObject({ stateEpoch: 1e9 + 1, startOffset: 4 });
+  expect([await now(sim, deleteGroup(sim)), sim.persister.states.size]).toEqual(["NONE", 0]);
 });
 
 test("a deposed coordinator that is fenced does not try again with a higher epoch", async () => {
@@ -99,6 +100,21 @@ test("a deposed coordinator that is fenced does not try again with a higher epoc
   for (const run of late) run();
   expect(named(await now(sim, first))).toBe("NOT_COORDINATOR");
   expect(sim.persister.states.get(keyOf("t", 0))?.startOffset).toBe(2);
+});
+
+test("a deletion that arrives after a failover leaves the state that members use by then", async () => {
+  const sim = await used();
+  const late: (() => void)[] = (sim.persister.held = []);
+  const deleting = deleteOffsets(sim, "t");
+  await sim.clock.settle();
+  sim.persister.held = null;
+  await sim.failover();
+  const a = new Member(sim, "a");
+  await settle(a);
+  expect([late.length, a.has.length]).toEqual([3, 3]);
+  for (const run of late) run();
+  expect(named(await now(sim, deleting))).toBe("NOT_COORDINATOR");
+  expect([0, 1, 2].map((partition) => sim.persister.states.has(keyOf("t", partition)))).toEqual([true, true, true]);
 });
 
 test("nothing is altered or deleted while there are members, and nobody joins meanwhile", async () => {

@@ -11,6 +11,7 @@ const initialize = (stateEpoch: number, startOffset = 5): StateRequest => ({
   kind: "initialize",
   state: { stateEpoch, startOffset },
 });
+const deletion = (stateEpoch: number): StateRequest => ({ kind: "delete", stateEpoch });
 const read = (leaderEpoch: number): StateRequest => ({ kind: "read", leaderEpoch });
 const write = (fields: Partial<StateWrite> = {}): StateRequest => ({
   kind: "write",
@@ -36,7 +37,9 @@ describe("the share coordinator's decisions", () => {
     ["a read before initialization", null, read(0), { exists: false }, "INVALID_REQUEST"],
     ["a write before initialization", null, write(), {}, "INVALID_REQUEST"],
     ["a summary before initialization", null, { kind: "summary" }, {}, "reply"],
-    ["a second deletion", null, { kind: "delete" }, {}, "reply"],
+    ["a second deletion", null, deletion(3), {}, "reply"],
+    ["a deletion from before the initialization", READ, deletion(2), {}, "FENCED_STATE_EPOCH"],
+    ["a deletion without an epoch", READ, deletion(-1), {}, "delete"],
     ["a negative partition", null, { kind: "summary" }, { partition: -1, exists: false }, "INVALID_REQUEST"],
     ["an unknown topic", null, initialize(1), { exists: false }, "UNKNOWN_TOPIC_OR_PARTITION"],
     ["a write to a deleted topic", READ, write(), { exists: false }, "UNKNOWN_TOPIC_OR_PARTITION"],
@@ -52,13 +55,7 @@ describe("the share coordinator's decisions", () => {
     ["a write of an older leader", READ, write({ leaderEpoch: 1, stateEpoch: 2 }), {}, "FENCED_LEADER_EPOCH"],
     ["a write to an older state", READ, write({ stateEpoch: 2 }), {}, "FENCED_STATE_EPOCH"],
     ["a broker's write to a deleted group's state", READ, write({ stateEpoch: 4 }), {}, "FENCED_STATE_EPOCH"],
-    [
-      "the same with an equal epoch",
-      after([{ kind: "delete" }, initialize(3)], READ),
-      write(),
-      {},
-      "FENCED_STATE_EPOCH",
-    ],
+    ["the same with an equal epoch", after([deletion(3), initialize(3)], READ), write(), {}, "FENCED_STATE_EPOCH"],
     ["a client's write without a read", after([initialize(3)]), write(), { isFromBroker: false }, "update"],
     ["a batch that ends before it begins", READ, write({ stateBatches: [batch(6, 5, 0, 1)] }), {}, "INVALID_REQUEST"],
     ["an unknown delivery state", READ, write({ stateBatches: [batch(5, 5, 5, 1)] }), {}, "INVALID_REQUEST"],

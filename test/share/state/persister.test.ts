@@ -60,7 +60,8 @@ describe("the persister", () => {
       expect(await persister.readSummary(key)).toMatchObject({
         value: { leaderEpoch: 4, startOffset: 5, deliveryCompleteCount: 1 },
       });
-      expect(await persister.delete(key)).toEqual(OK);
+      expect(await persister.delete(key, 0)).toMatchObject({ error: "FENCED_STATE_EPOCH" });
+      expect(await persister.delete(key, 1)).toEqual(OK);
       expect(await persister.readSummary(key)).toMatchObject({ value: { startOffset: -1 } });
       expect(await persister.readSummary({ ...key, partition: 9 })).toMatchObject({
         error: "UNKNOWN_TOPIC_OR_PARTITION",
@@ -140,7 +141,7 @@ describe("the share coordinator", () => {
     }
     for (let i = 0; i < 150; i++) {
       expect(await persister.write(key, acknowledged(2 * i, Math.max(0, 2 * i - 2)))).toEqual(OK);
-      if (i === 140) await persister.delete(deleted);
+      if (i === 140) await persister.delete(deleted, 1);
     }
     await cluster.sim.sleep(1_000);
     for (const id of [coordinator, third])
@@ -158,14 +159,15 @@ describe("the share coordinator", () => {
     expect(states()).toBe(1);
     await cluster.admin("DeleteTopics", { topics: [{ name: "jobs" }], timeoutMs: 5_000 });
     expect(states()).toBe(0);
-    expect(await persister.delete(key)).toEqual(OK);
+    expect(await persister.delete(key, 1)).toEqual(OK);
   });
 
   test("ignores a deletion from a link that is older than its leadership", async () => {
     const { key, coordinator, persister } = await begin();
-    expect((await cluster.services(coordinator).shareState.serve(key, { kind: "delete" }, { linkedMs: 0 })).ok).toBe(
-      false,
-    );
+    expect(
+      (await cluster.services(coordinator).shareState.serve(key, { kind: "delete", stateEpoch: 1 }, { linkedMs: 0 }))
+        .ok,
+    ).toBe(false);
     expect((await persister.read(key, 0)).ok).toBe(true);
   });
 
