@@ -1,7 +1,7 @@
 /**
  * ShareGroupDescribe, version 1: describes share groups, and their members' assignments (KIP-932).
  *
- * Needs DESCRIBE on each group, and on all topics that its members read. Groups of other kinds are not found.
+ * Needs DESCRIBE on each group, and on all topics that its members read. Groups of other kinds are not found. A group that is named twice is described once.
  */
 import { NO_GROUP_ID } from "../../groups/member.js";
 import type { ShareGroupDescription } from "../../groups/share/describe.js";
@@ -16,7 +16,7 @@ const HIDDEN = { error: DENIED.topic.error, message: "The group reads topics tha
 export const shareGroupDescribe = handler("ShareGroupDescribe", async (services, request, context) => ({
   body: {
     groups: await Promise.all(
-      request.groupIds.map(async (groupId) => {
+      [...new Set(request.groupIds)].map(async (groupId) => {
         const group = await describe(services, context, groupId);
         if (!request.includeAuthorizedOperations || "errorCode" in group) return group;
         return { ...group, authorizedOperations: authorizedOperations(context, "group", groupId) };

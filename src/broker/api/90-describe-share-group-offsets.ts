@@ -16,9 +16,18 @@ import type { BrokerServices } from "../services.js";
 
 type AskedGroup = DescribeShareGroupOffsetsRequest["groups"][number];
 
-export const describeShareGroupOffsets = handler("DescribeShareGroupOffsets", async (services, request, context) => ({
-  body: { groups: await Promise.all(request.groups.map((group) => describe(services, context, group))) },
-}));
+/** Otherwise a few bytes of a request would ask for all partitions of a group, a million times. */
+const REPEATED = { error: "INVALID_REQUEST", message: "The request names this group twice." } as const;
+
+export const describeShareGroupOffsets = handler("DescribeShareGroupOffsets", async (services, request, context) => {
+  const seen = new Set<string>();
+  const groups = request.groups.map(async (group) => {
+    if (seen.has(group.groupId)) return { groupId: group.groupId, ...errorFields(REPEATED) };
+    seen.add(group.groupId);
+    return await describe(services, context, group);
+  });
+  return { body: { groups: await Promise.all(groups) } };
+});
 
 async function describe(services: BrokerServices, context: RequestContext, { groupId, topics }: AskedGroup) {
   if (!context.may("describe", "group", groupId)) return { groupId, ...errorFields(DENIED.group) };

@@ -1,7 +1,7 @@
 /** DescribeShareGroupOffsets: start offsets come from the share coordinators, the ends for the lag from the partitions' leaders. */
 import type { Uuid } from "../../base/ids.js";
 import type { MetadataImage } from "../../metadata/image.js";
-import type { Persister, StateSummary } from "../../share/persister.js";
+import type { Persisted, Persister, StateSummary } from "../../share/persister.js";
 import type { Refusal } from "../member.js";
 import type { TopicPartitions } from "../read-offsets.js";
 import { listedTopics, type StatePartitions } from "./state-partitions.js";
@@ -41,19 +41,32 @@ export async function readShareOffsets(
   { image, persister, endOffsets }: OffsetSources,
 ): Promise<readonly ShareTopicOffsets[]> {
   const listed = listedTopics(state);
-  const readTopic = async ({ topic, partitions }: TopicPartitions) => {
-    const known = image.topic(topic);
-    const read = async (partition: number) => {
-      if (known === null || !listed.has(known.id) || known.partition(partition) === null)
-        return { partition, summary: NO_SUMMARY, failure: null };
-      const found = await persister.readSummary({ groupId, topicId: known.id, partition });
-      return found.ok
-        ? { partition, summary: found.value, failure: null }
-        : { partition, summary: NO_SUMMARY, failure: found };
-    };
-    return { topic, topicId: known?.id ?? null, states: await Promise.all(partitions.map(read)) };
-  };
-  const found = await Promise.all((topics ?? initializedTopics(state, image)).map(readTopic));
+  const asked = (topics ?? initializedTopics(state, image)).map((one) => ({ ...one, known: image.topic(one.topic) }));
+  // Each once, however often it is named: the persister has room for only so many calls, and leaders need it.
+  const reads = new Map<string, Promise<readonly [string, Persisted<StateSummary>]>>();
+  for (const { topic, partitions, known } of asked)
+    for (const partition of partitions) {
+      if (known === null || !listed.has(known.id) || known.partition(partition) === null) continue;
+      const name = `${topic}/${partition}`;
+      if (!reads.has(name))
+        reads.set(
+          name,
+          persister.readSummary({ groupId, topicId: known.id, partition }).then((read) => [name, read]),
+        );
+    }
+  const summaries = new Map(await Promise.all(reads.values()));
+  const found = asked.map(({ topic, partitions, known }) => ({
+    topic,
+    topicId: known?.id ?? null,
+    states: partitions.map((partition) => {
+      const read = summaries.get(`${topic}/${partition}`);
+      return {
+        partition,
+        summary: read?.ok === true ? read.value : NO_SUMMARY,
+        failure: read?.ok === false ? read : null,
+      };
+    }),
+  }));
 
   const wanted = new Map<string, Set<number>>();
   for (const { topic, states } of found)

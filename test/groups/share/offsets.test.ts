@@ -58,6 +58,17 @@ test("the lag is what lies between start offset and end, less what is done; -1 w
   expect(await offsets(sim, asked)).toEqual(["t0 10 lag 7", "t9 -1 lag -1", "none0 -1 lag -1"]);
 });
 
+test("a group or partition that a request repeats is read once", async () => {
+  const sim = await used();
+  const { calls } = sim.persister;
+  expect(await offsets(sim, Array(2).fill({ topicName: "t", partitions: [0, 0] }))).toHaveLength(4);
+  expect(sim.persister.calls - calls).toBe(1);
+  const groups = Array(2).fill({ groupId: "g", topics: null });
+  const described = await now(sim, sim.api.describeShareGroupOffsets({ groups }, context(1)));
+  expect(described.groups?.map(named)).toEqual(["NONE", "INVALID_REQUEST"]);
+  expect((await now(sim, sim.api.shareGroupDescribe({ groupIds: ["g", "g"] }, context(1)))).groups).toHaveLength(1);
+});
+
 test("offsets are altered one by one, each time anew, and in a group that does not exist yet", async () => {
   const sim = await started();
   expect(await altered(sim, ["none", 0, 0])).toEqual(["UNKNOWN_TOPIC_OR_PARTITION"]);
