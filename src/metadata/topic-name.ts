@@ -5,9 +5,9 @@ export const CLUSTER_METADATA_TOPIC = "__cluster_metadata";
 
 type Settings = ReadonlyMap<string, string>;
 
-const COMPACTED: Settings = new Map([["cleanup.policy", "compact"]]);
+const COMPACTED: ReadonlyMap<string, string> = new Map([["cleanup.policy", "compact"]]);
 /** All updates of a share partition have one key, so compaction would lose some. The coordinator itself deletes what it no longer needs. */
-const KEPT_WHOLE: Settings = new Map([
+const KEPT_WHOLE: ReadonlyMap<string, string> = new Map([
   ["cleanup.policy", "delete"],
   ["retention.bytes", "-1"],
   ["retention.ms", "-1"],
@@ -20,7 +20,7 @@ const INTERNAL: ReadonlyMap<string, Settings> = new Map([
   ["__transaction_state", COMPACTED],
   [SHARE_STATE_TOPIC, KEPT_WHOLE],
 ]);
-const NO_SETTINGS: Settings = new Map();
+const NO_SETTINGS: ReadonlyMap<string, string> = new Map();
 
 /** What keeps the brokers' defaults from deleting the state of coordinators; empty for other topics. */
 export function internalTopicSettings(name: string): Settings {

@@ -20,7 +20,7 @@ export interface TaskIds {
   readonly partitions: readonly number[];
 }
 
-const NONE: TaskSet = new Map();
+const NONE: ReadonlyMap<string, ReadonlySet<number>> = new Map();
 export const NO_TASKS: Tasks = { active: NONE, standby: NONE, warmup: NONE };
 
 function byRole<Value>(make: (role: Role) => Value): { readonly [role in Role]: Value } {

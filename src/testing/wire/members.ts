@@ -17,7 +17,12 @@ interface Member {
   heartbeat: Pick<Facts, "api" | "version">;
 }
 
-const HEARTBEATS = ["Heartbeat", "ConsumerGroupHeartbeat", "ShareGroupHeartbeat", "StreamsGroupHeartbeat"];
+const HEARTBEATS: readonly string[] = [
+  "Heartbeat",
+  "ConsumerGroupHeartbeat",
+  "ShareGroupHeartbeat",
+  "StreamsGroupHeartbeat",
+];
 const OF_MEMBERS: ReadonlySet<string> = new Set(["JoinGroup", "SyncGroup", "OffsetCommit", ...HEARTBEATS]);
 
 export class Members {
