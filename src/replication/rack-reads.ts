@@ -2,7 +2,8 @@
  * Consumers read from a follower in their own rack (KIP-392). The leader sends a consumer to such a follower, and a follower that cannot serve it sends it back. Both do so
  * by naming a preferred read replica: after an error some clients would stay where they are for minutes.
  *
- * The leader asks more of a follower than the follower does of itself, so that the two do not keep sending a consumer to each other.
+ * The leader asks more of a follower than the follower does of itself, so that the two do not keep sending a consumer to each other. For the same reason only the leader's
+ * value of the setting counts.
  */
 import type { NodeId } from "../base/ids.js";
 import type { Coordination } from "../coordination/coordination.js";
@@ -13,6 +14,8 @@ import type { LeaderView } from "./leader/leader-view.js";
 import type { LocalReplicas } from "./local-replicas.js";
 import { keyOf, type Replica } from "./replica.js";
 import type { ConsumerRack, PartitionRef } from "./replicas.js";
+
+export const FROM_FOLLOWERS = "kontiki.fetch.from.followers";
 
 /** Builds that support this feature level serve consumers as followers. */
 const SERVING_LEVEL = 4;
@@ -65,7 +68,7 @@ export class RackReads {
 
   /** On the leader: where this consumer should read; null for here. */
   preferred(view: LeaderView, offset: number, consumer: ConsumerRack): NodeId | null {
-    if (this.#isHere(consumer)) return null;
+    if (!consumer.mayRedirect || this.#isHere(consumer)) return null;
     const { image } = this.parts.coordination;
     const sinceMs = this.clock.nowMs() - this.#idleFetchMs - FOLLOWER_SILENCE_MS;
     return preferredFollower(
@@ -86,7 +89,21 @@ export class RackReads {
     const { log } = replica;
     if (replica.busy || replica.isCorrupt || !replica.isCaughtUp || offset < log.start || offset > log.end)
       return false;
+    if (!this.#isInSync(replica) || this.#leaderKeepsConsumers(replica)) return false;
     return this.clock.nowMs() - this.parts.fetchers.respondedMs(replica) <= this.#idleFetchMs + LEADER_SILENCE_MS;
+  }
+
+  /** While its disk hangs a follower leaves the partition out of its fetches, and so learns of no newer high watermark. */
+  #isInSync({ topicId, partition }: Replica): boolean {
+    const { coordination, nodeId } = this.parts;
+    return coordination.image.topicById(topicId)?.partition(partition)?.isr.includes(nodeId) === true;
+  }
+
+  /** As far as the metadata says: what the leader was started with is unknown here. */
+  #leaderKeepsConsumers({ role }: Replica): boolean {
+    if (role.name !== "follower") return false;
+    const valueOf = (broker: string) => this.parts.coordination.image.config("broker", broker).get(FROM_FOLLOWERS);
+    return (valueOf(String(role.leader)) ?? valueOf(""))?.trim().toLowerCase() === "false";
   }
 
   #isHere({ rack }: ConsumerRack): boolean {

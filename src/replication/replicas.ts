@@ -60,6 +60,8 @@ export interface FetchItem {
 export interface ConsumerRack {
   readonly rack: string;
   readonly listener: string;
+  /** May this broker, as a leader, send it to a follower? */
+  readonly mayRedirect: boolean;
 }
 
 export interface FetchOptions {

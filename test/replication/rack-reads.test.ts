@@ -143,9 +143,36 @@ test("nor to an older build, which would refuse it", async () => {
   expect(await fetch(1, "r2")).toMatchObject(served(1));
 });
 
-test("kontiki.fetch.from.followers=false keeps all consumers at the leader", async () => {
+test("a follower whose disk hangs gives its consumers back once it has left the ISR", async () => {
+  await start();
+  let release: () => void = () => undefined;
+  const held = new Promise<void>((resolve) => (release = resolve));
+  cluster.onSync = (broker) => (broker === 2 ? held : null);
+  await cluster.produce(1, topicId, ["b"], { acks: 1 });
+  await cluster.until(() => cluster.state(1).highWatermark === 2, "it is committed without broker 2");
+  await sleep(1_000);
+  expect([await fetch(2, "r2", { from: 1 }), await fetch(1, "r2", { from: 1 })]).toMatchObject([sentTo(1), served(1)]);
+  release();
+  await cluster.until(() => cluster.partition(topicId).isr.length === 3, "broker 2 is in sync again");
+  await sleep(1_000);
+  expect([await fetch(1, "r2", { from: 1 }), await fetch(2, "r2", { from: 1 })]).toMatchObject([sentTo(2), served(1)]);
+});
+
+test("with kontiki.fetch.from.followers=false a leader keeps consumers; a follower serves those that another sends", async () => {
   await start();
   cluster.settings.set("kontiki.fetch.from.followers", 0);
-  expect(await fetch(1, "r2")).toMatchObject(served(1));
-  expect(await fetch(2, "r2")).toMatchObject({ error: "NOT_LEADER_OR_FOLLOWER" });
+  expect([await fetch(1, "r2"), await fetch(2, "r2")]).toMatchObject([served(1), served(1)]);
+});
+
+test("a follower gives its consumers back when that is set for its leader at run time", async () => {
+  await start();
+  const set = async (name: string, value: string) => {
+    const changes = [{ name: "kontiki.fetch.from.followers", value }];
+    cluster.write([{ kind: "config-changed", type: "broker", name, changes }]);
+    await sleep(1_000);
+    return fetch(2, "r2");
+  };
+  expect(await set("2", "false")).toMatchObject(served(1));
+  expect(await set("", "false")).toMatchObject(sentTo(1));
+  expect(await set("1", "true")).toMatchObject(served(1));
 });

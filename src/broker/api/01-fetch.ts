@@ -19,6 +19,7 @@
 import { nodeId } from "../../base/ids.js";
 import type { FetchRequest } from "../../protocol/messages/01-fetch.js";
 import { REPLICA_SOFTWARE, versionAsToken } from "../../replication/follower/replica-handshake.js";
+import { FROM_FOLLOWERS } from "../../replication/rack-reads.js";
 import type { ConsumerRack, FetchedPartition, FetchOptions } from "../../replication/replicas.js";
 import { followerFetch } from "../fetch/follower-fetch.js";
 import {
@@ -116,8 +117,8 @@ function replicaOf(
 }
 
 function rackOf({ settings }: FetchServices, { rackId }: FetchRequest, context: RequestContext): ConsumerRack | null {
-  if (rackId === "" || !settings.flag("kontiki.fetch.from.followers")) return null;
-  return { rack: rackId, listener: context.connection.listener };
+  if (rackId === "") return null;
+  return { rack: rackId, listener: context.connection.listener, mayRedirect: settings.flag(FROM_FOLLOWERS) };
 }
 
 function bytesOf(partitions: readonly FetchedPartition[]): number {
