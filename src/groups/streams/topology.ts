@@ -1,4 +1,5 @@
 /** The topology of a Kafka Streams application, as far as its coordinator knows it: subtopologies and their topics. */
+import { groupBy } from "../../base/group-by.js";
 
 export interface Topology {
   readonly epoch: number;
@@ -29,6 +30,10 @@ export interface InternalTopic {
 export const SUBTOPOLOGIES_MAX = 1_000;
 /** Each place where a topic is named counts. */
 export const TOPICS_MAX = 10_000;
+/** An id is part of the key of each of its tasks. Kafka Streams numbers them. */
+const ID_MAX_LENGTH = 255;
+/** Of one topic; in Kafka Streams it is one. Each has a task for every partition, so a small request could make a huge group. */
+const READERS_MAX = 10;
 
 /** Normalizes the topology of a request or record, so that two can be compared. */
 export function topologyOf({ epoch, subtopologies }: Topology): Topology {
@@ -83,12 +88,17 @@ export function whyInvalid(topology: Topology): string | null {
   if (subtopologies.length > SUBTOPOLOGIES_MAX)
     return `A topology may have ${SUBTOPOLOGIES_MAX} subtopologies at most.`;
   if (topicsOf(topology).length + joined > TOPICS_MAX) return `A topology may name ${TOPICS_MAX} topics at most.`;
+  if (subtopologies.some(({ subtopologyId }) => subtopologyId.length > ID_MAX_LENGTH))
+    return `The id of a subtopology may have ${ID_MAX_LENGTH} characters at most.`;
   if (new Set(subtopologies.map(({ subtopologyId }) => subtopologyId)).size < subtopologies.length)
     return "Two subtopologies have the same id.";
   for (const one of subtopologies) {
     const why = whyInvalidSubtopology(one);
     if (why !== null) return `Subtopology ${one.subtopologyId} ${why}.`;
   }
+  const inputs = subtopologies.flatMap((one) => [...new Set(inputsOf(one))]);
+  for (const [topic, readers] of groupBy(inputs, (name) => name))
+    if (readers.length > READERS_MAX) return `Topic ${topic} is read by more than ${READERS_MAX} subtopologies.`;
   const counts = repartitionCounts(topology, () => 1);
   const unknown = subtopologies.flatMap((one) => one.repartitionSourceTopics).find(({ name }) => !counts.has(name));
   if (unknown === undefined) return null;

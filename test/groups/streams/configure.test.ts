@@ -63,14 +63,17 @@ test.each<[Partial<Subtopology>[], string]>([
   [[{ ...reads(x), repartitionSinkTopics: ["x"] }], "No source topic leads to repartition topic x"],
   [Array(SUBTOPOLOGIES_MAX + 1).fill(source), "subtopologies at most"],
   [[{ sourceTopics: Array(TOPICS_MAX + 1).fill("1") }], "topics at most"],
+  [[{ ...source, subtopologyId: "0".repeat(256) }], "255 characters at most"],
+  [Array(11).fill(source), "is read by more than 10 subtopologies"],
 ])("an invalid topology is explained, and has no tasks: %#", (parts, why) => {
   expect(whyInvalid(topology(...parts))).toContain(why);
   expect(configure(topology(...parts), TOPICS).taskCounts.size).toBe(0);
 });
 
 test("a topology at all limits runs", () => {
-  const one = {
-    sourceTopics: Array<string>(TOPICS_MAX / SUBTOPOLOGIES_MAX).fill(String(TASKS_MAX / SUBTOPOLOGIES_MAX)),
-  };
-  expect(configure(topology(...Array<typeof one>(SUBTOPOLOGIES_MAX).fill(one)), TOPICS).problem).toBeNull();
+  const count = String(TASKS_MAX / SUBTOPOLOGIES_MAX);
+  const parts = Array.from({ length: SUBTOPOLOGIES_MAX }, (_, i) => ({
+    sourceTopics: Array<string>(TOPICS_MAX / SUBTOPOLOGIES_MAX).fill("0".repeat(i % 100) + count),
+  }));
+  expect(configure(topology(...parts), TOPICS).problem).toBeNull();
 });
