@@ -29,12 +29,16 @@ import type { BrokerServices } from "../services.js";
 
 const LEAVES = -1;
 const CLIENT_TAGS_MAX = 100;
+/** Texts quote what clients have sent. One that is too long for the protocol would cost each member of the group its connection. */
+const TEXT_MAX_LENGTH = 2_000;
+const cut = (text: string) => text.slice(0, TEXT_MAX_LENGTH);
 
 export const streamsGroupHeartbeat = handler("StreamsGroupHeartbeat", async (services, request, context) => {
   const outcome =
     refusal(request, context) ??
     (await services.groups.streams.heartbeat(request.groupId, asHeartbeat(request, context)));
-  if (!outcome.ok) return { body: { errorCode: errorCode(outcome.error), errorMessage: outcome.message, status: [] } };
+  if (!outcome.ok)
+    return { body: { errorCode: errorCode(outcome.error), errorMessage: cut(outcome.message), status: [] } };
   const { epoch, heartbeatIntervalMs, assignment, statuses, missingTopics, endpoints } = outcome;
   const obstacle = missingTopics.length === 0 ? null : createMissing(services, context, missingTopics);
   const isCreating = missingTopics.length > 0 && obstacle === null;
@@ -45,8 +49,9 @@ export const streamsGroupHeartbeat = handler("StreamsGroupHeartbeat", async (ser
       heartbeatIntervalMs: isCreating ? Math.min(heartbeatIntervalMs, WAITING_INTERVAL_MS) : heartbeatIntervalMs,
       status: statuses.map(({ code, detail }) => ({
         statusCode: STATUS_CODES[code],
-        statusDetail:
+        statusDetail: cut(
           code === "MISSING_INTERNAL_TOPICS" ? `${detail} ${obstacle ?? "They are being created."}` : detail,
+        ),
       })),
       ...(assignment && toLists(assignment)),
       ...(epoch !== LEAVES && {

@@ -207,6 +207,14 @@ describe("the application", () => {
     expect(a.statuses).toEqual([]);
   });
 
+  test("gets its response, however long the names in a status or an error are", async () => {
+    const { sim, a } = await started();
+    await a.beat();
+    const stranger = new Thread(sim, "x".repeat(32_767));
+    expect(await stranger.beat({ ...LEAVE, topology: null, shutdownApplication: true })).toBe("UNKNOWN_MEMBER_ID");
+    expect([await a.beat(), a.statuses]).toEqual(["NONE", ["SHUTDOWN_APPLICATION"]]);
+  });
+
   test("learns of each endpoint once, whenever partitions move or an instance leaves", async () => {
     const sim = await StreamsSim.started(STANDBY);
     const at = (id: string, port: number) => new Thread(sim, id, { userEndpoint: { host: "h", port } });
