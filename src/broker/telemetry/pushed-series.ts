@@ -50,11 +50,12 @@ export class PushedSeries {
     const client: OfClient = { byName: new Map(), series: 0, characters: 0 };
     this.#clients.set(id, client);
     let dropped = 0;
+    let tries = 2 * this.limits.client.series; // labels are costly, also those of a series that is then dropped
     for (const metric of metrics) {
       const name = metricName(metric);
       for (const { attributes, value } of metric.points) {
         if (!Number.isFinite(value)) continue; // an average of nothing
-        const labels = this.#isFull(client) ? null : seriesLabels(own, attributes);
+        const labels = this.#isFull(client) || tries-- <= 0 ? null : seriesLabels(own, attributes);
         if (name === null || labels === null) dropped++;
         else {
           const base = metric.isDelta ? (before?.byName.get(name)?.get(labels) ?? 0) : 0;

@@ -290,6 +290,20 @@ describe("limits", () => {
     expect([...parseScrape(await pageOf(meter)).types.keys()]).toEqual(["kafka_client_a", "kafka_client_c"]);
   });
 
+  test("series that are dropped count towards the work on one push", () => {
+    const repeated = { attributes: [], value: 1 };
+    const keptBehind = (repeats: number) => {
+      const series = new PushedSeries(new HostMeter());
+      const points = [
+        ...Array<typeof repeated>(repeats).fill(repeated),
+        { attributes: [["n", "2"] as const], value: 1 },
+      ];
+      series.replace(idOf(1), [], [{ name: "a", isCounter: false, isDelta: false, points }]);
+      return series.count;
+    };
+    expect([keptBehind(CLIENT_LIMITS.series), keptBehind(2 * CLIENT_LIMITS.series)]).toEqual([2, 1]);
+  });
+
   test("beyond the most clients, the one that has been silent longest is forgotten", async () => {
     const broker = new Broker();
     const [first, second] = [broker.client(-1), broker.client(-2)];
