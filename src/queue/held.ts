@@ -1,6 +1,6 @@
 /** The locks that one broker has given this member: what its responses mean for them, and their expiry. */
 import { remedyFor } from "../client/retriable.js";
-import { errorName } from "../protocol/errors.js";
+import { errorName, type ErrorName } from "../protocol/errors.js";
 import type { ShareAcknowledgeResponse } from "../protocol/messages/79-share-acknowledge.js";
 import type { Timer } from "../world/clock.js";
 import type { Acknowledgements } from "./acknowledgements.js";
@@ -18,6 +18,9 @@ const LOOK_EVERY = 1 / 10;
 
 /** With share.renew.acknowledge.enable=false a renewal gets the error of a lost lock. Only the message tells them apart. */
 const NO_RENEWALS = /renew.*(not enabled|disabled)|renew\.acknowledge\.enable/i;
+
+/** The second is for offsets beyond those in flight, as after a leader has loaded its state again. */
+const NOT_HELD: readonly ErrorName[] = ["INVALID_RECORD_STATE", "INVALID_REQUEST"];
 
 export interface Fetched {
   readonly job: Job;
@@ -83,12 +86,13 @@ export class HeldLocks implements LockOwner {
     for (const [key, locks] of sent.locks) {
       const refusal = results.get(key) ?? { errorCode: -1 };
       const error = errorName(refusal.errorCode);
+      const isNotHeld = NOT_HELD.includes(error);
       for (const lock of locks) {
         const isRenewal = sent.renewed.has(lock);
-        lock.goesAlone = error === "INVALID_RECORD_STATE";
+        lock.goesAlone = isNotHeld;
         if (error === "NONE" && isRenewal) this.#extend(lock, grant);
-        else if (error === "NONE") lock.stored();
-        else if (error !== "INVALID_RECORD_STATE") {
+        else if (error === "NONE") confirm(lock, grant);
+        else if (!isNotHeld) {
           lock.mayBeStored ||= !isRenewal;
           if (lock.expiresAtMs <= grant.answeredMs) lock.lose(refusalText(refusal)); // until then it is sent again
         } else if (NO_RENEWALS.test(refusal.errorMessage ?? "")) {
@@ -97,8 +101,7 @@ export class HeldLocks implements LockOwner {
         } else if (locks.length === 1) lock.lose("the broker no longer holds it for this worker");
       }
       const place = locks[0]?.place;
-      if (place !== undefined && error !== "NONE" && error !== "INVALID_RECORD_STATE")
-        troubles.push({ place, refusal });
+      if (place !== undefined && error !== "NONE" && !isNotHeld) troubles.push({ place, refusal });
     }
     return troubles;
   }
@@ -136,6 +139,13 @@ export class HeldLocks implements LockOwner {
     for (const lock of [...this.locks]) expireIfDue(lock, nowMs);
     this.onAnswer();
   }
+}
+
+/** Brokers accept any answer to a record that is finished. So after the end of a lock, the one that counts may be another worker's. */
+function confirm(lock: Lock, { askedMs }: Grant): void {
+  if (askedMs < lock.expiresAtMs) return lock.stored();
+  lock.mayBeStored = true;
+  lock.lose("it was sent after its lock had ended");
 }
 
 /** About a lock with an answer the broker decides. */
