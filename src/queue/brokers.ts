@@ -5,8 +5,10 @@ import { ClusterMetadata } from "../client/cluster-metadata.js";
 import { VERSION } from "../client/version.js";
 import { errorName } from "../protocol/errors.js";
 import { MetadataRequest, MetadataResponse } from "../protocol/messages/03-metadata.js";
+import type { SaslLogin } from "../security/sasl-client.js";
 import { addressText } from "../world/address.js";
 import type { Remote } from "../world/network.js";
+import { within } from "../world/within.js";
 import { brokerError, connectionError, isPassing } from "./advice.js";
 import type { Context } from "./context.js";
 import { QueueError } from "./queue-error.js";
@@ -14,6 +16,7 @@ import { QueueError } from "./queue-error.js";
 const CONNECT_MS = 3_000;
 /** For lookups, which any other broker could answer as well. */
 const LOOKUP_MS = 5_000;
+const TOKEN_MAX_MS = 60_000;
 
 interface Guide {
   readonly client: BrokerClient;
@@ -38,7 +41,7 @@ export class Brokers {
       software: { name: "kontiki-queue", version: VERSION },
       timeoutMs,
       ...(settings.tlsFor && { tls: settings.tlsFor(address.host) }),
-      ...(settings.login && { login: settings.login }),
+      ...(settings.login && { login: impatient(settings.login, this.context) }),
     };
     let client: BrokerClient | null = null;
     try {
@@ -108,4 +111,17 @@ export class Brokers {
       cause: failures[0],
     });
   }
+}
+
+/** A token comes from the user's function. If that hung, so would the loop, and without a word. */
+function impatient(login: SaslLogin, { world, settings }: Context): SaslLogin {
+  if (login.mechanism !== "OAUTHBEARER") return login;
+  const ms = Math.min(settings.connectTimeoutMs, TOKEN_MAX_MS);
+  return {
+    ...login,
+    async prepare() {
+      if ((await within(world.clock, ms, Promise.resolve(login.prepare?.()), "late")) === "late")
+        throw new QueueError("unreachable", `sasl.token has not returned within ${ms} ms`);
+    },
+  };
 }
