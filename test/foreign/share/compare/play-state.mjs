@@ -22,7 +22,7 @@ export async function playState(scene, step) {
   });
   const fields = {
     partition,
-    stateEpoch,
+    stateEpoch: call === "delete" ? -1 : stateEpoch, // there it is a tagged field of ours
     leaderEpoch,
     startOffset: BigInt(start),
     deliveryCompleteCount: complete,
