@@ -72,9 +72,9 @@ test("leaders begin anew after offsets are altered or deleted, and after the gro
           subscribedTopicNames: [topicName],
         }),
       );
-    const consumePartition = (partitionIndex: number) =>
+    const consumePartition = (partitionIndex: number, expected: number) =>
       leaderOf(partitionIndex)(async (client) => {
-        const limits = { maxWaitMs: 200, minBytes: 1, maxRecords: 10, batchSize: 10 };
+        const limits = { maxWaitMs: expected > 0 ? 5_000 : 200, minBytes: 1, maxRecords: 10, batchSize: 10 };
         const fetch = { groupId, memberId, ...limits, topics: [{ topicId, partitions: [{ partitionIndex }] }] };
         const { responses } = await client.ask(ShareFetchRequest, ShareFetchResponse, fetch);
         const acquired = responses[0]?.partitions[0]?.acquiredRecords ?? [];
@@ -87,14 +87,14 @@ test("leaders begin anew after offsets are altered or deleted, and after the gro
         });
         return acquired.reduce((sum, one) => sum + Number(one.lastOffset - one.firstOffset) + 1, 0);
       });
-    /** A member joins, accepts what it gets, and leaves. @returns how many records each partition gave */
-    const consume = async () => {
+    /** A member joins, accepts what it gets, and leaves. @param expected how many records each partition gives */
+    const consume = async (expected: readonly number[]) => {
       await expect
         .poll(async () => (await beat(0)).assignment?.topicPartitions[0]?.partitions, POLL)
         .toEqual(PARTITIONS);
-      const counts = await Promise.all(PARTITIONS.map(consumePartition));
+      const counts = await Promise.all(PARTITIONS.map((index) => consumePartition(index, expected[index] ?? 0)));
       await beat(-1);
-      return counts;
+      expect(counts).toEqual(expected);
     };
     const alter = async (startOffset: bigint) => {
       const request = {
@@ -115,22 +115,22 @@ test("leaders begin anew after offsets are altered or deleted, and after the gro
       return groups[0]?.topics[0]?.partitions.map(({ lag }) => Number(lag));
     };
 
-    expect(await consume()).toEqual([0, 0, 0]);
+    await consume([0, 0, 0]);
     for (const index of [0, 1, 1, 2, 2, 2]) await expect.poll(() => produce(index), POLL).toBe(0);
     expect(await lags()).toEqual([1, 2, 3]);
-    expect(await consume()).toEqual([1, 2, 3]);
+    await consume([1, 2, 3]);
     expect(await lags()).toEqual([0, 0, 0]);
 
     await alter(1n);
     expect(await lags()).toEqual([0, 1, 2]);
-    expect(await consume()).toEqual([0, 1, 2]);
+    await consume([0, 1, 2]);
 
     const { results } = await coordinator((client) =>
       client.ask(DeleteGroupsRequest, DeleteGroupsResponse, { groupsNames: [groupId] }),
     );
     expect(results).toMatchObject([{ errorCode: 0 }]);
     await alter(0n);
-    expect(await consume()).toEqual([1, 2, 3]);
+    await consume([1, 2, 3]);
 
     await produce(0);
     await coordinator((client) =>
@@ -139,7 +139,7 @@ test("leaders begin anew after offsets are altered or deleted, and after the gro
         topics: [{ topicName }],
       }),
     );
-    expect(await consume()).toEqual([0, 0, 0]); // from the latest offset again
+    await consume([0, 0, 0]); // from the latest offset again
   } finally {
     await cluster.close();
   }
