@@ -166,7 +166,8 @@ function randomStep(offset) {
   const [standbys, commit] = [below(4), pick("commit", "commitInTransaction")];
   const shutdownApplication = below(8) === 0;
   const joins = [`${id} joins, topology ${topology.epoch}`, (side) => side.join(id, topology, profile)];
-  const leaves = [`${id} leaves`, (side) => side.beat(id, { memberEpoch: -1, shutdownApplication })];
+  const leaving = (side) => ({ memberEpoch: -1, shutdownApplication: shutdownApplication && side.member(id).isIn });
+  const leaves = [`${id} leaves`, (side) => side.beat(id, leaving(side))];
   // With a stale epoch, the answer for a topic of the topology depends on the assignor's choice.
   const committed = shift < 0 ? named("other") : topic;
   // prettier-ignore

@@ -186,7 +186,9 @@ export class Side {
     return `${errorName(group.errorCode)} ${group.topics[0]?.partitions[0]?.committedOffset}`;
   }
 
+  /** Only in a streams group: one of offsets alone goes with its last offset here, and later in Kafka. */
   async deleteOffset(name) {
+    if ((await this.ask("StreamsGroupDescribe", { groupIds: [this.groupId] })).groups[0].errorCode !== 0) return "";
     const topics = [{ name, partitions: [{ partitionIndex: 0 }] }];
     const answer = await this.ask("OffsetDelete", { groupId: this.groupId, topics });
     return `${errorName(answer.errorCode)} ${errorName(answer.topics[0]?.partitions[0]?.errorCode ?? 0)}`;
