@@ -6,7 +6,7 @@
 // --zookeeper: the cluster stands on a ZooKeeper server of this build, as clusters do that compare the two.
 //   check-upgrade.mjs COMMIT [--back] [--for-good] [--share] [--zookeeper] [--port N]      COMMIT: a released build; it is cloned from the current folder and built once, under ~/.cache
 import { execFileSync, execSync, spawn } from "node:child_process";
-import { existsSync, mkdtempSync, openSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { homedir, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -192,9 +192,11 @@ async function shrinks() {
 
 async function refuses(id, build) {
   await stop(id);
+  const log = join(folder, `${id}.log`);
+  const before = statSync(log).size;
   const reason = await start(id, build).then(
     () => "it started",
-    (error) => error.message,
+    () => readFileSync(log).subarray(before).toString(), // all of it: more may follow the reason
   );
   if (!reason.includes("run a newer build"))
     throw new Error(`a node of ${commit} should be told to run a newer build: ${reason}`);
