@@ -1,8 +1,9 @@
 /** A record and its lock, as a worker sees them. */
-import { errorMessage } from "../base/realm.js";
+import { errorMessage, isError } from "../base/realm.js";
 import { asBuffer } from "../records/batch.js";
 import type { RecordView } from "../records/record.js";
 import type { Lock } from "./lock.js";
+import { QueueError } from "./queue-error.js";
 import type { Job } from "./types.js";
 
 const REASON_MAX_CHARACTERS = 1_000;
@@ -54,7 +55,10 @@ export class LockedJob implements Job {
     return this.#lock.give({ type: "accept" });
   }
 
-  retry(): Promise<boolean> {
+  /** @param given JavaScript may pass a delay, which no broker knows */
+  retry(given?: unknown): Promise<boolean> {
+    if (given !== undefined && !isError(given))
+      throw new QueueError("misuse", "job.retry() takes no options: to delay the job, wait before the call");
     return this.#lock.give({ type: "release" });
   }
 

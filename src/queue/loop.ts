@@ -194,7 +194,10 @@ export class Loop implements AsyncIterableIterator<Job> {
   #handOut({ clock }: LoopWorld, lock: Lock, job: Job): void {
     const { jobTimeoutMs } = this.settings;
     const beganMs = clock.nowMs();
-    const timeOut = () => lock.revoke("timed-out", `it had no answer within jobTimeoutMs, ${jobTimeoutMs} ms`);
+    const timeOut = () => {
+      lock.revoke("timed-out", `delivery ${job.deliveryCount} had no answer within jobTimeoutMs, ${jobTimeoutMs} ms`);
+      this.host.warn(lock.signal.reason as QueueError);
+    };
     const timer = jobTimeoutMs === Infinity ? null : clock.after(jobTimeoutMs, timeOut);
     this.#waiting.delete(lock);
     this.#running.add(lock);

@@ -1,12 +1,10 @@
 /** What users of `kontiki/queue` see. */
 import type { QueueError } from "./queue-error.js";
 
-declare global {
-  /** So that a project without the types of Node or the DOM compiles. It merges with theirs. */
-  interface AbortSignal {
-    readonly aborted: boolean;
-  }
-}
+/** An AbortSignal, in a way that also compiles in a project without the types of Node or the DOM. */
+type Signal = typeof globalThis extends { AbortSignal: { prototype: infer Known } }
+  ? Known
+  : { readonly aborted: boolean };
 
 export interface QueueOptions {
   /** `host:port` of one or more brokers: a list, or separated by commas. */
@@ -61,7 +59,7 @@ export interface TakeOptions {
   /** A job without an answer after this time is given back, and its signal aborts. Default: no limit. */
   readonly jobTimeoutMs?: number | undefined;
   /** Ends the loop, without an error, once the jobs in progress are answered. */
-  readonly signal?: AbortSignal | undefined;
+  readonly signal?: Signal | undefined;
 }
 
 export interface Queue {
@@ -94,7 +92,7 @@ export interface Job {
   /** 1 the first time. */
   readonly deliveryCount: number;
   /** Aborts with a QueueError when the job is no longer this worker's: another one may have it. */
-  readonly signal: AbortSignal;
+  readonly signal: Signal;
   /** The value as UTF-8; empty for null. */
   text(): string;
   /** The last header of this name, as UTF-8; null if there is none. */

@@ -91,6 +91,10 @@ test("settings of groups are applied, exported and altered, with units and advic
   expect(load("groups: {g: {config: {auto.offset.reset: earliest}}}").problems[0]?.message).toContain(
     "did you mean share.auto.offset.reset?",
   );
+  const letters = async (topic: string) =>
+    (await apply(`groups: {g: {config: {errors.deadletterqueue.topic.name: ${topic}}}}`)).notes.join();
+  expect(await letters("dead")).toContain("does not begin with dlq.");
+  expect(await letters("dlq.g")).toContain("until that topic exists");
   const changes = {
     config: [["share.delivery.count.limit", "3"]],
     removeConfig: ["share.record.lock.duration.ms"],

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Cluster, startCluster } from "../../src/app/cluster.js";
 import { resetGroup } from "../../src/cli/groups/reset.js";
+import type { Job } from "../../src/queue.js";
 import { CODECS } from "../../src/records/batch.js";
 import { initCodecs } from "../../src/records/codecs.js";
 import { withClient } from "../broker/client.js";
@@ -132,10 +133,14 @@ test("work runs so many jobs at once, retries one that throws, and ends them all
 });
 
 test("a job that hangs is given back after its time", async () => {
-  const { take } = await jobs(cluster, ["a"]);
-  const { next } = take({ jobTimeoutMs: 50 });
+  const { topic, worker } = await jobs(cluster, ["a"]);
+  const queue = worker();
+  const loop = queue.take(topic, { jobTimeoutMs: 50 });
+  const next = async () => (await loop.next()).value as Job;
   const job = await next();
+  expect(() => (job.retry as (options: object) => unknown)({ delay: "5s" })).toThrow("takes no options");
   expect((await aborted(job)).code).toBe("timed-out");
+  expect(queue.warnings).toMatchObject([{ code: "timed-out" }]);
   expect([await job.done(), (await next()).deliveryCount]).toEqual([false, 2]);
 });
 

@@ -10,7 +10,10 @@ import type { CodecName } from "../../src/records/batch.js";
 import { buildBatch } from "../../src/records/builder.js";
 import { withClient } from "../broker/client.js";
 
-type Cluster = Parameters<typeof withClient>[0];
+interface Cluster {
+  readonly bootstrap: readonly string[];
+  readonly bootstrapServers: string;
+}
 
 /** Brokers refuse short locks, assign once a second, and create 50 partitions of each internal topic. */
 export const QUICK = {

@@ -1,6 +1,6 @@
 /** `kontiki apply`: observes the cluster, plans, has the plan checked, shows it, carries it out, and waits until the cluster shows the result. */
 import { counted } from "../../base/counted.js";
-import type { ClusterFile, Problem } from "../../cluster-file/cluster-file.js";
+import type { ClusterFile, Problem, WantedGroup, WantedSetting } from "../../cluster-file/cluster-file.js";
 import { changesDefaultRetention, risksOf } from "../../cluster-file/data-loss.js";
 import type { LoadedFile } from "../../cluster-file/load.js";
 import { type Change, planChanges } from "../../cluster-file/plan.js";
@@ -18,6 +18,7 @@ import { lossesOf } from "./records-at-risk.js";
 /** How long a broker may take to show what the controller has done. */
 const SETTLE_MS = 5_000;
 const LOOK_MS = 50;
+const DEAD_LETTERS = "errors.deadletterqueue";
 
 export interface ApplyOptions extends ReassignOptions {
   readonly dryRun?: boolean;
@@ -129,9 +130,26 @@ function notesOf(file: ClusterFile, state: Observed, uncompared: readonly string
       (names) =>
         `the password of ${names} was not compared, since this listener takes no login with it: --set-passwords sets it`,
     ),
+    ...file.groups.flatMap((group) => deadLetterNotes(group, file, state)),
     ...about(hidden, (names) => `${names} was not compared, since the cluster does not show its value`),
     ...about(moving, (names) => `replicas of ${names} are still moving: "kontiki topics describe" shows them`),
   ];
+}
+
+/** Brokers accept any name, and then keep the records whose letters they cannot write. */
+function deadLetterNotes({ name: group, config }: WantedGroup, file: ClusterFile, state: Observed): readonly string[] {
+  const valueOf = (all: readonly WantedSetting[], key: string) => all.find(({ name }) => name === key)?.value ?? null;
+  const topic = valueOf(config, `${DEAD_LETTERS}.topic.name`);
+  if (topic === null || topic === "") return [];
+  const prefix = valueOf(file.settings, `${DEAD_LETTERS}.topic.name.prefix`) ?? "dlq.";
+  const wanted = file.topics.find(({ name }) => name === topic);
+  const about = `group ${group} gets no dead letters in ${topic}`;
+  if (!topic.startsWith(prefix))
+    return [
+      `${about}, which does not begin with ${prefix}, unless the brokers have another ${DEAD_LETTERS}.topic.name.prefix`,
+    ];
+  if (state.topics.has(topic) || valueOf(wanted?.config ?? [], `${DEAD_LETTERS}.group.enable`) === "true") return [];
+  return [`${about} until that topic exists with ${DEAD_LETTERS}.group.enable: true`];
 }
 
 /** So that the next command, and the next client, finds what this one has made. */

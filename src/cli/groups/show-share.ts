@@ -6,7 +6,7 @@ import { answered } from "../client/faults.js";
 import { type KafkaClient, withConnections } from "../client/kafka-client.js";
 import { gather } from "../gather.js";
 import type { CommandResult } from "../output/result.js";
-import { durationText, named } from "../output/sizes.js";
+import { durationText, named, someNames } from "../output/sizes.js";
 import { byPartition, partitionKey, partitionOf } from "../topic-partition.js";
 import { knownBounds } from "./bounds.js";
 import { withCoordinator } from "./coordinator.js";
@@ -32,6 +32,7 @@ export async function describeShareGroup(
     const key = partitionKey(place);
     const [position, held, log] = [positions.get(key), inFlight.partitions.get(key), bounds.get(key)];
     const ranges = held?.ranges.map(rangeOf) ?? (inFlight.unknown === null ? [] : null);
+    const isUnloaded = held === undefined && ranges !== null && (position?.lag ?? 0) > 0; // nothing is held, but some may have failed
     const count = (...states: readonly string[]) =>
       ranges?.reduce((sum, one) => sum + (states.includes(one.state) ? one.last - one.first + 1 : 0), 0) ?? null;
     const startOffset = held === undefined ? (position?.offset ?? null) : Number(held.startOffset);
@@ -43,7 +44,7 @@ export async function describeShareGroup(
       end: log?.end ?? null,
       lag: lag === null || log === undefined ? lag : Math.min(lag, log.end - log.start), // without deleted records
       held: count("held"),
-      waiting: count("waiting", "archiving"),
+      waiting: isUnloaded ? null : count("waiting", "archiving"),
       deliveryLimit: held?.deliveryLimit ?? null,
       deadLetterObstacle: held?.deadLetterObstacle ?? null,
       members: (owners.get(key) ?? []).map(({ name }) => name),
@@ -56,7 +57,11 @@ export async function describeShareGroup(
   ]);
   const { state, members } = membership;
   const unread = partitions.filter(({ startOffset }) => startOffset === null).length;
+  const unloaded = partitions.filter(({ held, waiting }) => held !== null && waiting === null).map(partitionKey);
   const notes = [
+    ...(unloaded.length === 0
+      ? []
+      : [`what has failed in ${someNames(unloaded)} is unknown until a member fetches there`]),
     ...[...new Set(partitions.flatMap((one) => one.deadLetterObstacle ?? []))].map(
       (why) => `dead letters are not written: ${why}`,
     ),
