@@ -196,6 +196,7 @@ describe("messages", () => {
         [one.minVersion, one.maxVersion],
       ]),
     );
+    for (const key of [71, 72]) kafka.set(key, [0, 0]); // Kafka has client metrics only with a plugin that receives them
     for (const { key, min, max } of ADVERTISED) expect([min, max], `API ${key}`).toEqual(kafka.get(key));
   });
 });
