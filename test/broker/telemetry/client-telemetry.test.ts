@@ -135,9 +135,11 @@ describe("subscriptions", () => {
       client_instance_id: id,
       client_software_name: "",
       client_software_version: "",
+      client_source_address: "",
+      client_source_port: "",
     };
     const pushed = { ...request, compressionType: 0, metrics: otlp([RATE]) };
-    expect(new Broker().telemetry.push(pushed, identity as ClientIdentity)).toBe("NONE");
+    expect(new Broker().telemetry.push(pushed, identity)).toBe("NONE");
   });
 });
 
