@@ -96,7 +96,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     const entry = this.store.flushed(groupId);
     if (entry !== null && isConsumer(entry)) this.consumer.sync(entry, request, reply);
     else if (entry === null || isClassic(entry)) this.classic.sync(groupId, request, reply);
-    else reply(syncError("INCONSISTENT_GROUP_PROTOCOL"));
+    else reply(syncError("UNKNOWN_MEMBER_ID"));
   }
 
   heartbeat(groupId: string, caller: Caller): ErrorName {

@@ -196,7 +196,7 @@ test.each(["Stable", "Empty"])("the APIs of other kinds leave a share group alon
   const { api } = sim;
   const other = new Consumer(sim);
   expect(named(await now(sim, other.joinOnce()))).toBe("INCONSISTENT_GROUP_PROTOCOL");
-  expect(named(await now(sim, other.sync()))).toBe("INCONSISTENT_GROUP_PROTOCOL");
+  expect(named(await now(sim, other.sync()))).toBe("UNKNOWN_MEMBER_ID");
   expect(await other.heartbeat()).toBe("UNKNOWN_MEMBER_ID");
   for (const version of [8, 9]) expect(await other.committed(1, { version })).toBe("GROUP_ID_NOT_FOUND");
   expect(await other.fetch()).toBe(-1);
