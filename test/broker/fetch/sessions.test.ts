@@ -144,9 +144,21 @@ describe("room", () => {
     if (known === undefined) throw new Error("it was listed");
     Object.assign(known, { sentHighWatermark: 5, sentLogStart: 5 });
     resolve(ask(sessionId, 1, [0], { logStart: 0n }), { replica: 2 });
-    expect(known).toMatchObject({ sentHighWatermark: 5, sentLogStart: NEVER_SENT });
+    expect(known.sentLogStart).toBe(NEVER_SENT);
     known.sentLogStart = 5;
     resolve(ask(sessionId, 2, [0], { logStart: 5n }), { replica: 2 });
     expect(known.sentLogStart).toBe(5);
+  });
+
+  test("a follower that lists the same offset may have dropped the high watermark, and is sent it again", () => {
+    const { resolve } = cache();
+    const { sessionId, partitions } = resolve(ask(0, 0, [0]), { replica: 2 });
+    const [known] = partitions;
+    if (known === undefined) throw new Error("it was listed");
+    Object.assign(known, { sentHighWatermark: 5, fetchOffset: -1n });
+    resolve(ask(sessionId, 1, [0]), { replica: 2 });
+    expect(known.sentHighWatermark).toBe(5);
+    resolve(ask(sessionId, 2, [0]), { replica: 2 });
+    expect(known.sentHighWatermark).toBe(NEVER_SENT);
   });
 });
