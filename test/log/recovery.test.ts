@@ -56,7 +56,7 @@ describe("a torn tail and damage", () => {
     }
   });
 
-  test("a last batch with any byte wrong is cut off, unless its checksum shows that it was written whole", async () => {
+  test("a last batch with any byte wrong is reported, and cut off unless its checksum is right", async () => {
     const { disk, life, bytes } = await prepared(3);
     life.kill();
     const last = (bytes.length / 3) * 2;
@@ -68,7 +68,7 @@ describe("a torn tail and damage", () => {
       const isWhole = at < last + 17;
       const inEpoch = at >= last + 12 && at < last + 16;
       if (inEpoch) expect(log.end).toBe(6);
-      else expect([Number(log.end), log.recovery.damagedAt], `byte ${at - last}`).toEqual(isWhole ? [6, 4] : [4, null]);
+      else expect([Number(log.end), log.recovery.damagedAt], `byte ${at - last}`).toEqual(isWhole ? [6, 4] : [4, 4]);
       next.kill();
     }
   });

@@ -5,7 +5,8 @@
  *   a batch, and power has failed since       most likely a group commit that reached the disk in part: it is truncated, with a copy beside the log in case it was acknowledged
  *   a batch, or offsets known to be in use    damage: it stays where it is
  *
- * A last batch with the right checksum was written whole, whatever its other fields say: it counts as if a batch followed.
+ * A last batch with the right checksum was written whole, whatever its other fields say: it counts as if a batch followed. One of full length with a wrong checksum may have
+ * been acknowledged too, unless power has failed since: it is truncated with a copy.
  */
 import type { BufferPool } from "../../base/buffer-pool.js";
 import { HEADER_BYTES, baseOffsetAt, lastOffsetAt, sizeAt } from "../../records/batch.js";
@@ -69,7 +70,13 @@ export async function classifyBadBatch(
       position: bad.size,
       timestampMs: whole.maxTimestamp,
     };
-  return { is: "tail", doubtful: found !== null || whole !== null };
+  return { is: "tail", doubtful: found !== null || whole !== null || (cacheIsWhole && (await hasItsLength(bad))) };
+}
+
+/** A process that is killed leaves a batch short. One that ends with the file was written whole, and has changed since. */
+async function hasItsLength({ file, position, size }: BadBatch): Promise<boolean> {
+  const header = Buffer.alloc(HEADER_BYTES);
+  return (await file.read(position, header)) === HEADER_BYTES && position + sizeAt(header) === size;
 }
 
 /**
