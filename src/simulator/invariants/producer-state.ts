@@ -41,7 +41,8 @@ export const producerState: Invariant = {
       for (const fact of replica.from(0, offset)) {
         if (fact.base !== next) return; // a power loss has left a gap, and the node has not recovered yet
         next = fact.last + 1;
-        if (fact.producerId < 0 || (replica.facts.compacted && hasNoProducer(replica.bytesOf(fact)))) continue;
+        if (fact.producerId < 0) continue;
+        if (replica.facts.compacted && hasNoProducer(replica.bytesOf(fact))) return; // the snapshot may be from before or after that
         const epoch = fact.producerEpoch;
         const before = made.get(fact.producerId);
         // A transaction marker has no sequence. If it raises the epoch, sequences of the previous one no longer matter.
