@@ -37,12 +37,19 @@ export const producerState: Invariant = {
         number,
         { readonly epoch: number; readonly last: number; readonly fact: BatchFact; readonly data: BatchFact | null }
       >();
+      /** Producers whose last batch was emptied: the snapshot may be from before or after that. */
+      const inDoubt = new Set<number>();
       let next = 0;
       for (const fact of replica.from(0, offset)) {
         if (fact.base !== next) return; // a power loss has left a gap, and the node has not recovered yet
         next = fact.last + 1;
         if (fact.producerId < 0) continue;
-        if (replica.facts.compacted && hasNoProducer(replica.bytesOf(fact))) return; // the snapshot may be from before or after that
+        const isEmptied = replica.facts.compacted && hasNoProducer(replica.bytesOf(fact));
+        if (isEmptied) {
+          inDoubt.add(fact.producerId);
+          continue;
+        }
+        if (!fact.control) inDoubt.delete(fact.producerId);
         const epoch = fact.producerEpoch;
         const before = made.get(fact.producerId);
         // A transaction marker has no sequence. If it raises the epoch, sequences of the previous one no longer matter.
@@ -52,6 +59,7 @@ export const producerState: Invariant = {
       }
       if (next !== offset) return;
       for (const [id, has] of kept) {
+        if (inDoubt.has(id)) continue;
         const of = made.get(id);
         // The producer had expired, and is known again only from the marker of its transaction.
         if (
