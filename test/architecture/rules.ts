@@ -5,6 +5,9 @@ import { globalsUsed, type Import, importsOf, packageOf, type Source, walk } fro
 /** What each folder of src/ may import beside itself. Inward only; what is not listed is forbidden. */
 export const INWARD: { readonly [folder: string]: readonly string[] } = {
   base: [],
+  views: ["base"], // types alone: what commands, the console's server and its page exchange
+  drawings: ["base", "views"],
+  page: ["base", "views", "drawings"], // runs in a browser
   world: ["base"],
   host: ["base", "world"],
   "sim-host": ["base", "world", "protocol"], // the twin of host/: protocol for the size of a frame alone
@@ -26,17 +29,16 @@ export const INWARD: { readonly [folder: string]: readonly string[] } = {
   groups: ["base", "world", "protocol", "metadata", "log", "coordination", "replication", "shards", "share"],
   broker: [
     ...["base", "world", "protocol", "records", "metadata", "security"],
-    ...["coordination", "replication", "shards", "transactions", "share", "groups"],
+    ...["coordination", "replication", "shards", "transactions", "share", "groups", "views"],
   ],
   observe: [
     ...["base", "world", "protocol", "records", "metadata", "raft", "log"],
-    ...["coordination", "controller", "replication", "transactions", "share", "groups", "broker"],
+    ...["coordination", "controller", "replication", "transactions", "share", "groups", "broker", "views"],
   ],
-  console: ["base", "world", "protocol", "metadata", "observe"],
   app: [
     ...["base", "world", "host", "protocol", "client", "records", "raft", "metadata", "log", "security"],
     ...["coordination", "controller", "zookeeper", "replication", "shards", "transactions", "share", "groups"],
-    ...["broker", "observe", "console"],
+    ...["broker", "observe", "views"],
   ],
   // The file of `kontiki apply`.
   "cluster-file": ["base", "host", "metadata", "security", "app"],
@@ -54,6 +56,7 @@ export const INWARD: { readonly [folder: string]: readonly string[] } = {
       "groups",
       "broker",
       "app",
+      "views",
     ],
   ],
   // A cluster inside a test: simulated machines, real clients.
@@ -73,7 +76,10 @@ export const INWARD: { readonly [folder: string]: readonly string[] } = {
     ],
   ],
   // Comparisons and demonstrations.
-  lab: ["base", "world", "host", "protocol", "client", "records", "metadata", "coordination", "zookeeper", "app"],
+  lab: [
+    ...["base", "world", "host", "protocol", "client", "records", "metadata", "coordination", "zookeeper", "app"],
+    ...["views", "drawings"],
+  ],
   cli: [
     "base",
     "world",
@@ -87,7 +93,11 @@ export const INWARD: { readonly [folder: string]: readonly string[] } = {
     "testing",
     "lab",
     "cluster-file",
+    "views",
+    "drawings",
   ],
+  // A client of the cluster, on a thread of its own: nothing imports it.
+  console: ["base", "world", "host", "protocol", "client", "security", "app", "views", "cli"],
 };
 
 /** In sim-host/ one file may touch the real world: it gives the simulation its turns between real macrotasks, and makes the globals throw meanwhile. */
