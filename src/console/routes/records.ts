@@ -1,0 +1,4 @@
+/** Records, and changes to the cluster. */
+import type { Routes } from "../route.js";
+
+export const RECORD_ROUTES: Routes = {};
