@@ -1,0 +1,61 @@
+/** Changes that the console makes. Each is previewed first, and applied with the preview's `plan`. Values are as people type them; empty: not given. */
+
+export interface CreateTopic {
+  readonly name: string;
+  readonly partitions: string;
+  readonly replicas: string;
+  /** `name=value`, one on each line. */
+  readonly settings: string;
+}
+
+export interface MoveReplicas {
+  readonly topic: string;
+  /** Empty: all. */
+  readonly partition: string;
+  /** Ids of brokers: `1,2,3`. */
+  readonly to: string;
+  readonly replicas: string;
+  readonly throttle: string;
+}
+
+export interface ResetOffsets {
+  readonly group: string;
+  /** `orders` or `orders:0,2-5`. Empty: all that the group has committed. */
+  readonly topic: string;
+  /** As `kontiki groups reset --to` takes it; or else `shiftBy`. */
+  readonly to: string;
+  readonly shiftBy: string;
+}
+
+/** By the names of their routes. */
+export interface Changes {
+  readonly "create-topic": CreateTopic;
+  readonly "move-replicas": MoveReplicas;
+  readonly "reset-offsets": ResetOffsets;
+}
+
+export interface Preview {
+  /** What is going to happen, in a sentence. */
+  readonly summary: string;
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+  /** Rows that are left out. */
+  readonly moreRows: number;
+  readonly notes: readonly string[];
+  /** The command that does the same. */
+  readonly command: string;
+  /** Applies exactly this, or nothing if the cluster has changed meanwhile. Null: there is nothing to change. */
+  readonly plan: string | null;
+}
+
+export interface Applied {
+  readonly summary: string;
+  /** A file that undoes the change, and the command that takes it. */
+  readonly undo?: { readonly file: string; readonly content: string; readonly command: string };
+}
+
+/** A broker that is up. */
+export interface MoveTarget {
+  readonly id: number;
+  readonly rack: string | null;
+}
