@@ -11,6 +11,7 @@ import type { World } from "../world/world.js";
 import { newGroup } from "./classic/group.js";
 import * as classic from "./classic/stored-group.js";
 import { decodeGroupRecord, offsetRecord, type OffsetValue } from "./group-records.js";
+import type { GroupHistory } from "./history/history.js";
 import { isVacant, tombstonesOf, type AnyGroup } from "./kinds.js";
 import type { Written } from "./member.js";
 import type { KeyedChange } from "./modern/kind.js";
@@ -37,6 +38,7 @@ export interface GroupEntry {
   queuedGroup: number; // queued writes, not yet appended, that change the group or delete offsets
   queuedOffsets: number;
   end: number; // offset behind the newest record that this coordinator has appended for the group itself
+  history: GroupHistory | null; // from the first request of a member on
 }
 
 export interface CommitItem extends TopicPartition {
@@ -165,6 +167,7 @@ export class GroupStore {
       queuedGroup: 0,
       queuedOffsets: 0,
       end: 0,
+      history: null,
     };
     this.groups.set(groupId, entry);
     return entry;

@@ -33,7 +33,7 @@ export interface Rebalance {
   /** The first is what began it; the others are the last things that happened while it lasted. */
   readonly causes: readonly RebalanceCause[];
   readonly causesLeftOut: number;
-  /** Client id and address of the member for which it waited last; null if for none. */
+  /** Client id and address of the member for which it waited longest; null if for none as long as a second. */
   readonly waitedFor: string | null;
 }
 
@@ -46,8 +46,10 @@ export interface MemberActivity {
   readonly member: string;
   /** Null unless a rebalance waits for it. */
   readonly awaited: Awaited | null;
-  /** Until it is removed unless it does what is awaited, or else sends a heartbeat; null while it waits for the coordinator. */
+  /** Until it is removed unless it sends a heartbeat; null while it waits for the coordinator. */
   readonly removedInMs: number | null;
+  /** Until it is removed unless it does what is awaited; null where there is no such limit. */
+  readonly dueInMs: number | null;
   /** When it joined, or this broker became its coordinator. */
   readonly sinceMs: number;
   readonly lastHeartbeatMs: number | null;

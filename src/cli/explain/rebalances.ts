@@ -55,6 +55,7 @@ export async function rebalancesAt(coordinator: KafkaClient, groupId: string): P
       member: memberName(one),
       awaited: isKeyOf(AWAITED_TEXTS, one.awaited) ? one.awaited : null,
       removedInMs: known(one.removedInMs),
+      dueInMs: known(one.dueInMs),
       sinceMs: one.sinceMs,
       lastHeartbeatMs: known(one.lastHeartbeatMs),
       lastCommitMs: known(one.lastCommitMs),

@@ -4,7 +4,7 @@
  */
 import { array, defaults, float64, int16, int32, nullable, request, response, string, struct, type Infer } from "../schema.js";
 
-const DESCRIBE_REBALANCES = { key: 31_011, versions: [0, 0], flexibleSince: 0 } as const;
+const DESCRIBE_REBALANCES = { key: 31_031, versions: [0, 0], flexibleSince: null } as const;
 
 export const DescribeRebalancesRequest = request(DESCRIBE_REBALANCES, {
   groupId: string(),
@@ -40,6 +40,7 @@ export const DescribeRebalancesResponse = response(DESCRIBE_REBALANCES, {
     clientHost: string(),
     awaited: string(), // "" if it is not
     removedInMs: float64(),
+    dueInMs: float64(),
     sinceMs: float64(),
     lastHeartbeatMs: float64(),
     lastCommitMs: float64(),
