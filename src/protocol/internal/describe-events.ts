@@ -1,7 +1,7 @@
 /** DescribeEvents, an API of Kontiki: what has happened to nodes and partitions, and why. Like TraceSlow, it is not listed in ApiVersions. */
 import { bool, bytes, defaults, int16, int32, int64, nullable, request, response, string, type Infer } from "../schema.js";
 
-const DESCRIBE_EVENTS = { key: 31_010, versions: [0, 0], flexibleSince: null } as const;
+const DESCRIBE_EVENTS = { key: 31_030, versions: [0, 0], flexibleSince: null } as const;
 
 export const DescribeEventsRequest = request(DESCRIBE_EVENTS, {
   topic: defaults(null, nullable(string())),
