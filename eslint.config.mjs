@@ -3,7 +3,7 @@ import tseslint from "typescript-eslint";
 export default tseslint.config(
   { ignores: ["dist/**", "node_modules/**", "test/runners/**", "**/*.mjs", "**/*.mts"] },
   {
-    files: ["src/**/*.ts", "test/**/*.ts"],
+    files: ["src/**/*.{ts,tsx}", "test/**/*.ts"],
     languageOptions: {
       parser: tseslint.parser,
       parserOptions: { project: "./tsconfig.json", tsconfigRootDir: import.meta.dirname },
@@ -21,4 +21,5 @@ export default tseslint.config(
       ],
     },
   },
+  { files: ["src/page/**/*.{ts,tsx}"], languageOptions: { parserOptions: { project: "./src/page/tsconfig.json" } } },
 );

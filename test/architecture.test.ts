@@ -8,6 +8,7 @@ import {
   checkGlobals,
   checkInstanceOf,
   checkLengths,
+  checkMarkup,
   checkModules,
   checkModuleState,
   checkOpaque,
@@ -29,6 +30,7 @@ const HOMES: { readonly [name: string]: readonly string[] } = {
   commander: ["src/cli/command-line.ts"],
   msgpackr: ["src/metadata/records.ts", "src/metadata/snapshot.ts", "src/coordination/calls/envelope.ts"],
   "node-forge": ["src/app/security/pkcs12.ts"],
+  preact: ["src/page/"], // every component is written in it
   protobufjs: ["src/raft/wire.ts", "src/broker/telemetry/otlp.ts", "src/coordination/calls/envelope.ts"],
   testcontainers: ["src/testcontainers.ts"],
   yaml: ["src/cluster-file/yaml.ts"],
@@ -49,7 +51,7 @@ function readSources(folder: string): Source[] {
   return fs.readdirSync(path.join(root, folder), { withFileTypes: true }).flatMap((entry) => {
     const name = `${folder}/${entry.name}`;
     if (entry.isDirectory()) return readSources(name);
-    return name.endsWith(".ts") ? [source(name, fs.readFileSync(path.join(root, name), "utf8"))] : [];
+    return /\.tsx?$/.test(name) ? [source(name, fs.readFileSync(path.join(root, name), "utf8"))] : [];
   });
 }
 
@@ -67,6 +69,7 @@ describe("the source tree", () => {
   test("uses no global that reaches the world, outside host/", () => expect(checkGlobals(sources)).toEqual([]));
   test("recognises built-in values of any context", () => expect(checkInstanceOf(sources)).toEqual([]));
   test("takes no timer that a test may have faked", () => expect(checkTimers(sources)).toEqual([]));
+  test("makes no markup of text in the page", () => expect(checkMarkup(sources)).toEqual([]));
   test("keeps no state at module level, outside host/", () => expect(checkModuleState(sources)).toEqual([]));
   test("keeps each package behind one file", () => expect(checkPackages(sources, HOMES)).toEqual([]));
   test("leaves the order of metadata positions and broker epochs to the coordinator that gave them out", () =>
@@ -239,6 +242,22 @@ describe("the rules themselves", () => {
   ])("see a timer that may be faked: %s", (text, complaints) =>
     expect(checkTimers(one(text, "src/host/sample.ts"))).toHaveLength(complaints),
   );
+
+  test("let the page use its browser, but neither Node nor code from text", () => {
+    const inPage = (text: string) => checkGlobals(one(text, "src/page/sample.tsx"));
+    expect(inPage("setTimeout(() => fetch(Date.now().toLocaleString()));")).toEqual([]);
+    expect(inPage("eval(process.title); new Function(text);")).toHaveLength(3);
+  });
+
+  test.each(["cell.innerHTML = text;", "<p dangerouslySetInnerHTML={html} />;", 'h("p", { "innerHTML": text });'])(
+    "see text that becomes markup: %s",
+    (text) => expect(checkMarkup(one(text, "src/page/sample.tsx"))).toHaveLength(1),
+  );
+
+  test("see a cycle between components", () => {
+    const files = [source("src/page/a.tsx", 'import "./b.js";'), source("src/page/b.tsx", 'import "./a.js";')];
+    expect(checkCycles(files)).toHaveLength(1);
+  });
 
   test("see a package that is not behind its file", () => {
     const homes = { pino: ["src/host/logger.ts"] };

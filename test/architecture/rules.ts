@@ -1,6 +1,6 @@
 /** The rules of the source tree (docs/architecture.md), each a function from sources to complaints; none is a complaint. */
 import ts from "typescript";
-import { globalsUsed, type Import, importsOf, packageOf, type Source, walk } from "./source.js";
+import { globalsUsed, type Import, importsOf, moduleOf, packageOf, type Source, walk } from "./source.js";
 
 /** What each folder of src/ may import beside itself. Inward only; what is not listed is forbidden. */
 export const INWARD: { readonly [folder: string]: readonly string[] } = {
@@ -13,20 +13,20 @@ export const INWARD: { readonly [folder: string]: readonly string[] } = {
   "sim-host": ["base", "world", "protocol"], // the twin of host/: protocol for the size of a frame alone
   protocol: ["base"],
   records: ["base", "world", "protocol"],
-  raft: ["base", "world"], // has not heard of topics
+  raft: ["base", "world", "views"], // has not heard of topics
   log: ["base", "world", "protocol", "records"], // has not heard of replicas
   metadata: ["base", "world", "protocol"],
   security: ["base", "world", "protocol"],
   client: ["base", "world", "protocol", "security"], // Kafka's protocol from the other side: no broker's code
   queue: ["base", "world", "protocol", "records", "security", "client"],
-  coordination: ["base", "world", "protocol", "metadata"], // not raft: another coordinator fits it too
-  controller: ["base", "world", "protocol", "raft", "metadata", "coordination"],
-  zookeeper: ["base", "world", "protocol", "raft", "metadata", "coordination"],
+  coordination: ["base", "world", "protocol", "metadata", "views"], // not raft: another coordinator fits it too
+  controller: ["base", "world", "protocol", "raft", "metadata", "coordination", "views"],
+  zookeeper: ["base", "world", "protocol", "raft", "metadata", "coordination", "views"],
   replication: ["base", "world", "protocol", "client", "records", "metadata", "log", "coordination"],
   shards: ["base", "world", "protocol", "records", "metadata", "log", "coordination", "replication"],
   transactions: ["base", "world", "protocol", "metadata", "log", "coordination", "replication", "shards"],
   share: ["base", "world", "protocol", "records", "metadata", "log", "coordination", "replication", "shards"],
-  groups: ["base", "world", "protocol", "metadata", "log", "coordination", "replication", "shards", "share"],
+  groups: ["base", "world", "protocol", "metadata", "log", "coordination", "replication", "shards", "share", "views"],
   broker: [
     ...["base", "world", "protocol", "records", "metadata", "security"],
     ...["coordination", "replication", "shards", "transactions", "share", "groups", "views"],
@@ -106,6 +106,9 @@ export const SIM_OUTSIDE = "src/sim-host/real-world.ts";
 /** Who may touch the real world. */
 const isHost = (path: string) => path.startsWith("src/host/") || path === SIM_OUTSIDE;
 
+/** Runs in a browser, which is its world. */
+const isPage = (path: string) => path.startsWith("src/page/");
+
 export function folderOf(path: string): string | null {
   return /^src\/([^/]+)\/.+/.exec(path)?.[1] ?? null; // null: src/main.ts and src/index.ts, which join everything
 }
@@ -158,7 +161,7 @@ function messageImports(sources: readonly Source[]) {
 export function checkCycles(sources: readonly Source[]): string[] {
   const edges = new Map(
     sources.map((file) => [
-      file.path,
+      moduleOf(file),
       importsOf(file)
         .filter((one) => !one.typesOnly)
         .map((one) => one.module),
@@ -174,7 +177,7 @@ export function checkCycles(sources: readonly Source[]): string[] {
     for (const to of edges.get(path) ?? []) visit(to, [...trail, path]);
     state.set(path, "done");
   };
-  for (const file of sources) visit(file.path, []);
+  for (const file of sources) visit(moduleOf(file), []);
   return complaints;
 }
 
@@ -300,6 +303,7 @@ const GLOBALS = new Set([
 ]);
 /** The one file that compiles code: it is made of declarations alone, and is given by name whatever it uses. */
 const MAKES_CODE = "src/protocol/generated-code.ts";
+const NOT_IN_PAGE = /^(eval|Function|process|global|setImmediate|clearImmediate)$/;
 const LOCALE = /^(toLocale\w+|localeCompare)$/;
 
 /** Globals that reach the real world or depend on it. Pure uses of them are let through: `Math.max`, `new Date(wallMs)`, `Date.UTC`. */
@@ -311,6 +315,7 @@ export function checkGlobals(sources: readonly Source[]): string[] {
       const use = node.parent;
       const property = ts.isPropertyAccessExpression(use) ? use.name.text : null;
       if (name === "Function" && file.path === MAKES_CODE) continue;
+      if (isPage(file.path) && !NOT_IN_PAGE.test(name)) continue;
       if (name === "Math" && property !== "random" && property !== null) continue;
       if (
         name === "Date" &&
@@ -320,7 +325,7 @@ export function checkGlobals(sources: readonly Source[]): string[] {
       complaints.push(`${file.path}:${lineOf(file, node)} uses ${name}${property === null ? "" : `.${property}`}`);
     }
     walk(file.tree, (node) => {
-      if (ts.isPropertyAccessExpression(node) && LOCALE.test(node.name.text))
+      if (!isPage(file.path) && ts.isPropertyAccessExpression(node) && LOCALE.test(node.name.text))
         complaints.push(`${file.path}:${lineOf(file, node)} uses ${node.name.text}, which differs between machines`);
     });
   }
@@ -333,13 +338,29 @@ const BUILT_IN_CLASS =
 /** `instanceof` on a built-in class is false for a value of another context, as under Jest. */
 export function checkInstanceOf(sources: readonly Source[]): string[] {
   return sources
-    .filter((file) => file.path !== "src/base/realm.ts")
+    .filter((file) => file.path !== "src/base/realm.ts" && !isPage(file.path))
     .flatMap((file) =>
       globalsUsed(file, { has: (name) => BUILT_IN_CLASS.test(name) })
         .filter(({ node }) => ts.isBinaryExpression(node.parent) && node.parent.right === node)
         .filter(({ node }) => node.parent.getChildAt(1).kind === ts.SyntaxKind.InstanceOfKeyword)
         .map(({ name, node }) => `${file.path}:${lineOf(file, node)} uses instanceof ${name}: see base/realm.ts`),
     );
+}
+
+const MAKES_MARKUP =
+  /^(innerHTML|outerHTML|dangerouslySetInnerHTML|insertAdjacentHTML|setHTMLUnsafe|createContextualFragment|DOMParser|srcdoc)$/i;
+
+/** In the page a record or a name stays text, since nothing there can turn text into markup. */
+export function checkMarkup(sources: readonly Source[]): string[] {
+  const complaints: string[] = [];
+  for (const file of sources) {
+    if (!isPage(file.path)) continue;
+    walk(file.tree, (node) => {
+      if ((ts.isIdentifier(node) || ts.isStringLiteral(node)) && MAKES_MARKUP.test(node.text))
+        complaints.push(`${file.path}:${lineOf(file, node)} uses ${node.text}, which makes markup of text`);
+    });
+  }
+  return complaints;
 }
 
 const FAKED = /^((set|clear)(Timeout|Interval|Immediate)|queueMicrotask|performance)$/;
@@ -403,7 +424,7 @@ function isMutableCollection(declaration: ts.VariableDeclaration): boolean {
   return ts.isNewExpression(value) && ts.isIdentifier(value.expression) && COLLECTIONS.has(value.expression.text);
 }
 
-/** Each outside package lives behind one file of ours, or the few that are named. */
+/** Each outside package lives behind one file of ours, or the few that are named; a name that ends in `/` is a whole folder. */
 export function checkPackages(
   sources: readonly Source[],
   homes: { readonly [name: string]: readonly string[] },
@@ -411,7 +432,7 @@ export function checkPackages(
   return sources.flatMap(importsOf).flatMap((one) => {
     const name = packageOf(one.module);
     if (name === null) return [];
-    return homes[name]?.includes(one.from) === true
+    return homes[name]?.some((home) => (home.endsWith("/") ? one.from.startsWith(home) : one.from === home)) === true
       ? []
       : [`${one.from} imports the package ${name}, which lives behind ${homes[name]?.join(" and ") ?? "no file yet"}`];
   });

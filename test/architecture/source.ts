@@ -21,6 +21,9 @@ export function source(path: string, text: string): Source {
   return { path, text, tree: ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true) };
 }
 
+/** As imports name a file: they do not say whether it has JSX. */
+export const moduleOf = (file: Source) => file.path.replace(/\.tsx$/, ".ts");
+
 export function importsOf(file: Source): readonly Import[] {
   const found: Import[] = [];
   const add = (module: string, names: readonly string[], typesOnly: boolean) =>
