@@ -8,7 +8,7 @@ export const INWARD: { readonly [folder: string]: readonly string[] } = {
   views: ["base"], // types alone: what commands, the console's server and its page exchange
   drawings: ["base", "views"],
   page: ["base", "views", "drawings"], // runs in a browser
-  world: ["base"],
+  world: ["base", "views"],
   host: ["base", "world"],
   "sim-host": ["base", "world", "protocol"], // the twin of host/: protocol for the size of a frame alone
   protocol: ["base"],
