@@ -30,9 +30,18 @@ const TIMEOUT_MS = 45_000;
 export const get = <T>(route: string, query: Query = {}, signal?: AbortSignal) =>
   request<T>(`${route}${queryText(query)}`, {}, signal);
 
-export async function post<T = unknown>(route: string, body: unknown = {}, signal?: AbortSignal): Promise<T> {
+/** A question that is too long for an address. It changes nothing. */
+export function read<T>(route: string, body: unknown, signal?: AbortSignal): Promise<T> {
   const headers = { "content-type": "application/json" };
-  const answer = await request<T>(route, { method: "POST", headers, body: JSON.stringify(body) }, signal);
+  return request<T>(route, { method: "POST", headers, body: JSON.stringify(body) }, signal);
+}
+
+/** A change: all views ask again after it. */
+export async function post<T = unknown>(route: string, body: unknown = {}, signal?: AbortSignal): Promise<T> {
+  const answer = await read<T>(route, body, signal).catch((error: unknown) => {
+    if (!(error instanceof ApiError) || error.status !== 0) throw error;
+    throw new ApiError(0, `${error.message} It may have done this nonetheless: look before you try again.`);
+  });
   announce("changed");
   return answer;
 }
@@ -54,8 +63,7 @@ async function request<T>(path: string, init: RequestInit, signal?: AbortSignal)
   } catch (error) {
     if (signal?.aborted === true) throw error;
     announce("away");
-    const outcome = init.method === "POST" ? " If this was a change, it may have been made: look first." : "";
-    throw new ApiError(0, `The console's node does not answer.${outcome}`);
+    throw new ApiError(0, "The console's node does not answer.");
   }
   announce("answered");
   if (response.status === 401) announce("logged-out");

@@ -9,6 +9,10 @@ interface ConfirmProps {
   action: string;
   danger?: boolean;
   disabled?: boolean;
+  /** An error belongs to the step in which it came. */
+  step?: string;
+  /** The change is made: there is nothing to cancel. */
+  isDone?: boolean;
   /** Its error is shown in the dialog. @returns false to stay open, for a next step */
   onConfirm: () => Promise<unknown>;
   onClose: () => void;
@@ -16,20 +20,14 @@ interface ConfirmProps {
 }
 
 /** Asks before a change. The browser's own modal dialog keeps the focus inside, and gives it back. */
-export function Confirm({
-  title,
-  action,
-  danger = false,
-  disabled = false,
-  onConfirm,
-  onClose,
-  children,
-}: ConfirmProps) {
+export function Confirm(props: ConfirmProps) {
+  const { title, action, danger = false, disabled = false, step, isDone = false, onConfirm, onClose, children } = props;
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
   const [isBusy, setBusy] = useState(false);
   const [error, setError] = useState<string | null>(null);
   useLayoutEffect(() => dialog.current?.showModal(), []);
+  useLayoutEffect(() => setError(null), [step]);
 
   const submit = async () => {
     if (isBusy || disabled) return;
@@ -56,10 +54,17 @@ export function Confirm({
         {children}
         {error !== null && <Notice tone="bad">{error}</Notice>}
         <div class="row end">
-          <button type="button" disabled={isBusy} onClick={() => dialog.current?.close()}>
-            Cancel
-          </button>
-          <button class={danger ? "danger" : "primary"} disabled={disabled} aria-disabled={isBusy}>
+          {!isDone && (
+            <button type="button" disabled={isBusy} onClick={() => dialog.current?.close()}>
+              Cancel
+            </button>
+          )}
+          <button
+            class={danger ? "danger" : "primary"}
+            disabled={disabled}
+            aria-disabled={isBusy}
+            onClick={(event) => event.detail > 1 && event.preventDefault()} // a double click would confirm the next step unread
+          >
             {isBusy ? `${action}…` : action}
           </button>
         </div>

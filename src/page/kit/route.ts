@@ -14,7 +14,7 @@ export const topicHref = (name: string, tab?: string, query?: Query) =>
   href(tab === undefined ? ["topics", name] : ["topics", name, tab], query);
 export const partitionHref = (topic: string, partition: number) =>
   href(["topics", topic, "partitions", `${partition}`]);
-export const groupHref = (id: string) => href(["groups", id]);
+export const groupHref = (id: string, tab?: string) => href(tab === undefined ? ["groups", id] : ["groups", id, tab]);
 
 export function go(path: readonly string[], query?: Query): void {
   location.hash = href(path, query);
