@@ -48,7 +48,10 @@ export function lookUpGroup(
   });
 }
 
-async function coordinatorOf(client: KafkaClient, group: string): Promise<Address> {
+export async function coordinatorOf(
+  client: KafkaClient,
+  group: string,
+): Promise<Address & { readonly nodeId: number }> {
   const answer = await client.ask(FindCoordinatorRequest, FindCoordinatorResponse, (version) =>
     version >= SEVERAL_KEYS ? { coordinatorKeys: [group] } : { key: group },
   );
@@ -62,7 +65,7 @@ async function coordinatorOf(client: KafkaClient, group: string): Promise<Addres
   return found;
 }
 
-async function committedOffsets(coordinator: KafkaClient, group: string): Promise<ReadonlyMap<string, number>> {
+export async function committedOffsets(coordinator: KafkaClient, group: string): Promise<ReadonlyMap<string, number>> {
   const question = (version: number) =>
     version >= SEVERAL_GROUPS ? { groups: [{ groupId: group, topics: null }] } : { groupId: group, topics: null };
   const answer = await coordinator.ask(OffsetFetchRequest, OffsetFetchResponse, question, TOPICS_BY_NAME);

@@ -82,7 +82,7 @@ export async function describeShareGroup(
   return { text, data: { group, type: "share", state, members: listed, partitions } };
 }
 
-function rangeOf(one: Held["ranges"][number]) {
+export function rangeOf(one: Held["ranges"][number]) {
   const isHeld = one.state === "held";
   return {
     first: Number(one.firstOffset),

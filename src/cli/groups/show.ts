@@ -42,7 +42,7 @@ export function allGroups(client: KafkaClient) {
   });
 }
 
-const typeOf = (type: string): string => (type === "" ? "classic" : type.toLowerCase());
+export const typeOf = (type: string): string => (type === "" ? "classic" : type.toLowerCase());
 
 /** For a group that does not exist. */
 export async function unknownGroup(client: KafkaClient, group: string): Promise<CliError> {
@@ -124,7 +124,7 @@ function outOfRangeNotes(group: string, partitions: readonly (TopicPartition & P
 }
 
 /** Members name all their topics, also those that this user may not see: such topics are left out, since requests about them would fail. */
-async function visible(
+export async function visible(
   client: KafkaClient,
   places: readonly TopicPartition[],
   committed: ReadonlyMap<string, number>,
