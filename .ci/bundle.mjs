@@ -1,5 +1,6 @@
 // The second step of the build: `kontiki/testing` and `kontiki/queue` as a few files, in place of the hundreds that tsc has written. Each test file of a user loads them anew, and most of
 // that time goes into finding and compiling modules one by one. Nodes and `kontiki` itself run on the files of tsc, so that their stack traces and deep imports stay.
+// Then the console's page.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute, resolve } from "node:path";
 
@@ -7,7 +8,7 @@ const root = resolve(import.meta.dirname, "..");
 rmSync(resolve(root, "dist/_virtual"), { recursive: true, force: true }); // helpers of transpile.mjs, whose files tsc has replaced
 const bundler = await import("rolldown").catch((error) => {
   console.error(
-    `kontiki/testing and kontiki/queue are not bundled, and load more slowly: ${error.message.split("\n")[0]}`,
+    `the console has no page, and kontiki/testing and kontiki/queue load more slowly, since the bundler does not run here: ${error.message.split("\n")[0]}`,
   );
   process.exit();
 });
@@ -34,3 +35,4 @@ for (const entry of ["testing", "queue"]) {
     writeFileSync(file, code);
   }
 }
+await (await import("./page.mjs")).buildPage();

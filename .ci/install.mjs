@@ -6,6 +6,7 @@ import { join, resolve } from "node:path";
 const root = resolve(import.meta.dirname, "..");
 /** npm hands its own options on to scripts: those of `npm pack --dry-run --json`, or NODE_ENV=production, must not decide here. */
 const OPTIONS = "--ignore-scripts --include=dev --no-dry-run --no-audit --no-fund --no-progress --loglevel=error";
+export const TO_BUILD = ["rolldown", "preact"];
 const TICK_MS = process.stderr.isTTY ? 250 : 10_000;
 
 /** Shows the seconds while it works: in place on a terminal, otherwise a line now and then. */
@@ -42,13 +43,13 @@ export const installAll = () => run(`npm ci ${OPTIONS}`);
 export const installRest = () => run(`npm install --no-save ${OPTIONS}`);
 
 /**
- * The package's own dependencies and the bundler, in the lock's versions. npm cannot install one development dependency without the others, so it gets a
- * folder whose package.json names only that one.
+ * The package's own dependencies, the bundler and the page's library, in the lock's versions. npm cannot install some development dependencies without the
+ * others, so it gets a folder whose package.json names only these.
  */
 export async function installToRun() {
   const folder = join(root, ".installing");
   const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-  const devDependencies = { rolldown: manifest.devDependencies.rolldown };
+  const devDependencies = Object.fromEntries(TO_BUILD.map((name) => [name, manifest.devDependencies[name]]));
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder);
   try {

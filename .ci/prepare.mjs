@@ -5,7 +5,7 @@
 //   --to-run       for `npm start`: only what a node needs, and a build without types. Where all tools are installed already, as without it
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
-import { installAll, installRest, installToRun, run, step } from "./install.mjs";
+import { installAll, installRest, installToRun, run, step, TO_BUILD } from "./install.mjs";
 
 const at = (file) => resolve(import.meta.dirname, "..", file);
 const changedAt = (file) => statSync(at(file), { throwIfNoEntry: false })?.mtimeMs ?? -Infinity;
@@ -18,7 +18,7 @@ const isStale = () => changedAt(INSTALLED) < changedAt("package-lock.json");
 
 /** @returns false where the bundler has no binary for this machine */
 async function prepareToRun() {
-  if (isStale() || !has("rolldown")) await step("installing what a node needs", installToRun);
+  if (isStale() || !TO_BUILD.every(has)) await step("installing what a node needs", installToRun);
   if ((await import("rolldown").catch(() => null)) === null) return false;
   const { isBuilt, transpile } = await import("./transpile.mjs");
   if (!isBuilt()) await step("building", transpile);

@@ -1,15 +1,17 @@
 // The build of `npm start` in a clone without the tools: a file in dist for each source, as tsc writes them, but without checking or declaring types.
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve, sep } from "node:path";
 import { build } from "rolldown";
+import { buildPage } from "./page.mjs";
 
 const root = resolve(import.meta.dirname, "..");
 
-const sources = readdirSync(join(root, "src"), { recursive: true }).filter(
-  (name) => /(?<!\.d)\.ts$/.test(name) && !basename(name).startsWith("."),
+const files = readdirSync(join(root, "src"), { recursive: true }).filter(
+  (name) => /(?<!\.d)\.(tsx?|css|html|svg|json)$/.test(name) && !basename(name).startsWith("."),
 );
-const inputs = [...sources.map((name) => `src/${name}`), "package-lock.json", ".ci/transpile.mjs"];
+const sources = files.filter((name) => name.endsWith(".ts") && !name.startsWith(`page${sep}`));
+const inputs = [...files.map((name) => `src/${name}`), "package-lock.json", ".ci/transpile.mjs", ".ci/page.mjs"];
 const stamp = createHash("sha256")
   .update(inputs.map((name) => `${name} ${statSync(join(root, name)).ctimeMs}`).join())
   .digest("hex");
@@ -45,6 +47,7 @@ export async function transpile() {
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, code);
   }
+  await buildPage();
   mkdirSync(dirname(STAMP_FILE), { recursive: true });
   writeFileSync(STAMP_FILE, stamp);
 }

@@ -2,6 +2,14 @@
 # Runs on the machines of --platform: linux/amd64, linux/arm64, or both with `docker buildx build --push`. The build itself needs no emulation.
 FROM node:24.22.3-bookworm-slim AS node
 
+# The console's page is the same for all machines. Its bundler is compiled, so this stage has the packages of the building one.
+FROM --platform=$BUILDPLATFORM node:24-bookworm-slim AS page
+WORKDIR /source
+COPY package.json package-lock.json ./
+RUN npm ci --ignore-scripts --no-audit --no-fund
+COPY . .
+RUN node --input-type=module -e 'await (await import("./.ci/page.mjs")).buildPage()'
+
 FROM --platform=$BUILDPLATFORM node:24-bookworm-slim AS build
 ARG TARGETARCH
 WORKDIR /source
@@ -11,6 +19,7 @@ RUN arch=${TARGETARCH:-$(dpkg --print-architecture)} && \
 RUN arch=${TARGETARCH:-$(dpkg --print-architecture)} && dpkg --add-architecture $arch && apt-get update && \
     cd /tmp && apt-get download busybox-static:$arch bash-static:$arch && for one in *.deb; do dpkg -x $one /packages; done
 COPY . .
+COPY --from=page /source/dist/page dist/page
 RUN npx tsc -b tsconfig.build.json && node deploy/image.mjs /app && node deploy/image-root.mjs /root-files /packages
 
 # The C library and certificates. Any user can read all files, and users of group 0, as on OpenShift, can write to /data.

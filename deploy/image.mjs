@@ -39,8 +39,8 @@ const UNUSED = new Set([
   "@bokuweb/zstd-wasm/dist/esm",
   "yaml/browser",
 ]);
-/** Code in a folder with the name of documentation. */
-const USED = new Set(["yaml/dist/doc"]);
+/** Code with the name of documentation. */
+const USED = new Set(["yaml/dist/doc", "kontiki/dist/page/index.html"]);
 
 const isNeeded = (path, root, name) => {
   if (path === root) return true;

@@ -63,6 +63,7 @@ function app(source, arch, folder) {
   run(process.execPath, ["deploy/image.mjs", folder], { cwd: source });
   const files = readFiles(folder, 0o755);
   const lock = JSON.parse(readFileSync(join(source, "package-lock.json"), "utf8"));
-  const shipped = [["", lock.packages[""]], ...shippedPackages(lock, cpu, new Set(files.map(({ path }) => path)))];
+  const built = ["", "node_modules/preact"].map((path) => [path, lock.packages[path]]); // Preact is inside dist/page/page.js
+  const shipped = [...built, ...shippedPackages(lock, cpu, new Set(files.map(({ path }) => path)))];
   return { entries: under("app", files), components: shipped.map(([path, one]) => npmComponent(path, one)) };
 }

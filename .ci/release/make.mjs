@@ -44,6 +44,7 @@ async function npmEntries(source, work, name) {
   say("building");
   run("npm", ["run", "-s", "build"], { cwd: source });
   if (!existsSync(join(source, "dist/testing-bundle"))) throw new Refusal("the build has not bundled kontiki/testing");
+  if (!existsSync(join(source, "dist/page/index.html"))) throw new Refusal("the build has not made the console's page");
   run("npm", ["pack", "--ignore-scripts", "--no-dry-run", "--pack-destination", work], { cwd: source });
   return sorted(await untar(gunzipSync(readFileSync(join(work, `${name}.tgz`)))));
 }

@@ -1,0 +1,44 @@
+// The console's page: src/page as the few files in dist/page that a node serves. Types are checked by tsc, with src/page/tsconfig.json.
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import { build } from "rolldown";
+
+const root = resolve(import.meta.dirname, "..");
+const read = (path) => readFileSync(join(root, path), "utf8");
+
+export async function buildPage() {
+  const { output } = await build({
+    cwd: root,
+    input: "src/page/main.tsx",
+    platform: "browser",
+    tsconfig: join(root, "src/page/tsconfig.json"),
+    write: false,
+    output: { format: "iife", strict: true, minify: true, postBanner: "/*! Includes Preact: see LICENSE.txt */" },
+  });
+  const files = {
+    "page.js": output[0].code,
+    "page.css": styles(),
+    "icon.svg": read("src/page/icon.svg"),
+    "LICENSE.txt": `page.js includes Preact (https://preactjs.com).\n\n${read("node_modules/preact/LICENSE")}`,
+    "index.html": read("src/page/index.html"), // last: where it is, the rest is
+  };
+  mkdirSync(join(root, "dist/page"), { recursive: true });
+  for (const [name, text] of Object.entries(files)) {
+    const file = join(root, "dist/page", name);
+    if (existsSync(file) && readFileSync(file, "utf8") === text) continue;
+    writeFileSync(`${file}.new`, text); // a node may be reading it
+    renameSync(`${file}.new`, file);
+  }
+}
+
+/** All style sheets, those of the kit first, so that a view's own rules win. */
+function styles() {
+  const names = readdirSync(join(root, "src/page"), { recursive: true })
+    .map((name) => name.replaceAll("\\", "/"))
+    .filter((name) => name.endsWith(".css") && !basename(name).startsWith("."))
+    .sort();
+  const isKit = (name) => name.startsWith("kit/");
+  return [...names.filter(isKit), ...names.filter((name) => !isKit(name))]
+    .map((name) => read(`src/page/${name}`))
+    .join("\n");
+}
