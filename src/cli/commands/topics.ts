@@ -96,20 +96,21 @@ export function topicsCommands(program: Command): void {
     .option("--replicas <count>", "Replicas of each partition (default: as many as now)", replicaCount)
     .option("--disk <folder>", "Folder in log.dirs that will hold the replicas, on the brokers that have them")
     .option("--broker <ids>", "With --disk: only on these brokers (default: all)", parsed(nodeIds))
-    .option("--partition <numbers>", "With --disk: only these partitions, such as 0,3-5 (default: all)", partitionList)
+    .option("--partition <numbers>", "Only these partitions, such as 0,3-5 (default: all)", partitionList)
     .addOption(throttleOption())
     .option("--cancel", "Cancel the moves that are in progress")
     .option("--no-wait", "Do not wait until the move is complete")
     .overrides("--cancel", "--replicas", "--throttle")
     .examples(
       "kontiki topics move orders --to 4-6 --throttle 50MiB",
+      "kontiki topics move orders --partition 3 --to 1,2,4",
       "kontiki topics move orders --disk /mnt/disk-b --broker 2",
     )
     .preparedOnCluster("decision", (name: string, options: MoveGiven) => {
       const { to = null, replicas = null, throttle = null, cancel = false, wait } = options;
       const { disk: folder = null, broker: brokers = null, partition: partitions = null } = options;
-      if (folder === null && (brokers ?? partitions) !== null)
-        throw new UsageError("--broker and --partition need --disk");
+      if (folder === null && brokers !== null) throw new UsageError("--broker needs --disk");
+      if (cancel && partitions !== null) throw new UsageError("--partition cannot be used with --cancel");
       if (folder !== null && (to !== null || replicas !== null || cancel))
         throw new UsageError("--disk cannot be used with --to, --replicas or --cancel");
       if (folder !== null)
@@ -123,7 +124,7 @@ export function topicsCommands(program: Command): void {
         throw new UsageError("give either the new brokers, as in --to 1,2,3, or --cancel; or --disk for another disk");
       return async (client) => {
         const { moveTopic } = await import("../reassign/move-topic.js");
-        return withProgress((line) => moveTopic(client, name, { ...line, to, replicas, throttle, wait }));
+        return withProgress((line) => moveTopic(client, name, { ...line, to, replicas, partitions, throttle, wait }));
       };
     });
 

@@ -1,12 +1,13 @@
 /** `kontiki topics move`: the replicas of a topic go to other brokers while clients write and read it. */
 import { nodeId, type NodeId } from "../../base/ids.js";
 import { counted } from "../../base/counted.js";
-import { type ClusterClient, withClusterClient } from "../client/cluster-client.js";
+import { type ClusterClient, type PartitionState, withClusterClient } from "../client/cluster-client.js";
 import { CliError, type KafkaClient } from "../client/kafka-client.js";
 import { describeSettings, TOPIC } from "../cluster/settings.js";
 import { accepted } from "../cluster/topics.js";
 import { cancelDiskMoves } from "../disks/move.js";
 import type { CommandResult } from "../output/result.js";
+import { named } from "../output/sizes.js";
 import { beforeOf, cancelReassignment, reassign, type ReassignOptions } from "./reassign.js";
 import type { Move } from "./placement.js";
 import { isThrottledByRule } from "./throttle.js";
@@ -21,6 +22,8 @@ interface MoveOptions extends ReassignOptions {
   readonly to: readonly number[] | null;
   /** How many replicas a partition has afterwards; null: as many as now. */
   readonly replicas: number | null;
+  /** Null or left out: all. */
+  readonly partitions?: readonly number[] | null;
 }
 
 export async function moveTopic(client: KafkaClient, name: string, options: MoveOptions): Promise<CommandResult> {
@@ -51,18 +54,8 @@ async function move(
   name: string,
   options: MoveOptions & { readonly to: readonly number[] },
 ): Promise<CommandResult> {
-  const { to, replicas, throttle = null, wait = true } = options;
-  const { brokers, partitions } = await cluster.describe();
-  const up = brokers.filter(({ isUp }) => isUp).map(({ id }) => id);
-  const absent = to.filter((id) => !up.includes(id));
-  if (absent.length > 0)
-    throw new CliError(
-      `broker ${absent.join(" and ")} is down or does not exist; the brokers that are up are ${up.join(", ")}`,
-    );
-  const now = partitions.filter(({ topic }) => topic === name).map((one) => ({ ...one, before: beforeOf(one) }));
-  const before = now.map((one) => one.before);
-  const targets = targetsOf(before, to, replicas);
-  const moves = now.map((one, i) => ({ ...one, replicas: targets[i] ?? [] }));
+  const { to, partitions = null, throttle = null, wait = true } = options;
+  const moves = await plannedMoves(cluster, name, options);
   if (throttle === null && (await isThrottledByRule(cluster, name)))
     (options.warn ?? options.note)?.(
       `the settings of ${name} throttle each move of it: "kontiki topics alter ${name} --remove-config leader.replication.throttled.replicas --remove-config follower.replication.throttled.replicas" ends that`,
@@ -73,14 +66,43 @@ async function move(
     throw new CliError(
       `${counted(left, "partition")} of ${name} ${left === 1 ? "is" : "are"} not on the new brokers: another command has cancelled the move or changed it`,
     );
-  const count = targets[0]?.length ?? 0;
+  const count = moves[0]?.replicas.length ?? 0;
+  const which = partitions === null ? "each partition" : named("partition", partitions);
+  const warning = await minIsrWarning(cluster, name, count);
   const text = wait
-    ? `${name} has ${counted(count, "replica")} of each partition, on brokers ${[...new Set(to)].sort((a, b) => a - b).join(", ")}`
+    ? `${name} has ${counted(count, "replica")} of ${which}, on brokers ${[...new Set(to)].sort((a, b) => a - b).join(", ")}`
     : `${name} is moving: "kontiki topics describe ${name}" shows its replicas, "kontiki topics move ${name} --cancel" cancels the rest`;
   return {
-    text: `${text}${await minIsrWarning(cluster, name, count)}`,
+    text: warning === null ? text : `${text}\nnote: ${warning}`,
     data: { name, done: wait, partitions: moves.map(({ partition, replicas }) => ({ partition, replicas })) },
   };
+}
+
+/** A move for each of the partitions, also for those that stay where they are. @throws CliError */
+export async function plannedMoves(
+  cluster: ClusterClient,
+  name: string,
+  {
+    to,
+    replicas,
+    partitions: only = null,
+  }: Pick<MoveOptions, "replicas" | "partitions"> & { readonly to: readonly number[] },
+): Promise<readonly (Move & PartitionState)[]> {
+  const { brokers, partitions } = await cluster.describe();
+  const up = brokers.filter(({ isUp }) => isUp).map(({ id }) => id);
+  const absent = to.filter((id) => !up.includes(id));
+  if (absent.length > 0)
+    throw new CliError(
+      `broker ${absent.join(" and ")} is down or does not exist; the brokers that are up are ${up.join(", ")}`,
+    );
+  const all = partitions.filter(({ topic }) => topic === name);
+  const missing = only?.find((partition) => partition >= all.length);
+  if (missing !== undefined)
+    throw new CliError(`${name} has no partition ${missing}: it has ${all.length}, numbered from 0`);
+  const chosen = new Set(only);
+  const now = all.filter(({ partition }) => only === null || chosen.has(partition));
+  const targets = targetsOf(now.map(beforeOf), to, replicas);
+  return now.map((one, i) => ({ ...one, before: beforeOf(one), replicas: targets[i] ?? [] }));
 }
 
 /**
@@ -135,9 +157,9 @@ async function notMoved(cluster: ClusterClient, moves: readonly Move[]): Promise
 }
 
 /** Where all replicas have to acknowledge a record, any broker that fails stops producers. */
-async function minIsrWarning(cluster: ClusterClient, name: string, replicas: number): Promise<string> {
+export async function minIsrWarning(cluster: ClusterClient, name: string, replicas: number): Promise<string | null> {
   const least = Number((await describeSettings(cluster, TOPIC, [name], [MIN_ISR])).get(name)?.get(MIN_ISR) ?? 1);
   return least < replicas || least <= 1
-    ? ""
-    : `\nnote: ${MIN_ISR} is ${least}: while one of these brokers is down, producers with acks=all cannot write`;
+    ? null
+    : `${MIN_ISR} is ${least}: while one of these brokers is down, producers with acks=all cannot write`;
 }

@@ -212,5 +212,6 @@ export function blockedText(
   return silent.length === 0 ? "" : waits(silent, `does not answer (${SEE_CHECK})`);
 }
 
-const toMove = ({ bytes, before, replicas }: Move): number =>
+/** Bytes that a move copies. */
+export const toMove = ({ bytes, before, replicas }: Move): number =>
   bytes * replicas.filter((id) => !before.includes(id)).length;
