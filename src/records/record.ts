@@ -111,12 +111,13 @@ export class RecordCursor {
     return this.valueBytes < 0 ? null : this.section.subarray(this.valueAt, this.valueAt + this.valueBytes);
   }
 
-  headers(): readonly RecordHeader[] {
+  /** @param most only the first so many */
+  headers(most = Infinity): readonly RecordHeader[] {
     if (this.headerCount === 0) return NO_HEADERS;
     const headers: RecordHeader[] = [];
     const after = this.#at;
     this.#at = this.headersAt;
-    for (let i = 0; i < this.headerCount; i++) {
+    for (let i = 0; i < this.headerCount && i < most; i++) {
       const keyBytes = this.#varint();
       const key = asBuffer(this.section).toString("utf8", this.#at, this.#at + keyBytes);
       this.#at += keyBytes;
