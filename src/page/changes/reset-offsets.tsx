@@ -1,0 +1,62 @@
+import { Field } from "../kit/parts.js";
+import { withZone } from "../records/typed-time.js";
+import { Change, Opener, useForm } from "./change.js";
+
+interface Group {
+  group: string;
+  /** Those that it has offsets of. */
+  topics?: readonly string[];
+}
+
+const GOALS = [
+  { name: "earliest", label: "The first record" },
+  { name: "latest", label: "The end" },
+  { name: "time", label: "A time", field: "Time", hint: "Such as -1h, 14:05 or 2026-12-31 23:59" },
+  { name: "offset", label: "An offset", field: "Offset", hint: "The same in each partition" },
+  { name: "shift", label: "Some records away", field: "Records", hint: "100 skips so many, -100 reads them again" },
+] as const;
+
+export function ResetOffsets(props: Group) {
+  return <Opener label="Reset offsets">{(close) => <Dialog {...props} onClose={close} />}</Opener>;
+}
+
+function Dialog({ group, topics = [], onClose }: Group & { onClose: () => void }) {
+  const [typed, control] = useForm({ goal: "earliest", value: "", topic: "" });
+  const goal = GOALS.find(({ name }) => name === typed.goal) ?? GOALS[0];
+  const isShift = goal.name === "shift";
+  const to = isShift ? "" : "field" in goal ? withZone(typed.value) : goal.name;
+  const form = { group, topic: typed.topic, to, shiftBy: isShift ? typed.value : "" };
+  return (
+    <Change
+      name="reset-offsets"
+      form={form}
+      title={`Reset the offsets of ${group}`}
+      action="Reset"
+      danger
+      onClose={onClose}
+    >
+      <div class="change-pair">
+        <Field label="Continue at">
+          <select {...control("goal")}>
+            {GOALS.map(({ name, label }) => (
+              <option value={name}>{label}</option>
+            ))}
+          </select>
+        </Field>
+        {"field" in goal && (
+          <Field label={goal.field} hint={goal.hint}>
+            <input required {...control("value")} />
+          </Field>
+        )}
+      </div>
+      <Field label="Topic" hint="Or some of its partitions, as orders:0,2-5">
+        <input placeholder="all that it has offsets of" list="reset-topics" {...control("topic")} />
+      </Field>
+      <datalist id="reset-topics">
+        {topics.map((topic) => (
+          <option value={topic} />
+        ))}
+      </datalist>
+    </Change>
+  );
+}

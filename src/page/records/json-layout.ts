@@ -1,0 +1,45 @@
+/** Lays out JSON by changing white space only: numbers keep their digits, strings their escapes, and keys their order and their duplicates. Pure. */
+
+export interface Token {
+  readonly kind: "name" | "string" | "literal" | "layout";
+  readonly text: string;
+}
+
+/** What is nested deeper stays on one line. */
+const DEPTH_MAX = 16;
+const TOKENS_MAX = 30_000;
+const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s"{}[\],:]+/g;
+
+/** Null for anything but an object or an array, and for one with too many parts. */
+export function layOutJson(text: string): readonly Token[] | null {
+  const parts = isJson(text) ? text.match(TOKEN) : null;
+  if (parts === null || parts.length > TOKENS_MAX) return null;
+  const opens = (part?: string) => part === "{" || part === "[";
+  const closes = (part?: string) => part === "}" || part === "]";
+  let depth = 0;
+  const lineAt = (indent: number) => (depth > DEPTH_MAX ? "" : `\n${"  ".repeat(indent)}`);
+  return parts.map((part, i): Token => {
+    if (opens(part)) {
+      depth++;
+      return { kind: "layout", text: closes(parts[i + 1]) ? part : part + lineAt(depth) };
+    }
+    if (closes(part)) {
+      const before = opens(parts[i - 1]) ? "" : lineAt(depth - 1);
+      depth--;
+      return { kind: "layout", text: before + part };
+    }
+    if (part === ",") return { kind: "layout", text: `,${lineAt(depth) || " "}` };
+    if (part === ":") return { kind: "layout", text: ": " };
+    return { kind: !part.startsWith('"') ? "literal" : parts[i + 1] === ":" ? "name" : "string", text: part };
+  });
+}
+
+function isJson(text: string): boolean {
+  if (!/^\s*[{[]/.test(text)) return false;
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
