@@ -29,10 +29,14 @@ export function ClusterPage() {
           <>
             <Health {...overview} />
             <Gaps of={overview.gaps} />
-            <Tiles {...overview} />
-            <Lagging {...overview} />
-            <TrafficCharts traffic={overview.traffic} />
-            <Nodes nodes={overview.nodes} />
+            {overview.nodes.length > 0 && (
+              <>
+                <Tiles {...overview} />
+                <Lagging {...overview} />
+                <TrafficCharts traffic={overview.traffic} />
+                <Nodes nodes={overview.nodes} />
+              </>
+            )}
           </>
         )}
       </Loaded>
@@ -40,8 +44,8 @@ export function ClusterPage() {
   );
 }
 
-function Health({ verdict, troubles, partitions, coordination, topics }: Overview) {
-  const hasNoLeader = coordination.kind !== "unknown" && coordination.leader === null;
+function Health({ verdict, troubles, partitions, coordination, nodes, topics }: Overview) {
+  const hasNoLeader = nodes.length === 0 || (coordination.kind !== "unknown" && coordination.leader === null);
   const isGrave = partitions.offline + partitions.impaired > 0 || hasNoLeader;
   return (
     <Verdict tone={verdict.healthy ? "good" : isGrave ? "bad" : "warn"} sentence={capitalized(verdict.sentence)}>

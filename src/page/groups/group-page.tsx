@@ -2,6 +2,7 @@
 import type { Explanation } from "../../views/explanation.js";
 import type { GroupPartitionSort, GroupRow, GroupView } from "../../views/groups.js";
 import type { Rebalances } from "../../views/rebalances.js";
+import { ResetOffsets } from "../changes/reset-offsets.js";
 import { Explained, EXPLAIN_EVERY_MS, toneOf } from "../explain/explained.js";
 import { Chart, SpanSwitch } from "../kit/chart.js";
 import { count, plural } from "../kit/format.js";
@@ -37,6 +38,7 @@ export function GroupPage({ name, tab }: { name: string; tab: string | undefined
     <Page
       title={groupName(name)}
       crumbs={[["Groups", href(["groups"])]]}
+      actions={view.data && <ResetOffsets group={name} topics={topicsOf(view.data)} />}
       lead={group ? <Summary {...group} /> : "\u00a0"}
     >
       <Tabs label="Group" tabs={TABS} shown={shown} hrefOf={(one) => groupHref(name, one)} />
@@ -73,6 +75,10 @@ export function GroupPage({ name, tab }: { name: string; tab: string | undefined
     </Page>
   );
 }
+
+const topicsOf = ({ group, partitions }: GroupView) => [
+  ...new Set([...group.topics, ...partitions.rows.map(({ topic }) => topic)]),
+];
 
 function Summary({ state, type, members, coordinator }: GroupRow) {
   return (

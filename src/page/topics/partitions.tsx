@@ -1,12 +1,20 @@
 import type { PartitionRow, TopicView } from "../../views/topics.js";
+import { MovePartition } from "../changes/move-replicas.js";
 import { bytes, count } from "../kit/format.js";
 import { Pager } from "../kit/list.js";
 import { Badge, Card } from "../kit/parts.js";
 import { partitionHref, topicHref } from "../kit/route.js";
+import { useSession } from "../kit/session.js";
 import { type Column, type Order, Table } from "../kit/table.js";
 import { Amount, HEALTH_TONES, None } from "../kit/words.js";
 
 export function Partitions({ view: { topic, partitions, may }, order }: { view: TopicView; order: Order }) {
+  const move: Column<PartitionRow> = {
+    title: "Change",
+    number: true,
+    wide: true,
+    cell: ({ partition, replicas }) => <MovePartition topic={topic.name} partition={partition} replicas={replicas} />,
+  };
   const columns: readonly Column<PartitionRow>[] = [
     {
       title: "Partition",
@@ -34,6 +42,7 @@ export function Partitions({ view: { topic, partitions, may }, order }: { view: 
       },
     },
     { title: "Size", sort: "bytes", number: true, wide: true, cell: (row) => <Amount of={row.bytes} as={bytes} /> },
+    ...(useSession().allowsChanges ? [move] : []),
   ];
   const legend = partitions.rows.some(({ isr, replicas }) => isr.length < replicas.length)
     ? "Replicas that are struck out are not in sync."
@@ -68,7 +77,7 @@ function Health({ topic, partition, health, reason }: PartitionRow & { topic: st
   );
 }
 
-export function Replicas({ replicas, isr }: Pick<PartitionRow, "replicas" | "isr">) {
+function Replicas({ replicas, isr }: Pick<PartitionRow, "replicas" | "isr">) {
   return (
     <span class="replicas">
       {replicas.map((id) => (

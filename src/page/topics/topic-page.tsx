@@ -1,5 +1,6 @@
 /** A topic: partitions and traffic, records, settings. */
 import type { PartitionSort, TopicView } from "../../views/topics.js";
+import { MoveTopic } from "../changes/move-replicas.js";
 import { TrafficCharts } from "../cluster/traffic.js";
 import { GroupTable } from "../groups/group-table.js";
 import { bytes, count, plural } from "../kit/format.js";
@@ -10,6 +11,7 @@ import { href, topicHref, useParam } from "../kit/route.js";
 import { Tabs } from "../kit/tabs.js";
 import { useView } from "../kit/use-view.js";
 import { Gaps } from "../kit/words.js";
+import { RecordsTab } from "../records/records-tab.js";
 import { Partitions } from "./partitions.js";
 import { Settings } from "./settings.js";
 
@@ -25,11 +27,17 @@ export function TopicPage({ name, tab }: { name: string; tab: string | undefined
   const [span] = useParam("span");
   const view = useView<TopicView>("topic", { name, ...(shown === undefined && { ...query, span: span || null }) });
   return (
-    <Page title={name} crumbs={[["Topics", href(["topics"])]]} lead={view.data ? summary(view.data) : "\u00a0"}>
+    <Page
+      title={name}
+      crumbs={[["Topics", href(["topics"])]]}
+      actions={view.data && <MoveTopic topic={name} />}
+      lead={view.data ? summary(view.data) : "\u00a0"}
+    >
       <Tabs label="Topic" tabs={TABS} shown={shown} hrefOf={(one) => topicHref(name, one)} />
       <Loaded view={view}>
         {(data) => {
-          if (shown === "records") return null;
+          if (shown === "records")
+            return data.may.read ? <RecordsTab topic={name} partitions={data.topic.partitions} /> : <Unreadable />;
           if (shown === "settings") return <Settings topic={name} settings={data.settings} />;
           const traffic = <TrafficCharts key="traffic" traffic={data.traffic} />;
           const partitions = <Partitions key="partitions" view={data} order={order} />;
@@ -45,6 +53,12 @@ export function TopicPage({ name, tab }: { name: string; tab: string | undefined
     </Page>
   );
 }
+
+const Unreadable = () => (
+  <Card title="Records">
+    <Empty title="You may not read this topic">That needs the permission READ on it.</Empty>
+  </Card>
+);
 
 function summary({ topic }: TopicView): string {
   return [

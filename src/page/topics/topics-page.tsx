@@ -1,4 +1,5 @@
 import type { TopicSort, TopicsView } from "../../views/topics.js";
+import { CreateTopic } from "../changes/create-topic.js";
 import { plural } from "../kit/format.js";
 import { Filter, Pager, Toggle, useList } from "../kit/list.js";
 import { Loaded } from "../kit/loaded.js";
@@ -16,7 +17,7 @@ export function TopicsPage() {
   const view = useView<TopicsView>("topics", { ...query, unhealthy, internal: params.has("internal") });
   const empty = params.has("search") || unhealthy ? <NoMatch /> : <NoTopics />;
   return (
-    <Page title="Topics">
+    <Page title="Topics" actions={<CreateTopic />}>
       <div class="card">
         <div class="row">
           <Filter label="Filter by name" />
