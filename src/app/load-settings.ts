@@ -4,6 +4,7 @@ import { readInputFile } from "../host/input-file.js";
 import { absolutePath } from "../host/process.js";
 import { ALL_DIRECTORIES } from "./config.js";
 import { isProviderSetting, type Resolved, resolveValues } from "./config-providers.js";
+import { consoleConfig } from "./console/config.js";
 import { fillIn } from "./placeholders.js";
 import { processConfig } from "./process-config.js";
 import { withEnvironment } from "./environment-settings.js";
@@ -66,7 +67,7 @@ const SOME_POD = { POD_NAME: "pod-0", POD_IP: "127.0.0.1", HOST_IP: "127.0.0.1",
 /** Validates settings before nodes start with them. @throws SettingsError */
 export function checkSettings(text: string): void {
   const { values } = readProperties(text);
-  processConfig(settingsOf(new Map(values), new Map(), SOME_POD).settings);
+  consoleConfig(processConfig(settingsOf(new Map(values), new Map(), SOME_POD).settings));
 }
 
 function refuse({ problems }: Resolved, placeOf: (name: string) => string | undefined): void {

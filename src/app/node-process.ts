@@ -1,4 +1,4 @@
-/** The roles of one process: the broker on the main thread, the controller on its own thread, and the HTTP server for metrics and health. */
+/** The roles of one process: the broker on the main thread, the controller on its own thread, the HTTP server for metrics and health, and the console. */
 import { MOVE_MS } from "../coordination/shutdown/controlled-shutdown.js";
 import type { HttpServer } from "../host/http.js";
 import { openLog, type LogLevel } from "../host/logger.js";
@@ -26,8 +26,10 @@ import { addressText } from "../world/address.js";
 import type { Logger } from "../world/logger.js";
 import type { BrokerRole } from "./broker-role.js";
 import { CatchingUp } from "./catching-up.js";
+import type { ConsoleConfig } from "./console/config.js";
 import { serveRoutes, type NodeView } from "./http-routes.js";
 import type { ProcessConfig } from "./process-config.js";
+import { watchCertificates } from "./security/certificate-watch.js";
 import { UntrustedNodes } from "./security/untrusted-nodes.js";
 import { StopRequests, shutdownOf } from "./stopping.js";
 import { NO_BROKER, whereClientsConnect, WrongPort } from "./wrong-port.js";
@@ -42,6 +44,8 @@ export interface Roles {
   readonly config: ProcessConfig;
   /** The same with this machine's name, which may take a while to resolve. */
   readonly named: Promise<ProcessConfig>;
+  /** The console; null: off. */
+  readonly web: ConsoleConfig | null;
   readonly level: LogLevel;
   readonly warnings: readonly string[];
   /** The controller's; null in a node that is only a broker. */
@@ -50,7 +54,7 @@ export interface Roles {
   readonly onBroker?: ((broker: BrokerRole) => Promise<void>) | undefined;
 }
 
-export async function joinRoles({ config, named, level, warnings, thread, onBroker }: Roles): Promise<void> {
+export async function joinRoles({ config, web, named, level, warnings, thread, onBroker }: Roles): Promise<void> {
   keepYoungHeapSmall();
   const log = openLog({ level });
   const lines = log.logger({ node: config.nodeId }, null);
@@ -62,6 +66,7 @@ export async function joinRoles({ config, named, level, warnings, thread, onBrok
     broker: null,
     hub: null,
     http: null,
+    web: null,
     started: false,
     recovery: null,
     catchingUp: null,
@@ -118,6 +123,10 @@ export async function joinRoles({ config, named, level, warnings, thread, onBrok
     );
     if (config.http !== null)
       running.http = await serveRoutes(config.http, running, stops, (host, sent) => wrongPort.note(host, sent)); // first of all, or liveness probes would fail during a long recovery
+    if (web !== null) {
+      const { serveNodeConsole } = await import("./console/node-console.js");
+      running.web = await serveNodeConsole(web, await named, () => running.broker, lines);
+    }
     const untrusted = new UntrustedNodes();
     const nodePort = new WrongPort({ nowMs: uptimeMs }, lines, "the port between nodes", clientsAt);
     const hub = (running.hub =
@@ -143,6 +152,8 @@ export async function joinRoles({ config, named, level, warnings, thread, onBrok
             },
           }));
     if (world !== null && hub !== null && config.nodeSecurity !== null) untrusted.logTo(world, config.nodeSecurity);
+    if (world !== null && web !== null && web.tls !== web.listener.security.tls)
+      watchCertificates(world, [{ name: "console", tls: web.tls }]);
     const load = async (its: HostWorld) => {
       const { startBroker } = await import("./broker-role.js");
       const { brokerCoordination } = await import("./coordination.js");
@@ -216,14 +227,16 @@ type Running = { -readonly [part in keyof NodeView]: NodeView[part] } & {
   broker: BrokerRole | null;
   hub: RpcHub | null;
   http: HttpServer | null;
+  web: HttpServer | null;
 };
 
-async function close({ broker, thread, hub, http, shutdown }: Running, waitMs: number): Promise<void> {
+async function close({ broker, thread, hub, http, web, shutdown }: Running, waitMs: number): Promise<void> {
   if (broker === null) await shutdown?.leave({ waitMs, moveMs: MOVE_MS });
   await broker?.close(); // includes the controlled shutdown
   await thread?.ask("close");
   hub?.close();
   await http?.close();
+  await web?.close();
 }
 
 /** Stops during the start are handled like a crash, except that a controller may have to hand over leadership of the quorum. */

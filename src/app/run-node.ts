@@ -3,6 +3,8 @@ import { openFilesLimit } from "../host/file-descriptors.js";
 import { pathBeside } from "../host/process.js";
 import { startThread } from "../host/thread.js";
 import type { LogLevel } from "../host/logger.js";
+import { isLoopback } from "./addresses.js";
+import { consoleConfig } from "./console/config.js";
 import { checkFolders, countLogs, fewFiles } from "./folders.js";
 import type { Roles } from "./node-process.js";
 import { processConfig, type ProcessConfig } from "./process-config.js";
@@ -15,6 +17,7 @@ export async function runNode(
   onBroker?: Roles["onBroker"],
 ): Promise<void> {
   const config = processConfig(settings);
+  const web = consoleConfig(config);
   checkFolders(config);
   const thread = config.roles.controller
     ? startThread({
@@ -23,18 +26,18 @@ export async function runNode(
         data: { given: settings.given(), level },
       })
     : null;
-  const named = namedConfig(config);
+  const named = namedConfig(config, web !== null && !isLoopback(web.at.host));
   named.catch(() => undefined); // awaited later
   const { joinRoles } = await import("./node-process.js");
   const own = [config.exposure?.why, fewFiles(openFilesLimit(), countLogs(config))].filter((one) => one != null);
-  await joinRoles({ config, named, level, warnings: [...warnings, ...own], thread, onBroker });
+  await joinRoles({ config, web, named, level, warnings: [...warnings, ...own], thread, onBroker });
 }
 
-/** Resolves the machine's name only if it is to be advertised, since a name server may be slow. */
-async function namedConfig(config: ProcessConfig): Promise<ProcessConfig> {
+/** Resolves the machine's name only if it is to be advertised, or the console has to know it, since a name server may be slow. */
+async function namedConfig(config: ProcessConfig, hasPublicConsole: boolean): Promise<ProcessConfig> {
   const advertised = config.listeners.map((listener) => listener.advertised.host);
   if (config.coordinator === "zookeeper") advertised.push(config.rpc.advertised.host);
-  if (!advertised.includes("")) return config;
+  if (!advertised.includes("") && !hasPublicConsole) return config;
   const { machineName } = await import("../host/machine-name.js");
   const { originOf } = await import("../host/connection-origin.js");
   return { ...config, machineName: await machineName(), originOf };

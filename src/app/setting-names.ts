@@ -6,10 +6,12 @@
 
 import type { Coordinator } from "../metadata/broker-settings.js";
 
-/** Unknown names that may be about security: of TLS or SASL, with a listener's prefix, or of an authorizer. */
+/** Unknown names that may be about security: of TLS, SASL or the console, with a listener's prefix, or of an authorizer. */
 export function isGuarded(name: string, coordinator: Coordinator): boolean {
   return (
-    /^(ssl|sasl)\./.test(name) || isPlugged(name) || (coordinator === "zookeeper" && /^zookeeper\.ssl\./.test(name))
+    /^(ssl|sasl|kontiki\.console)\./.test(name) ||
+    isPlugged(name) ||
+    (coordinator === "zookeeper" && /^zookeeper\.ssl\./.test(name))
   );
 }
 
@@ -18,10 +20,10 @@ export function asksForCertificates(name: string, value: string): boolean {
   return /^(ssl|tls)\.client\.auth/.test(name) && !/^(none|false|no|off|0|)$/i.test(value.trim());
 }
 
-/** Of the environment: is it about logins or TLS, of any program? Addresses of Kubernetes services are not. */
+/** Of the environment: is it about logins, TLS or a console, of any program? Addresses of Kubernetes services are not. */
 export function isAboutSafety(name: string): boolean {
   return (
-    /^(ssl|sasl|tls|security|certificate|client\.users|client\.passwords)(\.|$)/.test(name) &&
+    /^(ssl|sasl|tls|security|certificate|client\.users|client\.passwords|kontiki\.console)(\.|$)/.test(name) &&
     !/\.(service|port)(\.|$)/.test(name)
   );
 }

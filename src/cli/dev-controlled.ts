@@ -45,6 +45,10 @@ export async function runControlled(options: ControlledOptions, { hasData }: { h
     throw new UsageError(
       "--control: its nodes run on a simulated clock and network, which no ZooKeeper shares: leave out --control, or --coordination zookeeper and --zookeeper",
     );
+  if (typeof options.console === "number")
+    throw new UsageError(
+      "--console: its requests would set off the faults of a test cluster: leave out --console or --control",
+    );
   let url = "";
   if (options.file !== undefined) (await import("./apply/at-start.js")).fileAtStart(options.file, options.nodes); // refuses a wrong one
   const session = new Session(clusterOptions(options), (cluster) => print(readyText(cluster, url)));

@@ -38,6 +38,8 @@ export interface DevOptions {
   readonly zookeeper?: string;
   /** Milliseconds until a killed node starts again; left out: never. */
   readonly restartAfter?: number | "never";
+  /** The console's port; false: there is none. */
+  readonly console?: number | false;
 }
 
 /** Controller ports, and the port of a ZooKeeper server, are this far above the client ports. */
@@ -64,7 +66,8 @@ export async function runDev(options: DevOptions): Promise<void> {
 
   let stopRequestedMs = 0;
   onOutputClosed(() => undefined); // the nodes run on when the output is closed
-  const ready = () => print(readyText(ports, processes, options, { data, zookeeper }));
+  const showReady = (url: string | null) => print(readyText(ports, processes, options, { data, zookeeper, url }));
+  const ready = () => void consoleUrl.then(showReady);
   const processes: DevProcesses = new DevProcesses(
     new NodeEvents(print, (ms, then) => void deadline(ms, then)),
     {
@@ -75,13 +78,14 @@ export async function runDev(options: DevOptions): Promise<void> {
   );
   if (startsZooKeeper) processes.startZooKeeper(own, data);
   processes.startNodes(
-    ports.map((_, index) =>
-      nodeSettings({ index, count: nodes, ports, controllerPorts: above, data, zookeeper }).set(
-        "kontiki.controller.accepts", // on loopback only
-        "PLAINTEXT",
-      ),
+    ports.map(
+      (_, index) =>
+        nodeSettings({ index, count: nodes, ports, controllerPorts: above, data, zookeeper })
+          .set("kontiki.controller.accepts", "PLAINTEXT") // on loopback only
+          .set("kontiki.console.listener", ""), // or all would take the one of the environment
     ),
   );
+  const consoleUrl = startConsole(options, ports);
   const stop = () => {
     stopRequestedMs = uptimeMs();
     processes.stop();
@@ -98,6 +102,16 @@ export async function runDev(options: DevOptions): Promise<void> {
   });
   if (!(await serveRevive(ports, (ids, waitMs) => processes.revive(ids, waitMs))))
     note('"kontiki revive" cannot reach this cluster: does another "kontiki dev" have the same --port?');
+}
+
+/** Loaded while the nodes start. @returns its address */
+async function startConsole(options: DevOptions, ports: readonly number[]): Promise<string | null> {
+  if (options.console === false) return null;
+  const { startDevConsole } = await import("./dev-console.js");
+  return startDevConsole(
+    options.console,
+    ports.map((port) => ({ host: HOST, port })),
+  );
 }
 
 function checkOptions({ nodes, port, coordination, zookeeper, ephemeral }: DevOptions): void {
@@ -190,7 +204,11 @@ export function readyText(
   ports: readonly number[],
   { nodes: children, zookeeper: server }: Started,
   options: Pick<DevOptions, "ephemeral" | "data">,
-  { data, zookeeper }: { readonly data: string; readonly zookeeper: string | null },
+  {
+    data,
+    zookeeper,
+    url = null,
+  }: { readonly data: string; readonly zookeeper: string | null; readonly url?: string | null },
 ): string {
   const nodes = children.length;
   const servers = ports.map((port) => `${HOST}:${port}`).join(",");
@@ -202,7 +220,7 @@ export function readyText(
   return `
 kontiki is ready: ${nodes === 1 ? "one node" : `${nodes} nodes`} in ${Math.round(uptimeMs())} ms, ${replicas}
 data: ${options.ephemeral ? `${data} (removed at the end)` : options.data}
-processes: ${children.map((child) => child.pid).join(", ")}${coordinated}
+processes: ${children.map((child) => child.pid).join(", ")}${coordinated}${url === null ? "" : `\nconsole: ${url}`}
 
   kcat -b ${servers} -L
   new Kafka({ brokers: [${ports.map((port) => `"${HOST}:${port}"`).join(", ")}] })   // kafkajs

@@ -1,4 +1,5 @@
 /** A connection to one broker that speaks for itself: after the handshake it sends each request in the newest version that both sides know, and renews its login in time. */
+import type { BufferPool } from "../base/buffer-pool.js";
 import type { Message } from "../protocol/schema.js";
 import { SaslAuthenticateRequest } from "../protocol/messages/36-sasl-authenticate.js";
 import type { SaslLogin } from "../security/sasl-client.js";
@@ -24,6 +25,8 @@ export interface Reach {
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
+  /** Lends memory for large responses, which the caller gives back. Left out: each response has its own. */
+  readonly memory?: BufferPool;
 }
 
 interface BrokerClientOptions {
@@ -74,7 +77,7 @@ export class BrokerClient {
     const connection = await BrokerConnection.open(
       reach,
       { host, port, timeoutMs: withinMs, ...(tls === undefined ? {} : { tls }) },
-      { clientId, responseMaxBytes: RESPONSE_MAX_BYTES },
+      { clientId, responseMaxBytes: RESPONSE_MAX_BYTES, ...(reach.memory && { memory: reach.memory }) },
     );
     try {
       const greeting = await handshake(connection, software, Math.max(1, untilMs - clock.nowMs()));
@@ -102,6 +105,14 @@ export class BrokerClient {
     if ("prepare" in login) await login.prepare?.();
     const lifetimeMs = await logIn((...request) => this.#send(...request), login, random.uuid());
     this.#renewAtMs = lifetimeMs > 0 ? clock.nowMs() + lifetimeMs * RENEW_AFTER : Infinity;
+  }
+
+  /** The same connection and login for another user of it, after a new handshake. This client must not be used any more. @throws ConnectionLost, ProtocolError */
+  async reuse(timeoutMs: number, withinMs: number): Promise<BrokerClient> {
+    const greeting = await handshake(this.connection, this.options.software, withinMs);
+    const next = new BrokerClient(this.reach, { ...this.options, timeoutMs }, this.connection, greeting);
+    next.#renewAtMs = this.#renewAtMs;
+    return next;
   }
 
   /** Its state now, where the handshake asked for one. */

@@ -34,6 +34,8 @@ export interface Route {
   readonly get?: (call: ViewCall) => Promise<object>;
   /** Refused where changes are switched off. */
   readonly post?: (call: ChangeCall) => Promise<object>;
+  /** In place of `post`: a view that is asked for by POST, since its question is too long for an address. It must change nothing. */
+  readonly read?: (call: ChangeCall) => Promise<object>;
 }
 
 /** By name: lower-case letters, digits and hyphens. */

@@ -59,6 +59,6 @@ export function plainHost(address: string | undefined): string {
   return (address ?? "").replace(/^::ffff:(?=\d+\.)/i, "");
 }
 
-function ownAddresses(): readonly string[] {
+export function ownAddresses(): readonly string[] {
   return Object.values(os.networkInterfaces()).flatMap((one) => (one ?? []).map(({ address }) => address));
 }

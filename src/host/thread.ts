@@ -55,10 +55,17 @@ export function startThread(options: {
   readonly module: string;
   readonly name: string;
   readonly data: unknown;
+  /** Beyond it the thread ends with an error. Left out: the limit of the process. */
+  readonly heapMaxMb?: number;
 }): RoleThread {
   const { port1, port2 } = new MessageChannel();
   const start: StartData = { data: options.data, rpcPort: port2 };
-  const worker = new Worker(options.module, { name: options.name, workerData: start, transferList: [port2] });
+  const worker = new Worker(options.module, {
+    name: options.name,
+    workerData: start,
+    transferList: [port2],
+    ...(options.heapMaxMb === undefined ? {} : { resourceLimits: { maxOldGenerationSizeMb: options.heapMaxMb } }),
+  });
   const asked = new Map<
     number,
     { readonly resolve: (value: unknown) => void; readonly reject: (error: unknown) => void }
@@ -117,6 +124,11 @@ export function startThread(options: {
     onExit: (callback) => (onExit = callback),
     terminate: async () => void (await worker.terminate()),
   };
+}
+
+/** That of the container; Infinity where there is none. */
+export function memoryLimitMb(): number {
+  return (process.constrainedMemory() || Infinity) / 2 ** 20;
 }
 
 /** For a thread started by `startThread`; null in the main thread. */

@@ -14,8 +14,9 @@ import { NetworkFault, type Remote as Address } from "../../world/network.js";
 import { refusalOf } from "../access/missing-right.js";
 import { gather } from "../gather.js";
 import { CliError } from "../errors.js";
-import { AccessRefused, answered, Retriable, Unanswered } from "./faults.js";
+import { AccessRefused, answered, BadCredentials, Retriable, Unanswered } from "./faults.js";
 import { isAuthorized } from "./authorized-operations.js";
+import type { Lease } from "./pool.js";
 import { type ClientSecurity, diallingOf, lossFault, loginAdvice, tlsRefusal } from "./security.js";
 import { VERSION } from "../../client/version.js";
 
@@ -35,6 +36,10 @@ const RIGHTS_SINCE = 8;
 export interface Reach extends ClientReach {
   /** Left out: plaintext, without a login. */
   readonly security?: ClientSecurity;
+  /** For the brokers' logs and quotas. */
+  readonly clientId?: string;
+  /** Left out: each client has a new connection, which ends with it. */
+  readonly lease?: Lease;
 }
 
 /** One connection to one broker, whose failures are sentences for the person at the command line. */
@@ -43,6 +48,8 @@ export class KafkaClient {
   #state: ReportedState | null;
   /** What its user may do with the cluster, as DescribeCluster reports it. */
   #rights: Promise<number> | null = null;
+  /** Its connection has gone back to the pool. */
+  #isReturned = false;
 
   private constructor(
     readonly reach: Reach,
@@ -57,7 +64,7 @@ export class KafkaClient {
   }
 
   get ended(): boolean {
-    return !this.broker.isOpen;
+    return this.#isReturned || !this.broker.isOpen;
   }
 
   /**
@@ -73,6 +80,7 @@ export class KafkaClient {
     note: (text: string) => void = () => undefined,
   ): Promise<KafkaClient> {
     const { clock } = reach;
+    reach.lease?.check();
     const slow = clock.after(SLOW_MS, () =>
       note(`no broker has answered yet, still trying ${addresses.map(addressText).join(", ")}`),
     );
@@ -128,10 +136,11 @@ export class KafkaClient {
   }
 
   static async #greet(reach: Reach, address: Address, timeoutMs: number, untilMs: number): Promise<KafkaClient> {
-    const { security } = reach;
+    const { security, lease, clientId = "kontiki-cli" } = reach;
+    const leftMs = () => Math.max(1, untilMs - reach.clock.nowMs());
     const tls = security === undefined ? undefined : diallingOf(security, address.host);
     const options = {
-      clientId: "kontiki-cli",
+      clientId,
       software: { name: "kontiki-cli", version: VERSION, asksState: true },
       timeoutMs,
       ...(tls === undefined ? {} : { tls }),
@@ -139,14 +148,15 @@ export class KafkaClient {
     };
     let client: KafkaClient;
     try {
-      const leftMs = Math.max(1, untilMs - reach.clock.nowMs());
-      client = new KafkaClient(reach, address, await BrokerClient.open(reach, address, options, leftMs));
+      const reused = (await lease?.take(address, timeoutMs, leftMs())) ?? null;
+      if (reused !== null) return new KafkaClient(reach, address, reused).#leased();
+      client = new KafkaClient(reach, address, await BrokerClient.open(reach, address, options, leftMs()));
     } catch (error) {
       throw explained(error, addressText(address), security);
     }
     try {
       await client.#explained(() => client.broker.logIn());
-      if (client.speaks(MetadataRequest)) return client;
+      if (client.speaks(MetadataRequest)) return client.#leased();
       throw new Retriable(`${addressText(address)} is a controller, not a broker`);
     } catch (error) {
       client.close();
@@ -154,8 +164,14 @@ export class KafkaClient {
     }
   }
 
+  #leased(): this {
+    this.reach.lease?.hold(this);
+    return this;
+  }
+
   /** Turns failures of the connection into errors for people. */
   async #explained<T>(attempt: () => Promise<T>): Promise<T> {
+    if (this.#isReturned) throw new Retriable(`the connection to ${addressText(this.address)} is closed`);
     try {
       return await attempt();
     } catch (error) {
@@ -244,6 +260,7 @@ export class KafkaClient {
 
   /** No effect once the connection has ended. */
   close(): void {
+    this.#isReturned ||= this.reach.lease?.giveBack(this) ?? false;
     if (!this.ended) this.broker.close();
   }
 }
@@ -255,7 +272,10 @@ function explained(error: unknown, where: string, security: ClientSecurity | und
   if (error instanceof UnsupportedApi)
     return new CliError(`${where} does not support API ${error.key} in a version that this command knows`);
   if (security === undefined) return error;
-  if (error instanceof LoginRefused) return new AccessRefused(loginAdvice(where, error.refusal, security));
+  if (error instanceof LoginRefused) {
+    const advice = loginAdvice(where, error.refusal, security);
+    return error.refusal.kind === "bad-credentials" ? new BadCredentials(advice) : new AccessRefused(advice);
+  }
   return error instanceof NetworkFault && security.tls !== null ? (tlsRefusal(error, where, security) ?? error) : error;
 }
 

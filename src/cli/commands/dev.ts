@@ -46,6 +46,12 @@ export function devCommand(program: Command): void {
     )
     .option("--zookeeper <host:port>", "Use this ZooKeeper instead of starting one; host:port/path keeps to that path")
     .option(
+      "--console <port>",
+      "Port of the console, on loopback; if it is in use, a free one is taken (default: 9089)",
+      integerBetween(0, 65_535),
+    )
+    .option("--no-console", "Serve no console")
+    .option(
       "--control <port>",
       "Run a test cluster in memory, and serve its control API on this port of loopback; 0 picks a free one",
       integerBetween(0, 65_535),

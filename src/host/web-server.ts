@@ -1,0 +1,174 @@
+/** HTTP and HTTPS for browsers: whole requests in, whole responses out, with limits for connections, sizes and time. It runs no timer while it has no connection. */
+import * as http from "node:http";
+import * as net from "node:net";
+import type { TlsIdentity } from "../world/tls.js";
+import type { HttpServer } from "./http.js";
+import { listenAt, plainHost, startListening } from "./listening.js";
+import { deadline } from "./process.js";
+import { TlsHandshakes } from "./tls-handshake.js";
+import { PendingPeers } from "./tls-queue.js";
+
+export interface WebRequest {
+  readonly method: string;
+  /** Path and query, as they were sent. */
+  readonly target: string;
+  /** By names in lower case. */
+  readonly headers: { readonly [name: string]: string | undefined };
+  /** Null: it has more than BODY_MAX_BYTES, or too many large ones are in memory. */
+  readonly body: string | null;
+  /** The peer's address. */
+  readonly from: string;
+}
+
+export interface WebResponse {
+  readonly status: number;
+  readonly headers: { readonly [name: string]: string };
+  readonly body: Uint8Array | string;
+}
+
+/** @param gone aborted if the client leaves first */
+export type WebHandler = (request: WebRequest, gone: AbortSignal) => Promise<WebResponse>;
+
+export const BODY_MAX_BYTES = 1024 * 1024;
+/** Beyond so many bytes in all bodies, only small ones are taken. */
+const BODIES = { allMaxBytes: 16 * BODY_MAX_BYTES, smallBytes: 32 * 1024 };
+const HEADERS_MAX_BYTES = 32 * 1024; // with the cookies of all other programs on localhost
+const CONNECTIONS_MAX = 512;
+/** Connections that have yet to send a request. Beyond that the oldest is dropped, so that silent peers lock nobody out. */
+export const WAITING_MAX = { all: 256, perHost: 128 };
+const KEEP_ALIVE_MS = 10_000;
+/** From the connection or the last response to the end of the next request. */
+const RECEIVE_MAX_MS = 15_000;
+const SEND_MAX_MS = 60_000;
+
+const USE_HTTPS = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nUse https://\n";
+
+/** @throws NetworkFault "address-in-use", "failed" */
+export async function serveWeb(
+  at: { readonly host: string; readonly port: number; readonly tls: TlsIdentity | null },
+  handler: WebHandler,
+): Promise<HttpServer> {
+  const connections = new WebConnections(at.tls, handler);
+  const servers = await listenAt(at, async (host, port) => {
+    const server = net.createServer({ noDelay: true }, (socket) => connections.accept(socket));
+    server.maxConnections = CONNECTIONS_MAX;
+    const close = () => new Promise((resolve) => server.close(resolve));
+    return { port: (await startListening(server, host, port)).port, close };
+  });
+  return {
+    port: servers[0].port,
+    async close() {
+      const closed = servers.map((one) => one.close());
+      connections.close();
+      await Promise.all(closed);
+    },
+  };
+}
+
+class WebConnections {
+  /** It does not listen itself, which would start Node's timer for slow requests. */
+  readonly #http = http.createServer({ maxHeaderSize: HEADERS_MAX_BYTES, keepAliveTimeout: KEEP_ALIVE_MS });
+  readonly #handshakes = new TlsHandshakes();
+  readonly #waiting = new PendingPeers(WAITING_MAX.all, WAITING_MAX.perHost);
+  /** Each with what ends its current time limit. */
+  readonly #sockets = new Map<net.Socket, () => void>();
+  #bodyBytes = 0;
+
+  constructor(
+    private readonly tls: TlsIdentity | null,
+    private readonly handler: WebHandler,
+  ) {
+    this.#http.on("request", (request, response) => this.#receive(request, response));
+  }
+
+  accept(socket: net.Socket): void {
+    const { tls } = this;
+    this.#track(socket);
+    if (tls === null) this.#http.emit("connection", socket);
+    else socket.once("readable", () => this.#secure(socket, tls));
+  }
+
+  close(): void {
+    for (const socket of this.#sockets.keys()) socket.destroy();
+  }
+
+  #secure(plain: net.Socket, tls: TlsIdentity): void {
+    const opening = plain.read() as Buffer | null;
+    if (opening === null) return void plain.destroy();
+    if (/^[A-Z]/.test(opening.toString("latin1", 0, 1))) return void plain.resume().end(USE_HTTPS);
+    plain.unshift(opening);
+    const { versions, ciphers } = tls;
+    this.#handshakes.accept(plain, { current: () => tls.current(), versions, ciphers, clients: "none" }).then(
+      ({ socket }) => {
+        this.#limit(plain, null);
+        if (socket.destroyed) return;
+        this.#track(socket);
+        this.#http.emit("connection", socket);
+      },
+      () => plain.destroy(), // the browser says why
+    );
+  }
+
+  #track(socket: net.Socket): void {
+    this.#sockets.set(socket, () => undefined);
+    socket.on("error", () => undefined); // "close" follows
+    socket.once("close", () => {
+      this.#limit(socket, null);
+      this.#sockets.delete(socket);
+    });
+    this.#limit(socket, "receive");
+  }
+
+  #limit(socket: net.Socket, phase: "receive" | "send" | null): void {
+    const before = this.#sockets.get(socket);
+    if (before === undefined) return;
+    before();
+    const drop = () => {
+      this.#limit(socket, null);
+      socket.destroy();
+    };
+    const cancel = phase === null ? null : deadline(phase === "receive" ? RECEIVE_MAX_MS : SEND_MAX_MS, drop);
+    const leave = phase === "receive" ? this.#waiting.wait(socket.remoteAddress ?? "", drop) : null;
+    this.#sockets.set(socket, () => (cancel?.(), leave?.()));
+  }
+
+  /** A body that is too large is read to its end too: a client that still writes would see a reset in place of the response. */
+  #receive(request: http.IncomingMessage, response: http.ServerResponse): void {
+    const { socket } = request;
+    let parts: Buffer[] | null = [];
+    let bytes = 0;
+    const release = () => ([this.#bodyBytes, bytes] = [this.#bodyBytes - bytes, 0]);
+    const gone = new AbortController();
+    response.once("close", () => (response.writableEnded ? this.#limit(socket, "receive") : gone.abort()));
+    const send = ({ status, headers, body }: WebResponse) => {
+      if (gone.signal.aborted) return;
+      this.#limit(socket, "send");
+      response.writeHead(status, status === 304 ? headers : { ...headers, "content-length": Buffer.byteLength(body) });
+      response.end(body);
+    };
+    request.on("data", (part: Buffer) => {
+      if (parts === null) return;
+      bytes += part.length;
+      this.#bodyBytes += part.length;
+      parts.push(part);
+      if (bytes <= (this.#bodyBytes > BODIES.allMaxBytes ? BODIES.smallBytes : BODY_MAX_BYTES)) return;
+      parts = null;
+      release();
+    });
+    request.on("close", () => request.readableEnded || release());
+    request.on("end", () => {
+      this.#limit(socket, null);
+      const received: WebRequest = {
+        method: request.method ?? "",
+        target: request.url ?? "",
+        headers: Object.fromEntries(Object.entries(request.headers).map(([name, value]) => [name, String(value)])),
+        body: parts === null ? null : Buffer.concat(parts).toString(),
+        from: plainHost(socket.remoteAddress),
+      };
+      this.handler(received, gone.signal)
+        .finally(release)
+        .then(send)
+        .catch(() => socket.destroy());
+    });
+  }
+}
