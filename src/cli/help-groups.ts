@@ -7,10 +7,10 @@ const GROUPS: readonly (readonly [heading: string, commands: readonly string[]])
   ["Topics and records:", ["topics", "produce", "consume", "groups", "dead-letters", "transactions", "copy"]],
   ["A cluster as a file:", ["apply", "export"]],
   ["Backups:", ["backup", "restore"]],
-  ["Health:", ["status", "check", "trace"]],
+  ["Health:", ["status", "top", "explain", "check", "trace", "bundle"]],
   ["Access:", ["users", "acls", "quotas"]],
   ["Scale and repair:", ["brokers", "disks", "voters", "scale", "quorum"]],
-  ["Test and measure:", ["control", "simulate", "compare", "lab"]],
+  ["Test and measure:", ["perf", "control", "simulate", "compare", "lab"]],
   ["Shell:", ["completion", "help"]],
 ];
 

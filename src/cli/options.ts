@@ -83,6 +83,13 @@ export function duration(text: string): number {
   return ms;
 }
 
+/** The same, and not 0. @throws UsageError */
+export function positiveDuration(text: string): number {
+  const ms = duration(text);
+  if (ms < 1) throw new UsageError("must be longer than 0, such as 30s");
+  return ms;
+}
+
 /** The same without an upper limit, and never without a unit. @returns ms. @throws UsageError */
 export function longDuration(text: string): number {
   const [, number, unit = ""] = /^\s*(\d+(?:\.\d+)?)\s*([a-z]+)\s*$/.exec(text) ?? [];

@@ -17,6 +17,7 @@ import { disksCommands } from "./commands/disks.js";
 import { groupsCommands } from "./commands/groups.js";
 import { labCommands } from "./commands/lab.js";
 import { nodeCommand } from "./commands/node.js";
+import { perfCommand } from "./commands/perf.js";
 import { produceCommand } from "./commands/produce.js";
 import { quorumCommands } from "./commands/quorum.js";
 import { quotasCommands } from "./commands/quotas.js";
@@ -60,6 +61,7 @@ const COMMANDS = [
   votersCommands,
   quorumCommands,
   scaleCommand,
+  perfCommand,
   simulateCommand,
   compareCommand,
   zookeeperCommand,
