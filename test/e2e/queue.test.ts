@@ -77,7 +77,8 @@ test("with killed workers and nodes nothing is lost, nothing done comes again, a
     await cluster.ready();
     await until(60_000, "all is in sync", async () => (await cluster.command("status")).code === 0);
   }
-  const described = () => withClient(at(), (one) => describeGroup(one, group)).catch(() => null);
+  const living = cluster.ports.find((_, i) => cluster.nodes.get(i + 1)?.process !== null) ?? 0;
+  const described = () => withClient(living, (one) => describeGroup(one, group)).catch(String);
   const finished = { data: { partitions: [{ lag: 0 }, { lag: 0 }, { lag: 0 }] } };
   await expect.poll(described, { timeout: 120_000, interval: 250 }).toMatchObject(finished);
 
