@@ -44,6 +44,7 @@ const { values: flags } = parseArgs({
   },
 });
 const FEWEST = 50; // seeds that must count, however slow the machine is
+const OVERTIME = 2; // times --minutes, for those alone
 const MUTANTS_UNTIL = flags["go-on"] ? 0.75 : 0.6; // of the time, at the latest: each that was drawn must be played, seeds may be left out
 const salt = flags.salt ?? treeHash();
 const begunMs = performance.now();
@@ -130,8 +131,8 @@ async function playThrice() {
 async function playSeeds() {
   let next = 1;
   let toldMs = performance.now();
-  const isOver = () =>
-    (!flags["go-on"] && tally.counting >= Number(flags.seeds)) || performance.now() - begunMs > lastsMs;
+  const isLate = () => performance.now() - begunMs > (tally.counting < FEWEST ? OVERTIME : 1) * lastsMs;
+  const isOver = () => (!flags["go-on"] && tally.counting >= Number(flags.seeds)) || isLate();
   await Promise.all(
     Array.from({ length: players.count }, async () => {
       while (!isOver()) {
