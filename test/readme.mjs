@@ -24,7 +24,8 @@ import { followSecurity } from "./docs/runbook.mjs";
 const REPOSITORY = resolve(import.meta.dirname, "..");
 const WAIT_MS = 30_000;
 const INSTALL_MS = 240_000;
-const PAGES = ["README.md", ...readdirSync(join(REPOSITORY, "docs")).map((name) => `docs/${name}`)];
+const DOCS = readdirSync(join(REPOSITORY, "docs")).filter((name) => name.endsWith(".md"));
+const PAGES = ["README.md", ...DOCS.map((name) => `docs/${name}`)];
 const text = (process.argv[2] === undefined ? PAGES.map((page) => join(REPOSITORY, page)) : [process.argv[2]])
   .map((page) => readFileSync(page, "utf8"))
   .join("\n");
