@@ -35,6 +35,9 @@ const RECORD_LIMIT = 1;
 const OPEN = 0;
 const CLOSE = -1;
 
+/** A "poll" pause also ends with the last lock: then a fetch can wait at the broker. */
+type Pause = "fetch" | "poll" | "acknowledge";
+
 export interface SessionHost {
   readonly memberId: string;
   readonly brokers: Brokers;
@@ -61,7 +64,7 @@ export class Session {
   #running: Promise<void> | null = null;
   #isOverdue = false;
   #hasAcknowledgedLast = false;
-  readonly #pauses = new Map<"fetch" | "acknowledge", Timer>();
+  readonly #pauses = new Map<Pause, Timer>();
   readonly #outage: Outage;
 
   constructor(
@@ -79,6 +82,7 @@ export class Session {
     this.#assigned = new Map(places.map((one) => [keyOf(one), one]));
     if (places.some((one) => !before.has(keyOf(one)))) {
       this.#pause("fetch", 0);
+      this.#pause("poll", 0);
       this.#outage.end();
     }
     if (this.#isOverdue && !this.host.brokers.metadata.leads(this.broker)) this.#client?.connection.close();
@@ -87,7 +91,8 @@ export class Session {
   /** Sends the next request, unless one is under way. Answers and fetches take turns. @param wanted records to fetch */
   step(wanted: number): void {
     if (this.#running !== null) return;
-    const mayFetch = wanted > 0 && this.#assigned.size > 0 && !this.#pauses.has("fetch");
+    if (this.held.locks.size === 0) this.#pause("poll", 0);
+    const mayFetch = wanted > 0 && this.#assigned.size > 0 && !this.#pauses.has("fetch") && !this.#pauses.has("poll");
     const sent = (mayFetch && this.#hasAcknowledgedLast) || this.#pauses.has("acknowledge") ? null : this.#due();
     if (sent === null && !mayFetch) return;
     this.#hasAcknowledgedLast = sent !== null;
@@ -185,7 +190,8 @@ export class Session {
     if (pauseMs === null) this.#outage.end();
     if (!this.isDry) return;
     const isEarly = waits && grant.answeredMs - askedMs < UNSETTLED_WAIT_MS / 2; // such a broker is not asked in a spin
-    this.#pause("fetch", pauseMs ?? (this.held.locks.size > 0 ? POLL_MS : isEarly ? UNSETTLED_WAIT_MS : 0));
+    if (pauseMs === null && this.held.locks.size > 0) this.#pause("poll", POLL_MS);
+    else this.#pause("fetch", pauseMs ?? (isEarly ? UNSETTLED_WAIT_MS : 0));
   }
 
   async #connect(): Promise<void> {
@@ -244,7 +250,7 @@ export class Session {
     this.host.suspect();
   }
 
-  #pause(what: "fetch" | "acknowledge", ms: number): void {
+  #pause(what: Pause, ms: number): void {
     this.#pauses.get(what)?.cancel();
     this.#pauses.delete(what);
     if (ms === 0) return;
