@@ -45,8 +45,11 @@ async function until(what, look, everyMs = 20) {
   throw new Error(`not within a minute: ${what}`);
 }
 
-/** Waits for a whole cluster with its preferred leaders, and finds a group whose three roles are on three nodes. */
-async function cast(name) {
+/**
+ * Waits for a whole cluster with its preferred leaders, and finds a group whose three roles are on three nodes.
+ * @param onController  a coordinator's role that is to be on the active controller, unless that leads the partition
+ */
+async function cast(name, onController) {
   await until(
     "all replicas are in sync, and preferred ones lead",
     async () => {
@@ -60,6 +63,8 @@ async function cast(name) {
   const coordinator = async (keyType, key) =>
     (await ask(1, FindCoordinatorRequest, FindCoordinatorResponse, 6, { keyType, coordinatorKeys: [key] }))
       .coordinators[0].nodeId;
+  const active = await controller();
+  const isFree = !onController || active === partitions[0].leaderId;
   let tries = 0;
   return until("a group whose coordinators are on two other nodes", async () => {
     const group = `${name}-${tries++}`;
@@ -68,7 +73,7 @@ async function cast(name) {
       await coordinator(SHARE_KEY, `${group}:${topicId}:0`),
       await coordinator(GROUP_KEY, group),
     ];
-    return new Set(ids.filter((id) => id > 0)).size === 3 && { group, ids };
+    return new Set(ids.filter((id) => id > 0)).size === 3 && (isFree || ids[onController] === active) && { group, ids };
   });
 }
 
@@ -104,8 +109,8 @@ async function produce(run, leader) {
   }
 }
 
-async function round(role, name) {
-  const { group, ids } = await cast(name);
+async function round(role, name, withController) {
+  const { group, ids } = await cast(name, withController ? role : null);
   const run = { group, isOver: false, due: new Map(), stored: new Map(), delivered: new Map() };
   const queue = openQueue({ brokers: nodes.brokers, group, clientId: "bench" });
   const working = (async () => {
@@ -147,9 +152,11 @@ try {
   const first = openQueue({ brokers: nodes.brokers, group: "first", from: "earliest" }); // has the internal topics made
   await first.take(TOPIC).next();
   await first.close();
+  const all = ROLES.map(() => []);
+  for (let i = 0; i < rounds; i++)
+    for (const role of ROLES.keys()) all[role].push(await round(role, `workers-${role}-${i}`, i % 2 === 1));
   for (const [role, name] of ROLES.entries()) {
-    const results = [];
-    for (let i = 0; i < rounds; i++) results.push(await round(role, `workers-${role}-${i}`));
+    const results = all[role];
     const each = results.map((one) => `${Math.round(one.due)}${one.isController ? "*" : ""}`).join(" ");
     console.log(`kill -9 of the ${name}: ${figures(results, "due")}  [${each}]`);
     console.log(`  since acknowledged: ${figures(results, "stored")}; before the kill: ${figures(results, "calm")}`);
