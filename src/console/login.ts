@@ -76,7 +76,7 @@ function subjectOf(token: string, claim: string): string | null {
   try {
     const claims = JSON.parse(Buffer.from(token.split(".")[1] ?? "", "base64url").toString()) as ChangeCall["body"];
     const subject = claims[claim];
-    return typeof subject === "string" ? subject : null;
+    return typeof subject === "string" ? subject.trim() : null; // as brokers read it
   } catch {
     return null;
   }
