@@ -53,6 +53,11 @@ quotas: [] # {user: shop, producer_byte_rate: 10MiB}
 apply:
   deleteRecords: false # true allows a retention or a cleanup policy that deletes records at once
 
+# The web console, see docs/console-setup.md. It listens on the loopback interface of each broker's pod: open it with `kubectl port-forward`. A change restarts the brokers.
+console:
+  enabled: false
+  changes: true # false: it only shows
+
 logLevel: info # debug, info, warn, error
 
 listeners:

@@ -10,6 +10,14 @@
 {{- fail "broker.replicas: with controller.combined=false there is no broker: set it to 1 or more, 3 for replication" -}}
 {{- end -}}
 {{- $taken := dict "9091" "replication" "9093" "the controllers" "8080" "health and metrics" -}}
+{{- if (.Values.console | default dict).enabled -}}
+{{- if not (hasKey .Values.config "kontiki.console.listener") }}{{ $_ := set $taken "8081" "the console" }}{{ end -}}
+{{- $protocols := include "kontiki.clientProtocols" . | splitList " " -}}
+{{- $logins := or (has "SASL_PLAINTEXT" $protocols) (and (has "SASL_SSL" $protocols) (ne .Values.tls.clientAuth "required")) -}}
+{{- if and (ne .Values.tls.clientAuth "none") (contains "SSL" (join " " $protocols)) (not $logins) -}}
+{{- fail "console.enabled: clients authenticate by certificates (tls.clientAuth), which a browser cannot pass on: the console needs a listener with SASL that does not require them" -}}
+{{- end -}}
+{{- end -}}
 {{- range $name, $port := dict "internal" .Values.listeners.internal.port "external" .Values.listeners.external.port "next" .Values.listeners.next.port -}}
 {{- with get $taken (toString (int $port)) -}}
 {{- fail (printf "listeners.%s.port: %d is the port of %s; use another one" $name (int $port) .) -}}

@@ -2,7 +2,7 @@
 
 {{/* Settings that the chart derives from other values, and that `config` must not override. */}}
 {{- define "kontiki.ownSettings" -}}
-node.id broker.id process.roles listeners advertised.listeners listener.security.protocol.map inter.broker.listener.name controller.listener.names controller.quorum.voters controller.quorum.bootstrap.servers kontiki.quorum.address kontiki.quorum.size kontiki.quorum.found kontiki.brokers.expected kontiki.http.listener log.dir log.dirs metadata.log.dir broker.rack ssl.keystore.location ssl.truststore.location kontiki.controller.accepts sasl.enabled.mechanisms kontiki.admin.user kontiki.admin.password authorizer.class.name super.users config.providers
+node.id broker.id process.roles listeners advertised.listeners listener.security.protocol.map inter.broker.listener.name controller.listener.names controller.quorum.voters controller.quorum.bootstrap.servers kontiki.quorum.address kontiki.quorum.size kontiki.quorum.found kontiki.brokers.expected kontiki.http.listener kontiki.console.changes log.dir log.dirs metadata.log.dir broker.rack ssl.keystore.location ssl.truststore.location kontiki.controller.accepts sasl.enabled.mechanisms kontiki.admin.user kontiki.admin.password authorizer.class.name super.users config.providers
 {{- end -}}
 
 {{/* Takes (dict "root" $ "pool" "controller" or "broker"). */}}
@@ -45,6 +45,13 @@ listener.security.protocol.map={{ join "," $protocols }}
 controller.listener.names=CONTROLLER
 kontiki.quorum.address={{ include "kontiki.fullname" .root }}-controller-{id}.{{ include "kontiki.domain" .root }}:9093
 kontiki.http.listener=:8080
+{{- $console := $values.console | default dict }}
+{{- if and $serves $console.enabled (not (hasKey $values.config "kontiki.console.listener")) }}
+kontiki.console.listener=localhost:8081
+{{- end }}
+{{- if and $serves (eq (toString $console.changes) "false") }}
+kontiki.console.changes=false
+{{- end }}
 log.dirs={{ include "kontiki.logDirs" . }}
 {{- if eq $values.rack.from "podLabel" }}
 broker.rack={zone}

@@ -8,6 +8,7 @@ import { pathToFileURL } from "node:url";
 import { apiServer } from "./api.mjs";
 import { checkApplied } from "./applied.mjs";
 import { checkBackup } from "./backup.mjs";
+import { checkConsole } from "./console.mjs";
 import { checkDisks } from "./disks.mjs";
 import { SLIPS, WISHES } from "./refused.mjs";
 import { layOutElsewhere } from "./processors.mjs";
@@ -497,6 +498,7 @@ await checkApplied({
   objectsWith: async (...pairs) => objectsOf(await render(4, ...USES["ci/applied.yaml"], ...set(...pairs))),
 });
 await checkDisks({ check, chart, folder: app.folder, objectsOf, rendered });
+await checkConsole({ check, chart, folder: app.folder, objectsOf, rendered });
 await checkBackup({ check, folder: app.folder, rendered });
 app.remove();
 end();

@@ -60,9 +60,10 @@ function saveSettings(folder, set, objects, placed = (text) => text) {
 }
 
 /** Reads the settings of every pod as it would. @returns one line a complaint, those of `look` among them */
-function asEachPod(objects, look) {
+export function asEachPod(objects, look) {
   const { loadSettings } = require(join(repository, "dist/app/load-settings.js"));
   const { nodeConfig } = require(join(repository, "dist/app/config.js"));
+  const { consoleConfig } = require(join(repository, "dist/app/console/config.js"));
   const folder = mkdtempSync(join(tmpdir(), "kontiki-settings-"));
   const placed = withSecrets(folder);
   try {
@@ -74,7 +75,8 @@ function asEachPod(objects, look) {
           (pod, ordinal) => {
             try {
               const { settings, warnings } = loadSettings(files, environmentOf(pod));
-              return [...warnings, ...look(nodeConfig(settings, pod), { pod, ordinal })].map(
+              const config = nodeConfig(settings, pod);
+              return [...warnings, ...look(config, { pod, ordinal, web: consoleConfig(config) })].map(
                 (wrong) => `${pod}: ${wrong}`,
               );
             } catch (error) {
@@ -158,7 +160,7 @@ async function freePorts() {
     });
   for (;;) {
     const first = 10 * (2_000 + Math.floor(Math.random() * 800));
-    if ((await Promise.all([0, 1, 2].map((i) => isFree(first + i)))).every(Boolean)) return first;
+    if ((await Promise.all([0, 1, 2, 3].map((i) => isFree(first + i)))).every(Boolean)) return first;
   }
 }
 
@@ -174,7 +176,7 @@ function clientFile(work, set, objects, placed) {
 /**
  * A cluster of one: other addresses, folders below another root, and all else as the chart has it.
  * @param metrics names that it has to serve
- * @param more further checks; gets a function that runs a command there, a folder, and the address
+ * @param more further checks; gets a function that runs a command there, a folder, the address, and that of the console
  */
 export async function startNode(folder, objects, metrics = [], more = () => []) {
   const work = mkdtempSync(join(tmpdir(), "kontiki-node-"));
@@ -184,6 +186,7 @@ export async function startNode(folder, objects, metrics = [], more = () => []) 
   const placed = withSecrets(work);
   const client = clientFile(work, set, objects, placed);
   const protocol = client === null ? "PLAINTEXT" : /^security\.protocol=(.*)$/m.exec(readFileSync(client, "utf8"))[1];
+  const hasConsole = mountedFiles(set, objects).get("/etc/kontiki/node.properties").includes("console.listener=");
   const [, folders] = /^log\.dirs=(.*)$/m.exec(mountedFiles(set, objects).get("/etc/kontiki/node.properties"));
   writeFileSync(
     here,
@@ -193,6 +196,7 @@ export async function startNode(folder, objects, metrics = [], more = () => []) 
       `advertised.listeners=${protocol}://127.0.0.1:${port + 1}`,
       `inter.broker.listener.name=${protocol}`,
       `kontiki.http.listener=127.0.0.1:${port + 2}`,
+      `kontiki.console.listener=${hasConsole ? port + 3 : ""}`,
       `log.dirs=${folders.replace(/(^|,)\//g, `$1${work}/`)}`,
     ].join("\n"),
   );
@@ -224,7 +228,12 @@ export async function startNode(folder, objects, metrics = [], more = () => []) 
     const page = await fetch(`http://127.0.0.1:${port + 2}/metrics`).then((answer) => answer.text());
     return [
       ...metrics.filter((name) => !page.includes(`\n${name}{`)).map((name) => `there is no metric ${name}`),
-      ...(await more((words, last) => run(folder, [...words, ...reach, ...last]), work, bootstrap)),
+      ...(await more(
+        (words, last) => run(folder, [...words, ...reach, ...last]),
+        work,
+        bootstrap,
+        `http://127.0.0.1:${port + 3}`,
+      )),
       ...(stdout === "a record\n" ? [] : [`read back: ${stdout}`]),
       ...secret.map((one) => `what it printed holds ${one}`),
     ];
