@@ -5,6 +5,7 @@ import { createAuthorizer } from "../broker/acl-authorizer.js";
 import { BrokerListener } from "../broker/broker-listener.js";
 import { BrokerSettings } from "../broker/broker-settings-view.js";
 import { AutoTopicCreation } from "../broker/auto-create.js";
+import { ClusterEvents } from "../broker/events/cluster-events.js";
 import { findTransactions } from "../broker/peers/known-transactions.js";
 import { PeerLetterProducer } from "../broker/peers/letter-producer.js";
 import { PeerMarkers } from "../broker/peers/marker-links.js";
@@ -105,6 +106,8 @@ export async function startBroker(
     cordoned: () => listOf(settings.text(CORDONED) ?? ""),
   });
   onRecovery(() => directories.recovery);
+  const wasClean = () => directories.isComplete && directories.online.every(({ cleanShutdown }) => cleanShutdown);
+  world.events.note({ kind: "node-started", wasClean: wasClean() });
   const producerIds = new ProducerIds(coordination);
   const peers = new PeerLinks(world, {
     nodeId,
@@ -188,6 +191,7 @@ export async function startBroker(
     autoCreation: new AutoTopicCreation(world, coordination, settings),
     quotas,
     telemetry: new ClientTelemetry(world, coordination, settings),
+    events: new ClusterEvents(world, { nodeId, coordination, links: peers }),
     times: new RequestTimes(),
     tracing: { recorder: null },
     frames: new BufferPool(FRAMES),
@@ -236,7 +240,7 @@ export async function startBroker(
     cordoned: coversAll(config.settings.list(CORDONED), config.dataDirectories.length),
     ...(config.exposure?.isRefused === true ? { exposed: config.exposure.why } : {}),
     previousBrokerEpoch: directories.online[0]?.previousBrokerEpoch ?? -1n,
-    cleanShutdown: directories.isComplete && directories.online.every(({ cleanShutdown }) => cleanShutdown),
+    cleanShutdown: wasClean(),
   });
 
   return {

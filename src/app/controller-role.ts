@@ -1,4 +1,5 @@
 /** The controller role: the Raft quorum, and the service that decides on metadata. It runs in any thread. */
+import { serveEvents } from "../broker/events/controller-calls.js";
 import type { ControlledShutdown } from "../coordination/shutdown/controlled-shutdown.js";
 import { ControllerShutdown } from "../coordination/shutdown/controller-shutdown.js";
 import type { MetadataMachine } from "../controller/machine.js";
@@ -51,6 +52,7 @@ export async function startController(
     wrap(service.machine),
   );
   service.attach(quorum);
+  serveEvents(world, config.nodeId, () => quorum.status());
   const member = new ControllerShutdown(world, config.nodeId, quorum, service.stops);
   const close = (): Promise<void> => {
     member.close();

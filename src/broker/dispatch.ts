@@ -4,12 +4,14 @@ import { APIS, type ApiName } from "../protocol/apis.js";
 import { errorCode } from "../protocol/errors.js";
 import { decodeRequestHeader, encodeResponseFrame, ProtocolError, type RequestHeader } from "../protocol/frame.js";
 import { AppendCopiedRequest } from "../protocol/internal/append-copied.js";
+import { DescribeEventsRequest } from "../protocol/internal/describe-events.js";
 import { ProduceRequest } from "../protocol/messages/00-produce.js";
 import { SaslHandshakeRequest } from "../protocol/messages/17-sasl-handshake.js";
 import { ApiVersionsRequest, ApiVersionsResponse } from "../protocol/messages/18-api-versions.js";
 import { SaslAuthenticateRequest } from "../protocol/messages/36-sasl-authenticate.js";
 import { DescribeQuorumRequest } from "../protocol/messages/55-describe-quorum.js";
 import { REPLICA_SOFTWARE } from "../replication/follower/replica-handshake.js";
+import { NODE } from "../security/principal.js";
 import { unsupportedApiVersions } from "./api/18-api-versions.js";
 import { CLUSTER } from "./authorizer.js";
 import { errorResponse, type WholeError } from "./error-answers.js";
@@ -37,6 +39,8 @@ export type Dispatched = Reply | { readonly api: number; readonly reply: Promise
 
 /** The largest request that is decoded before authentication; the response may be ten times as long. */
 const INTERRUPTION_MAX_BYTES = 64 * 1024;
+
+const DIAGNOSES: ReadonlySet<number> = new Set([DescribeQuorumRequest.key, DescribeEventsRequest.key]);
 
 const DROP: Reply = { parts: [], release: null, drop: true, throttleMs: 0 };
 
@@ -119,10 +123,11 @@ function handle(
   return { api: apiKey, reply: result.then(encode, (error: unknown) => dropped(error, null)) };
 }
 
-/** ApiVersions and DescribeQuorum are served before the broker is ready: they help to find out why it is not. For DescribeQuorum only super users are known by then. */
+/** These are served before the broker is ready: they help to find out why it is not. Only super users and other nodes are known by then. */
 function isAlwaysServed(apiKey: number, { parts: { authorizer, connection } }: RequestContext): boolean {
   if (apiKey === ApiVersionsRequest.key) return true;
-  return apiKey === DescribeQuorumRequest.key && authorizer.allows(connection, "describe", "cluster", CLUSTER);
+  if (apiKey === DescribeEventsRequest.key && connection.principal === NODE) return true;
+  return DIAGNOSES.has(apiKey) && authorizer.allows(connection, "describe", "cluster", CLUSTER);
 }
 
 /** The response is ILLEGAL_SASL_STATE, which does not say what to change. So the log does. */

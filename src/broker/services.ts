@@ -8,6 +8,7 @@ import type { SharePartitions } from "../share/share-partitions.js";
 import type { ShareCoordinator } from "../share/state/coordinator.js";
 import type { TransactionCoordinator } from "../transactions/coordinator.js";
 import type { Authorizer } from "./authorizer.js";
+import type { ClusterEvents } from "./events/cluster-events.js";
 import type { FetchSessions } from "./fetch/sessions.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { World } from "../world/world.js";
@@ -43,6 +44,7 @@ export interface BrokerServices {
   readonly autoCreation: AutoTopicCreation;
   readonly quotas: ClientQuotas;
   readonly telemetry: ClientTelemetry;
+  readonly events: ClusterEvents;
   readonly times: RequestTimes;
   readonly tracing: Tracing;
   /** Memory for large requests. */

@@ -2,6 +2,7 @@
  * The handlers of all APIs. Exactly these are advertised: an API of protocol/apis.ts that is missing here does not compile.
  */
 import type { ApiName, OwnApiName } from "../protocol/apis.js";
+import { describeEvents } from "./events/describe-events.js";
 import type { Handler } from "./handler.js";
 import { produce } from "./api/00-produce.js";
 import { fetch } from "./api/01-fetch.js";
@@ -168,6 +169,7 @@ const OWN: { readonly [api in OwnApiName]: Handler } = {
   ExportCredentials: exportCredentials,
   ImportCredentials: importCredentials,
   DescribeHeld: describeHeld,
+  DescribeEvents: describeEvents,
 };
 
 export const HANDLERS: ReadonlyMap<number, Handler> = new Map(

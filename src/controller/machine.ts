@@ -41,7 +41,8 @@ export class MetadataMachine implements StateMachine, DecisionLog {
     readonly world: World,
     readonly founding: (clusterId: string) => readonly MetadataRecord[],
     readonly onLeadership: (change: Leadership) => void,
-    readonly onApplied: (image: ClusterImage, changes: ChangeLog) => void,
+    /** `before` is null after a snapshot. */
+    readonly onApplied: (image: ClusterImage, changes: ChangeLog, before: ClusterImage | null) => void,
   ) {}
 
   attach(quorum: Quorum): void {
@@ -100,9 +101,10 @@ export class MetadataMachine implements StateMachine, DecisionLog {
   apply(entry: Entry): void {
     if (entry.kind !== "data") return;
     const changes = new ChangeLog();
-    this.#image = replay(this.#image, decodeBatch(entry.payload), BigInt(entry.index), changes);
+    const before = this.#image;
+    this.#image = replay(before, decodeBatch(entry.payload), BigInt(entry.index), changes);
     this.publisher.applied(this.#image, entry.payload);
-    this.onApplied(this.#image, changes);
+    this.onApplied(this.#image, changes, before);
     const waiting = this.#pending.findIndex((one) => one.index > entry.index);
     const due = this.#pending.splice(0, waiting < 0 ? this.#pending.length : waiting); // in order of index
     for (const one of due) one.settle(one.term === entry.term);
@@ -119,7 +121,7 @@ export class MetadataMachine implements StateMachine, DecisionLog {
     this.publisher.restored(this.#image);
     const changes = new ChangeLog();
     for (const { id } of this.#image.brokers()) changes.brokers.add(id); // topics may be too many to list
-    this.onApplied(this.#image, changes);
+    this.onApplied(this.#image, changes, null);
   }
 
   leadership(change: Leadership): void {

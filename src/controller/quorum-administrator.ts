@@ -10,6 +10,7 @@ export class QuorumAdministrator implements QuorumAdministration {
   constructor(
     readonly world: Pick<World, "clock">,
     readonly session: () => Pick<BrokerSession, "ask" | "admin" | "awaits" | "isClosed">,
+    readonly controllers: QuorumAdministration["controllers"],
   ) {}
 
   changeVoters(command: VoterCommand, deadlineMs: number): Promise<AdminReply> {

@@ -37,7 +37,11 @@ const LAG_MAX_MS = 5_000;
 
 /** The session of a broker with the active controller of a quorum. */
 export function quorumSession(world: World, config: QuorumMembershipConfig): BrokerSession<QuorumMembership> {
-  const administrator = new QuorumAdministrator(world, () => session);
+  const administrator = new QuorumAdministrator(
+    world,
+    () => session,
+    () => session.membership.servers,
+  );
   const session: BrokerSession<QuorumMembership> = new BrokerSession(
     world,
     config,

@@ -17,6 +17,7 @@ import type { Leadership, MemberStatus, Quorum } from "../raft/quorum.js";
 import { Signal } from "../world/signal.js";
 import type { World } from "../world/world.js";
 import { ActiveStats } from "./active-stats.js";
+import { ControllerEvents } from "./controller-events.js";
 import { describeQuorum, notActive } from "./describe-quorum.js";
 import { serveFeed } from "./feed-server.js";
 import { MetadataMachine } from "./machine.js";
@@ -33,6 +34,7 @@ export class ControllerService {
   readonly #controller: ActiveController;
   readonly #detector: FailureDetector;
   readonly #addresses: ReachableAddresses;
+  readonly #events: ControllerEvents;
   /** The quorum has a leader, which brokers can be sent to. */
   readonly #elected: Signal;
   #quorum: Quorum | null = null;
@@ -48,11 +50,12 @@ export class ControllerService {
       world,
       (clusterId) => foundingRecords(clusterId, context),
       (change) => this.#onLeadership(change),
-      (image, changes) => this.#onApplied(image, changes),
+      (image, changes, before) => this.#onApplied(image, changes, before),
     );
     const leaseMs = (): number => settings.number("broker.session.timeout.ms");
     const electionMs = (): number => settings.number("controller.quorum.election.timeout.ms");
     this.machine = machine;
+    this.#events = new ControllerEvents(world, () => this.#quorum?.status());
     this.#elected = new Signal(world);
     this.#addresses = new ReachableAddresses(world, () => machine.image);
     this.#controller = new ActiveController(world, {
@@ -79,10 +82,10 @@ export class ControllerService {
         isGone: (id) => this.#votesOf(id).length > 0 && this.#votesOf(id).every((one) => one.gone === true),
       },
       onSuspect: ({ id }, how, isSilent) =>
-        world.own(lifecycle.stop(id, how, isSilent), `moving the leaders of broker ${id}`),
+        world.own(lifecycle.stop(id, how, isSilent, this.#detector.silentMs(id)), `moving the leaders of broker ${id}`),
       onDead: (id, epoch, how) => {
         // A session that was opened while the port was dialled proves more than a refused dial.
-        if (how === "silence" || !sessions.has(id)) lifecycle.fence(id, epoch, how);
+        if (how === "silence" || !sessions.has(id)) lifecycle.fence(id, epoch, how, this.#detector.silentMs(id));
       },
     });
     world.rpc.serve(SESSION, (stream) => sessions.accept(stream));
@@ -136,9 +139,11 @@ export class ControllerService {
 
   #onLeadership(change: Leadership): void {
     const { term, leader } = change;
+    this.#events.onLeadership(change);
     if (!isElecting(change)) this.#elected.notify();
     if (change.ready === this.activeStats.active) return;
     this.activeStats.turn(change.ready, this.machine.image);
+    this.world.events.note({ kind: change.ready ? "controller-elected" : "controller-resigned", term });
     if (change.ready) {
       this.world.logger.info({ event: "controller-elected", term }, "became active controller");
       this.#controller.begin();
@@ -180,8 +185,10 @@ export class ControllerService {
     return [...voters, ...learners].filter((one) => one.id === id);
   }
 
-  #onApplied(image: ClusterImage, changes: ChangeLog): void {
+  #onApplied(image: ClusterImage, changes: ChangeLog, before: ClusterImage | null): void {
     this.#addresses.onBrokersChanged(changes.brokers);
+    const absences = this.activeStats.active ? this.#controller.lifecycle.absences : null;
+    if (before !== null) this.#events.onApplied({ before, after: image, changes, absences });
     if (!this.activeStats.active) return;
     this.activeStats.applied(image);
     logTopics(this.world.logger, image, changes);

@@ -17,14 +17,16 @@ export class DiskHealth {
 
   /** Asked with each heartbeat. */
   hangs(): boolean {
-    const { clock, disk, logger } = this.world;
+    const { clock, disk, events, logger } = this.world;
     const now = clock.nowMs();
     if (disk.silentMs >= this.patienceMs) this.#hungMs = now;
     const hangs = now - this.#hungMs < PROBATION_MS;
-    if (hangs && !this.#hangs)
-      logger.warn({ silentMs: Math.round(disk.silentMs) }, "disk does not respond: leadership moves to other brokers");
-    if (!hangs && this.#hangs) logger.info({}, "disk responds again");
+    if (hangs === this.#hangs) return hangs;
     this.#hangs = hangs;
+    const silentMs = Math.round(disk.silentMs);
+    if (hangs) logger.warn({ silentMs }, "disk does not respond: leadership moves to other brokers");
+    else logger.info({}, "disk responds again");
+    events.note(hangs ? { kind: "disk-stalled", silentMs } : { kind: "disk-responds" });
     return hangs;
   }
 }

@@ -7,6 +7,8 @@ import type { RpcAddress } from "../world/rpc.js";
 import type { AdminReply, Refusal } from "./admin.js";
 
 export interface QuorumAdministration {
+  /** The controllers as this broker last knew them, also without a quorum. */
+  controllers(): readonly (RpcAddress & { readonly id: NodeId })[];
   /** The quorum as its leader sees it. */
   describe(deadlineMs: number): Promise<QuorumDescription | Refusal>;
   /** A voter that is removed goes on as an observer. */

@@ -11,6 +11,7 @@ import type { Advance } from "../metadata/followed-image.js";
 import { FEATURE_LEVEL } from "../metadata/records.js";
 import { sessionToken, TokenChecks } from "../metadata/session-token.js";
 import type { Timer } from "../world/clock.js";
+import { afterNotingPause } from "../world/late-timer.js";
 import { Reminder } from "../world/reminder.js";
 import { Signal } from "../world/signal.js";
 import type { World } from "../world/world.js";
@@ -46,6 +47,7 @@ const STOPPING_MS = 20;
 /** A successor is elected and found by then, if there is to be one. */
 const ORPHANED_MS = 1_500;
 const NO_SESSION: Refusal = { ok: false, error: "NOT_CONTROLLER", message: "no controller is active right now" };
+const UNANSWERED = "the controller did not answer: it may or may not have happened";
 
 type Answer<K extends ControllerResponse["kind"]> = ResponseOf<K> | Refusal;
 
@@ -235,12 +237,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     }
     const call = this.#call;
     const response = await call.ask(request, Math.max(1, deadline - this.world.clock.nowMs()));
-    if (response === null)
-      return {
-        ok: false,
-        error: "REQUEST_TIMED_OUT",
-        message: "the controller did not answer: it may or may not have happened",
-      };
+    if (response === null) return { ok: false, error: "REQUEST_TIMED_OUT", message: UNANSWERED };
     if (response.kind === want) return response as ResponseOf<K>; // kinds are compared above
     if (response.kind === "refused") return { ok: false, error: response.error, message: response.message };
     if (response.kind === "not-active") this.#redirect(call, response);
@@ -363,7 +360,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     const { heartbeatMs } = this.membership;
     const { isUrgent, isGoing } = this.shutdown;
     const delayMs = isUrgent ? (isGoing ? STOPPING_MS : ASKING_MS) : (heartbeatMs ?? NEWS_MS);
-    this.#next = this.world.clock.after(delayMs, () => {
+    this.#next = afterNotingPause(this.world, delayMs, () => {
       const hasNews =
         this.#hasNews || this.#disk.hangs() || this.shutdown.isUrgent || this.#ends.awaited(this.image).length > 0;
       if (heartbeatMs !== null || hasNews) this.heartbeatSoon();

@@ -2,6 +2,7 @@
  * Builds the World of one role from the parts of host/. In a process of its own, `onHalt` ends the process; in an in-process
  * cluster only this role ends, and a restarted one gets a new World.
  */
+import { EventRing } from "../world/event-ring.js";
 import type { Halt } from "../world/lifetime.js";
 import type { LogFields } from "../world/logger.js";
 import type { Labels } from "../world/meter.js";
@@ -53,8 +54,9 @@ export function makeWorld(options: WorldOptions): HostWorld {
   const meter = new HostMeter(options.meterLabels);
   const disk = new HostDisk(life, options.root, options.syncClass);
   meter.observe("kontiki_disk_syncs_total", "Number of syncs to disk.", () => disk.syncs);
+  const clock = new HostClock(life);
   return {
-    clock: new HostClock(life),
+    clock,
     random: new WorldRandom(life, SYSTEM_RANDOM),
     disk,
     network: new HostNetwork(
@@ -64,6 +66,7 @@ export function makeWorld(options: WorldOptions): HostWorld {
     ),
     rpc: new CarrierRpc(life, options.rpc),
     logger: options.log.logger(options.logFields ?? {}, life),
+    events: new EventRing(clock),
     meter,
     ...makeOffload(life, options.jobs ?? {}),
     watchThread: (onPause) => watchThread(life, onPause),

@@ -119,6 +119,7 @@ import {
   ImportCredentialsRequest,
   ImportCredentialsResponse,
 } from "./internal/backup.js";
+import { DescribeEventsRequest, DescribeEventsResponse } from "./internal/describe-events.js";
 import { DescribeHeldRequest, DescribeHeldResponse } from "./internal/describe-held.js";
 import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "./internal/replace-log-dir.js";
 import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "./internal/give-up-partition.js";
@@ -215,6 +216,7 @@ const OWN_APIS = [
   api("ExportCredentials", ExportCredentialsRequest, ExportCredentialsResponse),
   api("ImportCredentials", ImportCredentialsRequest, ImportCredentialsResponse),
   api("DescribeHeld", DescribeHeldRequest, DescribeHeldResponse),
+  api("DescribeEvents", DescribeEventsRequest, DescribeEventsResponse),
 ] as const;
 export type OwnApiName = (typeof OWN_APIS)[number]["name"];
 

@@ -108,10 +108,11 @@ class PressedDisk {
     const isFull = level === "reserve" || level === "none";
     if (isFull === this.#wasFull) return;
     this.#wasFull = isFull;
-    const { logger } = this.world;
+    const { events, logger } = this.world;
     const facts = { path: this.directory.path, freeBytes, reserveBytes };
     if (isFull) logger.warn({ event: "disk-full", ...facts }, "disk has reached its reserve: it takes no records");
     else logger.info({ event: "disk-has-room", ...facts }, "disk takes records again");
+    events.note({ kind: isFull ? "disk-full" : "disk-has-room", ...facts });
   }
 
   /** A replica has got records, settings or a role. Without that, and without a change of the level, no timer runs. */
@@ -177,6 +178,7 @@ class PressedDisk {
     const { bytes, next: to, lastAppendMs } = segment;
     this.counts.segments++;
     this.counts.bytes += bytes;
+    this.world.events.notePartition(log, { kind: "log-start-moved", from, to, cause: "disk-pressure" });
     const ageMs = Math.max(0, Math.round(this.world.clock.wallMs() - lastAppendMs));
     this.world.logger.warn(
       { event: "deleted-under-pressure", log: log.key, path: this.directory.path, from, to, bytes, ageMs },

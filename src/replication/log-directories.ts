@@ -226,6 +226,7 @@ export class LogDirectories {
       this.#slots[this.options.paths.indexOf(path)] = slot;
       await this.saveList();
       this.world.logger.info({ event: "disk-replaced", path }, "log directory is online again, on an empty disk");
+      this.world.events.note({ kind: "disk-replaced", path });
       for (const listener of this.#onlineListeners) listener(directory);
       return { ok: true, path };
     } catch (error) {
@@ -246,6 +247,7 @@ export class LogDirectories {
         { event: "disk-failed", path, detail: errorMessage(cause) },
         'log directory is offline: other brokers lead its partitions. If the disk is not mounted or can be repaired, mount it and restart this node. Otherwise mount an empty one and run "kontiki disks replace"',
       );
+      this.world.events.note({ kind: "disk-failed", path }); // without the error, which may name a topic
       if (slot.directory !== null) this.world.own(noteFailure(this, slot), "noting the failure of a disk");
       for (const listener of this.#failureListeners) listener(slot);
     });

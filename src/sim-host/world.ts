@@ -1,5 +1,6 @@
 /** The simulated World of one role of a process. */
 import { assert } from "../base/assert.js";
+import { EventRing } from "../world/event-ring.js";
 import type { Halt } from "../world/lifetime.js";
 import type { LogFields, Logger } from "../world/logger.js";
 import type { WaterMarks } from "../world/network.js";
@@ -69,6 +70,7 @@ export class SimWorld implements World {
   readonly network: SimNetwork;
   readonly rpc: Rpc;
   readonly logger: Logger;
+  readonly events: EventRing;
   readonly meter = { observe: () => undefined }; // metrics are not simulated
   /** Used by the simulation to crash and freeze it. */
   readonly life: Life;
@@ -92,6 +94,7 @@ export class SimWorld implements World {
     this.#carrier = new SimCarrier(life, fabric, machine, hub);
     this.rpc = new CarrierRpc(life, this.#carrier, knobs.rpcMarks);
     this.logger = simLogger(life, parts.log, parts.logFields);
+    this.events = new EventRing(this.clock);
   }
 
   get halted(): boolean {

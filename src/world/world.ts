@@ -7,6 +7,7 @@
  */
 import type { Clock } from "./clock.js";
 import type { Disk } from "./disk.js";
+import type { EventRing } from "./event-ring.js";
 import type { Expiry } from "./expiry.js";
 import type { Logger } from "./logger.js";
 import type { Meter } from "./meter.js";
@@ -24,6 +25,7 @@ export interface World {
   readonly network: Network;
   readonly rpc: Rpc;
   readonly logger: Logger;
+  readonly events: EventRing;
   readonly meter: Meter;
   /** Runs work in a pool of threads. `job` names a pure function over bytes that app/ has registered. Rejects with the job's error. */
   offload(job: string, input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array>;

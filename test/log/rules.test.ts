@@ -17,6 +17,7 @@ import { deletions, expiredSegments } from "../../src/log/delete/retention.js";
 import { SyncScheduler, type SyncTarget } from "../../src/log/append/sync-scheduler.js";
 import { TimeIndex } from "../../src/log/read/time-index.js";
 import { readBatchHeader, type BatchHeader } from "../../src/records/batch.js";
+import { EventRing } from "../../src/world/event-ring.js";
 import { batch, turns } from "./world.js";
 
 const MAX = 0x7fffffff;
@@ -431,7 +432,8 @@ describe("the sync scheduler", () => {
         return new Promise<void>((resolve) => void running.set(name, () => resolve()));
       },
     });
-    const scheduler = new SyncScheduler({ own: (promise) => void promise }, 2);
+    const clock = { nowMs: () => 0, wallMs: () => 0 };
+    const scheduler = new SyncScheduler({ own: (promise) => void promise, clock, events: new EventRing(clock) }, 2);
     const [a, b, c] = [target("a"), target("b"), target("c")];
     for (const one of [a, b, c, a, a, c]) scheduler.request(one);
     expect([begun, scheduler.inFlight]).toEqual([["a", "b"], 2]);

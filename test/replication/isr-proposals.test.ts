@@ -45,6 +45,7 @@ class Bench {
     const world = {
       clock,
       logger: { info: nothing },
+      events: { notePartition: nothing },
       own: (promise: Promise<unknown>) => void promise,
     } as unknown as World; // what proposals use of it
     const coordination = {

@@ -1,5 +1,5 @@
 /**
- * Connections between brokers for requests about transactions and share groups. There is one for each broker and purpose. It is opened when it is needed, and closed
+ * Connections between brokers for requests about transactions, share groups and events. There is one for each broker and purpose. It is opened when it is needed, and closed
  * after some idle time.
  */
 import { BufferPool } from "../../base/buffer-pool.js";
@@ -31,6 +31,8 @@ export interface Question<Q, QIn, R, RIn> {
   readonly response: Message<R, RIn>;
   readonly version: number;
   readonly value: QIn;
+  /** The response has bytes, which are views into its frame: that must not be reused. */
+  readonly keepsFrame?: boolean;
 }
 
 interface Link {
@@ -61,7 +63,7 @@ export class PeerLinks {
   async ask<Q, QIn, R, RIn>(
     to: NodeId,
     purpose: Purpose,
-    { request, response, version, value }: Question<Q, QIn, R, RIn>,
+    { request, response, version, value, keepsFrame }: Question<Q, QIn, R, RIn>,
     deadlineMs: number,
   ): Promise<R | null> {
     const key = `${to} ${purpose}`;
@@ -71,7 +73,7 @@ export class PeerLinks {
     try {
       const client = await link.connected;
       const reply = await client.ask(request, response, version, value, deadlineMs);
-      client.recycle();
+      if (keepsFrame !== true) client.recycle();
       if (--link.inFlight === 0 && this.#links.get(key) === link)
         link.idle = this.world.clock.after(IDLE_MS, () => this.#drop(key));
       return reply;

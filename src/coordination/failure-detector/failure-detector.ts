@@ -115,6 +115,14 @@ export class FailureDetector {
     this.world.own(proof, `dialling broker ${id}`);
   }
 
+  /** Since its last heartbeat; for one that has sent none to this controller, since its voter responded. */
+  silentMs(id: NodeId): number | undefined {
+    const watched = this.#watched.get(id);
+    if (watched?.isUnheard === false) return this.world.clock.nowMs() - watched.heardMs;
+    const ms = this.parts.vote.silentMs(id) ?? Infinity;
+    return ms < SLOW_MS ? ms : undefined; // else it has never responded
+  }
+
   /** Plain data for simulators and tests; no effects. */
   inspect() {
     return {

@@ -3,6 +3,7 @@
  * broker, so that it is not registered while its old incarnation's leaders still move. What one controller leaves half done the next one finishes first.
  */
 import type { NodeId } from "../../base/ids.js";
+import type { DrainCause, FenceCause } from "../../views/events.js";
 import type { EventName } from "../../world/events.js";
 import type { World } from "../../world/world.js";
 import {
@@ -18,6 +19,7 @@ import {
 } from "../decide/brokers.js";
 import type { DecideContext } from "../decide/context.js";
 import type { DecisionLog, Outcome } from "../decision-log.js";
+import type { Absence } from "../events/metadata-events.js";
 import { Lanes } from "./lanes.js";
 import { walkPartitions, type WalkParts } from "./partition-walk.js";
 
@@ -43,7 +45,24 @@ const STOPPED: { readonly [why in StopReason]: { readonly event: EventName; read
   },
 };
 
+const DRAIN_CAUSES: { readonly [why in StopReason]: DrainCause } = {
+  ends: "stopped",
+  hangs: "disk-stalled",
+  silent: "silence",
+  unheard: "silence",
+};
+
+/** Why a broker is fenced, as the log says it. */
+const FENCED = {
+  refused: "refused",
+  silence: "silence",
+  stopped: "stopped",
+  "session-expired": "its session with ZooKeeper has ended",
+} as const;
+
 export class BrokerLifecycle implements WalkParts {
+  /** Why brokers are away, for the events of the batches that follow from that. */
+  readonly absences = new Map<NodeId, Absence>();
   readonly #lanes = new Lanes();
   readonly #fencing = new Set<NodeId>();
   /** How often this controller has become the active one, or ceased to be. */
@@ -61,6 +80,7 @@ export class BrokerLifecycle implements WalkParts {
   begin(): void {
     this.#turns++;
     this.#fencing.clear();
+    this.absences.clear();
     this.#resumeInterrupted();
   }
 
@@ -78,6 +98,7 @@ export class BrokerLifecycle implements WalkParts {
     return this.#lanes.run(broker.nodeId, async () => {
       const secret = Buffer.from(this.world.random.bytes(24)).toString("base64url");
       const leads = this.#leading();
+      this.absences.set(broker.nodeId, { kind: "broker-fenced", cause: this.#whyAgain(broker) });
       for (let at = REGISTER_START; ;) {
         if (!leads()) return { ok: false, leader: this.log.standing.leader, unknown: false };
         const outcome = await this.log.decide((image) =>
@@ -101,6 +122,7 @@ export class BrokerLifecycle implements WalkParts {
         const known = this.log.newest?.broker(id);
         const due = leads() && known?.epoch === epoch && isDue();
         if (due && (known.fenced || known.stopping)) {
+          this.absences.delete(id);
           let logged = false;
           // Once begun it goes on without a session: a fence that is wanted meanwhile is what ends it.
           const goesOn = () => leads() && !this.#fencing.has(id);
@@ -124,12 +146,14 @@ export class BrokerLifecycle implements WalkParts {
 
   /**
    * @param isDue asked when its turn comes: a broker that was silent may have been heard again while this waited
+   * @param silentMs since its last sign, where that is why
    * @returns the position of the last batch that moved its leaders away; null when they have not all moved: ask again
    */
-  stop(id: NodeId, why: StopReason, isDue: () => boolean = () => true): Promise<bigint | null> {
+  stop(id: NodeId, why: StopReason, isDue: () => boolean = () => true, silentMs?: number): Promise<bigint | null> {
     const leads = this.#leading();
     return this.#lanes.run(id, async () => {
       if (!isDue()) return null;
+      this.absences.set(id, { kind: "broker-drained", cause: DRAIN_CAUSES[why], ...silence(silentMs) });
       const moved = await walkPartitions(
         this,
         id,
@@ -153,13 +177,15 @@ export class BrokerLifecycle implements WalkParts {
     });
   }
 
-  fence(id: NodeId, epoch: bigint, how: string): void {
+  fence(id: NodeId, epoch: bigint, cause: keyof typeof FENCED, silentMs?: number): void {
     if (this.#fencing.has(id)) return;
     this.#fencing.add(id);
     const leads = this.#leading();
     const fencing = this.#lanes.run(id, async () => {
       const known = this.log.newest?.broker(id);
       if (leads() && known?.epoch === epoch && !known.fenced) {
+        this.absences.set(id, { kind: "broker-fenced", cause, ...silence(silentMs) });
+        const how = FENCED[cause];
         let logged = false;
         await walkPartitions(this, id, leads, fenceBlock, (position) => {
           this.hooks.onFenced(id, epoch, position);
@@ -171,6 +197,12 @@ export class BrokerLifecycle implements WalkParts {
       if (leads()) this.#fencing.delete(id);
     });
     this.world.own(fencing, `fencing broker ${id}`);
+  }
+
+  /** Why a registration ends the one before it. */
+  #whyAgain({ nodeId, incarnation, lost }: Registering): FenceCause {
+    if (lost.length > 0) return "data-lost";
+    return this.log.newest?.broker(nodeId)?.incarnation === incarnation ? "session-expired" : "restarted";
   }
 
   #resumeInterrupted(): void {
@@ -191,4 +223,8 @@ export class BrokerLifecycle implements WalkParts {
     const since = this.#turns;
     return () => since === this.#turns;
   }
+}
+
+function silence(ms: number | undefined): { readonly silentMs?: number } {
+  return ms === undefined ? {} : { silentMs: Math.round(ms) };
 }

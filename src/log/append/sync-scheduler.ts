@@ -1,4 +1,5 @@
 /** Orders the fdatasyncs of a log directory. Requests of one log merge while they wait; at most one sync of a log is in flight, and at most `parallel` in all. */
+import { SlowSyncs } from "../../world/slow-syncs.js";
 import type { World } from "../../world/world.js";
 
 export interface SyncTarget {
@@ -9,11 +10,14 @@ export interface SyncTarget {
 export class SyncScheduler {
   readonly #waiting = new Set<SyncTarget>(); // in order of arrival
   readonly #running = new Set<SyncTarget>();
+  readonly #slow: SlowSyncs;
 
   constructor(
-    readonly world: Pick<World, "own">,
+    readonly world: Pick<World, "own" | "events"> & { readonly clock: Pick<World["clock"], "nowMs"> },
     readonly parallel: number,
-  ) {}
+  ) {
+    this.#slow = new SlowSyncs(world.events);
+  }
 
   get inFlight(): number {
     return this.#running.size;
@@ -38,7 +42,9 @@ export class SyncScheduler {
   }
 
   async #finish(target: SyncTarget, work: Promise<void>): Promise<void> {
+    const beganMs = this.world.clock.nowMs();
     await work;
+    this.#slow.onSync(beganMs, this.world.clock.nowMs());
     this.#running.delete(target);
     this.#start();
   }

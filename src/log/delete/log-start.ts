@@ -10,6 +10,7 @@ import { FULL_RETRY_MS, ifRoom } from "../../world/full-disk.js";
 import type { LogWriter } from "../append/log-writer.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { DerivedFiles } from "../files/derived-files.js";
+import { parseFolderName } from "../files/file-names.js";
 import type { LogLane } from "../log-lane.js";
 import type { LogState } from "../log-state.js";
 import { LogError } from "../types.js";
@@ -155,11 +156,14 @@ export class LogStart {
     const start = this.state.segments[count]?.base ?? this.state.end;
     if (start <= this.state.start) return this.dropSegments();
     await this.raise(start);
+    const where = parseFolderName(this.state.key);
     for (const { limit, ...gone } of deletions(facts, expired, before)) {
-      this.services.world.logger.info(
-        { log: this.state.key, ...gone, limit, allowed: limit === "retention.ms" ? retentionMs : retentionBytes },
-        "retention deleted the oldest segments",
-      );
+      const { events, logger } = this.services.world;
+      const allowed = limit === "retention.ms" ? retentionMs : retentionBytes;
+      logger.info({ log: this.state.key, ...gone, limit, allowed }, "retention deleted the oldest segments");
+      const { from, to } = gone;
+      if (where !== null)
+        events.notePartition(where, { kind: "log-start-moved", from, to, cause: limit, limit: allowed });
     }
   }
 }

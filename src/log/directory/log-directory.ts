@@ -183,6 +183,8 @@ export class LogDirectory {
       this.#logs.set(key, log);
       if (!recovered.report.clean || recovered.report.cutBytes > 0) this.#checkpoints.changed(log);
       const { damaged, report, end } = recovered;
+      for (const { base: offset } of damaged.slice(0, 1))
+        this.#world.events.notePartition(which, { kind: "damage-found", offset, hasOtherCopy: null });
       if (damaged.length > 0)
         this.#world.logger.error(
           { log: key, end, damaged },

@@ -37,6 +37,7 @@ export class DiskGuard {
       network: parent.network,
       rpc: parent.rpc,
       logger: parent.logger,
+      events: parent.events,
       meter: parent.meter,
       offload: (...job) => parent.offload(...job),
       worker: () => parent.worker(),

@@ -155,7 +155,10 @@ export class Fetcher {
 
   /** A leader that is starting comes back by itself. A certificate that is not trusted needs an operator. */
   #logFailure(error: Error): void {
-    const { logger } = this.parts.world;
+    const { events, logger } = this.parts.world;
+    const fault =
+      error instanceof NetworkFault ? error.code : error instanceof ConnectionLost ? error.reason : "invalid";
+    events.note({ kind: "leader-unreachable", leader: this.leader, fault });
     const facts = { leader: this.leader, partitions: this.#partitions.size, detail: error.message };
     if (error instanceof NetworkFault && error.code === "untrusted")
       logger.error(facts, "cannot fetch from leader: certificate not trusted by one of the two brokers");

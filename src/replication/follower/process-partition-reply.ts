@@ -32,6 +32,7 @@ export function processPartitionReply(
       world.logger.warn({ ...where, to: step.start }, "log reset: the leader's log starts after the end of this one");
       return replica.exclusively(() => log.resetTo(toOffset(step.start)));
     case "truncate":
+      world.events.notePartition(log, { kind: "log-truncated", from: log.end, to: step.to });
       world.logger.info(
         { ...where, to: step.to, epoch: reply.diverging?.epoch },
         "truncated: log diverges from the leader's",
@@ -41,6 +42,7 @@ export function processPartitionReply(
         if (replica.isCorrupt) await replica.reportCorruption(log.intact.end); // found on the way: nothing was cut
       });
     case "set-aside":
+      world.events.notePartition(log, { kind: "damage-refetched", offset: step.from });
       world.logger.warn(
         { ...where, damagedAt: step.from },
         "corrupt records from this offset on: quarantined, fetching them again",

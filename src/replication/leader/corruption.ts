@@ -55,8 +55,10 @@ export function onCorruption(world: World, replica: Replica, { message, at }: Lo
   const { topic, partition, role, log } = replica;
   const place = toOffset(Math.max(at ?? from, log.start)); // a header below the start may be in the way
   const repairs = role.name === "leader" ? role.view.isr.length > 1 : role.name === "follower"; // compaction reads on followers too
-  if (replica.shouldLogCorruption())
+  if (replica.shouldLogCorruption()) {
     world.logger.error({ topic, partition, detail: message, repairs }, "batch on disk has a wrong checksum");
+    world.events.notePartition(replica, { kind: "damage-found", offset: place, hasOtherCopy: repairs });
+  }
   replica.noteCorruption(place);
   if (!repairs) return "CORRUPT_MESSAGE";
   world.own(replica.reportCorruption(place), "reporting corruption");
@@ -73,8 +75,10 @@ export function mayLead(world: World, replica: Replica, epoch: number): boolean 
   const fields = { topic, partition, epoch, found: log.lastEpoch };
   const at = log.repair.dropEpochsAbove(epoch);
   world.logger.error({ ...fields, damagedAt: at }, "log has a leader epoch that no leader has had");
-  if (at !== null) world.own(replica.reportCorruption(at), "reporting corruption");
-  return at === null;
+  if (at === null) return true;
+  world.events.notePartition(replica, { kind: "damage-found", offset: at, hasOtherCopy: null });
+  world.own(replica.reportCorruption(at), "reporting corruption");
+  return false;
 }
 
 /** What giving up the damage of a leader's log would lose; nothing for another replica. */
@@ -101,5 +105,7 @@ export async function giveUpDamage(
   }
   replica.forgetCorruption();
   world.logger.warn({ topic: replica.topic, partition: replica.partition, ranges }, "damaged records were given up");
+  for (const { base: from, next: to, isKept } of ranges)
+    if (!isKept) world.events.notePartition(replica, { kind: "records-given-up", from, to });
   return null;
 }

@@ -38,6 +38,12 @@ export async function deleteRecords(
   if (to > BigInt(from)) {
     await log.raiseStart(toOffset(Number(to)));
     waiting.world.logger.info({ topic, partition, from, to: Number(to) }, "log start raised by DeleteRecords");
+    waiting.world.events.notePartition(replica, {
+      kind: "log-start-moved",
+      from,
+      to: Number(to),
+      cause: "delete-records",
+    });
   }
   replica.notifyMoved();
   const look = (): DeleteOutcome | null => {

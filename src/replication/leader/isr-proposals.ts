@@ -155,10 +155,21 @@ export class IsrProposals {
       const wanted = this.#wanted(replica);
       if (wanted === null || replica.role.name !== "leader") continue;
       const { view } = replica.role;
+      this.#noteLaggards(replica, view, wanted);
       propose(view, wanted, this.world.clock.nowMs());
       proposals.push({ replica, view, partitionEpoch: view.partitionEpoch, isr: wanted });
     }
     return proposals;
+  }
+
+  /** Times are rounded, so that partitions that lag together share an event. */
+  #noteLaggards(where: Replica, { isr, followers }: LeaderView, wanted: readonly NodeId[]): void {
+    const since = (ms: number) => Math.round((this.world.clock.nowMs() - ms) / 100) * 100;
+    for (const [replica, { caughtUpMs, fetchedMs }] of followers) {
+      if (!isr.includes(replica) || wanted.includes(replica) || !Number.isFinite(fetchedMs)) continue;
+      const times = { behindMs: since(caughtUpMs), unfetchedMs: since(fetchedMs) };
+      this.world.events.notePartition(where, { kind: "replica-lagged", replica, ...times });
+    }
   }
 
   async #call(): Promise<void> {

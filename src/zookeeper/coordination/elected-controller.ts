@@ -11,6 +11,7 @@ import type { NodeId } from "../../base/ids.js";
 import { ActiveController } from "../../coordination/active-controller.js";
 import { decideContext, type DecideContext, type OwnSettings } from "../../coordination/decide/context.js";
 import { foundingRecords } from "../../coordination/decide/founding.js";
+import { noteMetadata } from "../../coordination/events/metadata-events.js";
 import type { RebalanceSettings } from "../../coordination/lifecycle/leader-rebalance.js";
 import type { SessionHost } from "../../coordination/sessions.js";
 import { logTopics } from "../../coordination/topic-events.js";
@@ -67,7 +68,10 @@ export class ElectedController {
   ) {
     this.#context = decideContext(config.settings, world);
     this.log = new ZnodeLog(client, fence, config.batched, {
-      onApplied: (image, changes) => logTopics(world.logger, image, changes),
+      onApplied: (after, changes, before) => {
+        logTopics(world.logger, after, changes);
+        noteMetadata(world.events, { before, after, changes, absences: this.#controller.lifecycle.absences });
+      },
       onLost: (why) => this.#lose(why),
     });
     this.#controller = new ActiveController(world, {
@@ -104,6 +108,7 @@ export class ElectedController {
       await this.log.decide(() => ({ records: foundingRecords(clusterId, this.#context), reply: null }));
     if (this.#ended) return;
     this.#controller.begin();
+    this.world.events.note({ kind: "controller-elected", term: this.fence.epoch });
     logger.info(
       {
         event: "controller-elected",
@@ -124,6 +129,7 @@ export class ElectedController {
     this.#dialer.end();
     const fields = { event: "controller-resigned", epoch: this.fence.epoch, why } as const;
     this.world.logger.info(fields, "no longer the active controller");
+    this.world.events.note({ kind: "controller-resigned", term: this.fence.epoch });
   }
 
   /** A node below /brokers/ids has changed, or may have while there was no connection. */
@@ -157,7 +163,7 @@ export class ElectedController {
     for (const id of this.#dialer.brokers) if (!alive.has(id)) this.#dialer.close(id);
     for (const broker of this.log.newest?.brokers() ?? [])
       if (!broker.fenced && alive.get(broker.id) !== broker.epoch)
-        this.#controller.lifecycle.fence(broker.id, broker.epoch, "its session with ZooKeeper has ended");
+        this.#controller.lifecycle.fence(broker.id, broker.epoch, "session-expired");
   }
 
   /** Null for a broker of another kind. */

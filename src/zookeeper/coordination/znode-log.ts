@@ -27,7 +27,7 @@ export function fenced(fence: Fence, changes: readonly Change[]): readonly Chang
 }
 
 export interface ZnodeLogHooks {
-  onApplied(image: ClusterImage, changes: ChangeLog): void;
+  onApplied(image: ClusterImage, changes: ChangeLog, before: ClusterImage): void;
   /** This controller's image may be wrong from here on: it was replaced, or the outcome of a write is unknown. */
   onLost(why: string): void;
 }
@@ -92,7 +92,7 @@ export class ZnodeLog implements DecisionLog {
       this.image = after;
       this.open.shift();
       this.publisher.applied(after, encodeBatch(records, before));
-      this.hooks.onApplied(after, changes);
+      this.hooks.onApplied(after, changes, before);
       return true;
     });
     this.#tail = committed;

@@ -1,0 +1,41 @@
+/** How a broker asks any controller of the quorum for its events, and how that answers. */
+import { callOnce, serveCalls } from "../../coordination/calls/single-call.js";
+import type { SourceState } from "../../views/events.js";
+import type { RpcAddress } from "../../world/rpc.js";
+import type { World } from "../../world/world.js";
+import { select, type EventQuery, type Selection } from "./select.js";
+
+const EVENTS = "kontiki.controller.v1.Controller/Events";
+
+/** `clusterId` is empty while the broker does not know it. */
+type Request = EventQuery & { readonly kind: "events"; readonly clusterId: string };
+type Response = Selection & { readonly kind: "events"; readonly node: number; readonly state: SourceState };
+
+export function askController(
+  world: World,
+  to: RpcAddress,
+  query: EventQuery & { readonly clusterId: string },
+  withinMs: number,
+): Promise<Response | null> {
+  const request: Request = { ...query, kind: "events" };
+  return callOnce<Response>(world, to, EVENTS, request, withinMs);
+}
+
+export function serveEvents(
+  world: World,
+  node: number,
+  status: () => { readonly clusterId: string; readonly awaits: string | null },
+): void {
+  const startedMs = world.clock.wallMs();
+  serveCalls<Request>(world, EVENTS, (request): Response | null => {
+    const { clusterId, awaits } = status();
+    if (!isValid(request) || (request.clusterId !== "" && clusterId !== "" && request.clusterId !== clusterId))
+      return null;
+    const state = { startedMs, awaits, diskSilentMs: Math.round(world.disk.silentMs) };
+    return { kind: "events", node, state, ...select(world.events, node, request) };
+  });
+}
+
+function isValid({ topic, partition, node, sinceMs, limit }: Request): boolean {
+  return (topic === null || typeof topic === "string") && [partition, node, sinceMs, limit].every(Number.isFinite);
+}
