@@ -12,6 +12,7 @@ import type { AdminCommand, AdminReply, Refusal } from "./admin.js";
 import type { ProducerIdBlock } from "./decide/producer-ids.js";
 import type { ControlledShutdown } from "./shutdown/controlled-shutdown.js";
 import type { QuorumAdministration } from "./quorum-administration.js";
+import type { Reporter } from "./report.js";
 
 export interface Coordination {
   /**
@@ -75,6 +76,8 @@ export interface Coordination {
   readonly shutdown: ControlledShutdown;
   /** Null where no Raft quorum coordinates the cluster. */
   readonly quorum: QuorumAdministration | null;
+  /** Reports on the coordinator, for pictures. */
+  readonly membership?: Reporter;
 
   /** Ends the session. */
   close(): Promise<void>;

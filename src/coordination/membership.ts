@@ -9,6 +9,7 @@ import type { Advance } from "../metadata/followed-image.js";
 import type { CallStream } from "./calls/call-stream.js";
 import type { BrokerRegistration, Coordination } from "./coordination.js";
 import type { Registering } from "./decide/brokers.js";
+import type { Reporter } from "./report.js";
 import type { ControllerResponse, HeartbeatResponse, ResponseOf } from "./wire.js";
 
 export interface Lease {
@@ -19,7 +20,7 @@ export interface Lease {
   readonly undisputedMs: number;
 }
 
-export interface Membership {
+export interface Membership extends Reporter {
   start(broker: BrokerRegistration, session: SessionPort): void;
   readonly image: ClusterImage;
   /** Broker id of the node that has the active controller; null while it is not known. */

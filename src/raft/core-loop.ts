@@ -3,6 +3,8 @@
  * durable as one group, and the state machine, which gets committed entries in order.
  */
 import { unreachable } from "../base/assert.js";
+import { RoleHistory } from "../base/role-history.js";
+import type { RaftRole } from "../views/quorum.js";
 import type { Timer } from "../world/clock.js";
 import type { World } from "../world/world.js";
 import { Applier, type ApplierHooks, type SnapshotEvery } from "./applier.js";
@@ -11,6 +13,7 @@ import { heartbeat } from "./core/progress.js";
 import { step } from "./core/raft.js";
 import { makeRaft, nextTickMs, type Raft } from "./core/state.js";
 import type { StateMachine } from "./quorum.js";
+import { roleOf } from "./report.js";
 import type { OpenedDisk } from "./store/open-disk.js";
 import type { RaftStore } from "./store/raft-store.js";
 import { WriteLane } from "./store/write-lane.js";
@@ -28,6 +31,7 @@ export interface CoreLoopHooks extends Pick<ApplierHooks, "onApplied" | "onResto
 
 export class CoreLoop {
   readonly raft: Raft;
+  readonly roles: RoleHistory<RaftRole>;
   readonly #store: RaftStore;
   readonly #events: Event[] = [];
   #stepping = false;
@@ -49,6 +53,7 @@ export class CoreLoop {
   ) {
     const { timing, snapshotEvery, machine } = options;
     this.#store = store;
+    this.roles = new RoleHistory(world.clock);
     this.raft = makeRaft(self, restored, timing, () => world.random.fraction(), world.clock.nowMs());
     this.#writes = new WriteLane(world, store, timing.electionMs, {
       onSynced: (writes) => this.event({ kind: "synced", writes }),
@@ -100,6 +105,7 @@ export class CoreLoop {
 
   /** Starts the work that the steps have queued: writes, deliveries, the timer of the next tick. */
   wake(): void {
+    this.roles.note(roleOf(this.raft), this.raft.term);
     this.hooks.onStepped();
     this.#writes.begin();
     this.#applier.begin();

@@ -37,6 +37,7 @@ import type {
   StateMachine,
   VoterChange,
 } from "./quorum.js";
+import { memberReport } from "./report.js";
 import { describeQuorum, idOf } from "./status.js";
 import {
   memberKey,
@@ -91,6 +92,7 @@ class Driver implements Quorum {
   readonly #leaderChanged: Signal;
   readonly #leaderless: Reminder;
   readonly #gone = new Set<MemberKey>();
+  readonly report = () => memberReport(this.#core);
   #closing = false;
   #closed = false;
 

@@ -9,6 +9,7 @@
  */
 import type { NodeId, Uuid } from "../base/ids.js";
 import type { MissingNode } from "../world/missing-nodes.js";
+import type { MemberReport } from "./report.js";
 import type { Entry, Index, LogPoint, Member, Term } from "./types.js";
 
 export interface QuorumConfig {
@@ -46,6 +47,8 @@ export interface ExpectedPeer {
 
 export interface Quorum {
   status(): QuorumStatus;
+  /** Its vote, the end of its log and its last roles, for pictures; no effects. */
+  report(): MemberReport;
   /** The voters and their addresses, by this node's log. Free of cost: it returns the same array until the voters change. */
   voters(): readonly ExpectedPeer[];
   /**

@@ -43,6 +43,7 @@ class Stage {
       leave: () => Promise.resolve(),
       close: nothing,
       inspect: () => ({}),
+      report: () => Promise.resolve({ kind: "raft", nodes: [], lanes: [] }),
     };
     this.session = new BrokerSession(this.world, { nodeId: nodeId(1), leaseMs: 3_000 }, membership);
     this.session.start(new Model().registering(1));

@@ -1,4 +1,5 @@
 /** The quorum, for its picture. */
+import { quorumView } from "../../cli/views/quorum.js";
 import type { Routes } from "../route.js";
 
-export const QUORUM_ROUTES: Routes = {};
+export const QUORUM_ROUTES: Routes = { quorum: { get: ({ client }) => quorumView(client) } };

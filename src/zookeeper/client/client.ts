@@ -94,6 +94,11 @@ class ZooKeeperClient {
     return this.#session.awaits;
   }
 
+  /** The server that it is connected to, and the newest transaction that it has seen. */
+  get connected(): Session["connected"] {
+    return this.#session.connected;
+  }
+
   get counters(): Readonly<Counters> {
     return this.#session.counters;
   }

@@ -65,6 +65,7 @@ export class Session {
   #lastZxid = 0n;
   #lastXid = 0;
   #connection: ServerConnection | null = null;
+  #server: Remote | null = null;
   #reconnect: Timer | null = null;
   #isClosing = false;
 
@@ -81,6 +82,11 @@ export class Session {
 
   get isOver(): boolean {
     return this.state === "expired" || this.state === "closed";
+  }
+
+  /** The server that it is connected to, and the newest transaction that it has seen. */
+  get connected(): { readonly server: Remote; readonly zxid: bigint } | null {
+    return this.state === "connected" && this.#server !== null ? { server: this.#server, zxid: this.#lastZxid } : null;
   }
 
   get awaits(): string | null {
@@ -156,6 +162,7 @@ export class Session {
     const { sessionId, timeoutMs, password } = response;
     if (this.id !== 0n) this.counters.reconnects++;
     this.id = sessionId;
+    this.#server = server;
     this.negotiatedMs = timeoutMs;
     this.#password = password;
     this.#servers.connected();

@@ -1,5 +1,7 @@
 /** This broker's part in the election of a controller: it claims `/controller` whenever that is free, and is the active controller for as long as it has it. */
 import type { NodeId } from "../../base/ids.js";
+import { RoleHistory } from "../../base/role-history.js";
+import type { ZooKeeperRole } from "../../views/quorum.js";
 import type { World } from "../../world/world.js";
 import type { ZooKeeper } from "../client/client.js";
 import { ElectedController, type ControllerConfig } from "./elected-controller.js";
@@ -14,6 +16,7 @@ export class Candidate {
   /** As ZooKeeper has it; null while no broker controls, or before it was read. */
   controller: NodeId | null = null;
   active: ElectedController | null = null;
+  readonly roles: RoleHistory<ZooKeeperRole>;
   #isClaiming = false;
   #mustLook = false;
 
@@ -23,7 +26,14 @@ export class Candidate {
     readonly config: ControllerConfig,
     readonly client: () => ZooKeeper | null,
     readonly clusterId: () => string,
-  ) {}
+  ) {
+    this.roles = new RoleHistory(world.clock);
+    this.#noteRole();
+  }
+
+  get role(): ZooKeeperRole {
+    return this.active === null ? "broker" : this.active.log.newest === null ? "loading" : "controller";
+  }
 
   /** The controller may have changed. */
   look(): void {
@@ -37,6 +47,11 @@ export class Candidate {
   resign(why: string): void {
     this.active?.end(why);
     this.active = null;
+    this.#noteRole();
+  }
+
+  #noteRole(): void {
+    this.roles.note(this.role, this.active?.fence.epoch ?? 0);
   }
 
   /** One claim at a time. */
@@ -86,6 +101,10 @@ export class Candidate {
       this.world.clock.after(RETRY_MS, () => this.look());
     });
     this.active = active;
-    this.world.own(active.begin(this.clusterId()), "taking control");
+    this.#noteRole();
+    this.world.own(
+      active.begin(this.clusterId()).then(() => this.#noteRole()),
+      "taking control",
+    );
   }
 }

@@ -12,7 +12,7 @@ export type Claim = { readonly kind: "won"; readonly fence: Fence } | { readonly
 export async function claimControl(client: ZooKeeper, id: NodeId, wallMs: number): Promise<Claim> {
   const known = await client.get(CONTROLLER_EPOCH);
   if (!known.ok && known.error !== "no-node") return { kind: "unknown" };
-  const epoch = known.ok ? turnIn(known.value.data) + 1 : 1;
+  const epoch = known.ok ? epochIn(known.value.data) + 1 : 1;
   const version = known.ok ? known.value.stat.version : -1;
   const data = Buffer.from(String(epoch));
   const claim = await client.multi([
@@ -47,11 +47,13 @@ export async function whoControls(client: ZooKeeper): Promise<NodeId | null | un
   return found.error === "no-node" ? null : undefined;
 }
 
-function brokerIn(data: Uint8Array): NodeId {
+/** @throws ZnodeError */
+export function brokerIn(data: Uint8Array): NodeId {
   return fromJson<{ readonly brokerid: NodeId }>(CONTROLLER, data).brokerid;
 }
 
-function turnIn(data: Uint8Array): number {
+/** @throws ZnodeError */
+export function epochIn(data: Uint8Array): number {
   const text = Buffer.from(data).toString("utf8");
   if (!/^\d{1,9}$/.test(text))
     throw new ZnodeError(`${CONTROLLER_EPOCH} in ZooKeeper holds no number: ${text.slice(0, 80)}`);

@@ -39,6 +39,11 @@ export class LeadStream {
     return this.#followed.image;
   }
 
+  /** Of the newest controller that this broker has followed; 0 before any. */
+  get controllerEpoch(): number {
+    return this.#controllerEpoch;
+  }
+
   close(): void {
     this.#closed = true;
     this.#call?.close();

@@ -10,9 +10,12 @@ import type { CallStream } from "../../coordination/calls/call-stream.js";
 import type { BrokerRegistration } from "../../coordination/coordination.js";
 import type { Registering } from "../../coordination/decide/brokers.js";
 import type { Lease, Membership, SessionPort } from "../../coordination/membership.js";
+import type { ReportScope } from "../../coordination/report.js";
 import { BrokerSession } from "../../coordination/session.js";
 import type { ControllerResponse } from "../../coordination/wire.js";
 import { ClusterImage } from "../../metadata/cluster-image.js";
+import type { ZooKeeperReport } from "../../views/coordinator-report.js";
+import type { ZooKeeperBrokerState } from "../../views/quorum.js";
 import type { RpcAddress } from "../../world/rpc.js";
 import { Signal } from "../../world/signal.js";
 import type { World } from "../../world/world.js";
@@ -24,6 +27,7 @@ import { LeadStream } from "./lead-stream.js";
 import { brokerPath, CONTROLLER } from "./paths.js";
 import { takeProducerIds } from "./producer-ids.js";
 import { joinCluster, prepareNodes, registerBroker, TOO_OLD, unregisterBroker } from "./register.js";
+import { readZnodes, serversSeenBy } from "./report.js";
 import { ZnodeError } from "./znodes.js";
 import type { ZnodeLog } from "./znode-log.js";
 
@@ -170,6 +174,24 @@ export class ZooKeeperMembership implements Membership {
 
   close(): void {
     this.#lead?.close();
+  }
+
+  /** Its part in the election of a controller; no effects. */
+  get state(): ZooKeeperBrokerState {
+    const { role, active } = this.#candidate;
+    const at = this.#client?.connected?.server;
+    return {
+      role,
+      epoch: active?.fence.epoch ?? this.#lead?.controllerEpoch ?? 0,
+      server: at === undefined ? null : this.config.zookeeper.servers.indexOf(at),
+    };
+  }
+
+  async report(scope: ReportScope): Promise<ZooKeeperReport> {
+    const client = this.#client;
+    const znodes = scope === "all" && client !== null ? await readZnodes(this.world.clock, client) : null;
+    const servers = serversSeenBy(client, this.servers);
+    return { kind: "zookeeper", state: this.state, roles: this.#candidate.roles.changes, servers, znodes };
   }
 
   inspect() {

@@ -16,6 +16,7 @@ import { encodeEvent } from "./responses.js";
 import { ClientConnection, type ServerSide } from "./connection.js";
 import { countedWorld } from "./counted-world.js";
 import { Counters } from "./counters.js";
+import type { DataTree } from "./data-tree.js";
 import { answerWord, type ServerCounters, type ServerFacts, type ServerMode } from "./four-letter-words.js";
 import { ZooKeeperMachine } from "./machine.js";
 import { EnsembleMember } from "./ensemble-member.js";
@@ -36,6 +37,8 @@ export interface ZooKeeperServer {
   readonly port: number;
   /** `mode`: null while no client is served. */
   status(): { readonly mode: ServerMode | null; readonly connections: number };
+  /** For simulators: to be looked at only. */
+  inspect(): { readonly zxid: bigint; readonly tree: DataTree };
   /** What `mntr` reports. */
   counters(): ServerCounters;
   /** Resolves once clients are served, which takes a majority of the ensemble. */
@@ -131,6 +134,7 @@ export async function startZooKeeperServer(world: World, config: ZooKeeperServer
     host: listener.host,
     port: listener.port,
     status: () => ({ mode: mode(), connections: connections.size }),
+    inspect: () => ({ zxid: machine.zxid, tree: machine.tree }),
     counters: read,
     async serving() {
       while (!members.serving) await changed.wait(LONG_MS);
