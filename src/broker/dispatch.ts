@@ -4,6 +4,7 @@ import { APIS, type ApiName } from "../protocol/apis.js";
 import { errorCode } from "../protocol/errors.js";
 import { decodeRequestHeader, encodeResponseFrame, ProtocolError, type RequestHeader } from "../protocol/frame.js";
 import { AppendCopiedRequest } from "../protocol/internal/append-copied.js";
+import { DescribeCoordinationRequest } from "../protocol/internal/describe-coordination.js";
 import { DescribeEventsRequest } from "../protocol/internal/describe-events.js";
 import { ProduceRequest } from "../protocol/messages/00-produce.js";
 import { SaslHandshakeRequest } from "../protocol/messages/17-sasl-handshake.js";
@@ -40,7 +41,11 @@ export type Dispatched = Reply | { readonly api: number; readonly reply: Promise
 /** The largest request that is decoded before authentication; the response may be ten times as long. */
 const INTERRUPTION_MAX_BYTES = 64 * 1024;
 
-const DIAGNOSES: ReadonlySet<number> = new Set([DescribeQuorumRequest.key, DescribeEventsRequest.key]);
+const DIAGNOSES: ReadonlySet<number> = new Set([
+  DescribeQuorumRequest.key,
+  DescribeEventsRequest.key,
+  DescribeCoordinationRequest.key,
+]);
 
 const DROP: Reply = { parts: [], release: null, drop: true, throttleMs: 0 };
 

@@ -78,6 +78,7 @@ import { alterShareGroupOffsets } from "./api/91-alter-share-group-offsets.js";
 import { deleteShareGroupOffsets } from "./api/92-delete-share-group-offsets.js";
 import { exportCredentials, importCredentials } from "./backup/credentials.js";
 import { holdCommits } from "./backup/hold-commits.js";
+import { describeCoordination } from "./coordination/describe-coordination.js";
 import { appendCopied } from "./copy/append-copied.js";
 import { replaceLogDir } from "./disks/replace-log-dir.js";
 import { giveUpPartition } from "./give-up/give-up-partition.js";
@@ -162,6 +163,7 @@ const BY_NAME: { readonly [api in ApiName]: Handler } = {
 /** APIs of our own, which are not advertised: see protocol/apis.ts. */
 const OWN: { readonly [api in OwnApiName]: Handler } = {
   TraceSlow: traceSlow,
+  DescribeCoordination: describeCoordination,
   AppendCopied: appendCopied,
   ReplaceLogDir: replaceLogDir,
   GiveUpPartition: giveUpPartition,

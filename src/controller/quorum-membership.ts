@@ -6,6 +6,7 @@ import type { BrokerRegistration } from "../coordination/coordination.js";
 import type { Registering } from "../coordination/decide/brokers.js";
 import { patienceMs, undisputedMs } from "../coordination/failure-detector/silence.js";
 import type { Lease, Membership, SessionPort } from "../coordination/membership.js";
+import type { ReportScope } from "../coordination/report.js";
 import { BrokerSession } from "../coordination/session.js";
 import {
   SESSION,
@@ -19,6 +20,7 @@ import type { Timer } from "../world/clock.js";
 import type { World } from "../world/world.js";
 import { ControllerSearch } from "./controller-search.js";
 import { FeedClient } from "./feed-client.js";
+import { quorumReport } from "./member-reports.js";
 import { QuorumAdministrator } from "./quorum-administrator.js";
 
 export interface QuorumMembershipConfig {
@@ -206,6 +208,8 @@ export class QuorumMembership implements Membership {
   close(): void {
     this.feed.close();
   }
+
+  readonly report = (scope: ReportScope) => quorumReport(this.world, this.servers, scope);
 
   inspect() {
     return { answeredMs: this.#answeredMs, feed: this.feed.inspect() };

@@ -21,6 +21,7 @@ import { ControllerEvents } from "./controller-events.js";
 import { describeQuorum, notActive } from "./describe-quorum.js";
 import { serveFeed } from "./feed-server.js";
 import { MetadataMachine } from "./machine.js";
+import { serveReports } from "./member-reports.js";
 import { changeVoters, GONE_MS } from "./voters.js";
 
 type ControllerSettings = OwnSettings & RebalanceSettings;
@@ -90,6 +91,7 @@ export class ControllerService {
     });
     world.rpc.serve(SESSION, (stream) => sessions.accept(stream));
     serveFeed(world, machine);
+    serveReports(world, () => this.#quorum);
   }
 
   get stops(): ShutdownQueue {

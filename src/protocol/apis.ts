@@ -120,6 +120,7 @@ import {
   ImportCredentialsResponse,
 } from "./internal/backup.js";
 import { DescribeEventsRequest, DescribeEventsResponse } from "./internal/describe-events.js";
+import { DescribeCoordinationRequest, DescribeCoordinationResponse } from "./internal/describe-coordination.js";
 import { DescribeHeldRequest, DescribeHeldResponse } from "./internal/describe-held.js";
 import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "./internal/replace-log-dir.js";
 import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "./internal/give-up-partition.js";
@@ -209,6 +210,7 @@ export type ApiName = (typeof APIS)[number]["name"];
 /** Used by our own commands only, and not listed in ApiVersions, where they could confuse other clients. */
 const OWN_APIS = [
   api("TraceSlow", TraceSlowRequest, TraceSlowResponse),
+  api("DescribeCoordination", DescribeCoordinationRequest, DescribeCoordinationResponse),
   api("AppendCopied", AppendCopiedRequest, AppendCopiedResponse),
   api("ReplaceLogDir", ReplaceLogDirRequest, ReplaceLogDirResponse),
   api("GiveUpPartition", GiveUpPartitionRequest, GiveUpPartitionResponse),

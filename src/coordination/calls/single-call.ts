@@ -1,5 +1,5 @@
 /** One request to any controller and its response, on a stream of their own: this needs no session, and no quorum. A build that does not serve the method ends the stream. */
-import type { RpcAddress } from "../../world/rpc.js";
+import type { RpcAddress, RpcEnd } from "../../world/rpc.js";
 import type { World } from "../../world/world.js";
 import { decodeCall, encodeCall, WireError } from "./envelope.js";
 
@@ -7,13 +7,17 @@ interface Call {
   readonly kind: string;
 }
 
-/** @returns null without a response in time */
+/**
+ * @param onEnd called if the stream ends, with the reason
+ * @returns null without a response in time
+ */
 export function callOnce<Response extends Call>(
   world: World,
   to: RpcAddress,
   method: string,
   request: Call,
   withinMs: number,
+  onEnd: (end: RpcEnd) => void = () => undefined,
 ): Promise<Response | null> {
   return new Promise((resolve) => {
     const stream = world.rpc.open(to, method);
@@ -24,7 +28,10 @@ export function callOnce<Response extends Call>(
     };
     const timer = world.clock.after(withinMs, () => end(null));
     stream.onMessage((bytes) => end(decoded<Response>(bytes)));
-    stream.onEnd(() => end(null));
+    stream.onEnd((how) => {
+      onEnd(how);
+      end(null);
+    });
     stream.send(encodeCall(1, request));
   });
 }
