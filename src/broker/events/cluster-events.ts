@@ -12,7 +12,7 @@ import type { ControllerAddress } from "../../coordination/wire.js";
 import type { BrokerImage } from "../../metadata/image.js";
 import { DescribeEventsRequest, DescribeEventsResponse } from "../../protocol/internal/describe-events.js";
 import type { EventSource, EventsView, Reach } from "../../views/events.js";
-import { dialOnce, isAbsent } from "../../world/dial-once.js";
+import { dialOnce, type DialEnd } from "../../world/dial-once.js";
 import type { RpcAddress } from "../../world/rpc.js";
 import { within } from "../../world/within.js";
 import type { World } from "../../world/world.js";
@@ -118,10 +118,15 @@ export class ClusterEvents {
     const late = await within(clock, leftMs, asked, "late" as const);
     const hasWaited = late === "late" || clock.nowMs() - beganMs >= ANSWER_MS;
     if (late !== null && late !== "late") return answered(late);
-    const end = await dialled;
-    const reach: Reach = isAbsent(end) ? "refused" : end !== null ? "unreachable" : hasWaited ? "silent" : "declined";
-    return { source: { node, role, reach }, noted: [], hasMore: false };
+    return { source: { node, role, reach: reachOf(await dialled, hasWaited) }, noted: [], hasMore: false };
   }
+}
+
+/** @param hasWaited the request has timed out. One to a process that is gone fails at once, so a refused dial proves nothing then. */
+function reachOf(dial: DialEnd, hasWaited: boolean): Reach {
+  if (dial === null) return hasWaited ? "silent" : "declined";
+  if (dial === "refused") return hasWaited ? "silent" : "refused";
+  return dial === "nameless" ? "refused" : "unreachable";
 }
 
 /** Null if it cannot be read: that must not end the broker that asks. */

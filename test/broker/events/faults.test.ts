@@ -161,8 +161,10 @@ scenario("the disk of a leader hangs", THREE, async (on) => {
 });
 
 scenario("the disk of a leader is full", { ...THREE, ballastBytes: 32 * 1024 }, async (on) => {
-  on.leaveFree(1, 0);
   await on.produce("m1");
+  on.leaveFree(1, 0);
+  await on.produce("m2", "m3");
+  await on.until("another one leads", () => on.leader() === 2);
   expect((await ask(on, 2)).lines).toEqual(
     expect.arrayContaining([
       line(/^the disk of node 1 is full/),
