@@ -8,6 +8,7 @@
  *   share/                   share groups (KIP-932), likewise
  *   streams/                 streams groups (KIP-1071), likewise
  *   modern/                  what all kinds but the classic one share, and how a kind plugs in
+ *   history/                 rebalances with their causes, and what members have done last
  *   kinds.ts                 what the shared parts need of a group of any kind
  *   group-store.ts           the state of the groups in the log; group-records.ts has its format
  *
@@ -41,6 +42,9 @@ import {
 } from "./describe.js";
 import { expireGroups } from "./expiry.js";
 import { GroupCoordinatorShard } from "./group-shard.js";
+import { describeHistory, type HistoryDescription } from "./history/describe.js";
+import { BrokerHistory } from "./history/history.js";
+import type { Sender } from "./history/watch.js";
 import { checkFetch } from "./kinds.js";
 import type { Caller, Client, MemberName } from "./member.js";
 import type { GroupSettings } from "./modern/driver.js";
@@ -99,9 +103,10 @@ export class GroupCoordinator {
       initialDelayMs: Math.max(0, settings.number("group.initial.rebalance.delay.ms")),
     };
     const options = { image: () => coordination.image, settings };
+    const history = new BrokerHistory();
     this.#runtime = new CoordinatorRuntime(world, replicas, coordination, {
       topic: OFFSETS_TOPIC,
-      shard: () => new GroupCoordinatorShard(world, limits, options),
+      shard: () => new GroupCoordinatorShard(world, limits, options, history),
       loadBytes: LOAD_BYTES,
       batchMaxBytes: BATCH_MAX_BYTES,
       recordMaxBytes: GROUP_MAX_BYTES,
@@ -122,6 +127,7 @@ export class GroupCoordinator {
     coordination.onImage((image, previous, changes) => {
       if (this.#closed) return;
       const names = changedTopics(image, previous, changes);
+      if (names.size > 0 && previous !== null) history.noteTopics(names, world.clock.wallMs());
       if (names.size > 0)
         for (const { shard } of this.#runtime.contexts())
           shard.consumer.noteTopics(names, { areNew: changes.topicsCreated.size > 0 });
@@ -180,7 +186,7 @@ export class GroupCoordinator {
     return found.error === "COORDINATOR_LOAD_IN_PROGRESS" ? "NONE" : found.error;
   }
 
-  leave(groupId: string, members: readonly MemberName[]): GroupOutcome {
+  leave(groupId: string, members: readonly (MemberName & Sender)[]): GroupOutcome {
     if (groupId === "") return refused("INVALID_GROUP_ID");
     const found = this.#runtime.find(groupId);
     if (!found.ok) return refused(found.error);
@@ -301,6 +307,12 @@ export class GroupCoordinator {
   /** Null for a group that does not exist, or is of another kind. */
   async describeConsumer(groupId: string): Promise<Outcome<ConsumerGroupDescription | null>> {
     return await this.#runtime.read(groupId, ({ consumer }) => consumer.describe(groupId));
+  }
+
+  /** Null for a group that does not exist. Nothing rests on it, so it need not be confirmed. */
+  history(groupId: string): Outcome<HistoryDescription | null> {
+    const found = this.#runtime.find(groupId);
+    return found.ok ? { ok: true, value: describeHistory(found.context.shard.watch, groupId) } : found;
   }
 
   /** The groups that are coordinated here. */

@@ -24,6 +24,8 @@ import { ConsumerGroups, isConsumer } from "./consumer/consumer-groups.js";
 import { emptyClassic } from "./consumer/migration.js";
 import { expiredOffsets, type ExpiryOptions } from "./expiry.js";
 import { GroupStore, TOMBSTONES_MAX, type CommitItem, type GroupEntry } from "./group-store.js";
+import { BrokerHistory } from "./history/history.js";
+import { GroupWatch, type Sender } from "./history/watch.js";
 import {
   checkCommit,
   checkOffsetDelete,
@@ -34,7 +36,7 @@ import {
   isVacant,
   tombstonesOf,
 } from "./kinds.js";
-import type { Caller, MemberName } from "./member.js";
+import { findLeaving, type Caller, type MemberName } from "./member.js";
 import type { DriverParts, ModernDriver } from "./modern/driver.js";
 import { MODERN_KINDS, type ModernKindName } from "./modern/kinds.js";
 import { GroupWriter } from "./modern/writer.js";
@@ -51,6 +53,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
   readonly consumer: ConsumerGroups;
   readonly share: ShareGroups;
   readonly streams: StreamsGroups;
+  readonly watch: GroupWatch;
   readonly #drivers: { readonly [name in ModernKindName]: ModernDriver };
   readonly #writer: GroupWriter;
   readonly #deadlines: Deadlines;
@@ -60,12 +63,14 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     readonly world: World,
     limits: GroupLimits,
     readonly options: ShardOptions,
+    history = new BrokerHistory(),
   ) {
     this.store = new GroupStore(world);
     this.#deadlines = new Deadlines(expiryOf(world).sessions);
-    this.classic = new ClassicGroups(world, this.store, this.#deadlines, limits);
+    const watch = (this.watch = new GroupWatch(world.clock, this.#deadlines.clock, this.store, history));
+    this.classic = new ClassicGroups(world, this.store, this.#deadlines, limits, watch);
     this.#writer = new GroupWriter(this.store);
-    const parts = { ...options, world, store: this.store, writer: this.#writer, deadlines: this.#deadlines };
+    const parts = { ...options, world, store: this.store, writer: this.#writer, deadlines: this.#deadlines, watch };
     this.consumer = new ConsumerGroups(parts, this.classic);
     this.share = new ShareGroups(parts);
     this.streams = new StreamsGroups(parts);
@@ -75,6 +80,11 @@ export class GroupCoordinatorShard implements CoordinatorShard {
   // ---- members that speak the classic protocol, in classic groups and those of the consumer protocol
 
   join(groupId: string, request: Omit<JoinRequest, "waiter">, reply: (answer: JoinResponse) => void): void {
+    const sender = { memberId: request.memberId || request.newMemberId, reason: request.reason ?? null };
+    this.watch.request(groupId, sender, () => this.#join(groupId, request, reply));
+  }
+
+  #join(groupId: string, request: Omit<JoinRequest, "waiter">, reply: (answer: JoinResponse) => void): void {
     const entry = this.store.flushed(groupId);
     if (entry === null || entry.group.kind === "classic") return this.classic.join(groupId, request, reply);
     if (isConsumer(entry) && !isEmpty(entry.group)) return this.consumer.join(entry, request, reply);
@@ -94,21 +104,31 @@ export class GroupCoordinatorShard implements CoordinatorShard {
 
   sync(groupId: string, request: Omit<SyncRequest, "waiter">, reply: (answer: SyncResponse) => void): void {
     const entry = this.store.flushed(groupId);
-    if (entry !== null && isConsumer(entry)) this.consumer.sync(entry, request, reply);
-    else if (entry === null || isClassic(entry)) this.classic.sync(groupId, request, reply);
-    else reply(syncError("UNKNOWN_MEMBER_ID"));
+    this.watch.request(groupId, request, () => {
+      if (entry !== null && isConsumer(entry)) this.consumer.sync(entry, request, reply);
+      else if (entry === null || isClassic(entry)) this.classic.sync(groupId, request, reply);
+      else reply(syncError("UNKNOWN_MEMBER_ID"));
+    });
   }
 
   heartbeat(groupId: string, caller: Caller): ErrorName {
     const entry = this.store.flushed(groupId);
-    if (entry !== null && isConsumer(entry)) return this.consumer.heartbeatClassic(entry, caller);
-    return this.classic.heartbeat(groupId, caller);
+    return this.watch.request(groupId, caller, () =>
+      entry !== null && isConsumer(entry)
+        ? this.consumer.heartbeatClassic(entry, caller)
+        : this.classic.heartbeat(groupId, caller),
+    );
   }
 
-  leave(groupId: string, member: MemberName): ErrorName {
+  leave(groupId: string, member: MemberName & Sender): ErrorName {
     const entry = this.store.flushed(groupId);
-    if (entry !== null && isConsumer(entry)) return this.consumer.leaveClassic(entry, member);
-    return this.classic.leave(groupId, member);
+    const found =
+      entry !== null && "instances" in entry.group ? findLeaving<{ readonly id: string }>(entry.group, member) : null;
+    return this.watch.request(groupId, found?.ok ? { ...member, memberId: found.member.id } : member, () =>
+      entry !== null && isConsumer(entry)
+        ? this.consumer.leaveClassic(entry, member)
+        : this.classic.leave(groupId, member),
+    );
   }
 
   // ---- offsets
@@ -121,6 +141,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     reply: (error: ErrorName) => void,
   ): void {
     this.#commit(groupId, items, null, {
+      memberId: caller.memberId,
       notFound: caller.generation >= 0 ? notFound : null, // without one it comes from a simple consumer, whatever its member id
       check: ({ group }) =>
         group.kind === "classic"
@@ -138,6 +159,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     reply: (error: ErrorName) => void,
   ): void {
     this.#commit(groupId, items, transaction, {
+      memberId: caller.memberId,
       notFound: caller.generation >= 0 ? "ILLEGAL_GENERATION" : null,
       check: (entry) => checkTransactionalCommit(entry.group, caller, items, this.options.image()),
       reply,
@@ -149,6 +171,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     items: readonly CommitItem[],
     transaction: WritingTransaction | null,
     on: {
+      readonly memberId: string;
       readonly notFound: ErrorName | null;
       readonly check: (entry: GroupEntry) => ErrorName;
       readonly reply: (error: ErrorName) => void;
@@ -167,6 +190,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
       this.store.dropIfVacant(entry);
       return on.reply(error);
     }
+    this.watch.commit(entry, on.memberId, items);
     this.store.putOffsets(entry, items, transaction, (refusal) =>
       on.reply(refusal === null ? "NONE" : commitError(refusal)),
     );

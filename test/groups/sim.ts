@@ -147,6 +147,7 @@ export class GroupSim {
   deleteTopic(name: string): void {
     const topic = this.topics.find((one) => one.name === name);
     if (topic === undefined) throw new Error(`no topic ${name}`);
+    const previous = this.#image();
     this.topics = this.topics.filter((one) => one !== topic);
     const changes: ImageChanges = {
       topicsCreated: new Set(),
@@ -155,7 +156,7 @@ export class GroupSim {
       brokers: new Set(),
       configs: new Set(),
     };
-    for (const tell of this.#images) tell(this.#image(), null, changes);
+    for (const tell of this.#images) tell(this.#image(), previous, changes);
   }
 
   #replicas(): CoordinatorReplicas {

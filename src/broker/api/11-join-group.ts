@@ -5,9 +5,10 @@
  *   v4  a new member first receives its member id, and then joins with it (KIP-394)
  *   v5  static members (KIP-345)
  *   v7  the response has the protocol type, and may have no protocol
+ *   v8  the member's reason (KIP-800), which the history of rebalances shows
  *   v9  a static leader that restarts may skip the assignment (KIP-814)
  *
- * Needs READ on the group. Left out: the member's reason (v8, KIP-800), which Kafka only logs.
+ * Needs READ on the group.
  */
 import { joinError, type JoinResponse } from "../../groups/classic/group.js";
 import { errorCode } from "../../protocol/errors.js";
@@ -48,6 +49,7 @@ async function join(
     protocols,
     needsId: context.version >= 4,
     maySkipAssignment: context.version >= 9,
+    reason: request.reason,
   };
   const client = { clientId: context.clientId ?? "", clientHost: `/${context.connection.remoteHost}` };
   return await services.groups.join(groupId, member, client);

@@ -2,8 +2,9 @@
  * LeaveGroup, versions 0-5: removes members from a group, which then rebalances.
  *
  *   v3  several members, each with its own error; an admin client may remove a static member by its instance id alone (KIP-345)
+ *   v5  the members' reasons (KIP-800), which the history of rebalances shows
  *
- * Needs READ on the group. Left out: the members' reasons (v5, KIP-800), which Kafka only logs.
+ * Needs READ on the group.
  */
 import { errorCode } from "../../protocol/errors.js";
 import { handler } from "../handler.js";
@@ -18,7 +19,7 @@ export const leaveGroup = handler("LeaveGroup", (services, request, context) => 
   }
   const { error, each } = services.groups.leave(
     groupId,
-    request.members.map(({ memberId, groupInstanceId: instanceId }) => ({ memberId, instanceId })),
+    request.members.map(({ memberId, groupInstanceId: instanceId, reason }) => ({ memberId, instanceId, reason })),
   );
   const members = each.map((one, i) => ({
     memberId: request.members[i]?.memberId ?? "",

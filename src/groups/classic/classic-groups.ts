@@ -8,6 +8,7 @@ import type { Deadlines } from "../../shards/deadlines.js";
 import type { World } from "../../world/world.js";
 import { groupRecord } from "../group-records.js";
 import type { GroupEntry, GroupStore } from "../group-store.js";
+import type { GroupWatch } from "../history/watch.js";
 import type { Caller, MemberName, Waiter } from "../member.js";
 import { postponeClassic, type Postponement } from "../postpone.js";
 import { checkCommit } from "./commit.js";
@@ -55,6 +56,7 @@ export class ClassicGroups {
     readonly store: GroupStore,
     readonly deadlines: Deadlines,
     readonly limits: GroupLimits,
+    readonly watch: GroupWatch,
   ) {}
 
   get waiters(): number {
@@ -199,7 +201,9 @@ export class ClassicGroups {
         const { id } = entry.group;
         this.deadlines.at(effect.atMs, () => {
           const woken = this.store.log.leading ? this.#find(id) : null;
-          if (woken !== null) this.#turn(woken, (group, turn) => onWake(group, effect.memberId, turn));
+          if (woken === null) return;
+          const { memberId } = effect;
+          this.watch.timer(woken, memberId, () => this.#turn(woken, (group, turn) => onWake(group, memberId, turn)));
         });
         return;
       }
@@ -215,6 +219,7 @@ export class ClassicGroups {
           }
           if (written.outcome === "appended") replay(group, effect.value);
           this.#turn(entry, (_, turn) => onWritten(group, then, written, turn));
+          if (written.outcome === "committed") this.watch.settle(entry);
         });
       }
       default:

@@ -24,6 +24,8 @@ export interface JoiningMember extends MemberName, Omit<Profile, keyof Client> {
   readonly needsId: boolean;
   /** The client supports `skipAssignment` (KIP-814). */
   readonly maySkipAssignment: boolean;
+  /** In the client's own words (KIP-800). */
+  readonly reason?: string | null;
 }
 
 export interface JoinRequest extends JoiningMember, Client {

@@ -78,6 +78,10 @@ export class ConsumerGroups implements ModernDriver {
   }
 
   heartbeat(groupId: string, request: Heartbeat, reply: (response: HeartbeatResponse) => void): void {
+    this.parts.watch.request(groupId, request, () => this.#heartbeat(groupId, request, reply));
+  }
+
+  #heartbeat(groupId: string, request: Heartbeat, reply: (response: HeartbeatResponse) => void): void {
     const { assignors } = this.#rules;
     if (request.assignor !== null && !assignors.includes(request.assignor))
       return reply(
@@ -266,7 +270,7 @@ export class ConsumerGroups implements ModernDriver {
     const why = decide(group, turn, () => onWake(group, memberId, turn));
     if (why !== null)
       this.world.logger.info({ group: group.id, member: memberId, why }, "removed member from consumer group");
-    this.#finish(entry, group, turn, () => undefined);
+    this.parts.watch.timer(entry, memberId, () => this.#finish(entry, group, turn, () => undefined));
   }
 
   #downgradeIfClassic(entry: GroupEntry, group: ConsumerGroup): void {

@@ -3,6 +3,7 @@ import type { MetadataImage } from "../../metadata/image.js";
 import type { Deadlines } from "../../shards/deadlines.js";
 import type { World } from "../../world/world.js";
 import type { GroupEntry, GroupStore } from "../group-store.js";
+import type { GroupWatch } from "../history/watch.js";
 import type { Postponement } from "../postpone.js";
 import type { GroupWriter } from "./writer.js";
 
@@ -16,6 +17,7 @@ export interface DriverParts {
   readonly world: World;
   readonly store: GroupStore;
   readonly writer: GroupWriter;
+  readonly watch: GroupWatch;
   /** On the clock of sessions. */
   readonly deadlines: Deadlines;
   readonly image: () => MetadataImage;

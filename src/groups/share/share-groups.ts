@@ -38,6 +38,10 @@ export class ShareGroups implements ModernDriver {
   // ---- members
 
   heartbeat(groupId: string, request: ShareHeartbeat, reply: (response: ShareHeartbeatResponse) => void): void {
+    this.parts.watch.request(groupId, request, () => this.#heartbeat(groupId, request, reply));
+  }
+
+  #heartbeat(groupId: string, request: ShareHeartbeat, reply: (response: ShareHeartbeatResponse) => void): void {
     const found = this.#find(groupId, { creates: request.epoch === JOINS });
     if (!found.ok) return reply(found);
     const { group } = found;
@@ -146,11 +150,15 @@ export class ShareGroups implements ModernDriver {
   }
 
   #wake(group: ShareGroup, memberId: string, session: Session): void {
-    const { store, writer, deadlines, world } = this.parts;
+    const { store, deadlines, watch } = this.parts;
     if (!store.log.leading || group.sessions.get(memberId) !== session) return;
     if (session.deadlineMs > deadlines.clock.nowMs()) return this.#arm(group, memberId, session);
     const entry = store.flushed(group.id);
-    if (entry?.group !== group) return;
+    if (entry?.group === group) watch.timer(entry, memberId, () => this.#expire(entry, group, memberId));
+  }
+
+  #expire(entry: GroupEntry, group: ShareGroup, memberId: string): void {
+    const { writer, world } = this.parts;
     group.sessions.delete(memberId);
     const turn = this.#turn(group);
     removeMember(group, memberId, turn);

@@ -23,6 +23,10 @@ export class StreamsGroups implements ModernDriver {
 
   /** The reply leaves when all that it rests on is committed. */
   heartbeat(groupId: string, request: Heartbeat, reply: (response: HeartbeatResponse) => void): void {
+    this.parts.watch.request(groupId, request, () => this.#heartbeat(groupId, request, reply));
+  }
+
+  #heartbeat(groupId: string, request: Heartbeat, reply: (response: HeartbeatResponse) => void): void {
     const { store, writer } = this.parts;
     const known = store.flushed(groupId);
     const group = groupFor(groupId, known, request);
@@ -108,7 +112,7 @@ export class StreamsGroups implements ModernDriver {
   }
 
   #wake(group: StreamsGroup, id: string, session: Session): void {
-    const { world, store, writer } = this.parts;
+    const { world, store, writer, watch } = this.parts;
     if (!store.log.leading) return;
     const entry = store.flushed(group.id);
     if (entry?.group !== group) return;
@@ -116,8 +120,10 @@ export class StreamsGroups implements ModernDriver {
     const dueMs = Math.min(session.deadlineMs, session.revokeMs);
     session.armedMs = Infinity;
     if (dueMs > turn.nowMs) return this.#arm(group, id, session, dueMs);
-    removeMember(group, id, turn);
-    writer.write(entry, turn.changes);
+    watch.timer(entry, id, () => {
+      removeMember(group, id, turn);
+      writer.write(entry, turn.changes);
+    });
     if (group.members.has(id)) return this.#arm(group, id, session, turn.nowMs + RETRY_MS);
     group.sessions.delete(id);
     const why =
