@@ -29,6 +29,7 @@ export type Cause =
   | "retention-overtook"
   | "offset-beyond-end"
   | "unassigned"
+  | "no-commits"
   | "silent-member"
   | "stuck-member"
   | "slow-member"
@@ -55,6 +56,8 @@ export interface Finding {
   readonly severity: Severity;
   /** One sentence without a full stop, which begins with the name of the partition or group. */
   readonly summary: string;
+  /** The same in a few words, without that name: for a list. */
+  readonly brief: string;
   /** The facts that it rests on, one a line. */
   readonly evidence: readonly string[];
   readonly remedies: readonly Remedy[];
@@ -84,4 +87,4 @@ export interface Explanation extends Finding {
 }
 
 /** For a list of groups. */
-export type LagReason = Pick<Finding, "cause" | "severity" | "summary">;
+export type LagReason = Pick<Finding, "cause" | "severity" | "summary" | "brief">;

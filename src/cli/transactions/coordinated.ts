@@ -50,34 +50,43 @@ export const isOpen = ({ state }: Pick<Listed, "state">): boolean => OPEN.has(st
 /** @throws CliError; Retriable where a broker does not answer, since it may coordinate some */
 export async function listTransactions(
   connections: ClusterConnections,
-  { state, producerId, openFor, pattern }: Filters = {},
+  filters: Filters = {},
 ): Promise<readonly Listed[]> {
   const silence = silenceText(connections, "and may coordinate transactions");
   if (silence !== null) throw new Retriable(silence);
-  const found = await gather(connections.clients, async ([coordinator, client]) => {
-    if (!client.speaks(ListTransactionsRequest)) throw tooOld(coordinator);
-    const answer = await client.ask(ListTransactionsRequest, ListTransactionsResponse, (version) => {
-      if ((openFor !== undefined && version < BY_TIME) || (pattern !== undefined && version < BY_PATTERN))
-        throw new CliError(`the version that broker ${coordinator} runs cannot filter like this; upgrade first`);
-      return {
-        stateFilters: state,
-        producerIdFilters: producerId?.map(BigInt),
-        durationFilter: openFor === undefined ? undefined : BigInt(openFor),
-        transactionalIdPattern: pattern,
-      };
-    });
-    if (errorName(answer.errorCode) === "INVALID_REGULAR_EXPRESSION")
-      throw new UsageError(`--pattern: ${pattern} is not a regular expression`);
-    if (answer.errorCode !== 0) throw errorOf(`transactions of broker ${coordinator}`, answer);
-    if (answer.unknownStateFilters.length > 0)
-      throw new UsageError(
-        `--state: there is no state ${answer.unknownStateFilters.join(", ")}; the states are ${STATES}`,
-      );
-    return answer.transactionStates.map(({ transactionalId, producerId, transactionState }): Listed => {
-      return { transactionalId, producerId: Number(producerId), state: transactionState, coordinator };
-    });
-  });
+  const found = await gather(connections.clients, ([coordinator, client]) =>
+    transactionsAt(client, coordinator, filters),
+  );
   return [...found].sort(byId);
+}
+
+/** Those that one broker coordinates. @throws CliError */
+export async function transactionsAt(
+  client: KafkaClient,
+  coordinator: number,
+  { state, producerId, openFor, pattern }: Filters,
+): Promise<readonly Listed[]> {
+  if (!client.speaks(ListTransactionsRequest)) throw tooOld(coordinator);
+  const answer = await client.ask(ListTransactionsRequest, ListTransactionsResponse, (version) => {
+    if ((openFor !== undefined && version < BY_TIME) || (pattern !== undefined && version < BY_PATTERN))
+      throw new CliError(`the version that broker ${coordinator} runs cannot filter like this; upgrade first`);
+    return {
+      stateFilters: state,
+      producerIdFilters: producerId?.map(BigInt),
+      durationFilter: openFor === undefined ? undefined : BigInt(openFor),
+      transactionalIdPattern: pattern,
+    };
+  });
+  if (errorName(answer.errorCode) === "INVALID_REGULAR_EXPRESSION")
+    throw new UsageError(`--pattern: ${pattern} is not a regular expression`);
+  if (answer.errorCode !== 0) throw errorOf(`transactions of broker ${coordinator}`, answer);
+  if (answer.unknownStateFilters.length > 0)
+    throw new UsageError(
+      `--state: there is no state ${answer.unknownStateFilters.join(", ")}; the states are ${STATES}`,
+    );
+  return answer.transactionStates.map(({ transactionalId, producerId, transactionState }): Listed => {
+    return { transactionalId, producerId: Number(producerId), state: transactionState, coordinator };
+  });
 }
 
 const STATES = "Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit and CompleteAbort";

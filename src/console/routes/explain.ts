@@ -1,4 +1,24 @@
 /** Why a partition or a group is as it is. */
-import type { Routes } from "../route.js";
+import { UsageError } from "../../cli/errors.js";
+import { explainGroup, explainPartition, groupRebalances } from "../../cli/explain/explain.js";
+import { UnknownGroup } from "../../cli/explain/gather-group.js";
+import { NotFound, type Routes } from "../route.js";
 
-export const EXPLAIN_ROUTES: Routes = {};
+export const EXPLAIN_ROUTES: Routes = {
+  "explain-partition": {
+    get: ({ client, query }) => {
+      const [topic, partition] = [query.required("topic"), query.integer("partition")];
+      if (partition === null) throw new UsageError("partition is missing: add partition=... to the address");
+      return explainPartition(client, { topic, partition });
+    },
+  },
+  "explain-group": {
+    get: ({ client, query }) =>
+      explainGroup(client, query.required("group")).catch((error: unknown) => {
+        throw error instanceof UnknownGroup ? new NotFound(error.message) : error;
+      }),
+  },
+  rebalances: {
+    get: async ({ client, query }) => ({ rebalances: await groupRebalances(client, query.required("group")) }),
+  },
+};

@@ -1,0 +1,57 @@
+/** `kontiki explain`. */
+import type { ClusterOptions, Command } from "../command-line.js";
+import { UsageError } from "../errors.js";
+import { INT32_MOST } from "../options.js";
+import type { TopicPartition } from "../topic-partition.js";
+
+const EXIT_CODES =
+  "The exit code is 0 if it is healthy, 2 if it is not, and 1 if no broker answers or the command line is wrong.";
+
+export function explainCommands(program: Command): void {
+  const explain = program
+    .command("explain")
+    .summary("Say why a partition is unhealthy, or a group lags")
+    .description(
+      "Say why a partition is unhealthy or a group lags: the cause, the evidence, what to do, and what has happened",
+    );
+
+  explain
+    .command("partition <topic> [partition]")
+    .checksHealth()
+    .summary("Say what is wrong with a partition")
+    .description(`Say why a partition has no leader, lacks replicas, refuses writes or stops readers.\n\n${EXIT_CODES}`)
+    .examples("kontiki explain partition orders 3", "kontiki explain partition orders-3 --json")
+    .preparedOnCluster("nothing", (topic: string, index: string | undefined, { bootstrap }: ClusterOptions) => {
+      const place = partitionIn(topic, index);
+      return async (client) => {
+        const [{ explainPartition }, { explanationResult }, revive] = await load(bootstrap);
+        return explanationResult(await explainPartition(client, place, { revive }));
+      };
+    });
+
+  explain
+    .command("group <group>")
+    .checksHealth()
+    .summary("Say why a group lags")
+    .description(`Say why a consumer, share or streams group lags or rebalances.\n\n${EXIT_CODES}`)
+    .examples("kontiki explain group billing")
+    .onCluster("nothing", async (client, group: string, { bootstrap }: ClusterOptions) => {
+      const [{ explainGroup }, { explanationResult }, revive] = await load(bootstrap);
+      return explanationResult(await explainGroup(client, group, { revive }));
+    });
+}
+
+function load(bootstrap: string) {
+  const revive = import("../revive.js").then(({ reviveAdvice }) => reviveAdvice(bootstrap));
+  return Promise.all([import("../explain/explain.js"), import("../explain/text.js"), revive]);
+}
+
+/** `orders 3`, `orders-3` or `orders:3`. @throws UsageError */
+export function partitionIn(first: string, second: string | undefined): TopicPartition {
+  const [, topic, index = ""] = second === undefined ? (/^(.+)[-:](\d+)$/.exec(first) ?? []) : ["", first, second];
+  if (topic !== undefined && /^\d+$/.test(index) && Number(index) <= INT32_MOST)
+    return { topic, partition: Number(index) };
+  throw new UsageError(
+    `${[first, second].join(" ").trim()}: name a topic and the number of a partition, such as "orders 3"; "kontiki status --all" lists those that are not healthy`,
+  );
+}

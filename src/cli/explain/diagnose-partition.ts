@@ -1,0 +1,230 @@
+/** From the facts of a partition to findings. */
+import { counted, thousands } from "../../base/counted.js";
+import type { Finding, Remedy, Severity } from "../../views/explanation.js";
+import { damageReason } from "../cluster/health.js";
+import { durationText, named, quoted } from "../output/sizes.js";
+import { partitionKey } from "../topic-partition.js";
+import { concerns, replicaTrouble, type Trouble } from "./diagnose-replica.js";
+import { type ClusterFacts, type PartitionFacts, PATIENCE_MS } from "./facts.js";
+import { gravestFirst, pastEvent, records, remedy } from "./words.js";
+
+/** The finding that matters most comes first; there is always one. */
+export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFacts): readonly [Finding, ...Finding[]] {
+  const { leader, isr, adding } = partition;
+  const troubles = new Map(
+    partition.replicas.flatMap((id) => {
+      const trouble = replicaTrouble(cluster, partition, id);
+      return trouble === null || (adding.includes(id) && trouble.cause === "replica-behind")
+        ? []
+        : [[id, trouble] as const];
+    }),
+  );
+  const unread = unreadable(cluster, partition);
+  const others = [...troubles].flatMap(([id, trouble]) => {
+    if (unread?.brief === trouble.clause) return [];
+    if (leader < 0) return [because(partition, "lacks a replica", trouble, "warning")];
+    const isInSync = isr.includes(id);
+    if (isInSync && trouble.cause === "disk-full") return [because(partition, "takes no records", trouble, "error")];
+    if (!isInSync) return [because(partition, `has ${inSyncText(partition)}`, trouble, "warning")];
+    const effect =
+      trouble.cause === "broker-unreachable" ? "may be out of reach after a failover" : "may delay producers";
+    return [because(partition, effect, trouble, "warning")];
+  });
+  const findings = gravestFirst([
+    unread,
+    damage(cluster, partition),
+    tooFewReplicas(partition, troubles),
+    ...others,
+    openTransaction(cluster, partition),
+  ]);
+  const stuck = leader < 0 || isr.some((id) => cluster.brokers.get(id)?.reach !== "answered");
+  const effect =
+    unread !== null ? "gets no new leader" : stuck ? "cannot be written with acks=all" : "would not survive a failure";
+  const [first = healthy(cluster, partition), ...rest] = [
+    ...(cluster.noQuorum === null
+      ? []
+      : [noQuorum(cluster, `${partitionKey(partition)} ${effect}`, stuck ? "error" : "warning")]),
+    ...findings,
+  ];
+  return [{ ...first, evidence: [placeText(partition), ...first.evidence] }, ...rest];
+}
+
+function because(
+  partition: PartitionFacts,
+  effect: string,
+  { clause, ...trouble }: Trouble,
+  severity: Severity,
+): Finding {
+  return { ...trouble, severity, summary: `${partitionKey(partition)} ${effect}, since ${clause}`, brief: clause };
+}
+
+const inSyncText = ({ isr, replicas }: PartitionFacts): string =>
+  `${isr.length} of ${counted(replicas.length, "replica")} in sync`;
+
+function placeText({ leader, isr, replicas, offsets }: PartitionFacts): string {
+  const range =
+    offsets === null
+      ? ""
+      : offsets.start === offsets.end
+        ? `; empty, at offset ${thousands(offsets.end)}`
+        : `; offsets ${thousands(offsets.start)} to ${thousands(offsets.end - 1)}`;
+  const led = leader < 0 ? "no leader" : `leader ${leader}; in sync ${isr.join(", ")}`;
+  return `${led}; replicas ${replicas.join(", ")}${range}`;
+}
+
+/** @param effect begins with the name of the partition or group */
+export function noQuorum({ noQuorum: why, revive }: ClusterFacts, effect: string, severity: Severity): Finding {
+  return {
+    cause: "no-quorum",
+    severity,
+    summary: `${effect}, since the cluster has no quorum`,
+    brief: "the cluster has no quorum",
+    evidence: why === null ? [] : [why],
+    remedies: [
+      remedy(
+        "start or reconnect the missing controllers, on their disks: a majority is enough",
+        revive ?? "kontiki status",
+      ),
+    ],
+  };
+}
+
+/** Why there is no leader, or it does not answer; null if it does. */
+export function unreadable(cluster: ClusterFacts, partition: PartitionFacts): Finding | null {
+  const { leader, isr, replicas } = partition;
+  const name = partitionKey(partition);
+  if (leader >= 0) {
+    const isWell = partition.offsets !== null;
+    const trouble = replicaTrouble(cluster, partition, leader);
+    if (isWell && trouble?.cause !== "broker-cut-off") return null;
+    if (trouble !== null) return because(partition, "has no leader that serves it", trouble, "error");
+  }
+  const lost = cluster.events.filter((one) => concerns(one, partition)).findLast((one) => one.kind === "leader-lost");
+  const needed = leader >= 0 ? [] : ([isr, lost?.eligible ?? []].find((ids) => ids.length > 0) ?? replicas);
+  const trouble = needed.map((id) => replicaTrouble(cluster, partition, id)).find((one) => one !== null);
+  if (trouble === undefined)
+    return {
+      cause: "no-leader",
+      severity: "error",
+      summary:
+        leader < 0 ? `${name} has no leader yet, though its brokers run` : `${name} is not served by its leader yet`,
+      brief: "no leader yet",
+      evidence: leader < 0 ? [] : [`broker ${leader} does not tell its offsets`],
+      remedies: [remedy("an election takes a moment; if this lasts, see what else is wrong", "kontiki status")],
+    };
+  const holders =
+    needed.length === replicas.length && needed.length > 1
+      ? []
+      : [`only ${named("broker", needed)} ${needed.length === 1 ? "has" : "have"} all acknowledged records`];
+  const evidence = [...holders, ...trouble.evidence];
+  return because(
+    partition,
+    "has no leader",
+    { ...trouble, evidence, remedies: [...trouble.remedies, giveUp(partition)] },
+    "error",
+  );
+}
+
+function giveUp({ topic, partition }: PartitionFacts): Remedy {
+  const command = `kontiki topics give-up ${topic}:${partition} --dry-run`;
+  return remedy("only if the last complete copy is lost for good: see what it costs to go on without it", command);
+}
+
+export function damage(cluster: ClusterFacts, partition: PartitionFacts): Finding | null {
+  const { damagedFrom, isr, leader } = partition;
+  if (damagedFrom === null) return null;
+  const found = cluster.events.findLast((one) => concerns(one, partition) && one.kind === "damage-found");
+  return {
+    cause: "damaged-record",
+    severity: "error",
+    summary: `${partitionKey(partition)} cannot be read at offset ${thousands(damagedFrom)}, since a record is damaged on the disk of broker ${leader}`,
+    brief: `a damaged record in ${partitionKey(partition)}`,
+    evidence: [damageReason(damagedFrom, { isrNodes: isr }), ...(found ? [pastEvent(found, cluster.nowMs)] : [])],
+    remedies:
+      isr.length > 1
+        ? [remedy(`wait: another replica takes over. Then check the disk of broker ${leader}`)]
+        : [
+            ...(partition.replicas.length > 1 ? [remedy("bring back another replica, which may have the record")] : []),
+            giveUp(partition),
+          ],
+  };
+}
+
+function tooFewReplicas(partition: PartitionFacts, troubles: ReadonlyMap<number, Trouble>): Finding | null {
+  const { topic, leader, isr, replicas, minIsr } = partition;
+  if (leader < 0 || minIsr === null || isr.length >= Math.min(minIsr, replicas.length)) return null;
+  const missing = [...troubles].filter(([id]) => !isr.includes(id)).map(([, trouble]) => trouble);
+  const why = missing.length === 0 ? "" : `: ${missing.map(({ clause }) => clause).join(", and ")}`;
+  return {
+    cause: "too-few-replicas",
+    severity: "error",
+    summary: `${partitionKey(partition)} refuses writes with acks=all, since too few replicas are in sync${why}`,
+    brief: "too few replicas in sync",
+    evidence: [`it has ${inSyncText(partition)}, and min.insync.replicas is ${minIsr}`],
+    remedies: [
+      ...missing.flatMap(({ remedies }) => remedies),
+      remedy(
+        "or accept writes with fewer copies meanwhile",
+        `kontiki topics alter ${topic} --config min.insync.replicas=${isr.length}`,
+      ),
+    ],
+  };
+}
+
+/** Null for one that is young, or whose age is unknown. */
+export function openTransaction({ nowMs }: ClusterFacts, partition: PartitionFacts): Finding | null {
+  const { offsets, transaction, topic, partition: index } = partition;
+  if (offsets === null || transaction === null || nowMs - transaction.sinceMs < PATIENCE_MS) return null;
+  const { transactionalId: id, producerId, sinceMs, timeoutMs, hangs } = transaction;
+  const whose = id === null ? `a transaction of producer ${producerId}` : `transaction ${id}`;
+  const age = `${id === null ? "at least " : ""}${durationText(nowMs - sinceMs)}`;
+  return {
+    cause: "open-transaction",
+    severity: hangs ? "error" : "warning",
+    summary: `${partitionKey(partition)} stops read_committed consumers at offset ${thousands(offsets.stable)}, since ${whose} has been open for ${age}`,
+    brief: `${whose} is open for ${age}`,
+    evidence: [
+      `${records(offsets.end - offsets.stable)} from the last stable offset on are held back`,
+      ...(timeoutMs === null
+        ? []
+        : [`its coordinator aborts it in ${durationText(sinceMs + timeoutMs - nowMs)}, by its timeout`]),
+      ...(hangs ? ["no coordinator lists it, so it will not end by itself"] : []),
+    ],
+    remedies: [
+      id !== null
+        ? remedy(
+            "have its producer commit, or abort it and lose its records",
+            `kontiki transactions abort ${quoted(id)}`,
+          )
+        : hangs
+          ? remedy(
+              "abort it",
+              `kontiki transactions abort --topic ${topic} --partition ${index} --start-offset ${offsets.stable}`,
+            )
+          : remedy(
+              "find its producer, as a user who may describe it",
+              `kontiki transactions list --producer-id ${producerId}`,
+            ),
+    ],
+  };
+}
+
+function healthy({ events, nowMs }: ClusterFacts, partition: PartitionFacts): Finding {
+  const { leader, isr, adding, offsets } = partition;
+  const last = events.findLast((one) => concerns(one, partition));
+  const copies = isr.length === 1 ? "as its only replica" : `and ${isr.length} replicas are in sync`;
+  return {
+    cause: "healthy",
+    severity: "ok",
+    summary: `${partitionKey(partition)} is healthy: broker ${leader} leads, ${copies}`,
+    brief: "healthy",
+    evidence: [
+      ...(adding.length === 0 ? [] : [`it is being copied to ${named("broker", adding)}`]),
+      ...(offsets !== null && offsets.stable < offsets.end
+        ? [`a transaction is open from offset ${thousands(offsets.stable)} on`]
+        : []),
+      ...(last === undefined ? [] : [`last change, ${pastEvent(last, nowMs)}`]),
+    ],
+    remedies: [],
+  };
+}
