@@ -82,6 +82,7 @@ import { describeCoordination } from "./coordination/describe-coordination.js";
 import { appendCopied } from "./copy/append-copied.js";
 import { replaceLogDir } from "./disks/replace-log-dir.js";
 import { giveUpPartition } from "./give-up/give-up-partition.js";
+import { describeRebalances } from "./groups/describe-rebalances.js";
 import { describeHeld } from "./share/describe-held.js";
 import { traceSlow } from "./trace/trace-slow.js";
 
@@ -172,6 +173,7 @@ const OWN: { readonly [api in OwnApiName]: Handler } = {
   ImportCredentials: importCredentials,
   DescribeHeld: describeHeld,
   DescribeEvents: describeEvents,
+  DescribeRebalances: describeRebalances,
 };
 
 export const HANDLERS: ReadonlyMap<number, Handler> = new Map(

@@ -121,6 +121,7 @@ import {
 } from "./internal/backup.js";
 import { DescribeEventsRequest, DescribeEventsResponse } from "./internal/describe-events.js";
 import { DescribeCoordinationRequest, DescribeCoordinationResponse } from "./internal/describe-coordination.js";
+import { DescribeRebalancesRequest, DescribeRebalancesResponse } from "./internal/describe-rebalances.js";
 import { DescribeHeldRequest, DescribeHeldResponse } from "./internal/describe-held.js";
 import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "./internal/replace-log-dir.js";
 import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "./internal/give-up-partition.js";
@@ -219,6 +220,7 @@ const OWN_APIS = [
   api("ImportCredentials", ImportCredentialsRequest, ImportCredentialsResponse),
   api("DescribeHeld", DescribeHeldRequest, DescribeHeldResponse),
   api("DescribeEvents", DescribeEventsRequest, DescribeEventsResponse),
+  api("DescribeRebalances", DescribeRebalancesRequest, DescribeRebalancesResponse),
 ] as const;
 export type OwnApiName = (typeof OWN_APIS)[number]["name"];
 
