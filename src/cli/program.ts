@@ -14,6 +14,7 @@ import { copyCommand } from "./commands/copy.js";
 import { deadLettersCommands } from "./commands/dead-letters.js";
 import { devCommand } from "./commands/dev.js";
 import { disksCommands } from "./commands/disks.js";
+import { explainCommands } from "./commands/explain.js";
 import { groupsCommands } from "./commands/groups.js";
 import { labCommands } from "./commands/lab.js";
 import { nodeCommand } from "./commands/node.js";
@@ -42,6 +43,7 @@ const COMMANDS = [
   controlCommand,
   stopCommand,
   statusCommand,
+  explainCommands,
   checkCommand,
   topicsCommands,
   applyCommands,
