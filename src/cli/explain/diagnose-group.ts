@@ -12,11 +12,16 @@ import { diagnoseQueue } from "./diagnose-queue.js";
 import { type GroupFacts, PATIENCE_MS, type Reading } from "./facts.js";
 import { ago, gravestFirst, pastEvent, records, remedy, someLines, sumOf } from "./words.js";
 
+/** Of partitions without a leader: a few brokers are the cause for all. */
+const UNSERVED_MAX = 100;
+
 /** The finding that matters most comes first; there is always one. */
 export function diagnoseGroup(facts: GroupFacts): readonly [Finding, ...Finding[]] {
   const { group, cluster, membership, readings } = facts;
   if (membership === null) return withoutCoordinator(facts);
-  const obstacles = new Map(readings.map((one) => [one, obstacleOf(facts, one)]));
+  const unserved = readings.filter(({ offsets }) => offsets === null);
+  const looked = [...unserved.slice(0, UNSERVED_MAX), ...readings.filter(({ offsets }) => offsets !== null)];
+  const obstacles = new Map(looked.map((one) => [one, obstacleOf(facts, one)]));
   const free = readings.filter((one) => obstacles.get(one) === null);
   const isIdle = membership.members.length === 0 || stopsAll(membership);
   const isShared = membership.type === "share";
@@ -36,8 +41,8 @@ export function diagnoseGroup(facts: GroupFacts): readonly [Finding, ...Finding[
         ? []
         : [...diagnoseMembers(facts, free), unassigned(facts, free)]),
   ]);
-  const isStuck = readings.some(({ offsets }) => offsets === null);
-  const effect = `${group} ${isStuck ? "cannot read all its partitions" : "would not survive a failure"}`;
+  const isStuck = unserved.length > 0;
+  const effect = `${group} ${isStuck ? "cannot read all its partitions" : "would stop if a broker failed"}`;
   const quorum = cluster.noQuorum === null ? [] : [noQuorum(cluster, effect, isStuck ? "error" : "warning")];
   const [first = healthy(facts), ...rest] = [...quorum, ...findings];
   return [first, ...rest];

@@ -165,7 +165,7 @@ function stuck(facts: GroupFacts, loads: readonly Load[]): Finding | null {
     more: isNew ? ["how often it usually commits is not known yet"] : [],
     remedies: [
       remedy(
-        "see its log: it may be blocked, paused, or fail at the same record again and again. This is the next one",
+        "see its log: it may be blocked, paused, slow in a large batch, or fail at one record again and again. This is the first that it has not committed",
         `kontiki consume ${at.topic} --partition ${at.partition} --from ${offset} --max 1`,
       ),
     ],
@@ -204,7 +204,8 @@ function behind(facts: GroupFacts, loads: readonly Load[], others: readonly Load
 const consumed = (loads: readonly Load[]): number => sumOf(loads, ({ consuming }) => consuming ?? 0);
 const arrived = (loads: readonly Load[]): number => sumOf(loads, ({ arriving }) => arriving);
 
-const arrivalsText = (loads: readonly Load[]): string => `${rateText(arrived(loads))} have arrived there lately`;
+const arrivalsText = (loads: readonly Load[]): string =>
+  `${rateText(arrived(loads))} have lately arrived in the partitions that lag`;
 
 /** Those that are behind, and read clearly less than another member does. */
 function slowMembers(facts: GroupFacts, loads: readonly Load[], others: readonly Load[]): Finding | null {
@@ -228,8 +229,10 @@ function outpaced(facts: GroupFacts, loads: readonly Load[], others: readonly Lo
   const losing = loads.filter(({ arriving, consuming }) => arriving >= (consuming ?? 0));
   if (losing.length === 0) {
     const leftMs = Math.max(...loads.map((one) => (one.lag * 1_000) / ((one.consuming ?? 0) - one.arriving)));
-    return finding(facts, "catching-up", loads, {
-      summary: `${lagsBy(facts)}, and is catching up: about ${durationText(leftMs)} to go at ${rateText(consumed(loads))}`,
+    const who =
+      others.length === 0 ? "and is" : `and only ${namesOf(loads)} ${loads.length === 1 ? "is" : "are"} still`;
+    return finding(facts, "catching-up", [...loads, ...others], {
+      summary: `${lagsBy(facts)}, ${who} catching up: about ${durationText(leftMs)} to go at ${rateText(consumed(loads))}`,
       brief: `catching up, ${durationText(leftMs)} to go`,
       more: [arrivalsText(loads)],
       remedies: leftMs > BACKLOG_MS ? [moreReaders(facts)] : [],

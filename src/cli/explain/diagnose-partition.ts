@@ -1,12 +1,14 @@
 /** From the facts of a partition to findings. */
 import { counted, thousands } from "../../base/counted.js";
-import type { Finding, Remedy, Severity } from "../../views/explanation.js";
+import type { Cause, Finding, Remedy, Severity } from "../../views/explanation.js";
 import { damageReason } from "../cluster/health.js";
 import { durationText, named, quoted } from "../output/sizes.js";
 import { partitionKey } from "../topic-partition.js";
 import { concerns, replicaTrouble, type Trouble } from "./diagnose-replica.js";
 import { type ClusterFacts, type PartitionFacts, PATIENCE_MS } from "./facts.js";
 import { gravestFirst, pastEvent, records, remedy } from "./words.js";
+
+const MAY_BE_LOST: ReadonlySet<Cause> = new Set(["broker-killed", "broker-down", "disk-failed"] as const);
 
 /** The finding that matters most comes first; there is always one. */
 export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFacts): readonly [Finding, ...Finding[]] {
@@ -26,8 +28,7 @@ export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFac
     const isInSync = isr.includes(id);
     if (isInSync && trouble.cause === "disk-full") return [because(partition, "takes no records", trouble, "error")];
     if (!isInSync) return [because(partition, `has ${inSyncText(partition)}`, trouble, "warning")];
-    const effect =
-      trouble.cause === "broker-unreachable" ? "may be out of reach after a failover" : "may delay producers";
+    const effect = trouble.cause === "disk-slow" ? "may delay producers" : "has an in-sync replica in trouble";
     return [because(partition, effect, trouble, "warning")];
   });
   const findings = gravestFirst([
@@ -39,7 +40,11 @@ export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFac
   ]);
   const stuck = leader < 0 || isr.some((id) => cluster.brokers.get(id)?.reach !== "answered");
   const effect =
-    unread !== null ? "gets no new leader" : stuck ? "cannot be written with acks=all" : "would not survive a failure";
+    unread !== null
+      ? "gets no new leader"
+      : stuck
+        ? "cannot be written with acks=all"
+        : "would stop if a broker failed";
   const [first = healthy(cluster, partition), ...rest] = [
     ...(cluster.noQuorum === null
       ? []
@@ -120,7 +125,11 @@ export function unreadable(cluster: ClusterFacts, partition: PartitionFacts): Fi
   return because(
     partition,
     "has no leader",
-    { ...trouble, evidence, remedies: [...trouble.remedies, giveUp(partition)] },
+    {
+      ...trouble,
+      evidence,
+      remedies: [...trouble.remedies, ...(MAY_BE_LOST.has(trouble.cause) ? [giveUp(partition)] : [])],
+    },
     "error",
   );
 }

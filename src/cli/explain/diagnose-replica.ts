@@ -144,9 +144,7 @@ function diskTrouble({ broker: { id, disks }, partition }: Replica): Trouble | n
     cause: isFull ? "disk-full" : "disk-failed",
     clause: `the disk of broker ${id} ${isFull ? "is full" : "has failed"}`,
     evidence: [...diskProblems(meant), ...(isFull ? sizes : [])],
-    remedies: diskAdvice(meant).map((text) =>
-      remedy(text, isFull ? "kontiki topics list --size" : "kontiki disks list"),
-    ),
+    remedies: diskAdvice(meant).map((text) => remedy(text)),
   };
 }
 

@@ -10,7 +10,7 @@ import { CliError, type KafkaClient, Retriable } from "../client/kafka-client.js
 import { retryFor } from "../client/retry.js";
 import { visibleTopics } from "../client/similar-names.js";
 import { committedOffsets, coordinatorOf } from "../groups/coordinator.js";
-import { isAbsent, memberName, membershipOf, ownersOf } from "../groups/members.js";
+import { isAbsent, type Member, memberName, membershipOf, ownersOf } from "../groups/members.js";
 import { sharePositions } from "../groups/share-offsets.js";
 import { progress } from "../groups/show.js";
 import { gather } from "../gather.js";
@@ -98,13 +98,19 @@ export async function groupFacts(survey: Survey, group: string, options: GroupOp
   ]);
   const details = new Map(inspected.partitions.map((one) => [partitionKey(one), one]));
   const ofLeaders = new Map(read);
+  const untimed = new Set(troubled.slice(TIMED_MAX)); // their records count as recent
   const readings = located.map((one): Reading => {
     const key = partitionKey(one);
     return {
       ...(details.get(key) ?? one),
       ...progressOf(one),
       owner: owners.get(key)?.at(-1) ?? null,
-      ...(ofLeaders.get(key) ?? { recentFrom: null, arriving: 0, mayHaveMarkers: true, inFlight: null }),
+      ...(ofLeaders.get(key) ?? {
+        recentFrom: untimed.has(one) ? 0 : null,
+        arriving: 0,
+        mayHaveMarkers: true,
+        inFlight: null,
+      }),
     };
   });
   return { group, cluster: { ...inspected.cluster, nowMs }, membership, noCoordinator: null, history, readings };
@@ -124,8 +130,26 @@ async function fromCoordinator(survey: Survey, group: string) {
             { offset: offset < 0 ? null : offset },
           ]),
     );
-    return { membership, positions, history: await rebalancesAt(at, group) };
+    const history = await rebalancesAt(at, group);
+    const nameOf = distinctNames(membership.members);
+    return {
+      positions,
+      membership: {
+        ...membership,
+        members: membership.members.map((one) => ({ ...one, name: nameOf(one.id, one.name) })),
+      },
+      history: history && {
+        ...history,
+        members: history.members.map((one) => ({ ...one, member: nameOf(one.memberId, one.member) })),
+      },
+    };
   });
+}
+
+/** Members with the same client id on one machine are told apart by the end of their member id, which their logs show. */
+function distinctNames(members: readonly Member[]): (memberId: string, name: string) => string {
+  const alike = groupBy(members, ({ name }) => name);
+  return (memberId, name) => ((alike.get(name)?.length ?? 0) > 1 ? `${name} (…${memberId.slice(-6)})` : name);
 }
 
 async function withoutCoordinator(
