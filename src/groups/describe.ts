@@ -1,9 +1,10 @@
 /** Groups for DescribeGroups, ListGroups and metrics. */
 import { NO_BYTES } from "./classic/group.js";
-import type { GroupStore } from "./group-store.js";
+import type { GroupEntry, GroupStore } from "./group-store.js";
 import { summaryOf, type AnyGroup } from "./kinds.js";
 import type { Client, MemberName } from "./member.js";
 import { eachOffset } from "./offsets.js";
+import type { Progress } from "./progress.js";
 
 export interface GroupDescription {
   readonly state: string;
@@ -34,18 +35,30 @@ export function describeGroup(store: GroupStore, groupId: string): GroupDescript
   };
 }
 
-/** For metrics: its newest record may not be committed yet. */
+/** For metrics and the console: its newest record may not be committed yet. */
 export interface GroupSummary {
   readonly id: string;
   readonly kind: AnyGroup["kind"];
+  readonly state: string;
   readonly members: number;
   readonly offsets: ReturnType<typeof eachOffset>;
+  readonly progress: Progress;
 }
 
 /** Groups may be created and deleted while this is iterated. */
 export function* summariesOf(store: GroupStore): Generator<GroupSummary> {
-  for (const [id, { group, book }] of store.groups)
-    yield { id, kind: group.kind, members: group.members.size, offsets: eachOffset(book) };
+  for (const entry of store.groups.values()) yield summarize(store, entry);
+}
+
+export function summarize(store: GroupStore, { group, book, progress }: GroupEntry): GroupSummary {
+  return {
+    id: group.id,
+    kind: group.kind,
+    state: summaryOf(group).state,
+    members: group.members.size,
+    offsets: eachOffset(book),
+    progress: progress ?? { sinceMs: store.loadedMs, moved: null },
+  };
 }
 
 export interface GroupFilter {

@@ -31,6 +31,7 @@ import {
   type OffsetBook,
   type TopicPartition,
 } from "./offsets.js";
+import { noteCommit, noteTransaction, type Progress } from "./progress.js";
 
 export interface GroupEntry {
   group: AnyGroup;
@@ -39,6 +40,7 @@ export interface GroupEntry {
   queuedOffsets: number;
   end: number; // offset behind the newest record that this coordinator has appended for the group itself
   history: GroupHistory | null; // from the first request of a member on
+  progress?: Progress; // from its first commit at this coordinator on
 }
 
 export interface CommitItem extends TopicPartition {
@@ -50,6 +52,8 @@ export const TOMBSTONES_MAX = 2_000;
 
 export class GroupStore {
   readonly groups = new Map<string, GroupEntry>();
+  /** Wall time; 0 while loading. */
+  loadedMs = 0;
   #offsetRecords: OffsetRecords | null = null; // while loading
   readonly #openIn = new Map<bigint, Set<string>>(); // groups with offsets in an open transaction, by producer id
   readonly #replies = new PendingReplies();
@@ -131,6 +135,7 @@ export class GroupStore {
     for (const groupId of this.#openIn.get(producerId) ?? []) {
       const entry = this.groups.get(groupId);
       if (entry === undefined) continue;
+      if (result === "commit" && this.isOpen) noteTransaction(entry, producerId, this.loadedMs);
       endTransaction(entry.book, producerId, result);
       this.dropIfVacant(entry);
     }
@@ -139,6 +144,7 @@ export class GroupStore {
 
   open(log: CoordinatorLog): void {
     this.#log = log;
+    this.loadedMs = this.world.clock.wallMs();
     this.#offsetRecords = null;
     if (this.#skipped === 0) return;
     this.world.logger.warn({ records: this.#skipped }, "skipped unreadable records of the offsets topic");
@@ -208,7 +214,11 @@ export class GroupStore {
     const records = items.map((item) => offsetRecord(entry.group.id, item.topic, item.partition, item.value));
     const producerId = transaction?.producerId ?? null;
     const apply = (base: number) =>
-      items.forEach((item, i) => this.#putOffset(entry, producerId, item, writtenAt(base + i, item.value)));
+      items.forEach((item, i) => {
+        const value = writtenAt(base + i, item.value);
+        if (producerId === null) noteCommit(entry, item, value, this.loadedMs);
+        this.#putOffset(entry, producerId, item, value);
+      });
     this.#write(entry, "queuedOffsets", { records, transaction }, this.#once(entry, apply, reply));
   }
 

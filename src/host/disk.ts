@@ -92,9 +92,9 @@ export class HostDisk implements Disk {
     );
   }
 
-  list(name: string): Promise<readonly DiskEntry[]> {
+  list(name: string, isWanted: (name: string) => boolean = () => true): Promise<readonly DiskEntry[]> {
     return this.#run(name, async (full) => {
-      const names = await unlessMissing(fs.promises.readdir(full), []);
+      const names = (await unlessMissing(fs.promises.readdir(full), [])).filter(isWanted);
       const found: DiskEntry[] = [];
       for (let i = 0; i < names.length; i += STATS_AT_ONCE) {
         const some = await Promise.all(names.slice(i, i + STATS_AT_ONCE).map((one) => describe(full, one)));

@@ -10,7 +10,7 @@ import { API_NAMES } from "../protocol/apis.js";
 import type { PeerTls } from "../replication/follower/replica-client.js";
 import { countReplicas, type ReplicaCounts } from "../replication/replica-counts.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
-import type { TopicTraffic } from "../replication/traffic.js";
+import type { TrafficCounts } from "../replication/traffic.js";
 import { labelText, samples, type Labels, type MetricType, type Read } from "../world/meter.js";
 import { observeAuthentication } from "./authentication-metrics.js";
 import { observeCompaction } from "./compaction-metrics.js";
@@ -22,7 +22,7 @@ import { observeQuotas } from "./quota-metrics.js";
 import { observeShareLag } from "./share-lag.js";
 import { observeShare } from "./share-metrics.js";
 
-const TRAFFIC: readonly { readonly name: string; readonly help: string; readonly of: keyof TopicTraffic }[] = [
+const TRAFFIC: readonly { readonly name: string; readonly help: string; readonly of: keyof TrafficCounts }[] = [
   { name: "messagesin", help: "Records written by clients.", of: "messagesIn" },
   { name: "bytesin", help: "Bytes written by clients.", of: "bytesIn" },
   { name: "bytesout", help: "Bytes read by clients.", of: "bytesOut" },

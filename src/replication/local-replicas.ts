@@ -37,7 +37,7 @@ export type LostLog = { readonly topicId: Uuid; readonly partition: number };
 type NewLog = Parameters<LogDirectory["openLog"]>[0];
 
 export class LocalReplicas {
-  readonly traffic = new Traffic();
+  readonly traffic: Traffic;
   /** Orders the work on each partition. */
   readonly lanes: Lanes;
   readonly nonDurable: NonDurableReplicas;
@@ -63,6 +63,7 @@ export class LocalReplicas {
     readonly signal: ReplicaSignal,
   ) {
     const { settings, directories } = parts;
+    this.traffic = new Traffic(world.clock.wallMs());
     this.lanes = new Lanes(world);
     this.nonDurable = new NonDurableReplicas(directories);
     this.#checkpointLater = new DeferredTask(

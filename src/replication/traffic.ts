@@ -1,9 +1,16 @@
 /** Counts clients' traffic by topic, in the partitions led here. Plain numbers: a batch costs an addition for each, and a scrape reads them. */
 import type { ErrorName } from "../protocol/errors.js";
+import { TrafficHistory } from "./traffic-history.js";
 
-export type TopicTraffic = ReturnType<typeof noTraffic>;
+export type TrafficCounts = ReturnType<typeof noCounts>;
+export type TopicTraffic = TrafficCounts & { readonly history: TrafficHistory };
 
-export function noTraffic() {
+/** @param total the history of all topics */
+export function noTraffic(total: TrafficHistory | null = null): TopicTraffic {
+  return Object.assign(noCounts(), { history: new TrafficHistory(total) });
+}
+
+function noCounts() {
   return {
     messagesIn: 0,
     bytesIn: 0,
@@ -19,14 +26,19 @@ export function noTraffic() {
 }
 
 export class Traffic {
+  /** Of all topics, deleted ones too. */
+  readonly history = new TrafficHistory();
   readonly #topics = new Map<string, TopicTraffic>();
   /** Totals of deleted topics, so that the broker's totals never fall. */
-  readonly #gone = noTraffic();
+  readonly #gone = noCounts();
+
+  /** @param sinceMs wall time from which it counts */
+  constructor(readonly sinceMs = 0) {}
 
   /** The same object until the topic is deleted: replicas hold on to it. */
   of(topic: string): TopicTraffic {
     let found = this.#topics.get(topic);
-    if (found === undefined) this.#topics.set(topic, (found = noTraffic()));
+    if (found === undefined) this.#topics.set(topic, (found = noTraffic(this.history)));
     return found;
   }
 
@@ -40,15 +52,15 @@ export class Traffic {
     return this.#topics;
   }
 
-  total(): Readonly<TopicTraffic> {
+  total(): Readonly<TrafficCounts> {
     const total = { ...this.#gone };
     for (const one of this.#topics.values()) add(total, one);
     return total;
   }
 }
 
-function add(sum: TopicTraffic, more: Readonly<TopicTraffic>): void {
-  for (const name of Object.keys(sum) as (keyof TopicTraffic)[]) sum[name] += more[name]; // its own keys
+function add(sum: TrafficCounts, more: Readonly<TrafficCounts>): void {
+  for (const name of Object.keys(sum) as (keyof TrafficCounts)[]) sum[name] += more[name]; // its own keys
 }
 
 /** Errors that clients recover from by themselves. Kafka does not count these as failures either. */

@@ -74,11 +74,12 @@ export class SimDisk implements Disk {
     return this.machine.later(this.life, "read", () => this.machine.tree.find(this.#at(name)) !== null);
   }
 
-  list(name: string): Promise<readonly DiskEntry[]> {
+  list(name: string, isWanted: (name: string) => boolean = () => true): Promise<readonly DiskEntry[]> {
     return this.machine.later(this.life, "read", () => {
       const folder = this.machine.tree.find(this.#at(name));
       if (folder?.kind !== "directory") return [];
       return [...folder.entries]
+        .filter(([entry]) => isWanted(entry))
         .map(([entry, node]): DiskEntry =>
           node.kind === "file"
             ? { name: entry, kind: node.kind, bytes: node.size, modifiedMs: node.modifiedMs }

@@ -22,8 +22,8 @@ export interface Disk {
   /** The whole content, or null if there is no such file. */
   readFile(path: string): Promise<Uint8Array | null>;
   exists(path: string): Promise<boolean>;
-  /** Entries of a folder sorted by name; none if the folder is missing. */
-  list(path: string): Promise<readonly DiskEntry[]>;
+  /** Entries of a folder sorted by name; none if the folder is missing. @param isWanted spares the look at the others */
+  list(path: string, isWanted?: (name: string) => boolean): Promise<readonly DiskEntry[]>;
   /** Makes the folder and those above it. */
   makeDirectory(path: string): Promise<void>;
   /** Durable only after syncDirectory of both parents. Replaces a file at `to`. On Windows, neither that file nor any file in a renamed folder may be open. */

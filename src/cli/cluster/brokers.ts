@@ -1,5 +1,4 @@
 /** `kontiki brokers list|unregister`: brokers with their replicas, and how to remove one that is gone for good. */
-import type { MetadataResponse } from "../../protocol/messages/03-metadata.js";
 import { UnregisterBrokerRequest, UnregisterBrokerResponse } from "../../protocol/messages/64-unregister-broker.js";
 import { addressText } from "../../world/address.js";
 import { counted } from "../../base/counted.js";
@@ -11,6 +10,7 @@ import { askQuorum } from "../client/quorum.js";
 import { table } from "../../base/table.js";
 import type { CommandResult } from "../output/result.js";
 import { partitionKey } from "../topic-partition.js";
+import type { Placement } from "./layout.js";
 import { brokerSettings } from "./settings.js";
 
 export interface BrokerInfo {
@@ -27,18 +27,23 @@ export interface ListedBroker extends BrokerInfo {
   readonly cordoned: boolean;
 }
 
-type Topics = MetadataResponse["topics"];
+/** Of Metadata, or of a layout, where a partition's place in the list is its number. */
+export type Topics = readonly {
+  readonly name: string | null;
+  readonly partitions: readonly (Omit<Placement, "adding"> & { readonly partitionIndex?: number })[];
+}[];
 
 const CORDONED = "cordoned.log.dirs";
 
 export function brokerInfos(
   { cluster, clients, listsAll }: ClusterConnections,
-  { topics, brokers }: Pick<MetadataResponse, "topics" | "brokers">,
+  { topics, brokers }: { readonly topics: Topics; readonly brokers: readonly { readonly nodeId: number }[] },
 ): readonly BrokerInfo[] {
   const alive = new Set(brokers.map((broker) => broker.nodeId));
   const replicas = new Map<number, number>();
-  for (const id of topics.flatMap((topic) => topic.partitions.flatMap((one) => one.replicaNodes)))
-    replicas.set(id, (replicas.get(id) ?? 0) + 1);
+  for (const { partitions } of topics)
+    for (const { replicaNodes } of partitions)
+      for (const id of replicaNodes) replicas.set(id, (replicas.get(id) ?? 0) + 1);
   const listed = cluster.brokers.map(({ brokerId: id, host, port, rack, isFenced }): BrokerInfo => {
     const state = isFenced || !alive.has(id) ? "down" : clients.has(id) ? "up" : "not answering";
     return { id, address: addressText({ host, port }), rack, state, replicas: replicas.get(id) ?? 0 };
@@ -124,9 +129,9 @@ export function remainingReplicas(topics: Topics, id: number): readonly Remainin
   return topics.flatMap((topic) => {
     const held = topic.partitions.filter((one) => one.replicaNodes.includes(id));
     if (held.length === 0) return [];
-    const alone = held
-      .filter((one) => one.leaderId < 0 && one.isrNodes.every((other) => other === id))
-      .map((one) => one.partitionIndex);
+    const alone = topic.partitions.flatMap(({ leaderId, replicaNodes, isrNodes, partitionIndex }, i) =>
+      leaderId < 0 && replicaNodes.includes(id) && isrNodes.every((other) => other === id) ? [partitionIndex ?? i] : [],
+    );
     const replicas = Math.max(...held.map((one) => one.replicaNodes.length));
     return [{ topic: topic.name ?? "", partitions: held.length, replicas, alone }];
   });

@@ -3,6 +3,7 @@ import { groupBy } from "../../base/group-by.js";
 import type { MetadataResponse } from "../../protocol/messages/03-metadata.js";
 import { counted } from "../../base/counted.js";
 import { table } from "../../base/table.js";
+import type { PartitionHealth } from "../../views/topics.js";
 import { named } from "../output/sizes.js";
 import type { ReplicaTrouble } from "./disk-status.js";
 
@@ -106,21 +107,27 @@ const stopsWriters = (reason: string) =>
 /** Producers wait until the silent broker is removed from the ISR, unless it is only unreachable from here. */
 const mayStopWriters = (reason: string) => reason.includes(NOT_ANSWERING);
 
+export function healthOf(reason: string): Exclude<PartitionHealth, "healthy"> {
+  if (stopsReaders(reason)) return "offline";
+  return stopsWriters(reason) || reason.includes(NO_ROOM) || reason.includes(DAMAGED) ? "impaired" : "degraded";
+}
+
 /** How many partitions are unhealthy, and what clients notice of it. */
 export function clientImpact(reasons: readonly string[], partitions: number): string {
-  const leaderless = reasons.filter(stopsReaders).length;
-  const refusing = reasons.filter(stopsWriters).length;
+  const alike = [...groupBy(reasons, (reason) => reason)];
+  const count = (is: (reason: string) => boolean) =>
+    alike.reduce((sum, [reason, { length }]) => sum + (is(reason) ? length : 0), 0);
+  const leaderless = count(stopsReaders);
+  const refusing = count(stopsWriters);
   const felt = [
     ...(leaderless === 0 ? [] : [`${leaderless} cannot be read or written`]),
     ...(refusing === 0 ? [] : [`${refusing} cannot be written with acks=all`]),
   ];
-  const damaged = reasons.filter((one) => one.includes(DAMAGED)).length;
-  const lacking = reasons.filter((one) => !one.startsWith(DAMAGED) && one !== NO_ROOM).length;
-  const full = reasons.filter((one) => one.includes(NO_ROOM)).length;
+  const damaged = count((one) => one.includes(DAMAGED));
+  const lacking = count((one) => !one.startsWith(DAMAGED) && one !== NO_ROOM);
+  const full = count((one) => one.includes(NO_ROOM));
   const able =
-    full > 0 || reasons.some(mayStopWriters)
-      ? []
-      : [damaged > 0 ? "all can be written" : "all can be read and written"];
+    full > 0 || count(mayStopWriters) > 0 ? [] : [damaged > 0 ? "all can be written" : "all can be read and written"];
   const of = `of ${counted(partitions, "partition")}`;
   const lack = `${lacking} ${of} ${lacking === 1 ? "is" : "are"} under-replicated`;
   return [

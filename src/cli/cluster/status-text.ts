@@ -2,21 +2,22 @@
 import { groupBy } from "../../base/group-by.js";
 import { counted } from "../../base/counted.js";
 import { table } from "../../base/table.js";
-import type { MetadataResponse } from "../../protocol/messages/03-metadata.js";
 import { CHECK_ADVICE } from "../client/advertised.js";
 import type { ReportedState } from "../client/kafka-client.js";
 import type { QuorumInfo } from "../voters/members.js";
-import { type BrokerInfo, moveCommand, remainingReplicas } from "./brokers.js";
+import { type BrokerInfo, moveCommand, remainingReplicas, type Topics } from "./brokers.js";
 
-/** The active controller of a cluster on ZooKeeper, as most brokers of ours know it; other brokers name it in their metadata. */
-export function controllerText(
-  { controllerId }: MetadataResponse,
-  states: ReadonlyMap<number, ReportedState>,
-): readonly string[] {
+/** The active controller of a cluster on ZooKeeper, as most brokers of ours know it; other brokers name it in their metadata. Negative if none is known. */
+export function activeController(controllerId: number, states: ReadonlyMap<number, ReportedState>): number {
   const votes = [...groupBy(states.values(), (one) => one.controllerId)].sort(([, a], [, b]) => b.length - a.length);
   const [[known] = [controllerId]] = votes;
+  return known;
+}
+
+export function controllerText(controllerId: number, states: ReadonlyMap<number, ReportedState>): readonly string[] {
+  const known = activeController(controllerId, states);
   if (known >= 0) return [`controller: broker ${known}`, ""];
-  return votes.length === 0 ? [] : ["controller: none is known", ""];
+  return states.size === 0 ? [] : ["controller: none is known", ""];
 }
 
 export function quorumText(quorum: QuorumInfo | null): readonly string[] {
@@ -44,7 +45,7 @@ export function quorumText(quorum: QuorumInfo | null): readonly string[] {
  */
 export function missingBrokerNotes(
   brokers: readonly BrokerInfo[],
-  topics: MetadataResponse["topics"],
+  topics: Topics,
   quorum: QuorumInfo | null,
   revive: string | null,
 ): readonly string[] {

@@ -1,4 +1,56 @@
 /** The cluster at a glance, its topics and its groups. */
-import type { Routes } from "../route.js";
+import { ViewMemory } from "../../cli/views/activity/memory.js";
+import { GROUP_PARTITION_SORTS, groupView, UnknownGroup } from "../../cli/views/group.js";
+import { GROUP_SORTS, groupsView } from "../../cli/views/groups.js";
+import { overview } from "../../cli/views/overview.js";
+import { PAGE_ROWS, sortsOf } from "../../cli/views/paging.js";
+import { PARTITION_SORTS, topicView } from "../../cli/views/topic.js";
+import { TOPIC_SORTS, topicsView } from "../../cli/views/topics.js";
+import type { ListQuery, Span } from "../../views/live.js";
+import type { Query } from "../query.js";
+import { NotFound, type Routes } from "../route.js";
 
-export const CLUSTER_ROUTES: Routes = {};
+export const CLUSTER_ROUTES: Routes = {
+  overview: { get: ({ client, kept, query }) => overview(client, kept(ViewMemory), spanOf(query)) },
+  topics: {
+    get: ({ client, kept, query }) =>
+      topicsView(client, kept(ViewMemory), {
+        ...listOf(query, sortsOf(TOPIC_SORTS)),
+        unhealthy: query.flag("unhealthy"),
+        internal: query.flag("internal"),
+      }),
+  },
+  topic: {
+    get: ({ client, kept, query }) =>
+      topicView(client, kept(ViewMemory), query.required("name"), {
+        ...listOf(query, sortsOf(PARTITION_SORTS)),
+        unhealthy: query.flag("unhealthy"),
+        span: spanOf(query),
+      }),
+  },
+  groups: {
+    get: ({ client, kept, query }) => groupsView(client, kept(ViewMemory), listOf(query, sortsOf(GROUP_SORTS))),
+  },
+  group: {
+    get: ({ client, kept, query }) =>
+      groupView(client, kept(ViewMemory), query.required("name"), {
+        ...listOf(query, sortsOf(GROUP_PARTITION_SORTS)),
+        span: spanOf(query),
+      }).catch((error: unknown) => {
+        throw error instanceof UnknownGroup ? new NotFound(error.message) : error;
+      }),
+  },
+};
+
+const spanOf = (query: Query): Span => query.oneOf("span", ["1h", "5m"]) ?? "1h";
+
+function listOf<Sort extends string>(query: Query, sorts: readonly Sort[]): ListQuery<Sort> {
+  const sort = query.oneOf("sort", sorts);
+  return {
+    search: query.text("search") ?? "",
+    ...(sort !== null && { sort }),
+    reverse: query.flag("reverse"),
+    offset: query.integer("offset") ?? 0,
+    limit: query.integer("limit", 1, PAGE_ROWS.most) ?? PAGE_ROWS.usual,
+  };
+}

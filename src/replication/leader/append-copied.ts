@@ -83,6 +83,7 @@ function append(
     assert(result.ok && result.base === base, "a copied batch keeps its offsets");
     traffic.messagesIn += recordCountAt(records, position);
     traffic.bytesIn += bytes;
+    traffic.history.countIn(at.nowMs, recordCountAt(records, position), bytes);
   }
   if (rules.durable) log.requestSync();
   replica.notifyMoved();

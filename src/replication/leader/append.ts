@@ -179,9 +179,10 @@ export class Appender {
     const validated = checked ?? validateProduce(item.records, this.#rules(replica, options));
     if (!validated.ok) return refused(validated.error, validated.message, validated.recordErrors);
     const { batch } = validated;
+    const nowMs = this.world.clock.wallMs();
     const result = replica.log.appendAsLeader(batch, {
       epoch: role.view.epoch as Replica["log"]["lastEpoch"],
-      nowMs: this.world.clock.wallMs(),
+      nowMs,
       origin: "client",
       guard: admission.guard,
       refused: this.#refused.before(item, replica.topicId),
@@ -189,6 +190,7 @@ export class Appender {
     if (!result.ok) return refused(result.error, result.message);
     traffic.messagesIn += result.last - result.base + 1;
     traffic.bytesIn += batch.length;
+    traffic.history.countIn(nowMs, result.last - result.base + 1, batch.length);
     if (replica.rules.durable) replica.log.requestSync();
     replica.notifyMoved();
     const outcome: ProduceOutcome = {

@@ -84,7 +84,11 @@ export class LedPartitionLog {
 
   /** Ends a transaction that wrote here. */
   appendEnd(end: TransactionEnd): LeaderLogAppend {
-    return this.#append((log, nowMs) => log.appendEnd(end, { epoch: this.epoch, nowMs }));
+    return this.#append((log, nowMs) => {
+      const result = log.appendEnd(end, { epoch: this.epoch, nowMs });
+      if (result.ok) this.replica.traffic.history.countMarker(nowMs);
+      return result;
+    });
   }
 
   /** Before a batch of a producer's transaction is appended: asks the transaction's coordinator, unless the transaction is open here already. The guard goes with the batch. */

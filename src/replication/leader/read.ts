@@ -280,13 +280,14 @@ export class Reader {
     });
     const slow = partitions.reduce((sum, { bytes }, i) => (lookups[i]?.throttled === "counted" ? sum + bytes : sum), 0);
     if (slow > 0) this.throttle.record(slow);
-    if (options.replica === null) count(lookups, partitions);
+    if (options.replica === null) count(lookups, partitions, this.world.clock);
     return { partitions, release: () => records.forEach((lent) => lent?.release()) };
   }
 }
 
 /** Counts what clients read. Followers' fetches are not counted. */
-function count(lookups: readonly Lookup[], partitions: readonly FetchedPartition[]): void {
+function count(lookups: readonly Lookup[], partitions: readonly FetchedPartition[], clock: World["clock"]): void {
+  let wallMs: number | undefined; // read once, and only for a response with records
   for (let i = 0; i < lookups.length; i++) {
     const traffic = lookups[i]?.replica?.traffic;
     const found = partitions[i];
@@ -294,6 +295,8 @@ function count(lookups: readonly Lookup[], partitions: readonly FetchedPartition
     traffic.fetchRequests++;
     traffic.bytesOut += found.bytes;
     if (isFailure(found.error)) traffic.failedFetchRequests++;
+    const plan = found.bytes === 0 ? null : lookups[i]?.plan;
+    if (plan != null) traffic.history.countOut((wallMs ??= clock.wallMs()), plan.next - plan.begin, found.bytes);
   }
 }
 
