@@ -83,6 +83,7 @@ import { appendCopied } from "./copy/append-copied.js";
 import { replaceLogDir } from "./disks/replace-log-dir.js";
 import { giveUpPartition } from "./give-up/give-up-partition.js";
 import { describeRebalances } from "./groups/describe-rebalances.js";
+import { describeActivity } from "./activity/describe-activity.js";
 import { describeHeld } from "./share/describe-held.js";
 import { traceSlow } from "./trace/trace-slow.js";
 
@@ -174,6 +175,7 @@ const OWN: { readonly [api in OwnApiName]: Handler } = {
   DescribeHeld: describeHeld,
   DescribeEvents: describeEvents,
   DescribeRebalances: describeRebalances,
+  DescribeActivity: describeActivity,
 };
 
 export const HANDLERS: ReadonlyMap<number, Handler> = new Map(

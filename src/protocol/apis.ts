@@ -122,6 +122,7 @@ import {
 import { DescribeEventsRequest, DescribeEventsResponse } from "./internal/describe-events.js";
 import { DescribeCoordinationRequest, DescribeCoordinationResponse } from "./internal/describe-coordination.js";
 import { DescribeRebalancesRequest, DescribeRebalancesResponse } from "./internal/describe-rebalances.js";
+import { DescribeActivityRequest, DescribeActivityResponse } from "./internal/describe-activity.js";
 import { DescribeHeldRequest, DescribeHeldResponse } from "./internal/describe-held.js";
 import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "./internal/replace-log-dir.js";
 import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "./internal/give-up-partition.js";
@@ -221,6 +222,7 @@ const OWN_APIS = [
   api("DescribeHeld", DescribeHeldRequest, DescribeHeldResponse),
   api("DescribeEvents", DescribeEventsRequest, DescribeEventsResponse),
   api("DescribeRebalances", DescribeRebalancesRequest, DescribeRebalancesResponse),
+  api("DescribeActivity", DescribeActivityRequest, DescribeActivityResponse),
 ] as const;
 export type OwnApiName = (typeof OWN_APIS)[number]["name"];
 

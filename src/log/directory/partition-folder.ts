@@ -26,7 +26,7 @@ export async function confirmTopicId(disk: Disk, folder: string, topicId: Uuid):
 /** The folders of a log directory that were set aside, with their sizes. */
 export async function listStrays(disk: Disk, path: string): Promise<{ name: string; bytes: number }[]> {
   const strays: { name: string; bytes: number }[] = [];
-  for (const { name } of (await disk.list(path)).filter((entry) => isStray(entry.name))) {
+  for (const { name } of await disk.list(path, isStray)) {
     const files = await disk.list(`${path}/${name}`);
     strays.push({ name, bytes: files.reduce((sum, file) => sum + (file.kind === "file" ? file.bytes : 0), 0) });
   }

@@ -84,6 +84,11 @@ export class ReplicaCompaction {
     }
   }
 
+  /** Has the last pass over some log failed? */
+  get hasFailures(): boolean {
+    return this.#failed.size > 0;
+  }
+
   /** Ends a running pass early, and resolves when it has ended. */
   async close(): Promise<void> {
     this.#closed = true;

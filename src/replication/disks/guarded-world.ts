@@ -113,7 +113,7 @@ export class DiskGuard {
       open: (path, options) => this.#file(this.#call(() => disk.open(path, options))),
       readFile: (path) => this.#await(() => disk.readFile(path)),
       exists: (path) => this.#await(() => disk.exists(path)),
-      list: (path) => this.#await(() => disk.list(path)),
+      list: (path, isWanted) => this.#await(() => disk.list(path, isWanted)),
       makeDirectory: (path) => this.#await(() => disk.makeDirectory(path)),
       rename: (from, to) => this.#await(() => disk.rename(from, to)),
       unlink: (path) => this.#await(() => disk.unlink(path)),
