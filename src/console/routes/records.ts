@@ -28,12 +28,12 @@ export const RECORD_ROUTES: Routes = {
       return wholeRecord(client, query.required("topic"), partition, offset);
     },
   },
-  "preview-create-topic": { post: ({ client, body }) => previewCreate(client, createOf(body)) },
+  "preview-create-topic": { read: ({ client, body }) => previewCreate(client, createOf(body)) },
   "create-topic": { post: ({ client, body }) => applyCreate(client, createOf(body), required(body, "plan")) },
   "move-targets": { get: ({ client }) => moveTargets(client) },
-  "preview-move-replicas": { post: ({ client, body }) => previewMove(client, moveOf(body)) },
+  "preview-move-replicas": { read: ({ client, body }) => previewMove(client, moveOf(body)) },
   "move-replicas": { post: ({ client, body }) => applyMove(client, moveOf(body), required(body, "plan")) },
-  "preview-reset-offsets": { post: ({ client, body }) => previewReset(client, resetOf(body)) },
+  "preview-reset-offsets": { read: ({ client, body }) => previewReset(client, resetOf(body)) },
   "reset-offsets": { post: ({ client, body }) => applyReset(client, resetOf(body), required(body, "plan")) },
 };
 
