@@ -13,6 +13,8 @@ import type { Answer } from "./partition-scan.js";
 /** Kafka's special timestamps. */
 export const [LATEST, EARLIEST, MAX_TIMESTAMP] = [-1, -2, -3];
 const RESPONSE_MAX_BYTES = 4 << 20;
+/** In one request: each reads from the log, and the broker serves its other clients in between. */
+const LOOKUPS_BY_TIME = 50;
 
 export interface Found {
   /** -1: there is no such record. */
@@ -43,18 +45,23 @@ export class TopicReader {
     { isCommitted = this.isCommitted, isOptional = false } = {},
   ): Promise<ReadonlyMap<number, Found>> {
     const found = new Map<number, Found>();
+    const portion = timestamp === LATEST || timestamp === EARLIEST ? partitions.length : LOOKUPS_BY_TIME;
     const asked = partitions.map((partition) => ({ partition }));
     await this.#atLeaders(asked, async (leader, ones) => {
-      const wanted = ones.map((one) => ({ partitionIndex: one.partition, timestamp: BigInt(timestamp) }));
-      const answer = await leader.ask(ListOffsetsRequest, ListOffsetsResponse, {
-        replicaId: -1,
-        isolationLevel: isCommitted ? 1 : 0,
-        topics: [{ name: this.leaders.topic, partitions: wanted }],
-        timeoutMs: leader.timeoutMs,
-      });
-      for (const { partitionIndex: partition, errorCode, ...one } of answer.topics[0]?.partitions ?? [])
-        if (errorCode === 0) found.set(partition, { offset: Number(one.offset), timestamp: Number(one.timestamp) });
-        else if (!isOptional) this.#onError(partition, errorCode);
+      for (let i = 0; i < ones.length; i += portion) {
+        const wanted = ones
+          .slice(i, i + portion)
+          .map((one) => ({ partitionIndex: one.partition, timestamp: BigInt(timestamp) }));
+        const answer = await leader.ask(ListOffsetsRequest, ListOffsetsResponse, {
+          replicaId: -1,
+          isolationLevel: isCommitted ? 1 : 0,
+          topics: [{ name: this.leaders.topic, partitions: wanted }],
+          timeoutMs: leader.timeoutMs,
+        });
+        for (const { partitionIndex: partition, errorCode, ...one } of answer.topics[0]?.partitions ?? [])
+          if (errorCode === 0) found.set(partition, { offset: Number(one.offset), timestamp: Number(one.timestamp) });
+          else if (!isOptional) this.#onError(partition, errorCode);
+      }
     });
     return found;
   }
