@@ -22,7 +22,7 @@ export interface Frame {
 export interface RecordedFault {
   /** As in plans. */
   readonly kind: string;
-  /** Whom it strikes, such as "node 1 and node 2". */
+  /** Whom it strikes, such as "nodes 1, 2". */
   readonly targets: string;
   readonly fromMs: number;
   /** Null: it lasted until the end. */

@@ -3,7 +3,7 @@ import { apart } from "../../src/lab/compare/report/drawing.js";
 import { markup } from "../../src/lab/compare/report/markup.js";
 import { reportPage } from "../../src/lab/compare/report/page.js";
 import { segments } from "../../src/lab/compare/report/phases-plot.js";
-import { linear, logarithmic } from "../../src/lab/compare/report/scale.js";
+import { linear, logarithmic } from "../../src/drawings/scale.js";
 import { ARMS, type Results } from "../../src/lab/compare/results.js";
 import { summarize } from "../../src/lab/compare/summary.js";
 import { summaryTable } from "../../src/lab/compare/table.js";

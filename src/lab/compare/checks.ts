@@ -42,10 +42,10 @@ export function nullable<T>(check: Check<T>): Check<T | null> {
   return (value, path) => (value === null ? null : check(value, path));
 }
 
-export function list<T>(check: Check<T>): Check<readonly T[]> {
+export function list<T>(check: Check<T>, most = MAX_ITEMS): Check<readonly T[]> {
   return (value, path) => {
     if (!Array.isArray(value)) return `${path} is not a list`;
-    if (value.length > MAX_ITEMS) return `${path} has more than ${MAX_ITEMS} items`;
+    if (value.length > most) return `${path} has more than ${most} items`;
     return firstWrong(value.entries(), ([i, one]) => check(one, `${path}[${i}]`));
   };
 }

@@ -4,6 +4,7 @@
  *     arms in turn (A B C A B C) ──▶ measurements, fault outcomes, timelines ──▶ Results ──▶ summary: median, range, ratio, tie ──▶ table, page
  */
 import { type Accepted, amount, list, named, nullable, object, oneOf, signedAmount, text, yesOrNo } from "./checks.js";
+import { RECORDED_FAILOVER } from "./recorded.js";
 
 /** `zookeeper` is Apache ZooKeeper; `zookeeper-design` is our coordinator on our own ZooKeeper server, which separates the design from the runtime. */
 export type Arm = "raft" | "zookeeper" | "zookeeper-design";
@@ -87,7 +88,10 @@ const FAULT_OUTCOME = object({
 export type FaultOutcome = Accepted<typeof FAULT_OUTCOME>;
 
 /** One failover in detail. Times count from the fault: there may be events before it. */
-const TIMELINE = object({ arm, title: text, events: list(object({ atMs: signedAmount, node: text, event: text })) });
+const TIMELINE = object(
+  { arm, title: text, events: list(object({ atMs: signedAmount, node: text, event: text })) },
+  { recorded: RECORDED_FAILOVER },
+);
 export type Timeline = Accepted<typeof TIMELINE>;
 
 const CONDITIONS = object({

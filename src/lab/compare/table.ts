@@ -8,12 +8,13 @@
  */
 import { type Cell, table } from "../../base/table.js";
 import { wrapped } from "../../base/wrapped.js";
+import { listed } from "../../drawings/words.js";
 import type { Conditions, FaultOutcome, Results } from "./results.js";
 import { DECIDING_ROUNDS, type Row, summarize, type Summary } from "./summary.js";
 import { type Cause, causeText, placeText } from "./summary/causes.js";
 import { verdictOf } from "./summary/verdict.js";
 import { worstOutcome } from "./summary/worst-outcome.js";
-import { ARM_NAMES, caseText, durationText, listed, rangeText, valueText, versusText } from "./summary/words.js";
+import { ARM_NAMES, caseText, durationText, rangeText, valueText, versusText } from "./summary/words.js";
 
 const WIDTH = 120;
 const LABEL_WIDTH = 36;

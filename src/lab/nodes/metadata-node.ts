@@ -10,6 +10,7 @@
 import type { NodeId } from "../../base/ids.js";
 import type { AdminCommand, AdminReply } from "../../coordination/admin.js";
 import type { Coordination } from "../../coordination/coordination.js";
+import { brokerReport, type ReportScope } from "../../coordination/report.js";
 import type { World } from "../../world/world.js";
 import { aliveReplicas, isrChange, ledBy, shrinkAndGrow } from "./isr-load.js";
 import { Seen } from "./seen.js";
@@ -62,6 +63,11 @@ export class MetadataNode {
       topics: image.topicCount,
       brokersUp: image.brokers().filter((one) => !one.fenced).length,
     };
+  }
+
+  /** What it can find out about its coordinator. */
+  report(scope: ReportScope) {
+    return brokerReport(this.parts.nodeId, this.parts.coordination, scope);
   }
 
   /** Resolves when the last one is created. `together`: topics in one request. */

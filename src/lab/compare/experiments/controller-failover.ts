@@ -3,6 +3,7 @@ import { inTurn, measured, rounded, type Experiment, type Found, type Trial } fr
 import type { MetadataCluster } from "../metadata-cluster.js";
 import type { Timeline } from "../results.js";
 import { fill, nextController, probeName, restore, withMetadataCluster } from "./metadata.js";
+import { look, recordedFailover } from "./record-failover.js";
 
 /** Partitions created in a second, roughly. */
 const CREATED_PER_SECOND = 1_000;
@@ -29,6 +30,8 @@ export function controllerFailover(sizes: readonly number[]): Experiment {
 async function failOver(trial: Trial, cluster: MetadataCluster, partitions: number, name: string): Promise<Found> {
   const victim = await cluster.controller();
   const killed = cluster.process(victim);
+  const before = trial.round === 1 && trial.contender.without === null ? await look(cluster) : null;
+  const wallMs = trial.lab.world.clock.wallMs();
   const faultMs = killed.signal("SIGKILL");
   const next = await nextController(cluster, { failed: victim, faultMs, name });
   const { client: node, value, phases } = next;
@@ -47,9 +50,10 @@ async function failOver(trial: Trial, cluster: MetadataCluster, partitions: numb
       node: `node ${id}`,
       event: step.replaceAll("-", " "),
     })),
+    ...(before === null ? {} : { recorded: recordedFailover(before, await look(cluster), victim, wallMs) }),
   };
   return {
     measurements: [measured(trial, "controller-failover", value, { case: "killed", partitions, phases })],
-    timelines: trial.round === 1 && trial.contender.without === null ? [timeline] : [],
+    timelines: before === null ? [] : [timeline],
   };
 }

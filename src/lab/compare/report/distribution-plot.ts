@@ -1,9 +1,10 @@
 /** Cumulative distribution: the share of rounds with an acknowledged record after a time. Each step is a round. */
+import { linear, type Scale } from "../../../drawings/scale.js";
+import { line, type Point, text, textWidth } from "../../../drawings/svg.js";
 import type { Figures, Row } from "../summary.js";
 import { ARM_NAMES, caseText, durationText, percentText } from "../summary/words.js";
-import { drawing, line, path, type Point, sign, text, textWidth } from "./drawing.js";
+import { drawing, path, sign } from "./drawing.js";
 import { type Markup, markup } from "./markup.js";
-import { linear, type Scale } from "./scale.js";
 
 const WIDTH = 760;
 const LEFT = 62;

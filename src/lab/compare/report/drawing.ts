@@ -1,29 +1,12 @@
-/** Shared by all drawings. An arm has a colour, a sign and a line style, so that it can be recognized in greyscale, too. */
+/** Shared by the plots of the report. An arm has a colour, a sign and a line style, so that it can be recognized in greyscale, too. */
+import type { Point, Size } from "../../../drawings/svg.js";
 import type { Arm } from "../results.js";
 import { type Content, type Markup, markup } from "./markup.js";
-
-export interface Size {
-  readonly width: number;
-  readonly height: number;
-}
 
 /** @param label  a description for screen readers */
 export function drawing({ width, height }: Size, label: string, content: Content): Markup {
   return markup`<div class="drawing"><svg viewBox="0 0 ${width} ${height}" role="img" aria-label="${label}">${content}</svg></div>
 `;
-}
-
-export interface Point {
-  readonly x: number;
-  readonly y: number;
-}
-
-export function text({ x, y }: Point, kind: string, content: string): Markup {
-  return markup`<text x="${x}" y="${y}" class="${kind}">${content}</text>`;
-}
-
-export function line(from: Point, to: Point, kind: string): Markup {
-  return markup`<line x1="${from.x}" y1="${from.y}" x2="${to.x}" y2="${to.y}" class="${kind}"/>`;
 }
 
 /** Through all points, in the arm's line style. */
@@ -71,11 +54,6 @@ function joinLast(blocks: { places: number[]; start: number }[], distance: numbe
     const start = places.reduce((sum, place, i) => sum + place - i * distance, 0) / places.length;
     blocks.splice(-2, 2, { places, start });
   }
-}
-
-/** An estimate. */
-export function textWidth(content: string): number {
-  return content.length * 6.6;
 }
 
 function round(n: number): number {

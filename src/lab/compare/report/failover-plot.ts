@@ -1,11 +1,12 @@
 /** Controller failover over the number of partitions, both logarithmic. */
+import { logarithmic, type Scale } from "../../../drawings/scale.js";
+import { line, type Point, text } from "../../../drawings/svg.js";
 import { thousands } from "../../../base/counted.js";
 import type { Arm } from "../results.js";
 import type { Figures, Row } from "../summary.js";
 import { ARM_NAMES, valueText } from "../summary/words.js";
-import { apart, drawing, line, path, type Point, sign, text } from "./drawing.js";
+import { apart, drawing, path, sign } from "./drawing.js";
 import { type Markup, markup } from "./markup.js";
-import { logarithmic, type Scale } from "./scale.js";
 
 const SIZE = { width: 760, height: 360 };
 const PLOT = { left: 62, right: 590, top: 14, bottom: 304 };

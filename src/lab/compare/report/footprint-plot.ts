@@ -1,9 +1,10 @@
 /** Memory of all processes as bars, with a sign for each round and the number of processes. */
+import { linear, type Scale } from "../../../drawings/scale.js";
+import { line, text } from "../../../drawings/svg.js";
 import type { Figures, Row } from "../summary.js";
 import { ARM_NAMES, caseText, valueText } from "../summary/words.js";
-import { drawing, line, sign, text } from "./drawing.js";
-import { type Markup, markup } from "./markup.js";
-import { linear, type Scale } from "./scale.js";
+import { drawing, sign } from "./drawing.js";
+import { type Content, type Markup, markup } from "./markup.js";
 
 const WIDTH = 760;
 const BARS = { left: 140, right: 560 };
@@ -13,7 +14,7 @@ export function footprintPlot(rows: readonly Row[], processes: Row | undefined):
   const most = Math.max(0, ...rows.flatMap(({ figures }) => figures.map((one) => one.most)));
   const x = linear(most, { from: BARS.left, to: BARS.right });
   let y = 6;
-  const bars: Markup[] = [];
+  const bars: Content[] = [];
   for (const row of rows) {
     if (caseText(row) !== "") {
       bars.push(text({ x: 0, y: y + 14 }, "group", caseText(row)));

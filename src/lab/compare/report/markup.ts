@@ -1,11 +1,12 @@
 /** HTML and SVG templates: contents are escaped, unless they are markup themselves. */
 import { assert } from "../../../base/assert.js";
+import type { Shape } from "../../../drawings/svg.js";
 
 export class Markup {
   constructor(readonly text: string) {}
 }
 
-export type Content = string | number | Markup | readonly Content[];
+export type Content = string | number | Markup | Shape | readonly Content[];
 
 export function markup(parts: TemplateStringsArray, ...contents: readonly Content[]): Markup {
   return new Markup(parts.map((part, i) => part + (i < contents.length ? textOf(contents[i] ?? "") : "")).join(""));
@@ -15,7 +16,12 @@ function textOf(content: Content): string {
   if (content instanceof Markup) return content.text;
   if (typeof content === "number") return numberText(content);
   if (typeof content === "string") return escaped(content);
-  return content.map(textOf).join("");
+  return "tag" in content ? shapeText(content) : content.map(textOf).join("");
+}
+
+function shapeText({ tag, attributes, children }: Shape): string {
+  const opening = [tag, ...Object.entries(attributes).map(([name, value]) => `${name}="${textOf(value)}"`)].join(" ");
+  return children.length === 0 ? `<${opening}/>` : `<${opening}>${textOf(children)}</${tag}>`;
 }
 
 function numberText(n: number): string {

@@ -1,13 +1,16 @@
 /**
  * The comparison as one HTML file: nothing is fetched, no script runs, and it prints.
  *
- *     verdict ── failover by size ── its phases ── distribution ── timelines ── faults ── memory ── all metrics ── why ── how ── context ── limits
+ *     verdict ── failover by size ── its phases ── distribution ── timelines ── pictures ── faults ── memory ── all metrics ── why ── how ── context ── limits
  */
+import { PICTURE_STYLE } from "../../../drawings/style.js";
+import { listed } from "../../../drawings/words.js";
 import type { Results } from "../results.js";
 import { type Row, rowsOf, summarize, type Summary } from "../summary.js";
 import { verdictOf } from "../summary/verdict.js";
-import { ARM_NAMES, listed, momentText } from "../summary/words.js";
+import { ARM_NAMES, momentText } from "../summary/words.js";
 import { distributionPlot } from "./distribution-plot.js";
+import { failoverPictures } from "./failover-pictures.js";
 import { failoverPlot } from "./failover-plot.js";
 import { faultMatrix } from "./fault-matrix.js";
 import { footprintPlot } from "./footprint-plot.js";
@@ -31,7 +34,7 @@ export function reportPage(results: Results): string {
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>${title}</title>
-<style>${new Markup(STYLE)}</style>
+<style>${new Markup(STYLE + PICTURE_STYLE)}</style>
 </head>
 <body>
 <h1>${title}</h1>
@@ -55,6 +58,7 @@ function sections(results: Results, summary: Summary): readonly Markup[] {
     section("Controller failover", failovers(rowsOf(summary, "controller-failover"))),
     section("Leader failover", distributions(rowsOf(summary, "leader-failover"))),
     section("One failover, step by step", timelinesOf(timelines)),
+    section("One failover, in pictures", failoverPictures(timelines)),
     section("Faults", faults.length === 0 ? [] : faultMatrix(faults, summary)),
     section("Memory and processes", footprint(summary)),
     section("All metrics", summary.rows.length === 0 ? [] : metricsTable(summary)),

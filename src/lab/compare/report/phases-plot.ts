@@ -1,10 +1,11 @@
 /** The phases of a failover: one bar for each arm. */
+import { linear, type Scale } from "../../../drawings/scale.js";
+import { line, type Point, text, textWidth } from "../../../drawings/svg.js";
 import { type Phase, PHASES } from "../results.js";
 import type { Figures, PhaseTime, Row } from "../summary.js";
 import { ARM_NAMES, caseText, durationText } from "../summary/words.js";
-import { drawing, line, type Point, text, textWidth } from "./drawing.js";
-import { type Markup, markup } from "./markup.js";
-import { linear, type Scale } from "./scale.js";
+import { drawing } from "./drawing.js";
+import { type Content, type Markup, markup } from "./markup.js";
 
 const WIDTH = 760;
 const BARS = { left: 140, right: 690 };
@@ -26,7 +27,7 @@ export function phasesPlot(rows: readonly Row[], label: string): Markup {
   const longest = Math.max(0, ...rows.flatMap(({ figures }) => figures.filter(hasPhases).map(({ median }) => median)));
   const x = linear(longest, { from: BARS.left, to: BARS.right });
   let y = HEAD;
-  const groups: Markup[] = [];
+  const groups: Content[] = [];
   for (const row of rows) {
     const title = caseText(row);
     if (title !== "") groups.push(text({ x: 0, y: y + 14 }, "group", title));
@@ -84,7 +85,7 @@ function inside(
   name: string,
   phase: Phase,
   place: { readonly from: number; readonly to: number; readonly y: number },
-): Markup[] {
+): Content[] {
   if (textWidth(name) + 8 > place.to - place.from) return [];
   const at: Point = { x: (place.from + place.to) / 2, y: place.y };
   return [text(at, `inside ${phase} middle`, name)];

@@ -47,39 +47,43 @@ dt { margin-top: 1rem; }
 dd p { margin: .25rem 0; }
 td small { display: block; color: var(--soft); }
 td.case { padding-left: 1rem; }
-svg { display: block; width: 100%; min-width: 36rem; max-width: 54rem; height: auto; margin: .75rem 0; font: 12px system-ui, sans-serif; }
-svg text { fill: var(--ink); paint-order: stroke; stroke: var(--paper); stroke-width: 3px; stroke-linejoin: round; }
-svg .tick, svg .axis { fill: var(--soft); }
-svg .group { font-weight: 600; }
-svg .middle { text-anchor: middle; }
-svg .end { text-anchor: end; }
-svg .grid { stroke: var(--rule); }
-svg .fault { stroke: var(--bad); stroke-width: 1.5; }
-svg .leader { stroke: var(--soft); stroke-dasharray: 1 3; }
-svg .path { fill: none; stroke-width: 1.75; }
-svg .path.raft { stroke: var(--raft); }
-svg .path.zookeeper { stroke: var(--zookeeper); stroke-dasharray: 7 3; }
-svg .path.zookeeper-design { stroke: var(--zookeeper-design); stroke-dasharray: 2 3; }
-svg .sign { stroke: var(--paper); stroke-width: .75; }
-svg .sign.raft { fill: var(--raft); }
-svg .sign.zookeeper { fill: var(--zookeeper); }
-svg .sign.zookeeper-design { fill: var(--zookeeper-design); }
-svg .bar { fill: var(--phase-1); }
-svg .phase { stroke: var(--paper); }
-svg .detect { fill: var(--phase-1); }
-svg .load { fill: var(--phase-3); }
-svg .apply { fill: var(--phase-2); }
-svg .elect { fill: url(#hatch-elect); }
-svg .decide { fill: url(#hatch-decide); }
-svg .acknowledge { fill: url(#hatch-acknowledge); }
-svg .ground-elect, svg .ground-decide, svg .ground-acknowledge { fill: var(--paper); }
-svg .hatch { stroke: var(--hatch); stroke-width: 2; }
-svg text.inside { fill: var(--ink); stroke-width: 7px; }
-svg text.inside.detect, svg text.inside.load, svg text.inside.apply { stroke: none; }
-svg text.inside.load { fill: var(--paper); }
+.drawing svg { display: block; width: 100%; min-width: 36rem; max-width: 54rem; height: auto; margin: .75rem 0; font: 12px system-ui, sans-serif; }
+.drawing text { fill: var(--ink); paint-order: stroke; stroke: var(--paper); stroke-width: 3px; stroke-linejoin: round; }
+.drawing .tick, .drawing .axis { fill: var(--soft); }
+.drawing .group { font-weight: 600; }
+.drawing .middle { text-anchor: middle; }
+.drawing .end { text-anchor: end; }
+.drawing .grid { stroke: var(--rule); }
+.drawing .fault { stroke: var(--bad); stroke-width: 1.5; }
+.drawing .leader { stroke: var(--soft); stroke-dasharray: 1 3; }
+.drawing .path { fill: none; stroke-width: 1.75; }
+.drawing .path.raft { stroke: var(--raft); }
+.drawing .path.zookeeper { stroke: var(--zookeeper); stroke-dasharray: 7 3; }
+.drawing .path.zookeeper-design { stroke: var(--zookeeper-design); stroke-dasharray: 2 3; }
+.drawing .sign { stroke: var(--paper); stroke-width: .75; }
+.drawing .sign.raft { fill: var(--raft); }
+.drawing .sign.zookeeper { fill: var(--zookeeper); }
+.drawing .sign.zookeeper-design { fill: var(--zookeeper-design); }
+.drawing .bar { fill: var(--phase-1); }
+.drawing .phase { stroke: var(--paper); }
+.drawing .detect { fill: var(--phase-1); }
+.drawing .load { fill: var(--phase-3); }
+.drawing .apply { fill: var(--phase-2); }
+.drawing .elect { fill: url(#hatch-elect); }
+.drawing .decide { fill: url(#hatch-decide); }
+.drawing .acknowledge { fill: url(#hatch-acknowledge); }
+.drawing .ground-elect, .drawing .ground-decide, .drawing .ground-acknowledge { fill: var(--paper); }
+.drawing .hatch { stroke: var(--hatch); stroke-width: 2; }
+.drawing text.inside { fill: var(--ink); stroke-width: 7px; }
+.drawing text.inside.detect, .drawing text.inside.load, .drawing text.inside.apply { stroke: none; }
+.drawing text.inside.load { fill: var(--paper); }
+figure { margin: 1rem 0; break-inside: avoid; font-size: .875rem; }
+figure svg.picture { margin: .4rem 0; }
+section > figure svg.picture { min-width: 36rem; }
+.pair { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(20rem, 100%), 1fr)); gap: 0 2rem; }
 @media print {
   body { font-size: 10pt; max-width: none; padding: 0; }
-  svg { min-width: 0; max-width: 17cm; }
+  .drawing svg { min-width: 0; max-width: 17cm; }
   .drawing, tr, li { break-inside: avoid; }
   h2, h3, section > p { break-after: avoid; }
 }

@@ -1,9 +1,10 @@
 /** One failover in detail: a lane for each node, and the same time scale for all arms, which begins at the fault. */
+import { linear, type Scale } from "../../../drawings/scale.js";
+import { line, text, textWidth } from "../../../drawings/svg.js";
 import type { Timeline } from "../results.js";
 import { ARM_NAMES, durationText } from "../summary/words.js";
-import { drawing, line, sign, text, textWidth } from "./drawing.js";
+import { drawing, sign } from "./drawing.js";
 import { type Markup, markup } from "./markup.js";
-import { linear, type Scale } from "./scale.js";
 
 const WIDTH = 760;
 const LEFT = 110;

@@ -1,10 +1,11 @@
 /** The comparison in a few sentences: controller failover, its causes, and whether acknowledged records were lost. */
 import { thousands } from "../../../base/counted.js";
+import { listed } from "../../../drawings/words.js";
 import { type Phase, PHASES, type Results } from "../results.js";
 import { type Row, rowsOf, type Summary } from "../summary.js";
 import { type Cause, isClear } from "./causes.js";
 import { range } from "./statistics.js";
-import { ARM_NAMES, digits, listed, percentText, valueText } from "./words.js";
+import { ARM_NAMES, digits, percentText, valueText } from "./words.js";
 
 /** Smaller shares are only in the table. */
 const LEAST_SHARE = 0.1;

@@ -66,8 +66,3 @@ export function caseText(row: Pick<Row, "case" | "partitions">): string {
   const partitions = row.partitions === null ? "" : `${thousands(row.partitions)} partitions`;
   return [row.case, partitions].filter((one) => one !== "").join(", ");
 }
-
-/** "a", "a and b", "a, b and c". */
-export function listed(words: readonly string[]): string {
-  return words.length < 2 ? words.join("") : `${words.slice(0, -1).join(", ")} and ${words.slice(-1).join("")}`;
-}

@@ -1,5 +1,5 @@
 /** Maps values to positions in a drawing. */
-import { assert } from "../../../base/assert.js";
+import { assert } from "../base/assert.js";
 
 export interface Scale {
   at(value: number): number;
@@ -25,7 +25,7 @@ export function linear(most: number, place: Ends): Scale {
 }
 
 /** 1, 2 or 5 times a power of ten, not below `least`. */
-function roundStep(least: number): number {
+export function roundStep(least: number): number {
   if (least <= 0) return 1;
   const power = 10 ** Math.floor(Math.log10(least));
   const factor = [1, 2, 5, 10].find((one) => one * power >= least * (1 - 1e-9)) ?? 10;
