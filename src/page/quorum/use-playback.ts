@@ -1,0 +1,67 @@
+/** The player's clock. */
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { Step } from "../../drawings/story.js";
+import type { Period } from "../../drawings/lanes.js";
+
+/** `guided`: as in real time, but it rests at each step for as long as its caption takes to read. Else a factor on real time. */
+export type Speed = "guided" | number;
+
+const REST = { leastMs: 1_200, perCharacterMs: 22, mostMs: 6_000 };
+/** After a hidden tab or a stall it goes on where it was. */
+const FRAME_MAX_MS = 200;
+
+export function usePlayback({ fromMs, untilMs }: Period, steps: readonly Step[], speed: Speed) {
+  const [atMs, setAtMs] = useState(fromMs);
+  const [isPlaying, setPlaying] = useState(false);
+  const place = useRef({ atMs, restMs: 0 });
+  const move = (toMs: number, restMs = 0) => {
+    place.current = { atMs: Math.max(fromMs, Math.min(untilMs, toMs)), restMs };
+    setAtMs(place.current.atMs);
+  };
+
+  useEffect(() => {
+    if (!isPlaying) return;
+    let lastMs = performance.now();
+    const tick = () => {
+      const nowMs = performance.now();
+      const passedMs = Math.min(FRAME_MAX_MS, nowMs - lastMs);
+      lastMs = nowMs;
+      frame = requestAnimationFrame(tick);
+      const { atMs: wasMs, restMs } = place.current;
+      if (speed === "guided" && restMs > 0) return void (place.current.restMs -= passedMs);
+      if (wasMs >= untilMs) return setPlaying(false);
+      const toMs = wasMs + passedMs * (speed === "guided" ? 1 : speed);
+      const next = speed === "guided" ? steps.find((one) => one.atMs > wasMs) : undefined;
+      if (next !== undefined && next.atMs <= toMs) move(next.atMs, readingMs(next));
+      else move(toMs);
+    };
+    let frame = requestAnimationFrame(tick);
+    return () => cancelAnimationFrame(frame);
+  }, [isPlaying, speed, steps]);
+
+  return {
+    atMs,
+    isPlaying,
+    toggle() {
+      if (!isPlaying && place.current.atMs >= untilMs) move(fromMs);
+      setPlaying(!isPlaying);
+    },
+    seek(toMs: number) {
+      setPlaying(false);
+      move(toMs);
+    },
+    /** To the next of these times in that direction, or else to that end. */
+    jump(times: readonly number[], direction: 1 | -1) {
+      const nowMs = place.current.atMs;
+      setPlaying(false);
+      move(
+        direction > 0 ? (times.find((ms) => ms > nowMs) ?? untilMs) : (times.findLast((ms) => ms < nowMs) ?? fromMs),
+      );
+    },
+  };
+}
+
+function readingMs({ captions }: Step): number {
+  const characters = captions.reduce((sum, { text, lesson = "" }) => sum + text.length + lesson.length, 0);
+  return Math.min(REST.mostMs, REST.leastMs + characters * REST.perCharacterMs);
+}
