@@ -134,6 +134,10 @@ export class Machine implements Station {
     around.fabric.add(this);
   }
 
+  get isFrozen(): boolean {
+    return this.#frozen !== null;
+  }
+
   get powered(): boolean {
     return this.#powered;
   }

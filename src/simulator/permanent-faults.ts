@@ -1,17 +1,18 @@
 /** For the second phase: every node outside of the healthy core gets a permanent fault. */
 import type { ActiveFaults } from "./faults/active-faults.js";
 import { NAMES_SILENT } from "./faults/fault-injectors.js";
+import type { FaultListener } from "./faults/fault-schedule.js";
 import { bothWays } from "./faults/link-faults.js";
 import type { Run } from "./run.js";
 
-const PERMANENT_FAULTS = ["killed", "without power", "cut off", "frozen", "with a stalled disk"] as const;
+const PERMANENT_FAULTS = ["kill", "power-loss", "isolate", "freeze", "disk-stalled"] as const;
 
 /**
  * Nodes outside of the core, and one member of the ensemble, keep their current faults, and get one of the above at random.
  * If the plan has faults of name servers, the core has none in this phase: running nodes must not need them.
  * @returns ends the added faults
  */
-export function failOutsideCore(run: Run, activeFaults: ActiveFaults): () => void {
+export function failOutsideCore(run: Run, activeFaults: ActiveFaults, listener: FaultListener): () => void {
   const seeded = run.sim.seeded.fork("outside");
   const { core, faults } = run.plan;
   const undos: (() => void)[] = [];
@@ -22,6 +23,7 @@ export function failOutsideCore(run: Run, activeFaults: ActiveFaults): () => voi
     if (core.includes(id)) continue;
     const draw = seeded.below(PERMANENT_FAULTS.length);
     run.sim.say(machine.name, () => `outside of the core: ${PERMANENT_FAULTS[draw] ?? ""} permanently`);
+    undos.push(listener(PERMANENT_FAULTS[draw] ?? "", [machine.name]));
     if (draw === 0 || draw === 1) {
       undos.push(activeFaults.holdDown(node));
       if (draw === 0) machine.crash();
@@ -36,7 +38,7 @@ export function failOutsideCore(run: Run, activeFaults: ActiveFaults): () => voi
   }
   const member = run.cluster.ensemble.length > 0 ? seeded.fork("ensemble").pick(run.cluster.ensemble) : null;
   if (member !== null) {
-    undos.push(activeFaults.holdDown(member));
+    undos.push(listener("zookeeper-killed", [member.machine.name]), activeFaults.holdDown(member));
     member.machine.crash();
   }
   return () => {

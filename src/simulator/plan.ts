@@ -163,6 +163,8 @@ const WITH: { readonly [name: string]: Field<number | string | boolean> } = {
   call: within(1, MANY),
   callMs: ms(0),
   clients: flag,
+  /** The fault strikes the node of the active controller, where there is one, in place of its own nodes. */
+  controller: flag,
   downMs: ms(1),
   everyMs: ms(1),
   flips: within(1, MANY),

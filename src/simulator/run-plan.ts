@@ -11,7 +11,7 @@ import { initCodecs } from "../records/codecs.js";
 import { SimCluster } from "./cluster/cluster.js";
 import { memberName, MEMBERS } from "./cluster/ensemble-member.js";
 import { DamageTracker } from "./faults/damage-tracker.js";
-import { FaultSchedule } from "./faults/fault-schedule.js";
+import { type FaultListener, FaultSchedule } from "./faults/fault-schedule.js";
 import { ActiveFaults } from "./faults/active-faults.js";
 import { NAMES_SILENT } from "./faults/fault-injectors.js";
 import { Operator } from "./faults/operator.js";
@@ -47,6 +47,14 @@ export interface RunOptions {
   readonly maxRealMs?: number;
   /** Called now and then between events. */
   readonly onProgress?: (progress: Progress) => void;
+  readonly watcher?: Watcher | undefined;
+}
+
+/** Looks at a run, and must not change it. */
+export interface Watcher {
+  afterEvent(cluster: SimCluster, faults: ActiveFaults): void;
+  /** @returns what is called at the fault's end */
+  onFault(kind: string, machines: readonly string[], fromMs: number): (untilMs: number) => void;
 }
 
 export interface Progress {
@@ -99,6 +107,10 @@ class Running {
   #failures = 0;
   #scanAtMs = SCAN_EVERY_MS;
   #lookAtMs = ATLAS_EVERY_MS;
+  readonly #onFault: FaultListener = (kind, machines) => {
+    const onEnd = this.options.watcher?.onFault(kind, machines, this.#sim.nowMs);
+    return () => onEnd?.(this.#sim.nowMs);
+  };
 
   constructor(
     readonly plan: Plan,
@@ -124,7 +136,7 @@ class Running {
       violate: (rule, text) => this.#violate(rule, text),
       cover: (point) => void count(this.#sometimes, point),
     };
-    this.#faults = new FaultSchedule(this.#run, this.#activeFaults, this.#damage);
+    this.#faults = new FaultSchedule(this.#run, this.#activeFaults, this.#damage, this.#onFault);
     this.#endMs = plan.phases.faultsMs + plan.phases.coreMs + plan.phases.healedMs;
   }
 
@@ -186,7 +198,7 @@ class Running {
       if (this.#isOver()) return;
     }
     const could = partitionsOfCore(this.#cluster, core);
-    const soften = failOutsideCore(this.#run, this.#activeFaults);
+    const soften = failOutsideCore(this.#run, this.#activeFaults, this.#onFault);
     const acknowledged = () => this.#counts.acknowledged.all;
     const before = acknowledged();
     const written = new Set(
@@ -282,6 +294,7 @@ class Running {
   }
 
   #afterEvent(): void {
+    this.options.watcher?.afterEvent(this.#cluster, this.#activeFaults);
     if (this.#isOver()) return;
     for (const look of this.#onEvent) look();
     const { nowMs, scheduler } = this.#sim;

@@ -2,6 +2,8 @@
 import { type Command, count, integerBetween, Option } from "../command-line.js";
 import type { SimulateOptions } from "../simulate/simulate.js";
 
+const CHOOSE_A_RUN: readonly string[] = ["seed", "faults", "minutes", "plan"];
+
 export function simulateCommand(program: Command): void {
   program
     .command("simulate")
@@ -30,12 +32,26 @@ export function simulateCommand(program: Command): void {
     .option("--keep <folder>", "Save the plan of each failed run in this directory")
     .option("--shrink", "With --keep: reduce each plan to what makes it fail")
     .option("--history <file>", "Write what the clients did and saw to this file, one JSON object per line")
+    .option(
+      "--watch",
+      "Record the run and play it in a browser: terms, votes and logs, step by step (by default a short run with two failovers)",
+    )
+    .option(
+      "--port <port>",
+      "With --watch: the page's port on 127.0.0.1 (default: any free one)",
+      integerBetween(0, 65_535),
+    )
     .option("--json", "Print the results as JSON")
     .addOption(new Option("--share <index/count>").hideHelp())
     .examples(
       "kontiki simulate --seed 42",
+      "kontiki simulate --watch",
       "kontiki simulate --seeds 1000 --keep failed --shrink",
       "kontiki simulate --coordination zookeeper --faults kill,zookeeper-killed,cut-from-zookeeper",
     )
-    .action(async (options: SimulateOptions) => (await import("../simulate/simulate.js")).simulate(options));
+    .action(async (options: SimulateOptions, command: Command) => {
+      const isChosen = CHOOSE_A_RUN.some((name) => command.getOptionValueSource(name) === "cli");
+      const { simulate } = await import("../simulate/simulate.js");
+      return simulate({ ...options, isLesson: options.watch === true && !isChosen });
+    });
 }

@@ -21,9 +21,11 @@ import { PARTS } from "../../simulator/parts.js";
 import type { Plan } from "../../simulator/plan.js";
 import { PlanFault, readPlan } from "../../simulator/plan-read.js";
 import type { RunResult, Violation } from "../../simulator/run.js";
-import { type Parts, type Progress, runPlan } from "../../simulator/run-plan.js";
+import { type Parts, type Progress, runPlan, type Watcher } from "../../simulator/run-plan.js";
 import { shrink } from "../../simulator/shrink.js";
 import { Tally } from "../../simulator/tally.js";
+import { lessonPlan, requestTopics } from "../../simulator/watch/lesson.js";
+import { Recorder } from "../../simulator/watch/recorder.js";
 import { Workload } from "../../simulator/workload/workload.js";
 import { counted } from "../../base/counted.js";
 import { errorMessage } from "../../base/realm.js";
@@ -54,6 +56,11 @@ export interface SimulateOptions {
   readonly history?: string;
   /** `index/count` in a process that runs a share of many seeds. */
   readonly share?: string;
+  /** Record the run, and serve a page that plays it. */
+  readonly watch?: boolean;
+  readonly port?: number;
+  /** The run is that of simulator/watch/lesson.ts. */
+  readonly isLesson?: boolean;
 }
 
 /** Limits per virtual minute of a run; reaching one is a violation. */
@@ -74,6 +81,8 @@ export async function simulate(options: SimulateOptions): Promise<void> {
   if (options.seeds < 1) throw new UsageError("--seeds: must be at least 1");
   if (options.seeds > 1 && options.history !== undefined)
     throw new UsageError("--history: works with a single seed only");
+  if (options.seeds > 1 && options.watch) throw new UsageError("--watch: works with a single seed only");
+  if (options.port !== undefined && !options.watch) throw new UsageError("--port: needs --watch, whose page it serves");
   if (options.shrink && options.keep === undefined)
     throw new UsageError("--shrink: needs --keep, which names the folder for the plans");
   if (options.share !== undefined) return runShare(options, options.share);
@@ -83,29 +92,48 @@ export async function simulate(options: SimulateOptions): Promise<void> {
 // ---------------------------------------------------------------------------------------------------------------- one
 
 async function runOne(options: SimulateOptions): Promise<void> {
-  const plan = options.plan === undefined ? drawPlan(options.seed, drawOptions(options)) : planOf(options.plan);
-  const { history } = options;
+  const plan = chosenPlan(options);
+  const watcher = options.watch ? new Recorder() : undefined;
+  const { history, isLesson } = options;
   if (history !== undefined) beginHistory(history); // fails before the run, not minutes later
   const line = liveLine(options);
   if (!options.json)
     print(
       `seed ${plan.seed}: ${plan.nodes} nodes, ${counted(plan.topics.length, "topic")}, ${counted(plan.clients.length, "client")}, ${counted(plan.faults.length, "fault")} in ${clock(plan.phases.faultsMs)}\n`,
     );
-  const result = await run(plan, { history, onProgress: (progress) => line?.show(() => progressText(progress)) }).catch(
-    (error: unknown) => {
-      throw error instanceof SettingsError && options.plan !== undefined
-        ? new UsageError(`--plan: ${options.plan}: settings: ${error.message}`)
-        : error;
-    },
-  );
+  const result = await run(plan, {
+    history,
+    watcher,
+    isLesson,
+    onProgress: (progress) => line?.show(() => progressText(progress)),
+  }).catch((error: unknown) => {
+    throw error instanceof SettingsError && options.plan !== undefined
+      ? new UsageError(`--plan: ${options.plan}: settings: ${error.message}`)
+      : error;
+  });
   line?.end();
+  await report(plan, result, options);
+  if (watcher === undefined) return;
+  const title = options.isLesson
+    ? "The active controller's node is killed, and later its successor is cut off."
+    : `Seed ${plan.seed}: ${counted(plan.nodes, "node")}, ${counted(plan.faults.length, "fault")}.`;
+  const { watch } = await import("./watch.js");
+  await watch(watcher.recording(result, { title, command: replayCommand(options, plan.seed) }), options);
+}
+
+function chosenPlan(options: SimulateOptions): Plan {
+  if (options.isLesson) return lessonPlan(options.coordination, options.nodes);
+  return options.plan === undefined ? drawPlan(options.seed, drawOptions(options)) : planOf(options.plan);
+}
+
+async function report(plan: Plan, result: RunResult, options: SimulateOptions): Promise<void> {
   const [violation] = result.violations;
   if (violation === undefined) {
     print(options.json ? `${JSON.stringify({ plan, result })}\n` : `${summary(result)}\n`);
     return;
   }
   exitCode(1);
-  const traced = await run(plan, { text: true }); // the same run, with its log lines
+  const traced = await run(plan, { text: true, isLesson: options.isLesson }); // the same run, with its log lines
   const kept = await keep(plan, violation, options);
   if (options.json) return print(`${JSON.stringify({ plan, result: traced, kept })}\n`);
   print(
@@ -118,12 +146,15 @@ interface RunOptions {
   /** File for the clients' operations. */
   readonly history?: string | undefined;
   readonly onProgress?: (progress: Progress) => void;
+  readonly watcher?: Watcher | undefined;
+  readonly isLesson?: boolean | undefined;
 }
 
-async function run(plan: Plan, { history, ...others }: RunOptions = {}): Promise<RunResult> {
+async function run(plan: Plan, { history, isLesson, ...others }: RunOptions = {}): Promise<RunResult> {
   const minutes = Math.max(1, (plan.phases.faultsMs + plan.phases.coreMs + plan.phases.healedMs) / 60_000);
   let lines: Iterable<string> = [];
   const workload: Parts["workload"] = (run) => {
+    if (isLesson) requestTopics(run);
     const clients = new Workload(run, { keep: history !== undefined });
     lines = clients.oracle.history.lines();
     return clients;
@@ -217,18 +248,18 @@ function summary(result: RunResult): string {
   ].join("\n");
 }
 
-type Drawn = Pick<SimulateOptions, "nodes" | "coordination" | "faults" | "minutes">;
+type Drawn = Pick<SimulateOptions, "nodes" | "coordination" | "faults" | "minutes" | "isLesson" | "watch">;
 
 /** The command that repeats a run. */
 export function replayCommand(options: Drawn & Pick<SimulateOptions, "plan">, seed: string): string {
   const given = options.plan === undefined ? argumentsOf(options, seed) : ["--plan", options.plan];
-  return `kontiki simulate ${given.map(quoted).join(" ")}`;
+  return ["kontiki simulate", ...given.map(quoted), ...(options.watch ? ["--watch"] : [])].join(" ");
 }
 
 /** What the plan of a seed is drawn from, without defaults. */
-function argumentsOf({ nodes, coordination, faults, minutes }: Drawn, seed: string): readonly string[] {
+function argumentsOf({ nodes, coordination, faults, minutes, isLesson }: Drawn, seed: string): readonly string[] {
   return [
-    ...["--seed", seed],
+    ...(isLesson ? [] : ["--seed", seed]),
     ...(nodes === undefined ? [] : ["--nodes", String(nodes)]),
     ...(coordination === "raft" ? [] : ["--coordination", coordination]),
     ...(faults === "swarm" ? [] : ["--faults", faults]),

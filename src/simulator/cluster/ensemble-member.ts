@@ -34,9 +34,14 @@ export class EnsembleMember implements Host {
     return this.#process !== null && !this.#process.ended;
   }
 
+  /** Null until it has started. */
+  get server(): ZooKeeperServer | null {
+    return this.isUp ? this.#server : null;
+  }
+
   /** Leader or follower; null while it does not serve clients. */
   get mode(): string | null {
-    return this.isUp ? (this.#server?.status().mode ?? null) : null;
+    return this.server?.status().mode ?? null;
   }
 
   start(): void {

@@ -53,6 +53,13 @@ export class ActiveFaults {
     return (this.#down.get(machine.name) ?? 0) > 0;
   }
 
+  /** Whether a fault holds back data between them, in either direction. */
+  isCut({ machine: a }: Host, { machine: b }: Host): boolean {
+    return [`${a.name}>${b.name}`, `${b.name}>${a.name}`].some((way) =>
+      [...(this.#links.get(way) ?? [])].some(({ state = "up" }) => state !== "up"),
+    );
+  }
+
   freeze({ machine }: Host, what: "process" | "machine"): () => void {
     count(this.#frozen, machine.name);
     machine.freeze(what);

@@ -1,5 +1,6 @@
 /** Executes the faults of a plan. Each ends after its duration or with the phase, and counts only if it took effect. */
 import { assert } from "../../base/assert.js";
+import { controllerAmong } from "../controllers.js";
 import { count } from "../maps.js";
 import type { FaultPlan } from "../plan.js";
 import type { Run } from "../run.js";
@@ -15,6 +16,9 @@ interface Active {
   readonly before: number;
 }
 
+/** Is told of a fault that begins at these machines. @returns what is called at its end */
+export type FaultListener = (kind: string, machines: readonly string[]) => () => void;
+
 export class FaultSchedule {
   /** Faults that took effect, by kind. */
   readonly effects = new Map<string, number>();
@@ -27,6 +31,7 @@ export class FaultSchedule {
     readonly run: Run,
     readonly activeFaults: ActiveFaults,
     readonly damage: DamageTracker,
+    readonly listener: FaultListener = () => () => undefined,
   ) {}
 
   /** @param sinceMs start time of the plan */
@@ -54,14 +59,18 @@ export class FaultSchedule {
     for (const [i, { fault }] of [...this.#active].sort(([a], [b]) => a - b)) if (which(fault)) this.#end(i);
   }
 
-  #apply(i: number, fault: FaultPlan): void {
+  #apply(i: number, planned: FaultPlan): void {
     if (this.#over) return;
     const { run } = this;
-    const injector = FAULT_INJECTORS.get(fault.kind);
-    assert(injector !== undefined, `${fault.kind} is a known kind of fault`);
+    const injector = FAULT_INJECTORS.get(planned.kind);
+    assert(injector !== undefined, `${planned.kind} is a known kind of fault`);
+    const controller =
+      planned.with.controller === true && injector.of !== "ensemble" ? controllerAmong(run.cluster) : null;
+    const fault = controller === null ? planned : { ...planned, nodes: [controller.id] };
     const stage = new FaultContext(fault, run, this.activeFaults, this.damage, injector);
     this.#say(stage, `for ${fault.forMs} ms of nodes ${fault.nodes.join(", ")} ${JSON.stringify(fault.with)}`);
     const before = this.#effectsOf(stage);
+    stage.onEnd(this.listener(fault.kind, stage.here));
     injector.inject(stage);
     this.#active.set(i, { fault, stage, before });
     run.sim.at(run.sim.nowMs + fault.forMs, () => {
