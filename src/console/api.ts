@@ -5,6 +5,7 @@
  */
 import type { Api, ApiCall, ApiResponse, ApiSettings, ClusterAccess, LogLine } from "../app/console/api-call.js";
 import { failure } from "../app/console/api-call.js";
+import { errorMessage } from "../base/realm.js";
 import { BadCredentials, Retriable } from "../cli/client/faults.js";
 import { CliError, traceOf, UsageError } from "../cli/errors.js";
 import { VERSION } from "../client/version.js";
@@ -116,6 +117,12 @@ export class ConsoleApi implements Api {
       const result = await this.#limited(account, () => account.run(cluster, (common) => post({ ...common, body })));
       this.log({ level: "info", message: "console change", fields });
       return result;
+    } catch (error) {
+      this.#logSeldom(call, "warn", "console change failed", {
+        ...fields,
+        reason: errorMessage(error).slice(0, LOGGED_LENGTH),
+      }); // a part may have been made
+      throw error;
     } finally {
       account.dropViews();
     }
