@@ -1,0 +1,91 @@
+/** The console as real processes serve it, with its thread: a node with TLS, logins and ACLs, and `kontiki dev`. */
+import { spawn } from "node:child_process";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { addAcls } from "../../src/cli/access/acls.js";
+import { KafkaClient } from "../../src/cli/client/kafka-client.js";
+import { addresses } from "../../src/cli/options.js";
+import { makeClientWorld } from "../../src/host/client-world.js";
+import { freePorts } from "../../src/host/free-ports.js";
+import { CreateTopicsRequest, CreateTopicsResponse } from "../../src/protocol/messages/19-create-topics.js";
+import type { Acl } from "../../src/security/acl/acl.js";
+import { Browser, refused } from "../console/browser.js";
+import { Authority } from "../security/certificates.js";
+import { freeRow, ProcessCluster, until } from "./cluster.js";
+
+const MAIN = join(__dirname, "../../dist/main.js");
+const PATIENCE = { timeout: 30_000 };
+
+test("a node logs browsers in at its listener for clients, although its own listener lets everybody do everything", async () => {
+  const authority = Authority.create();
+  const identity = authority.issue();
+  const [outer = 0, published = 0] = await freePorts(2);
+  const cluster = await ProcessCluster.start(1, {}, "raft", (_, { ports: [inner], controllerPorts: [controller] }) => ({
+    listeners: `INNER://127.0.0.1:${inner},OUTER://127.0.0.1:${outer},CONTROLLER://127.0.0.1:${controller}`,
+    "advertised.listeners": `INNER://127.0.0.1:${inner},OUTER://127.0.0.1:${published}`, // as in a container
+    "listener.security.protocol.map": "INNER:PLAINTEXT,OUTER:SASL_SSL,CONTROLLER:PLAINTEXT",
+    "inter.broker.listener.name": "INNER",
+    "ssl.keystore.key": identity.key,
+    "ssl.keystore.certificate.chain": identity.chain,
+    "ssl.truststore.certificates": authority.certificate,
+    "sasl.enabled.mechanisms": "PLAIN",
+    "listener.name.outer.plain.sasl.jaas.config":
+      'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="alice-secret";',
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",
+    "kontiki.console.listener": "https://127.0.0.1:0",
+  }));
+  const world = makeClientWorld(() => undefined);
+  onTestFinished(() => (world.halt("done"), cluster.close()));
+  const log = () => cluster.nodes.get(1)?.lines.join("\n") ?? "";
+  const admin = await KafkaClient.connect(world, addresses(cluster.brokers.join()), 30_000);
+  const topics = ["orders", "salaries"].map((name) => ({ name, numPartitions: 1, replicationFactor: 1 }));
+  await admin.ask(CreateTopicsRequest, CreateTopicsResponse, { topics, timeoutMs: 30_000 });
+  const reads: Acl = {
+    type: "topic",
+    pattern: "literal",
+    name: "orders",
+    permission: "allow",
+    operation: "read",
+    host: "*",
+    principal: "User:alice",
+  };
+  await addAcls(admin, [reads]);
+
+  const browser = new Browser(/"url":"(https:[^"]+)"/.exec(log())?.[1] ?? "", { ca: authority.certificate });
+  const list = async () => String((await browser.get("/api/topics")).bytes);
+  expect((await browser.get("/api/topics")).status).toBe(401);
+  expect((await browser.logIn("alice", "wrong")).status).toBe(401);
+  expect((await browser.logIn("alice")).status).toBe(200);
+  await expect.poll(list, PATIENCE).toContain("orders");
+  expect(await list()).not.toContain("salaries");
+
+  await addAcls(admin, [{ ...reads, name: "salaries", host: "127.0.0.1" }]);
+  await expect.poll(() => browser.get("/api/topics"), PATIENCE).toMatchObject(refused(403, "the client's address"));
+  await expect.poll(log, PATIENCE).toContain("console login failed");
+  expect(log()).not.toContain("alice-secret");
+});
+
+test("that of kontiki dev takes another port if its own is in use, and outlives the nodes", async () => {
+  const [port, [taken = 0]] = [await freeRow(1), await freePorts(1)];
+  const squatter = createServer();
+  await new Promise<void>((resolve) => squatter.listen(taken, "127.0.0.1", resolve));
+  const words = `dev --nodes 1 --port ${port} --ephemeral --console ${taken} --restart-after 1h`.split(" ");
+  const env = { ...process.env, KONTIKI_CONSOLE_CHANGES: "false", KONTIKI_CONSOLE_LISTENER: String(taken) };
+  const dev = spawn(process.execPath, [MAIN, ...words], { env, stdio: ["ignore", "pipe", "pipe"] });
+  const ended = new Promise((resolve) => dev.on("close", resolve));
+  onTestFinished(async () => void (squatter.close(), dev.kill("SIGINT"), await ended));
+  let said = "";
+  for (const stream of [dev.stdout, dev.stderr]) stream.on("data", (more: Buffer) => (said += String(more)));
+  await until(60_000, "it is ready", () => said.includes("Ctrl-C stops it"));
+  expect(said).toContain(`port ${taken} is not free`);
+
+  const [, pid = "", url = ""] = /^processes: (\d+)\nconsole: (.+)$/m.exec(said) ?? expect.fail(said);
+  const browser = new Browser(url);
+  expect((await browser.get("/api/session")).json).toMatchObject({ needsLogin: false, allowsChanges: false });
+  expect((await browser.get("/api/topics")).status).toBe(200);
+  process.kill(Number(pid), "SIGKILL");
+  await until(10_000, "the node is gone", () => said.includes("node 1 exited"));
+  expect(await browser.get("/api/topics")).toMatchObject(refused(503, "no broker answers"));
+});
