@@ -31,8 +31,13 @@ export function GroupPage({ name, tab }: { name: string; tab: string | undefined
   const { query, order } = useList<GroupPartitionSort>("lag", ["partition", "member"]);
   const [span] = useParam("span");
   const view = useView<GroupView>("group", { name, ...query, span: span || null });
-  const why = useView<Explanation>("explain-group", { group: name }, { everyMs: EXPLAIN_EVERY_MS });
-  const history = useView<{ rebalances: Rebalances | null }>(shown === "why" ? null : "rebalances", { group: name });
+  const everyMs = view.data?.nextMs ?? EXPLAIN_EVERY_MS;
+  const why = useView<Explanation>("explain-group", { group: name }, { everyMs: Math.max(everyMs, EXPLAIN_EVERY_MS) });
+  const history = useView<{ rebalances: Rebalances | null }>(
+    shown === "why" ? null : "rebalances",
+    { group: name },
+    { everyMs },
+  );
   const group = view.data?.group;
   return (
     <Page

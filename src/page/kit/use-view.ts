@@ -1,9 +1,11 @@
 /** A view of the server, kept fresh for as long as somebody can see it. */
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { Live } from "../../views/live.js";
 import { ApiError, get, messageOf, onNews, type Query, queryText } from "./api.js";
 
 const REFRESH_MS = 2_000;
+/** Each refused request is a line in the brokers' logs. */
+const FORBIDDEN_RETRY_MS = 60_000;
 
 export interface View<T> {
   /** The last answer. It stays while the server or the cluster is away, and goes when the server refuses. */
@@ -32,6 +34,8 @@ export function useView<T>(
   const [last, setLast] = useState<Last<T>>({ key: null, data: undefined, error: null, status: null });
   const [round, setRound] = useState(0);
   const refresh = () => setRound((before) => before + 1);
+  const pauseMs = useRef(everyMs);
+  pauseMs.current = everyMs;
   const isPaused = !useVisible() && poll;
 
   useEffect(() => onNews("changed", refresh), []);
@@ -47,7 +51,7 @@ export function useView<T>(
         const data = await get<T>(route, query, stop.signal);
         if (stop.signal.aborted) return;
         setLast({ key, data, error: null, status: null });
-        if (poll) again((data as Partial<Live> | null)?.nextMs ?? everyMs);
+        if (poll) again((data as Partial<Live> | null)?.nextMs ?? pauseMs.current);
       } catch (error) {
         if (stop.signal.aborted) return;
         const status = error instanceof ApiError ? error.status : 0;
@@ -56,7 +60,7 @@ export function useView<T>(
           const data = passes && before.key === key ? before.data : undefined;
           return { key, data, error: messageOf(error), status };
         });
-        if (poll || status === 0) again(Math.max(everyMs, REFRESH_MS));
+        if (poll || status === 0) again(Math.max(pauseMs.current, status === 403 ? FORBIDDEN_RETRY_MS : REFRESH_MS));
       }
     };
     void load();
