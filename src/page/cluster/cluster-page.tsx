@@ -96,7 +96,7 @@ function Tiles({ nodes, coordination, topics, partitions, groups, lag }: Overvie
         {capitalized(coordination.text)}
       </Tile>
       <Tile name="Topics" value={count(topics)} to={href(["topics"])}>
-        with {plural(partitions.total, "partition")}
+        internal ones included
       </Tile>
       <Tile
         name="Healthy partitions"
@@ -139,6 +139,7 @@ function Lagging({ lagging, groups }: Overview) {
   return (
     <Card title="Groups that lag most" actions={groups > 0 && <a href={href(["groups"])}>All groups</a>}>
       <Table
+        kind="lagging"
         label="Groups that lag most"
         rows={lagging}
         rowKey={({ name }) => name}
@@ -149,12 +150,12 @@ function Lagging({ lagging, groups }: Overview) {
             title: "Lag",
             number: true,
             cell: ({ lag }) => (
-              <>
-                <Amount of={lag} />
+              <span class="metered">
                 <span class="meter wide" aria-hidden="true">
                   <span style={{ width: `${(100 * (lag ?? 0)) / most}%` }} />
                 </span>
-              </>
+                <Amount of={lag} />
+              </span>
             ),
           },
           {

@@ -1,6 +1,6 @@
 /** What `kontiki explain` prints: the cause, what shows it, what to do, and what has happened. */
 import type { Explanation, Finding, TimelineEntry } from "../../views/explanation.js";
-import { duration } from "../kit/format.js";
+import { ago } from "../kit/format.js";
 import { Card, Command, Empty, Time, type Tone } from "../kit/parts.js";
 import { Verdict } from "../kit/verdict.js";
 import { capitalized, Gaps } from "../kit/words.js";
@@ -68,7 +68,7 @@ function Timeline({ entries, nowMs }: { entries: readonly TimelineEntry[]; nowMs
           <li key={keyOf(entry)}>
             <Time atMs={entry.atMs} />
             <span class="text">{entry.text}</span>
-            <small class="muted wide">{duration(nowMs - entry.atMs)} ago</small>
+            <small class="muted wide">{ago(nowMs - entry.atMs)}</small>
           </li>
         ))
         .reverse()}

@@ -21,7 +21,7 @@ const COLUMNS: readonly Column<DeliveryRange>[] = [
 
 export function Deliveries({ held, failed, ranges }: ShareDeliveries) {
   return (
-    <Card title="Records in flight" note={`${count(held)} held, ${count(failed)} failed`}>
+    <Card title="Records in flight" note={`${count(held)} held by members, ${count(failed)} waiting after a failure`}>
       <Table
         label="Records in flight"
         rows={ranges}

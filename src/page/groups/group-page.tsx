@@ -5,7 +5,7 @@ import type { Rebalances } from "../../views/rebalances.js";
 import { ResetOffsets } from "../changes/reset-offsets.js";
 import { Explained, EXPLAIN_EVERY_MS, toneOf } from "../explain/explained.js";
 import { Chart, SpanSwitch } from "../kit/chart.js";
-import { count, plural } from "../kit/format.js";
+import { brief, count, plural } from "../kit/format.js";
 import { useList } from "../kit/list.js";
 import { Loaded } from "../kit/loaded.js";
 import { Card, Page } from "../kit/parts.js";
@@ -68,6 +68,7 @@ export function GroupPage({ name, tab }: { name: string; tab: string | undefined
                   label="Lag"
                   lines={[{ name: "records", series: data.lagHistory, now: data.group.lag }]}
                   format={count}
+                  short={brief}
                 />
               </Card>
               {data.share !== null && <Deliveries {...data.share} />}

@@ -1,7 +1,7 @@
 import type { GroupView, MemberRow } from "../../views/groups.js";
 import type { Awaited, MemberActivity, Rebalances } from "../../views/rebalances.js";
 import { recordRate } from "../cluster/traffic.js";
-import { count, duration } from "../kit/format.js";
+import { ago, count, duration } from "../kit/format.js";
 import { Badge, Card, Empty, Notice } from "../kit/parts.js";
 import { type Column, Table } from "../kit/table.js";
 import { Amount, None, ranges, TopicLink } from "../kit/words.js";
@@ -17,19 +17,19 @@ const MOST_AWAITED = 10;
 
 export function Members({ group, members, rebalances }: GroupView & { rebalances: Rebalances | null }) {
   const activities = new Map(rebalances?.members.map((one) => [one.memberId, one]));
-  const ago = (id: string, field: "lastHeartbeatMs" | "lastCommitMs") => {
+  const since = (id: string, field: "lastHeartbeatMs" | "lastCommitMs") => {
     const atMs = activities.get(id)?.[field] ?? null;
-    return atMs === null || rebalances === null ? <None /> : `${duration(rebalances.nowMs - atMs)} ago`;
+    return atMs === null || rebalances === null ? <None /> : ago(rebalances.nowMs - atMs);
   };
   const activity: readonly Column<MemberRow>[] = [
     {
-      title: "Commits",
+      title: "Records",
       number: true,
       wide: true,
       cell: ({ id }) => <Amount of={activities.get(id)?.recordsPerSecond} as={recordRate} />,
     },
-    { title: "Last commit", number: true, wide: true, cell: ({ id }) => ago(id, "lastCommitMs") },
-    { title: "Last heartbeat", number: true, wide: true, cell: ({ id }) => ago(id, "lastHeartbeatMs") },
+    { title: "Last commit", number: true, wide: true, cell: ({ id }) => since(id, "lastCommitMs") },
+    { title: "Last heartbeat", number: true, wide: true, cell: ({ id }) => since(id, "lastHeartbeatMs") },
   ];
   const columns: readonly Column<MemberRow>[] = [
     {

@@ -16,6 +16,8 @@ interface ChartProps {
   /** All of the same steps. */
   lines: readonly [Line, ...Line[]];
   format: (n: number) => string;
+  /** For the scale, which has room for nine characters. */
+  short?: (n: number) => string;
   /** 1,024 for bytes, so that the scale ends at a round amount. */
   base?: number;
 }
@@ -27,7 +29,7 @@ const KEYS: ReadonlyMap<string, number> = new Map([
   ["End", Infinity],
 ]);
 
-export function Chart({ label, lines, format, base = 1_000 }: ChartProps) {
+export function Chart({ label, lines, format, short = format, base = 1_000 }: ChartProps) {
   const [pointed, point] = useState<number | null>(null);
   const { startMs, stepMs, values } = lines[0].series;
   const last = Math.max(1, values.length - 1);
@@ -81,12 +83,19 @@ export function Chart({ label, lines, format, base = 1_000 }: ChartProps) {
             <g class={`line-${i + 1}`}>
               {i === 0 && <path class="area" d={areaPath(series.values, top)} />}
               <path class="stroke" d={linePath(series.values, top)} />
+              <path
+                class="dot"
+                d={linePath(
+                  series.values.map((value, step) => (step === (pointed ?? last) ? value : null)),
+                  top,
+                )}
+              />
             </g>
           ))}
           {pointed !== null && <path class="pointer" d={`M${(pointed / last) * SIZE} 0V${SIZE}`} />}
         </svg>
-        <small>{format(top)}</small>
-        <small>{format(top / 2)}</small>
+        <small>{short(top)}</small>
+        <small>{short(top / 2)}</small>
       </div>
       <div class="times" aria-hidden="true">
         {[0, Math.round(last / 2), last].map((step) => (

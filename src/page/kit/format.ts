@@ -34,6 +34,9 @@ export function duration(ms: number): string {
   return `${count(Math.floor(ms / size))} ${unit}`;
 }
 
+/** In whole seconds at least, so that a column of them keeps still. */
+export const ago = (ms: number) => (ms < 2_000 ? "just now" : `${duration(ms - (ms % 1_000))} ago`);
+
 const padded = (n: number, digits = 2) => String(n).padStart(digits, "0");
 
 /** `14:05:09`. */

@@ -25,13 +25,15 @@ interface TableProps<Row> {
   rowKey: (row: Row) => string | number;
   empty?: ComponentChildren;
   order?: Order;
+  /** A class, for widths of its own. */
+  kind?: string;
 }
 
-export function Table<Row>({ label, columns, rows, rowKey, empty, order }: TableProps<Row>) {
+export function Table<Row>({ label, columns, rows, rowKey, empty, order, kind }: TableProps<Row>) {
   if (rows.length === 0 && empty !== undefined) return <>{empty}</>;
   return (
     <div class="table">
-      <table aria-label={label}>
+      <table aria-label={label} class={kind}>
         <thead>
           <tr>
             {columns.map((column) => (

@@ -6,12 +6,15 @@ import { PartitionPage } from "../explain/partition-page.js";
 import { GroupPage } from "../groups/group-page.js";
 import { GroupsPage } from "../groups/groups-page.js";
 import { Empty, Page } from "../kit/parts.js";
+import { PlayerPage } from "../quorum/player-page.js";
+import { QuorumPage } from "../quorum/quorum-page.js";
 import { TopicPage } from "../topics/topic-page.js";
 import { TopicsPage } from "../topics/topics-page.js";
 
 export function viewAt([section, name, tab, partition]: readonly string[], { hasCluster }: SessionView) {
-  if (!hasCluster) return null;
+  if (!hasCluster) return <PlayerPage />;
   if (section === undefined) return <ClusterPage />;
+  if (section === "quorum") return <QuorumPage />;
   if (section === "find") return <FindPage />;
   if (section === "topics") {
     if (name === undefined || name === "") return <TopicsPage />;

@@ -36,8 +36,7 @@ export function TopicPage({ name, tab }: { name: string; tab: string | undefined
       <Tabs label="Topic" tabs={TABS} shown={shown} hrefOf={(one) => topicHref(name, one)} />
       <Loaded view={view}>
         {(data) => {
-          if (shown === "records")
-            return data.may.read ? <RecordsTab topic={name} partitions={data.topic.partitions} /> : <Unreadable />;
+          if (shown === "records") return <RecordsTab topic={name} partitions={data.topic.partitions} />;
           if (shown === "settings") return <Settings topic={name} settings={data.settings} />;
           const traffic = <TrafficCharts key="traffic" traffic={data.traffic} />;
           const partitions = <Partitions key="partitions" view={data} order={order} />;
@@ -53,12 +52,6 @@ export function TopicPage({ name, tab }: { name: string; tab: string | undefined
     </Page>
   );
 }
-
-const Unreadable = () => (
-  <Card title="Records">
-    <Empty title="You may not read this topic">That needs the permission READ on it.</Empty>
-  </Card>
-);
 
 function summary({ topic }: TopicView): string {
   return [
