@@ -1,0 +1,163 @@
+/**
+ * One browser and one cluster of three real nodes, each with a console that asks for a login.
+ * Every page is watched: a request to another origin, a violation of the page's policy or an error in it fails the test.
+ */
+import axe from "axe-core";
+import { type Admin, Kafka, logLevel, Partitioners, type Producer } from "kafkajs";
+import type { Browser, BrowserContext, BrowserContextOptions, Cookie, Page } from "playwright-core";
+import { expect } from "vitest";
+import { freePorts } from "../../../src/host/free-ports.js";
+import { ProcessCluster } from "../cluster.js";
+import { launchBrowser } from "./browser.js";
+
+const WAIT_MS = 30_000;
+const DESK = { width: 1200, height: 800 };
+const PHONE = { width: 360, height: 740 };
+
+export class Stage {
+  // All are there once `start` has resolved.
+  cluster!: ProcessCluster;
+  kafka!: Kafka;
+  admin!: Admin;
+  producer!: Producer;
+  #browser!: Browser;
+  #consolePorts: readonly number[] = [];
+  /** By process: its sessions end with it. */
+  #logins = new Map<object, Promise<Cookie[]>>();
+  #contexts: BrowserContext[] = [];
+  #complaints: string[] = [];
+  #closers: (() => Promise<unknown>)[] = [];
+
+  async start(): Promise<void> {
+    const ports = await freePorts(6);
+    this.#consolePorts = ports.slice(0, 3);
+    const [cluster, browser] = await Promise.allSettled([startNodes(ports), launchBrowser()]);
+    for (const one of [cluster, browser]) if (one.status === "fulfilled") this.atEnd(() => one.value.close());
+    if (cluster.status === "rejected") throw cluster.reason;
+    if (browser.status === "rejected") throw browser.reason;
+    [this.cluster, this.#browser] = [cluster.value, browser.value];
+
+    this.kafka = new Kafka({ brokers: this.cluster.brokers, logLevel: logLevel.NOTHING });
+    this.admin = this.kafka.admin();
+    this.producer = this.kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
+    for (const client of [this.admin, this.producer]) {
+      this.atEnd(() => client.disconnect());
+      await client.connect();
+    }
+  }
+
+  /** What is added last is closed first. */
+  atEnd(close: () => Promise<unknown>): void {
+    this.#closers.unshift(close);
+  }
+
+  async close(): Promise<void> {
+    for (const close of this.#closers.splice(0)) await close().catch(() => undefined);
+  }
+
+  url(node = 1): string {
+    return `http://127.0.0.1:${this.#consolePorts[node - 1]}`;
+  }
+
+  /** Logged in as admin, who may do everything, if the console is one of the nodes'. @param address a fragment on node 1, or a whole address */
+  async open(address = "", options: BrowserContextOptions = {}): Promise<Page> {
+    const { origin, port } = new URL(address, this.url());
+    const node = this.cluster.nodes.get(this.#consolePorts.indexOf(Number(port)) + 1);
+    if (node === undefined) return this.visit(address, options);
+    const login = this.#logins.get(node) ?? this.#logIn(origin);
+    this.#logins.set(node, login);
+    return this.visit(address, { storageState: { cookies: await login, origins: [] }, ...options });
+  }
+
+  async #logIn(origin: string): Promise<Cookie[]> {
+    const page = await this.visit(origin);
+    await logIn(page, "admin");
+    await page.getByRole("button", { name: "Log out" }).waitFor();
+    const cookies = await page.context().cookies();
+    await page.close();
+    return cookies;
+  }
+
+  /** As a new visitor, without cookies or cache. */
+  async visit(address = "", options: BrowserContextOptions = {}): Promise<Page> {
+    const url = new URL(address, this.url());
+    const context = await this.#browser.newContext({ viewport: DESK, timezoneId: "UTC", ...options });
+    this.#contexts.push(context);
+    context.setDefaultTimeout(WAIT_MS);
+    const page = await context.newPage();
+    page.on("request", (request) => {
+      if (new URL(request.url()).origin !== url.origin) this.#complaints.push(`request to ${request.url()}`);
+    });
+    page.on("pageerror", (error) => this.#complaints.push(`error in the page: ${error.stack ?? error.message}`));
+    page.on("dialog", (dialog) => {
+      this.#complaints.push(`a script has opened a dialog: ${dialog.message()}`);
+      void dialog.dismiss();
+    });
+    await page.addInitScript(`addEventListener("securitypolicyviolation", (event) =>
+      reportError(new Error("violation of " + event.violatedDirective + " by " + event.blockedURI)))`);
+    await page.goto(url.href);
+    return page;
+  }
+
+  /** Closes all pages. @returns what they did wrong */
+  async closePages(): Promise<readonly string[]> {
+    await Promise.all(this.#contexts.splice(0).map((context) => context.close()));
+    return this.#complaints.splice(0);
+  }
+
+  /** As the page is now: axe finds nothing in light or dark, and it fits a phone. */
+  async checkAccess(page: Page): Promise<void> {
+    if ((await page.evaluate("typeof axe")) === "undefined") await page.evaluate(axe.source);
+    const violations = (options: axe.RunOptions) =>
+      page.evaluate(`axe.run(${JSON.stringify({ ...options, resultTypes: ["violations"], preload: false })}).then(({ violations }) =>
+        violations.flatMap(({ id, nodes }) => nodes.map((node) => id + ": " + node.html + " " + node.failureSummary)))`);
+    expect(await violations({}), `${page.url()} in light`).toEqual([]);
+
+    await page.emulateMedia({ colorScheme: "dark" });
+    await page.setViewportSize(PHONE);
+    const runOnly = ["color-contrast", "link-in-text-block", "scrollable-region-focusable"];
+    expect(await violations({ runOnly }), `${page.url()} in dark`).toEqual([]);
+    const tooWide = await page.evaluate(`[document.documentElement, ...document.querySelectorAll(".table")]
+      .filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.scrollWidth + " px: " + one.textContent.slice(0, 60))`);
+    expect(tooWide, `${page.url()} on a phone`).toEqual([]);
+    await page.emulateMedia({ colorScheme: "light" });
+    await page.setViewportSize(DESK);
+  }
+
+  /** A command that has to succeed. */
+  async command(...words: readonly string[]): Promise<string> {
+    const { code, stdout, stderr } = await this.cluster.command(...words);
+    if (code !== 0) throw new Error(`kontiki ${words.join(" ")} ended with ${code}: ${stderr}`);
+    return stdout;
+  }
+}
+
+export async function logIn(page: Page, user: "admin" | "alice", password = `${user}-secret`): Promise<void> {
+  await page.getByLabel("User").fill(user);
+  await page.getByLabel("Password").fill(password);
+  await page.keyboard.press("Enter");
+}
+
+/** Admin and clients without a login may do everything, alice what rules allow her. @param ports three for consoles, three for logins */
+function startNodes(ports: readonly number[]): Promise<ProcessCluster> {
+  const common = {
+    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+    "inter.broker.listener.name": "PLAINTEXT",
+    "sasl.enabled.mechanisms": "PLAIN",
+    "listener.name.users.plain.sasl.jaas.config":
+      'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="alice-secret" user_admin="admin-secret";',
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "kontiki.controller.accepts": "PLAINTEXT",
+    "super.users": "User:ANONYMOUS;User:admin",
+    "offsets.topic.num.partitions": "3",
+    "share.coordinator.state.topic.num.partitions": "1",
+  };
+  return ProcessCluster.start(3, common, "raft", (id, { brokers, controllerPorts }) => {
+    const clients = `PLAINTEXT://${brokers[id - 1]},USERS://127.0.0.1:${ports[id + 2]}`;
+    return {
+      listeners: `${clients},CONTROLLER://127.0.0.1:${controllerPorts[id - 1]}`,
+      "advertised.listeners": clients,
+      "kontiki.console.listener": `127.0.0.1:${ports[id - 1]}`,
+    };
+  });
+}
