@@ -219,9 +219,9 @@ export class ReplicaManager {
     return this.#assignments.disks.offlineCount;
   }
 
-  /** Each directory of `log.dirs` with its logs, for DescribeLogDirs. */
-  describeDirectories(): Promise<readonly DirectoryDescription[]> {
-    return describeDirectories(this.directories, () => this.held);
+  /** Each directory of `log.dirs` with its logs, for DescribeLogDirs. @param only these, and no strays */
+  describeDirectories(only?: () => Iterable<Replica>): Promise<readonly DirectoryDescription[]> {
+    return describeDirectories(this.directories, only ?? (() => this.held), { withStrays: only === undefined });
   }
 
   /** Takes an empty disk in place of a failed one, and fetches its replicas again. */

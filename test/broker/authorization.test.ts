@@ -145,6 +145,7 @@ function servicesOf(reached: string[]): BrokerServices {
       describeProducers: (which: object) => ({ ...ofPartition(which), ok: true, value: [PRODUCER] }),
       compaction: { states: () => [] },
       held: [],
+      replica: () => undefined,
       moves: { futures: () => [], move: (which: object) => Promise.resolve(ofPartition(which)) },
       describeDirectories: () => Promise.resolve([]),
     },

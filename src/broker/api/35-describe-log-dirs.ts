@@ -8,30 +8,36 @@
  * Needs DESCRIBE on the cluster. Stray logs are listed under their folder's name, since nothing else shows that they take up space.
  */
 import { groupBy } from "../../base/group-by.js";
+import type { MetadataImage } from "../../metadata/image.js";
 import { errorCode } from "../../protocol/errors.js";
 import type { CompactionState } from "../../replication/compaction/replica-compaction.js";
 import { handler } from "../handler.js";
+import type { BrokerServices } from "../services.js";
 
 type Named = { readonly topic: string; readonly partition: number };
 
 const keyOf = ({ topic, partition }: Named) => `${topic}/${partition}`;
 
-export const describeLogDirs = handler("DescribeLogDirs", async ({ replicas }, request, context) => {
+export const describeLogDirs = handler("DescribeLogDirs", async ({ replicas, coordination }, request, context) => {
   if (!context.may("describe", "cluster")) return { body: { errorCode: errorCode("CLUSTER_AUTHORIZATION_FAILED") } };
   const named = request.topics?.flatMap(({ topic, partitions }) =>
     partitions.map((partition) => keyOf({ topic, partition })),
   );
   const wanted = named === undefined ? null : new Set(named);
   const isWanted = (one: Named) => wanted === null || wanted.has(keyOf(one));
-  const directories = await replicas.describeDirectories();
-  const compaction = new Map(Array.from(replicas.compaction.states(), (one) => [keyOf(one), [compactionFields(one)]]));
-  const moveFailures = new Map(Array.from(replicas.held, (one) => [keyOf(one), replicas.moves.failureOf(one)]));
+  const held = () =>
+    request.topics === null ? replicas.held : namedReplicas(replicas, coordination.image, request.topics);
+  const directories = await replicas.describeDirectories(request.topics === null ? undefined : held);
+  const compaction = new Map(
+    Array.from(replicas.compaction.states(held()), (one) => [keyOf(one), [compactionFields(one)]]),
+  );
+  const moveFailures = new Map(Array.from(held(), (one) => [keyOf(one), replicas.moves.failureOf(one)]));
   const futures = groupBy([...replicas.moves.futures()].filter(isWanted), ({ path }) => path);
 
   const results = directories.map(({ path: logDir, failure, ...directory }) => {
     if (failure !== null) return { logDir, errorCode: errorCode("KAFKA_STORAGE_ERROR"), failure };
     const logs = [
-      ...directory.replicas.filter(isWanted).map((one) => ({
+      ...directory.replicas.map((one) => ({
         ...logFields(one),
         damagedFrom: BigInt(one.corruptFrom ?? -1),
         compaction: compaction.get(keyOf(one)) ?? [],
@@ -49,7 +55,7 @@ export const describeLogDirs = handler("DescribeLogDirs", async ({ replicas }, r
     }));
     return {
       logDir,
-      topics: wanted === null ? [...topics, ...strays] : topics,
+      topics: [...topics, ...strays],
       totalBytes: BigInt(directory.totalBytes),
       usableBytes: BigInt(directory.freeBytes),
       isCordoned: replicas.directories.isCordoned(logDir),
@@ -59,6 +65,20 @@ export const describeLogDirs = handler("DescribeLogDirs", async ({ replicas }, r
   });
   return { body: { results } };
 });
+
+/** Looked up, so that a question about a few costs little among 100,000. */
+function namedReplicas(
+  replicas: BrokerServices["replicas"],
+  image: MetadataImage,
+  topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[],
+) {
+  return new Set(
+    topics.flatMap(({ topic, partitions }) => {
+      const id = image.topic(topic)?.id;
+      return id === undefined ? [] : partitions.flatMap((partition) => replicas.replica(id, partition) ?? []);
+    }),
+  );
+}
 
 function logFields({ topic, partition, bytes, lag }: Named & { readonly bytes: number; readonly lag: number }) {
   return { topic, partitionIndex: partition, partitionSize: BigInt(bytes), offsetLag: BigInt(lag) };

@@ -73,8 +73,8 @@ export class ReplicaCompaction {
     this.#later.ask();
   }
 
-  *states(): Iterable<CompactionState> {
-    for (const replica of this.held()) {
+  *states(replicas = this.held()): Iterable<CompactionState> {
+    for (const replica of replicas) {
       const dirt = replica.log.compaction.backlog(this.#limits(replica, 0));
       if (dirt === null) continue;
       const { topic, partition, key } = replica;

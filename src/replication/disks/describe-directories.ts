@@ -24,11 +24,12 @@ const OFFLINE = { level: "none", freeBytes: -1, totalBytes: -1, reserveBytes: -1
 export async function describeDirectories(
   directories: LogDirectories,
   held: () => Iterable<Replica>,
+  { withStrays }: { readonly withStrays: boolean },
 ): Promise<readonly DirectoryDescription[]> {
   const strays = new Map<DirectorySlot, DirectoryDescription["strays"]>();
   await directories.each(async (directory, slot) => {
     await directory.room.measure();
-    strays.set(slot, (await directory.usage()).strays);
+    if (withStrays) strays.set(slot, (await directory.usage()).strays);
   });
   const all = [...held()]; // in one turn, since they may move
   return directories.slots.map((slot) => {
