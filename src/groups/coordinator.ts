@@ -35,6 +35,7 @@ import {
   describeGroup,
   listGroups,
   summariesOf,
+  summarize,
   type GroupDescription,
   type GroupFilter,
   type GroupSummary,
@@ -351,6 +352,13 @@ export class GroupCoordinator {
   *summaries(): Iterable<GroupSummary> {
     for (const context of this.#runtime.contexts())
       if (context.loaded && context.leading) yield* summariesOf(context.shard.store);
+  }
+
+  /** One of them; null if it is not here. */
+  summary(groupId: string): GroupSummary | null {
+    const found = this.#runtime.find(groupId);
+    const entry = found.ok ? found.context.shard.store.find(groupId) : null;
+    return found.ok && entry !== null ? summarize(found.context.shard.store, entry) : null;
   }
 
   close(): void {

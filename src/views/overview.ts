@@ -62,7 +62,7 @@ export interface Trouble {
   readonly reason: string;
   readonly health: Exclude<PartitionHealth, "healthy">;
   readonly count: number;
-  /** The first five, to explain. */
+  /** Five to explain, those of internal topics last. */
   readonly partitions: readonly { readonly topic: string; readonly partition: number }[];
 }
 

@@ -10,9 +10,9 @@ export async function describeGroups(walk: Walk, name: string | null, span: Span
   const { coordination, groups } = walk.services;
   if (!coordination.leased) return []; // another broker may coordinate them by now
   const described = [];
-  for (const group of groups.summaries()) {
+  for (const group of name === null ? groups.summaries() : [groups.summary(name)]) {
     if (walk.visit()) await walk.pause();
-    if ((name !== null && group.id !== name) || !walk.context.could("describe", "group", group.id)) continue;
+    if (group === null || !walk.context.could("describe", "group", group.id)) continue;
     const offsets = new OffsetLists();
     for (const { topic, partition, value } of group.offsets) {
       offsets.add(topic, partition, Number(value.offset));

@@ -22,6 +22,11 @@ export class Kept<T> {
   /** `minMs`: the least time between two loads. `burst`: so many may follow the first without a rest. */
   constructor(readonly options: { readonly minMs?: number; readonly burst?: number } = {}) {}
 
+  /** However old. */
+  get last(): T | null {
+    return this.#last?.value ?? null;
+  }
+
   /** @param key another one than before loads it at once */
   async get(
     nowMs: number,

@@ -141,6 +141,7 @@ const replicasIn = ({ results }: DescribeLogDirsResponse): number =>
   results.flatMap(({ topics }) => topics).reduce((sum, { partitions }) => sum + partitions.length, 0);
 
 function censusOf(assessment: Assessment): Census {
+  const { internal } = assessment;
   const rank = (health: PartitionHealth) => HEALTHS.indexOf(health);
   const reasons = [...groupBy(assessment.unhealthy, ({ reason }) => reason)]
     .map(([reason, ones]) => ({ reason, health: healthOf(reason), ones }))
@@ -156,7 +157,11 @@ function censusOf(assessment: Assessment): Census {
   for (const { partitions } of assessment.layout)
     for (const { leaderId } of partitions) leaders.set(leaderId, (leaders.get(leaderId) ?? 0) + 1);
   const troubles = reasons.map(({ reason, health, ones }) => {
-    const partitions = ones.slice(0, NAMED_PARTITIONS).map(({ topic, partition }) => ({ topic, partition }));
+    const first = (isInternal: boolean) =>
+      ones.filter(({ topic }) => internal.includes(topic) === isInternal).slice(0, NAMED_PARTITIONS);
+    const partitions = [...first(false), ...first(true)]
+      .slice(0, NAMED_PARTITIONS)
+      .map(({ topic, partition }) => ({ topic, partition }));
     return { reason, health, count: ones.length, partitions };
   });
   return { assessment, troubles, topics, leaders };

@@ -47,6 +47,7 @@ export async function within<T>(clock: Clock, limitMs: number, work: Promise<T>)
 
 export class Visit {
   readonly clock: Clock;
+  readonly beganMs: number;
   /** Resolves within about a second, whatever the brokers do. */
   readonly connections: Promise<ClusterConnections>;
   readonly #clients = new Map<number, KafkaClient>();
@@ -63,6 +64,7 @@ export class Visit {
     listsAll: boolean,
   ) {
     this.clock = client.reach.clock;
+    this.beganMs = this.clock.nowMs();
     this.connections = this.#connectAll().then(() => ({ clients: this.#clients, cluster, listsAll }));
   }
 
@@ -130,9 +132,8 @@ export class Visit {
   }
 
   async #connectAll(): Promise<void> {
-    const { clock } = this;
+    const { clock, beganMs } = this;
     const up = this.cluster.brokers.filter(({ isFenced }) => !isFenced);
-    const beganMs = clock.nowMs();
     let isLate = false;
     const attempts = up.map(async (broker) => {
       const one = await this.#connect(broker);
