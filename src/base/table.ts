@@ -8,7 +8,7 @@ export interface Figure {
 
 /** A column with a number in it is aligned to the right, with its title and a `-` for missing ones. */
 export function table(head: readonly string[], rows: readonly (readonly Cell[])[]): string {
-  const shown = rows.map((row) => row.map(text));
+  const shown = rows.map((row) => row.map(cellText));
   const widths = head.map((title, i) => Math.max(width(title), ...shown.map((row) => width(row[i] ?? ""))));
   const isNumeric = head.map((_, i) => rows.some((row) => isNumber(row[i])));
   const line = (cells: readonly string[]) =>
@@ -27,12 +27,12 @@ function isNumber(cell: Cell | undefined): boolean {
 }
 
 /** Names chosen by clients may hold control characters, which would move the cursor: they are replaced. */
-function text(cell: Cell): string {
+export function cellText(cell: Cell): string {
   return String(typeof cell === "object" ? cell.figure : cell).replace(/[\u0000-\u001f\u007f-\u009f]/g, "\ufffd");
 }
 
 /** Columns on a terminal: East Asian letters and emoji take two, combining marks none. */
-function width(cell: string): number {
+export function width(cell: string): number {
   if (/^[\x20-\x7e]*$/.test(cell)) return cell.length;
   return [...cell].reduce(
     (sum, letter) => sum + (/^[\p{Mn}\p{Me}\p{Cf}]$/u.test(letter) ? 0 : WIDE.test(letter) ? 2 : 1),

@@ -1,0 +1,87 @@
+/** Text, graphs and tables in so many columns. All that passes here is free of control characters. */
+import { type Cell, cellText, table, width } from "../../base/table.js";
+import type { Graph, Row, Table } from "./page.js";
+
+const BARS = "▁▂▃▄▅▆▇█";
+/** A column of text is cut to no less. */
+const CUT_MIN = 12;
+/** Rather than columns being left out, text is cut to so much. */
+const LONG = 32;
+const SPARKLINE_MIN = 10;
+
+export function cut(given: string, columns: number): string {
+  const text = cellText(given);
+  if (width(text) <= columns) return text;
+  let [kept, used] = ["", 0];
+  for (const letter of text) {
+    if ((used += width(letter)) >= columns) break;
+    kept += letter;
+  }
+  return columns > 0 ? `${kept}…` : "";
+}
+
+/** At spaces. Further lines are indented two more than the first. */
+export function wrap(given: string, columns: number): readonly string[] {
+  const text = cellText(given);
+  if (width(text) <= columns) return [text];
+  const indent = /^ */.exec(text)?.[0] ?? "";
+  const [first = "", ...words] = text.trim().split(" ");
+  const lines = [indent + first];
+  for (const word of words) {
+    const longer = `${lines.at(-1)} ${word}`;
+    if (width(longer) <= columns) lines[lines.length - 1] = longer;
+    else lines.push(`${indent}  ${word}`);
+  }
+  return lines.map((line) => cut(line, columns));
+}
+
+/** From zero to the largest value; a space where there is none. In too few columns, neighbours share their maximum. */
+export function sparkline(values: readonly (number | null)[], columns: number): string {
+  const each = Math.ceil(values.length / columns);
+  const peak = Math.max(0, ...values.map((value) => value ?? 0));
+  return Array.from({ length: Math.ceil(values.length / each) }, (_, i) => {
+    const known = values.slice(i * each, (i + 1) * each).filter((value) => value !== null);
+    if (known.length === 0) return " ";
+    return BARS[peak === 0 ? 0 : Math.ceil((Math.max(...known) / peak) * (BARS.length - 1))];
+  }).join("");
+}
+
+export function graphLines(graphs: readonly Graph[], columns: number): readonly string[] {
+  const widest = (of: (graph: Graph) => string) => Math.max(...graphs.map((one) => of(one).length));
+  const peakOf = ({ series, format }: Graph) => `peak ${format(Math.max(0, ...series.values.map((one) => one ?? 0)))}`;
+  const [label, now, peak] = [widest((one) => one.label), widest((one) => one.now), widest(peakOf)];
+  return graphs.map((one) => {
+    const head = `${one.label.padEnd(label)}  ${one.now.padStart(now)}`;
+    const room = columns - head.length - 2;
+    if (room < SPARKLINE_MIN) return cut(head, columns);
+    const hasPeak = room - peak - 2 >= Math.min(30, one.series.values.length);
+    const line = sparkline(one.series.values, Math.min(one.series.values.length, hasPeak ? room - peak - 2 : room));
+    return `${head}  ${line}${hasPeak ? `  ${peakOf(one)}` : ""}`;
+  });
+}
+
+/** Its head and these rows. Too wide, it first loses spare columns, and then the ends of its longest texts. */
+export function tableLines(
+  { columns: titles, spare }: Table,
+  rows: readonly Row[],
+  columns: number,
+): readonly string[] {
+  const kept = titles.map((title, i) => {
+    const cells = rows.map((row) => row.cells[i] ?? "");
+    const isText = cells.every((cell) => typeof cell === "string");
+    return { title, cells, isText, width: Math.max(title.length, ...cells.map((cell) => width(cellText(cell)))) };
+  });
+  const total = (most = Infinity) => kept.reduce((sum, one) => sum + Math.min(one.width, most) + 2, -2);
+  for (const title of spare) {
+    const at = kept.findIndex((one) => one.title === title);
+    if (at >= 0 && total(LONG) > columns) kept.splice(at, 1);
+  }
+  let most = Math.min(columns, Math.max(...kept.map((one) => one.width)));
+  while (most > CUT_MIN && total(most) > columns) most--;
+  const shown = (cell: Cell | undefined, isText: boolean) => (isText ? cut(cellText(cell ?? ""), most) : (cell ?? ""));
+  const text = table(
+    kept.map(({ title }) => title),
+    rows.map((_, i) => kept.map(({ cells, isText }) => shown(cells[i], isText))),
+  );
+  return text.split("\n").map((line) => cut(line, columns));
+}

@@ -1,0 +1,88 @@
+/** Asks the cluster for what a place shows. */
+import type { ListQuery, Span } from "../../views/live.js";
+import { answered } from "../client/faults.js";
+import type { KafkaClient } from "../client/kafka-client.js";
+import { explainGroup, explainPartition, groupRebalances } from "../explain/explain.js";
+import { explanationText } from "../explain/text.js";
+import type { ViewMemory } from "../views/activity/memory.js";
+import { GROUP_PARTITION_SORTS, groupView } from "../views/group.js";
+import { GROUP_SORTS, groupsView } from "../views/groups.js";
+import { overview } from "../views/overview.js";
+import { PAGE_ROWS, sortsOf } from "../views/paging.js";
+import { PARTITION_SORTS, topicView } from "../views/topic.js";
+import { TOPIC_SORTS, topicsView } from "../views/topics.js";
+import type { Page, Place } from "./page.js";
+import { clusterPage, groupPage, groupsPage, topicPage, topicsPage } from "./pages.js";
+import { HELP, type State } from "./state.js";
+
+const EXPLAIN_AGAIN_MS = 5_000;
+
+/** Equal requests have equal JSON. */
+export interface Request extends Required<Omit<ListQuery<string>, "sort">> {
+  readonly place: Place;
+  readonly span: Span;
+  readonly sort: number;
+}
+
+export interface Loaded {
+  readonly page: Page;
+  /** For --json. */
+  readonly data: object;
+  readonly order: string | null;
+  readonly nextMs: number;
+}
+
+export function requestOf({ here: { place, table, cursor, search, sort, reverse }, span }: State): Request {
+  const limit = PAGE_ROWS.most;
+  const isPaged = place.kind !== "explain" && (table === null || table === "partitions" || table === place.kind);
+  return { place, span, search, sort, reverse, limit, offset: isPaged ? cursor - (cursor % limit) : 0 };
+}
+
+export const HELP_PAGE: Page = { lines: [], graphs: [], tables: [], text: HELP };
+
+export async function load(client: KafkaClient, memory: ViewMemory, request: Request): Promise<Loaded> {
+  const { place, span } = request;
+  const queryOf = <Sort extends string>(keys: { readonly [sort in Sort]: unknown }) => {
+    const sorts = sortsOf(keys); // the first is the view's default
+    return { ...request, sort: sorts[request.sort % sorts.length] as Sort };
+  };
+  const loaded = (data: { readonly nextMs: number }, page: Page, sort: string | null): Loaded => {
+    return { data, page, nextMs: data.nextMs, order: sort?.replace(/[A-Z]/, (one) => ` ${one.toLowerCase()}`) ?? null };
+  };
+  switch (place.kind) {
+    case "cluster": {
+      const view = await overview(client, memory, span);
+      return loaded(view, clusterPage(view), null);
+    }
+    case "topics": {
+      const query = queryOf(TOPIC_SORTS);
+      const view = await topicsView(client, memory, { ...query, internal: query.search.startsWith("_") });
+      return loaded(view, topicsPage(view), query.sort);
+    }
+    case "topic": {
+      const query = queryOf(PARTITION_SORTS);
+      const view = await topicView(client, memory, place.name, query);
+      return loaded(view, topicPage(view), query.sort);
+    }
+    case "groups": {
+      const query = queryOf(GROUP_SORTS);
+      const view = await groupsView(client, memory, query);
+      return loaded(view, groupsPage(view), query.sort);
+    }
+    case "group": {
+      const query = queryOf(GROUP_PARTITION_SORTS);
+      const view = await groupView(client, memory, place.name, query);
+      const data = { ...view, rebalances: await answered(groupRebalances(client, place.name)) };
+      return loaded(data, groupPage(view, data.rebalances), query.sort);
+    }
+    case "explain": {
+      const { subject } = place;
+      const data = await (subject.kind === "group"
+        ? explainGroup(client, subject.group)
+        : explainPartition(client, subject));
+      return { data, page: { ...HELP_PAGE, text: explanationText(data) }, order: null, nextMs: EXPLAIN_AGAIN_MS };
+    }
+    case "help":
+      return { data: {}, page: HELP_PAGE, order: null, nextMs: Infinity };
+  }
+}

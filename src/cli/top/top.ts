@@ -1,0 +1,138 @@
+/**
+ * `kontiki top`: the console's views in a terminal.
+ *
+ *   key ──▶ state.ts ──▶ load.ts ──▶ pages.ts ──▶ frame.ts ──▶ screen
+ */
+import { environment, exit, terminalColumns } from "../../host/process.js";
+import { hasScreen, openScreen, type Screen } from "../../host/screen.js";
+import type { Timer } from "../../world/clock.js";
+import { type Address, CliError, KafkaClient, type Reach } from "../client/kafka-client.js";
+import { ConnectionPool, type Lease } from "../client/pool.js";
+import type { TopOptions } from "../commands/top.js";
+import { addresses } from "../options.js";
+import { show, withCluster } from "../run-command.js";
+import { ViewMemory } from "../views/activity/memory.js";
+import { type Content, frame, plainText } from "./frame.js";
+import { HELP_PAGE, load, requestOf } from "./load.js";
+import type { Place } from "./page.js";
+import { initialState, onKey, type Shown, type State } from "./state.js";
+
+const TIMEOUT_MS = 5_000;
+const RETRY_MS = 2_000;
+const WIDE_COLUMNS = 1_000;
+const NOTHING: Content = { page: null, error: null, order: null };
+
+export async function top(options: TopOptions): Promise<void> {
+  const state = initialState(placeOf(options), options.span);
+  if (options.once === true || options.json === true || !hasScreen()) {
+    const memory = new ViewMemory();
+    memory.waitsForReasons = true;
+    const { page, data } = await withCluster(options, "nothing", (client) => load(client, memory, requestOf(state)));
+    return show(options, { text: plainText(page, terminalColumns() || WIDE_COLUMNS), data });
+  }
+  await withCluster(options, "nothing", async (client) => {
+    const others = client.broker.greeting.state?.isServing === false ? [] : (await client.metadata([])).brokers;
+    client.close();
+    await new Top(client.reach, [client.address, ...addresses(options.bootstrap), ...others], state).ended;
+  });
+  exit(0);
+}
+
+function placeOf({ topics, groups, topic, group }: TopOptions): Place {
+  if (topic !== undefined) return { kind: "topic", name: topic };
+  if (group !== undefined) return { kind: "group", name: group };
+  return { kind: topics === true ? "topics" : groups === true ? "groups" : "cluster" };
+}
+
+class Top {
+  readonly ended: Promise<void>;
+  readonly #memory = new ViewMemory();
+  readonly #pool: ConnectionPool;
+  readonly #screen: Screen;
+  /** The one that has answered last comes first. */
+  #brokers: readonly Address[] = [];
+  #state: State;
+  #content = NOTHING;
+  #shown: Shown = { page: null, pageRows: 1, lastCursor: 0 };
+  #lease: Lease | null = null;
+  #timer: Timer | null = null;
+  #quit: () => void = () => undefined;
+  #fail: (bug: unknown) => void = () => undefined;
+
+  constructor(
+    readonly reach: Reach,
+    brokers: readonly Address[],
+    state: State,
+  ) {
+    this.#state = state;
+    this.#prefer(brokers);
+    this.#pool = new ConnectionPool(reach.clock);
+    this.#screen = openScreen({ key: (key) => this.#onKey(key), redraw: () => this.#draw() });
+    this.ended = new Promise<void>((resolve, reject) => ([this.#quit, this.#fail] = [resolve, reject])).finally(() => {
+      this.#screen.close();
+      this.#stopPolling();
+      this.#pool.close();
+    });
+    this.#draw();
+    this.#poll();
+  }
+
+  #onKey(key: string): void {
+    const before = this.#state;
+    const state = onKey(before, key, this.#shown);
+    if (state === null) return this.#quit();
+    this.#state = state;
+    if (state.here.place !== before.here.place) this.#content = NOTHING;
+    if (this.#content === NOTHING || JSON.stringify(requestOf(state)) !== JSON.stringify(requestOf(before)))
+      this.#poll();
+    this.#draw();
+  }
+
+  #draw(): void {
+    const hasColor = (environment()["NO_COLOR"] ?? "") === "";
+    const { lines, ...shown } = frame(this.#state, this.#content, { ...this.#screen.size(), hasColor });
+    this.#shown = shown;
+    this.#screen.draw(lines);
+  }
+
+  #stopPolling(): void {
+    this.#timer?.cancel();
+    this.#lease?.end();
+    this.#lease = null;
+  }
+
+  /** In place of one that is under way. */
+  #poll(): void {
+    this.#stopPolling();
+    if (this.#state.here.place.kind === "help") return void (this.#content = { ...NOTHING, page: HELP_PAGE });
+    const lease = (this.#lease = this.#pool.lease(this.reach));
+    this.#load(lease)
+      .then(({ nextMs, ...content }) => {
+        if (this.#lease !== lease) return;
+        this.#stopPolling();
+        this.#content = content;
+        this.#timer = this.reach.clock.after(nextMs, () => this.#poll());
+        this.#draw();
+      })
+      .catch(this.#fail);
+  }
+
+  async #load(lease: Lease): Promise<Content & { readonly nextMs: number }> {
+    const request = requestOf(this.#state);
+    try {
+      const client = await KafkaClient.connect(lease.reach, this.#brokers, TIMEOUT_MS);
+      this.#prefer([client.address]);
+      const { page, order, nextMs } = await load(client, this.#memory, request);
+      return { page, order, nextMs, error: null };
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      const old = this.#content.page === null ? "" : "not up to date: ";
+      return { ...this.#content, error: old + error.message, nextMs: RETRY_MS };
+    }
+  }
+
+  #prefer(first: readonly Address[]): void {
+    const all = [...first, ...this.#brokers].map(({ host, port }) => [`${host}:${port}`, { host, port }] as const);
+    this.#brokers = [...new Map(all).values()];
+  }
+}
