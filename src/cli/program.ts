@@ -27,6 +27,7 @@ import { scaleCommand } from "./commands/scale.js";
 import { simulateCommand } from "./commands/simulate.js";
 import { statusCommand } from "./commands/status.js";
 import { stopCommand } from "./commands/stop.js";
+import { topCommand } from "./commands/top.js";
 import { topicsCommands } from "./commands/topics.js";
 import { traceCommands } from "./commands/trace.js";
 import { transactionsCommands } from "./commands/transactions.js";
@@ -43,6 +44,7 @@ const COMMANDS = [
   controlCommand,
   stopCommand,
   statusCommand,
+  topCommand,
   explainCommands,
   checkCommand,
   topicsCommands,
