@@ -31,7 +31,10 @@ export function withLook(before: Pick<QuorumView, "atMs" | "lanes"> | null, look
     if (known.at(-1)?.role === role) return { id, spans: known };
     const gap: Span = { fromMs: Math.max(before?.atMs ?? 0, known.at(-1)?.fromMs ?? 0), role: "unknown", term: 0 };
     const now: Span = { fromMs: Math.max(look.atMs, gap.fromMs), role, term: 0 };
-    return { id, spans: [...known, ...(known.length === 0 ? [] : [gap]), now].slice(-SPANS_MAX) };
+    return {
+      id,
+      spans: [...known, ...(known.length === 0 ? [] : [gap]), ...(role === "unknown" ? [] : [now])].slice(-SPANS_MAX),
+    };
   });
   return { ...look, lanes };
 }

@@ -28,7 +28,7 @@ const sample = (kind: string) => (at: Point) => arrow({ ...at, x: at.x - 12 }, {
 const KEYS: readonly Key[] = [
   [sample("vote"), "vote"],
   [sample("vote old"), "old vote"],
-  [sample("entries"), "entries and heartbeats"],
+  [sample("entries"), "replication"],
 ];
 
 export function raftNodes(moment: RaftMoment): Picture {

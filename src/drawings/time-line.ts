@@ -60,7 +60,7 @@ export function timeLine(given: TimeLine, width: number): Picture {
   return picture({ width, height: keys.bottom }, sentence(given, lanes), [
     ticks(given, width).map(([ms, label]) => [
       line({ x: x(ms), y: TOP }, { x: x(ms), y: bottom + 4 }, "rule"),
-      text({ x: Math.min(x(ms), width - textWidth(label) / 2), y: bottom + 17 }, "faint middle", label),
+      text({ x: Math.min(x(ms), width - textWidth(label) / 2 - 4), y: bottom + 17 }, "faint middle", label),
     ]),
     faults.shapes,
     lanes.map(({ id, pieces }, i) => {
@@ -188,6 +188,7 @@ function sentence(
   lanes: readonly { id: number; pieces: readonly Piece[] }[],
 ): string {
   const [who, term] = kind === "raft" ? ["node", "term"] : ["broker", "epoch"];
+  const when = (ms: number) => (zeroMs === untilMs ? `elected ${timeText(-ms)} ago` : `from ${timeText(ms)}`);
   const leads = lanes
     .flatMap(({ id, pieces }) => pieces.map((piece) => ({ id, ...piece })))
     .filter(({ role }) => role === "leader" || role === "controller")
@@ -195,8 +196,7 @@ function sentence(
   const said = leads
     .slice(-LEADERS_SAID)
     .map(
-      (one) =>
-        `${who} ${one.id} in ${term} ${one.term}${one.fromMs > fromMs ? `, from ${timeText(one.fromMs - zeroMs)}` : ""}`,
+      (one) => `${who} ${one.id} in ${term} ${one.term}${one.fromMs > fromMs ? `, ${when(one.fromMs - zeroMs)}` : ""}`,
     );
   const title = kind === "raft" ? "leader" : "controller";
   return `Roles over ${timeText(untilMs - fromMs)}. ${

@@ -88,7 +88,8 @@ function disc({ id, absence, state, isFenced }: Broker, at: Point): Shapes {
   return nodeDisc(at, role, {
     name: `Broker ${id}`,
     detail: state === null ? "epoch ?" : `epoch ${state.epoch}`,
-    ...(role === "broker" ? { role: isFenced === true ? "fenced" : "follows" } : {}),
+    ...(role === "broker" ? { role: "follows" } : {}),
+    ...(isFenced === true && (role === "broker" || role === "unknown") ? { role: "fenced" } : {}),
   });
 }
 
@@ -158,7 +159,9 @@ function zookeeperSentence({ brokers, servers, znodes }: ZooKeeperMoment): strin
         ? []
         : [`Sessions: ${named("broker", znodes.brokers)}.`]),
     leader === undefined
-      ? "No leader of the ensemble is known."
+      ? servers.every(({ mode }) => mode === null)
+        ? "The roles of the servers are unknown."
+        : "The ensemble has no leader that runs."
       : `Server ${leader.name} leads the ensemble${leader.zxid === null ? "" : ` in its epoch ${leader.zxid.epoch}`}.`,
     ...(away.length === 0 ? [] : [`Absent from the ensemble: ${listed(away)}.`]),
     ...notDrawn("brokers", brokers.length),

@@ -51,7 +51,7 @@ function Live({ look, moment }: { look: QuorumView; moment: Moment }) {
   const minutes = PERIODS.find(([, one]) => String(one) === chosen)?.[1] ?? 1;
   const { kind } = moment;
   const recent = { fromMs: atMs - minutes * 60_000, untilMs: atMs, zeroMs: atMs, zeroLabel: "now" };
-  const election = electionsIn(look.lanes).at(-1);
+  const election = electionsIn(lanes).at(-1);
   return (
     <div class="stack">
       {look.notes.map((note) => (
