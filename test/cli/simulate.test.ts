@@ -43,6 +43,8 @@ test("accepted: kinds with spaces between them; options that are left out are dr
 test("refused: options that would do nothing", async () => {
   await expect(simulate({ ...options, shrink: true })).rejects.toThrow("--keep");
   await expect(simulate({ ...options, seeds: 2, history: "never-written" })).rejects.toThrow("--history");
+  await expect(simulate({ ...options, seeds: 2, watch: true })).rejects.toThrow("--watch: works with a single seed");
+  await expect(simulate({ ...options, port: 8080 })).rejects.toThrow("--port: needs --watch");
   await expect(simulate({ ...options, seeds: 2, faults: "earthquake" })).rejects.toThrow("earthquake");
 });
 

@@ -24,7 +24,7 @@ import type { RunResult, Violation } from "../../simulator/run.js";
 import { type Parts, type Progress, runPlan, type Watcher } from "../../simulator/run-plan.js";
 import { shrink } from "../../simulator/shrink.js";
 import { Tally } from "../../simulator/tally.js";
-import { lessonPlan, requestTopics } from "../../simulator/watch/lesson.js";
+import { LESSON_TITLE, lessonPlan, requestTopics } from "../../simulator/watch/lesson.js";
 import { Recorder } from "../../simulator/watch/recorder.js";
 import { Workload } from "../../simulator/workload/workload.js";
 import { counted } from "../../base/counted.js";
@@ -99,7 +99,9 @@ async function runOne(options: SimulateOptions): Promise<void> {
   const line = liveLine(options);
   if (!options.json)
     print(
-      `seed ${plan.seed}: ${plan.nodes} nodes, ${counted(plan.topics.length, "topic")}, ${counted(plan.clients.length, "client")}, ${counted(plan.faults.length, "fault")} in ${clock(plan.phases.faultsMs)}\n`,
+      isLesson
+        ? `${LESSON_TITLE} For another run, give --seed, --faults or --plan.\n`
+        : `seed ${plan.seed}: ${plan.nodes} nodes, ${counted(plan.topics.length, "topic")}, ${counted(plan.clients.length, "client")}, ${counted(plan.faults.length, "fault")} in ${clock(plan.phases.faultsMs)}\n`,
     );
   const result = await run(plan, {
     history,
@@ -112,10 +114,10 @@ async function runOne(options: SimulateOptions): Promise<void> {
       : error;
   });
   line?.end();
-  await report(plan, result, options);
+  if (!isLesson || options.json || result.violations.length > 0) await report(plan, result, options);
   if (watcher === undefined) return;
   const title = options.isLesson
-    ? "The active controller's node is killed, and later its successor is cut off."
+    ? LESSON_TITLE
     : `Seed ${plan.seed}: ${counted(plan.nodes, "node")}, ${counted(plan.faults.length, "fault")}.`;
   const { watch } = await import("./watch.js");
   await watch(watcher.recording(result, { title, command: replayCommand(options, plan.seed) }), options);

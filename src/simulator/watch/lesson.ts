@@ -8,7 +8,8 @@ const PAUSE_MS = 3_000;
 /** The request of a controller that is cut off fails before the cut ends, and is not repeated. */
 const REQUEST_MS = 500;
 
-/** The node of the active controller is killed, and later the next one is cut off. */
+export const LESSON_TITLE = "The active controller's node is killed, and later its successor is cut off.";
+
 export function lessonPlan(coordination: Plan["coordination"], nodes = 3): Plan {
   const isRaft = coordination !== "zookeeper";
   const forMs = isRaft ? 4_500 : 6_000; // longer than a broker's session
