@@ -51,21 +51,26 @@ export interface Period {
   readonly untilMs: number;
 }
 
-/** Around each election that was won: the changes of roles that followed each other closely, and the loading of a controller. In order. */
+/** Around each election that was won: the changes of roles that followed each other closely. In order. */
 export function electionsIn(lanes: readonly Lane[]): readonly Period[] {
   const changes = lanes
-    .flatMap(({ spans }) => spans.map((span, i) => ({ ...span, hasLoaded: spans[i - 1]?.role === "loading" })))
+    .flatMap(({ spans }) => spans.map((span, i) => ({ ...span, endsIt: endsElection(spans[i - 1], span) })))
     .filter(({ role }) => role !== "unknown")
     .sort((a, b) => a.fromMs - b.fromMs);
   const bursts: { fromMs: number; untilMs: number; isWon: boolean }[] = [];
-  for (const { fromMs, role, hasLoaded } of changes) {
+  for (const { fromMs, role, endsIt } of changes) {
     const last = bursts.at(-1);
     const isWon = role === "leader" || role === "controller" || role === "loading";
-    if (last === undefined || (fromMs - last.untilMs > BURST_MS && !hasLoaded))
+    if (last === undefined || (fromMs - last.untilMs > BURST_MS && !endsIt))
       bursts.push({ fromMs, untilMs: fromMs, isWon });
     else Object.assign(last, { untilMs: fromMs, isWon: last.isWon || isWon });
   }
   return bursts.filter(({ isWon }) => isWon).map(({ fromMs, untilMs }) => ({ fromMs, untilMs }));
+}
+
+/** However long it has taken to collect the votes, or to load the metadata. */
+function endsElection(before: Span | undefined, { role }: Span): boolean {
+  return before?.role === "loading" || (before?.role === "candidate" && role === "leader");
 }
 
 /** With room on both sides, and time counted from its start. @param endMs nothing is known beyond it */

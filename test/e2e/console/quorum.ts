@@ -21,6 +21,12 @@ export function quorumTests(stage: Stage): void {
     const page = await stage.open(/http:\S+/.exec(output)?.[0]);
     const [caption, time] = [page.locator(".happened"), page.getByRole("timer")];
 
+    await expect.poll(() => caption.innerText(), WAIT).toContain("Press Play");
+    await page.keyboard.press("Space");
+    await expect.poll(() => caption.innerText(), WAIT).not.toContain("Press Play");
+    await page.getByRole("button", { name: "Pause" }).click();
+    await page.getByRole("slider").fill("0");
+
     await page.getByRole("button", { name: "Next election" }).click();
     await page.keyboard.press("]");
     await expect.poll(() => caption.innerText(), WAIT).toMatch(/^A fault begins \(Node \d: killed\)/);
