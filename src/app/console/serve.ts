@@ -24,7 +24,7 @@ export interface ConsoleOptions extends Omit<Site, "hasTls"> {
   readonly pageFolder?: string;
 }
 
-const POLICY = [
+const POLICY: readonly string[] = [
   "default-src 'none'",
   ...["script", "style", "img", "connect"].map((kind) => `${kind}-src 'self'`),
   "base-uri 'none'",
