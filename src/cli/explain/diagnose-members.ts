@@ -148,7 +148,7 @@ function silent(facts: GroupFacts, loads: readonly Load[]): Finding | null {
   return finding(facts, "silent-member", loads, {
     summary: `${facts.group} has partitions that nobody reads, since ${namesOf(loads)} sent no heartbeat for ${durationText(silentMs)}`,
     brief: `${namesOf(loads)}: no heartbeat`,
-    more: [`its session ends in ${durationText(activity.removedInMs ?? 0)}`],
+    more: [`the session of ${loads[0]?.name} ends in ${durationText(activity.removedInMs ?? 0)}`],
     remedies: [REVIVE_MEMBER],
   });
 }
@@ -188,12 +188,14 @@ function behind(facts: GroupFacts, loads: readonly Load[], others: readonly Load
   const measured = loads.filter(({ consuming }) => consuming !== null);
   if (measured.length === 0)
     return finding(facts, "lagging", loads, {
-      summary: `${lagsBy(facts)}, most of them at ${namesOf(loads.slice(0, 1))}; how fast it reads is not known`,
+      summary: `${lagsBy(facts)}, and ${namesOf(loads.slice(0, 1))} is furthest behind; how fast it reads is not known`,
       brief: `most at ${namesOf(loads.slice(0, 1))}`,
       more: [arrivalsText(loads)],
       remedies: [
         remedy(
-          "ask again after two commits, or compare its offsets over time",
+          facts.history === null
+            ? "compare its offsets over time"
+            : "ask again after two commits, or compare its offsets",
           `kontiki groups describe ${quoted(facts.group)}`,
         ),
       ],

@@ -180,6 +180,8 @@ async function directoriesOf(
       const isFull = diskStatuses(new Map([[id, some]])).some(({ state }) => state === "reserve" || state === "none");
       return isFull ? broker.ask(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics: null }) : some; // what takes the room
     });
+    if (answer === null && survey.probes.get(id)?.reach === "answered")
+      survey.unknown.add(`broker ${id} did not describe its disks`);
     return answer === null ? [] : [[id, answer] as const];
   });
   return new Map(found);

@@ -32,6 +32,7 @@ export function eventEntries(
     events.findLastIndex((one) => one.kind === "topic-created" && concerns(one, of));
   const relevant = events
     .slice(Math.max(0, Math.min(...partitions.map(creationOf))))
+    .filter((one) => one.kind !== "leader-unreachable" || brokers.has(one.leader))
     .filter((one) =>
       "topics" in one ? partitions.some((of) => concerns(one, of)) : brokers.has(one.node) || OF_CLUSTER.has(one.kind),
     );

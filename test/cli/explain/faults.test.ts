@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { explainGroup, explainPartition } from "../../../src/cli/explain/explain.js";
 import { alterTopic } from "../../../src/cli/cluster/topics.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/messages/01-fetch.js";
+import { CreateTopicsRequest, CreateTopicsResponse } from "../../../src/protocol/messages/19-create-topics.js";
 import { errorName } from "../../../src/protocol/errors.js";
 import { expectCauses, Stage } from "./stage.js";
 
@@ -39,12 +40,15 @@ test("killed: a partition without leader, one that lacks a replica, and a group 
   expect(healed.evidence.at(-1)).toMatch(/^last change, \d+ s ago: node 3 /);
 });
 
-test("stopped on request is not killed", async () => {
+test.each([1, 3])("stopped on request is not killed: node %i", async (id) => {
   const stage = await Stage.with({ orders: [[1, 2, 3]] });
-  stage.cluster.node(3).stop();
-  await stage.until("it has stopped", () => !stage.cluster.node(3).isUp);
-  await stage.sim.sleep(3_000);
-  expectCauses(await stage.partition("orders"), "broker-stopped");
+  const controller = await stage.ask(async (client) => (await client.reportedState())?.controllerId);
+  stage.cluster.node(id).stop();
+  await stage.until("it has stopped", () => !stage.cluster.node(id).isUp);
+  await stage.sim.sleep(5_000);
+  const { cause } = await stage.partition("orders");
+  // The active controller takes with it why it has fenced its own broker.
+  expect(id === controller ? ["broker-stopped", "broker-down"] : ["broker-stopped"]).toContain(cause);
 });
 
 test.each([1, 2, 3])("frozen, killed and cut off, whichever node leads the quorum: node %i", async (id) => {
@@ -81,6 +85,45 @@ test("a broker that only this machine cannot reach is not called down", async ()
   const stage = await Stage.with(TOPICS);
   stage.machine(3).links(["client"], { state: "black-hole" });
   expectCauses(await stage.partition("led"), "broker-unreachable");
+});
+
+test("a follower that is cut off from its leader alone", async () => {
+  const stage = await Stage.with({ orders: [[2, 1, 3]] }, {}, { "replica.lag.time.max.ms": "5000" });
+  stage.machine(3).links(["n2"], { state: "black-hole" });
+  await stage.write("orders", 1, { acks: 1 });
+  await stage.sim.sleep(12_000);
+  const found = await stage.partition("orders");
+  expectCauses(found, "broker-cut-off");
+  expect(found.summary).toContain("broker 3 is cut off from the leader, broker 2");
+});
+
+test("a group whose coordinator had the only copy of its offsets", async () => {
+  const stage = await Stage.with(TOPICS, {}, { "offsets.topic.replication.factor": "1" });
+  await stage.commit("orders", 0);
+  stage.down(stage.leaderOf("__consumer_offsets", 0) ?? -1);
+  await stage.sim.sleep(5_000);
+  const found = await stage.group();
+  expectCauses(found, "broker-killed");
+  expect(found.summary).toMatch(/^billing has no coordinator that answers: __consumer_offsets-0 has no leader/);
+});
+
+test("a disk that has failed, of two", async () => {
+  const stage = await Stage.with(
+    { orders: [[1, 2, 3]] },
+    {},
+    { "log.dirs": "/data/a,/b", "metadata.log.dir": "/data/a" },
+  );
+  const { disk } = stage.machine(3);
+  const topics = ["one", "two"].map((name) => ({ name, numPartitions: 1, replicationFactor: 3 }));
+  await stage.ask((client) => client.ask(CreateTopicsRequest, CreateTopicsResponse, { topics, timeoutMs: 5_000 }));
+  const topic = await stage.until(
+    "a log is on the second disk",
+    () => /^\/b\/(\w+)-0\//m.exec(disk.durablePaths().join("\n"))?.[1],
+  );
+  disk.volume("/b").failed = true;
+  await stage.write(topic, 1);
+  await stage.sim.sleep(3_000);
+  expectCauses(await stage.partition(topic), "disk-failed");
 });
 
 test("full disk", async () => {

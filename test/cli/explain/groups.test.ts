@@ -135,6 +135,29 @@ test("open transaction: whose, and since when; its marker is no lag", async () =
   expectCauses(await stage.group(), "healthy");
 });
 
+test("a transaction that no coordinator knows", async () => {
+  const stage = await Stage.with(TWO, {}, { "transaction.partition.verification.enable": "false" });
+  const { producerId: id, producerEpoch: epoch } = await stage.ask((at) =>
+    at.ask(InitProducerIdRequest, InitProducerIdResponse, { transactionalId: null, transactionTimeoutMs: 60_000 }),
+  );
+  const batch = { transactionalId: "ghost", producer: { id, epoch, sequence: 0 }, transactional: true, version: 11 };
+  expect(await stage.write("orders", 1, batch)).toBe("NONE");
+  await stage.sim.sleep(11_000);
+  const found = await stage.partition("orders");
+  expectCauses(found, "open-transaction");
+  expect(found.remedies[0]?.command).toBe("kontiki transactions abort --topic orders --partition 0 --start-offset 0");
+});
+
+test("offsets of a topic that no member reads, and a member that never commits", async () => {
+  const stage = await Stage.with({ ...TWO, former: [[1]] });
+  await Promise.all([stage.write("former", 10), stage.write("orders", 10)]);
+  await stage.commit("former", 3);
+  const [a] = await stage.members("orders", { a: 10 });
+  if (a !== undefined) a.state = "blocked";
+  await stage.sim.sleep(11_000);
+  expectCauses(await stage.group(), "no-commits", "unassigned");
+});
+
 test("retention that overtook a group, and how many records it has lost", async () => {
   const stage = await Stage.with(
     { orders: [[1, 2]] },

@@ -95,9 +95,15 @@ export class Stage extends LiveCluster {
   write(
     topic: string,
     count: number,
-    more: { partition?: number; acks?: number; transactionalId?: string; ageMs?: number } & BatchOptions = {},
+    more: {
+      partition?: number;
+      acks?: number;
+      transactionalId?: string;
+      ageMs?: number;
+      version?: number;
+    } & BatchOptions = {},
   ) {
-    const { partition = 0, acks = -1, transactionalId = null, ageMs = 0, ...batch } = more;
+    const { partition = 0, acks = -1, transactionalId = null, ageMs = 0, version = PRODUCE_VERSION, ...batch } = more;
     const record = { key: null, value: Buffer.alloc(20, "r"), timestamp: Math.floor(this.wallMs) - ageMs };
     const records = buildBatch(
       Array.from({ length: count }, () => record),
@@ -106,7 +112,7 @@ export class Stage extends LiveCluster {
     const topicData = [{ name: topic, partitionData: [{ index: partition, records }] }];
     return this.withClient(this.leaderOf(topic, partition) ?? 1, async (leader) => {
       const request = { transactionalId, acks, timeoutMs: 8_000, topicData };
-      const { responses } = await leader.ask(ProduceRequest, ProduceResponse, request, PRODUCE_VERSION);
+      const { responses } = await leader.ask(ProduceRequest, ProduceResponse, request, version);
       return errorName(responses[0]?.partitionResponses[0]?.errorCode ?? -1);
     });
   }
