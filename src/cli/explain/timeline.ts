@@ -7,7 +7,7 @@ import { rebalanceText } from "./diagnose-rebalances.js";
 import { concerns } from "./diagnose-replica.js";
 import type { PartitionFacts } from "./facts.js";
 
-type Kinds = ReadonlySet<ClusterEvent["kind"]>;
+type Kind = ClusterEvent["kind"];
 
 const EVENTS_MAX = 25;
 /** Of events that recur, such as deletions by retention. */
@@ -16,10 +16,14 @@ const ALIKE_MAX = 3;
 const RECONNECT_MS = 1_000;
 
 /** They concern every partition. */
-const OF_CLUSTER: Kinds = new Set(["controller-elected", "quorum-leader-lost"] as const);
+const OF_CLUSTER: ReadonlySet<Kind> = new Set(["controller-elected", "quorum-leader-lost"] as const);
 /** Each comes with another that says more. */
-const REDUNDANT: Kinds = new Set(["broker-registered", "quorum-leader-found", "controller-resigned"] as const);
-const RECURRING: Kinds = new Set(["log-start-moved", "disk-slow", "leader-unreachable"] as const);
+const REDUNDANT: ReadonlySet<Kind> = new Set([
+  "broker-registered",
+  "quorum-leader-found",
+  "controller-resigned",
+] as const);
+const RECURRING: ReadonlySet<Kind> = new Set(["log-start-moved", "disk-slow", "leader-unreachable"] as const);
 
 /** Since these partitions exist. @param names "named": each event of partitions says which */
 export function eventEntries(
