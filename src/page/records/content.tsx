@@ -40,6 +40,12 @@ export function Brief(props: { part: ShownBytes | null; absent?: string; hasLine
     return <Text text={first(text, most) + (part.isCut || text.length > most ? "…" : "")} hasLines={hasLines} />;
   const bytes = bytesOf(part);
   const schema = schemaOf(bytes);
+  if (schema === null && part.bytes <= BRIEF.bytes)
+    return (
+      <>
+        0x{hex(bytes, "")} <Word text={`binary, ${sizeText(part.bytes)}`} />
+      </>
+    );
   const shown = bytes.subarray(0, Math.max(BRIEF.bytes, most / 10));
   return (
     <>

@@ -1,5 +1,6 @@
 /** The records of a topic: a search, a page of what it finds, and new records as they arrive. */
-import { useMemo, useState } from "preact/hooks";
+import type { Ref } from "preact";
+import { useMemo, useRef, useState } from "preact/hooks";
 import type { Direction, RecordsStep, ShownRecord } from "../../views/records.js";
 import { messageOf } from "../kit/api.js";
 import { count, plural } from "../kit/format.js";
@@ -11,7 +12,7 @@ import { RecordList, timeOf } from "./record-list.js";
 import { type Search, SearchForm } from "./search-form.js";
 import { withZone } from "./typed-time.js";
 import { LIVE_ROWS_MAX, useLive } from "./use-live.js";
-import { type Scan, type Start, useScan } from "./use-scan.js";
+import { PAGE_RECORDS, type Scan, type Start, useScan } from "./use-scan.js";
 
 export function RecordsTab({ topic, partitions }: { topic: string; partitions: number }) {
   const { query: params } = useRoute();
@@ -55,6 +56,11 @@ export function RecordsTab({ topic, partitions }: { topic: string; partitions: n
   const isLive = follows || live.rows.length > 0;
   const notes = new Set([...(page?.notes ?? []), ...live.notes]);
   const error = scan.error ?? live.error;
+  const onward = useRef<HTMLButtonElement>(null);
+  const turnFromBelow = () => {
+    onward.current?.focus();
+    onward.current?.click();
+  };
   const order = isNewestFirst ? "newest first" : "oldest first";
 
   return (
@@ -87,9 +93,9 @@ export function RecordsTab({ topic, partitions }: { topic: string; partitions: n
               ? isSearch && "Searching…"
               : page !== null && `${plural(records.length, "record")}, ${order}`}
         </span>
-        <Progress scan={scan} isSearch={isSearch} />
+        <Progress scan={scan} isSearch={isSearch && (!follows || scan.isRunning)} />
         {!follows && (page !== null || scan.error === null) && (
-          <Pager page={page} {...{ isNewestFirst, isLive, turn }} isFirst={start.cursor === null} />
+          <Pager page={page} {...{ isNewestFirst, isLive, turn, onward }} isFirst={start.cursor === null} />
         )}
       </div>
       {rows.length > 0 ? (
@@ -99,6 +105,16 @@ export function RecordsTab({ topic, partitions }: { topic: string; partitions: n
       ) : (
         page.next === null && <NoRecords topic={topic} page={page} {...{ isSearch, follows, isAtTop }} />
       )}
+      {!isLive &&
+        rows.length >= PAGE_RECORDS &&
+        page !== null &&
+        cursorOf(page, isNewestFirst ? "older" : "newer") !== null && (
+          <div class="row end">
+            <button type="button" onClick={turnFromBelow}>
+              Next page
+            </button>
+          </div>
+        )}
     </Card>
   );
 }
@@ -131,21 +147,29 @@ interface PagerProps {
   /** Records that have arrived stand above the page, so its cursors no longer fit what is shown. */
   isLive: boolean;
   turn: (cursor: string | null) => void;
+  /** The button to the page below this one. */
+  onward: Ref<HTMLButtonElement>;
 }
 
-function Pager({ page, isNewestFirst, isFirst, isLive, turn }: PagerProps) {
-  const cursorTo = (direction: Direction) =>
-    isLive || page === null ? null : direction === page.direction ? page.next : page.behind > 0 ? page.back : null;
+const cursorOf = (page: RecordsStep, direction: Direction) =>
+  direction === page.direction ? page.next : page.behind > 0 ? page.back : null;
+
+function Pager({ page, isNewestFirst, isFirst, isLive, turn, onward }: PagerProps) {
   const directions: readonly Direction[] = isNewestFirst ? ["newer", "older"] : ["older", "newer"];
   return (
     <span class="row record-pager">
       <button type="button" class="quiet" onClick={() => turn(null)}>
         {isFirst ? "Refresh" : isNewestFirst ? "Newest" : "First page"}
       </button>
-      {directions.map((direction) => {
-        const cursor = cursorTo(direction);
+      {directions.map((direction, i) => {
+        const cursor = isLive || page === null ? null : cursorOf(page, direction);
         return (
-          <button type="button" aria-disabled={cursor === null} onClick={() => cursor !== null && turn(cursor)}>
+          <button
+            type="button"
+            ref={i === 0 ? null : onward}
+            aria-disabled={cursor === null}
+            onClick={() => cursor !== null && turn(cursor)}
+          >
             {direction === "older" ? "Older" : "Newer"}
           </button>
         );

@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import type { RecordsQuery, RecordsStep } from "../../views/records.js";
 import { messageOf, read } from "../kit/api.js";
 
-const PAGE_RECORDS = 50;
+export const PAGE_RECORDS = 50;
 const NOTES_MAX = 20;
 
 export interface Scan {

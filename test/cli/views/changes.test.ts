@@ -90,7 +90,7 @@ test("a group gets the offsets of the preview, though the end has moved on, unle
     await previewReset(stage.client, formOf("earliest")),
     await previewReset(stage.client, formOf("", "-2")),
   ];
-  expect(back.rows).toEqual([["read", "0", "5", "3", "reads 2 again"]]);
+  expect(back.rows).toEqual([["read", "0", "5", "3", "2 back"]]);
   const { undo } = await applyReset(stage.client, formOf("", "-2"), back.plan ?? "");
   expect(readPlan("file", Buffer.from(undo?.content ?? ""), "my group", "before").get("read-0")).toBe(5);
   await expect(applyReset(stage.client, formOf("earliest"), stale.plan ?? "")).rejects.toThrow("preview it again");

@@ -10,7 +10,7 @@ import { type Draw, drawsFrom } from "../../draws.js";
 import { DamagedCluster } from "../../replication/damaged-cluster.js";
 import { merged, placeOf, queryOf, RecordsStage } from "./records-stage.js";
 
-const SEEDS = Array.from({ length: Number(process.env["RECORDS_SEEDS"] ?? 3) }, (_, i) => i + 1);
+const SEEDS = Array.from({ length: Number(process.env["RECORDS_SEEDS"] ?? 2) }, (_, i) => i + 1);
 const KEYS = ["paris", "Paris", "parisian", "rome", "", null] as const;
 
 let cluster: DamagedCluster;

@@ -31,13 +31,16 @@ export async function previewReset(client: KafkaClient, form: ResetOffsets): Pro
   if (isShare) notes.push("every record from there on is delivered again, also if it was done");
   const moved = partitions.filter((one) => isShare || one.before !== one.after);
   const sum = (sign: 1 | -1) => moved.reduce((all, one) => all + Math.max(0, sign * distanceOf(one)), 0);
-  const effects = [effectText(-sum(-1)), effectText(sum(1))].filter((one) => one !== "").join(" and ");
+  const effects = [
+    sum(-1) > 0 ? ` It goes back ${counted(sum(-1), "offset")}, whose records it reads again.` : "",
+    sum(1) > 0 ? ` It skips ${counted(sum(1), "offset")}, whose records it never reads.` : "",
+  ];
   const offsets = partitions.map((one) => `${partitionKey(one)}=${one.after ?? 0}`);
   return {
     summary:
       moved.length === 0
         ? `Group ${group} has these offsets already.`
-        : `Group ${group} is going to continue elsewhere in ${counted(moved.length, "partition")}${effects === "" ? "" : `: it ${effects}`}.`,
+        : `Group ${group} is going to continue elsewhere in ${counted(moved.length, "partition")}.${effects.join("")}`,
     columns: ["Topic", "Partition", "Before", "After", "Effect"],
     ...firstRows(
       moved.map((one) => [
@@ -99,7 +102,7 @@ const distanceOf = ({ before, after }: Change): number => (before === null || af
 
 function effectText(distance: number): string {
   if (distance === 0) return "";
-  return distance > 0 ? `skips ${thousands(distance)}` : `reads ${thousands(-distance)} again`;
+  return distance > 0 ? `${thousands(distance)} ahead` : `${thousands(-distance)} back`;
 }
 
 function shiftOf(text: string): number {

@@ -1,0 +1,225 @@
+/** Records and changes, in the browser. */
+import { readFile } from "node:fs/promises";
+import {
+  AclOperationTypes,
+  AclPermissionTypes,
+  AclResourceTypes,
+  CompressionTypes,
+  type Message,
+  ResourcePatternTypes,
+} from "kafkajs";
+import type { Locator, Page } from "playwright-core";
+import { expect, test } from "vitest";
+import { startConsole } from "../../console/serve.js";
+import { logIn, type Stage } from "./stage.js";
+
+const MARKUP = `<script>alert(1)</script><img src=x onerror=alert(2)><svg onload=alert(3)></svg>`;
+const PATIENT = { timeout: 30_000 };
+
+const button = (within: Page | Locator, name: string) => within.getByRole("button", { name, exact: true });
+const rowsOf = (page: Page) => page.locator(".records summary");
+const valuesOf = async (page: Page) =>
+  (await page.locator(".record-value").allTextContents()).map((text) => text.replace(/^value /, ""));
+
+async function downloaded(page: Page, trigger: Locator): Promise<Buffer> {
+  const [download] = await Promise.all([page.waitForEvent("download"), trigger.click()]);
+  return readFile(await download.path());
+}
+
+export function recordsTests(stage: Stage): void {
+  const send = (topic: string, messages: Message[]) =>
+    stage.producer.send({ topic, messages, compression: CompressionTypes.GZIP });
+  const create = async (topic: string, numPartitions: number, messages: Message[]) => {
+    await stage.admin.createTopics({ topics: [{ topic, numPartitions, replicationFactor: 1 }] });
+    await send(topic, messages);
+  };
+
+  test("markup in a record stays text, bytes are shown as such, and the download has all of it", async () => {
+    const binary = Buffer.from([0, 0, 0, 0, 7, 0xff, 0xfe, 0x41, 0x42]);
+    await create("contents", 1, [
+      { key: "large", value: "x".repeat(300_000) },
+      { key: "gone", value: null },
+      { key: "bytes", value: binary },
+      { key: "a\u202eb", value: `{"id":12345678901234567890,"id":"${MARKUP}"}` },
+      { key: MARKUP, value: MARKUP, headers: { [MARKUP]: [MARKUP, "again"] } },
+    ]);
+    const page = await stage.open("#/topics/contents/records");
+    await rowsOf(page).nth(4).waitFor();
+    for (const row of await rowsOf(page).all()) await row.press("Enter");
+    const details = page.locator(".record-details");
+    await details.nth(4).waitFor();
+
+    expect(await details.nth(0).locator("pre, .record-headers dt, .record-headers dd").allTextContents()).toEqual([
+      MARKUP,
+      MARKUP,
+      MARKUP,
+      MARKUP,
+      MARKUP,
+      "again",
+    ]);
+    expect(await details.nth(1).locator("pre").allTextContents()).toEqual([
+      "aU+202Eb",
+      `{\n  "id": 12345678901234567890,\n  "id": "${MARKUP}"\n}`,
+    ]);
+    expect(await page.locator(".records :is(script, img, svg)").count()).toBe(0);
+    expect(await details.nth(2).textContent()).toMatch(/gzip.*9 B, begins like schema 7 .*00 00 00 00 07 ff fe 41 42/);
+    expect(await details.nth(3).textContent()).toContain("a tombstone");
+    expect(await details.nth(4).textContent()).toContain("only its beginning is shown");
+    await stage.checkAccess(page);
+
+    expect(await downloaded(page, button(details.nth(4), "Save the value"))).toHaveLength(300_000);
+    const lines = (await downloaded(page, button(page, "Download"))).toString();
+    expect(lines).toBe(await stage.command("consume", "contents", "--json", "--no-follow"));
+  });
+
+  test("the last record of a key is found in any partition; pages turn; new records arrive", async () => {
+    const startMs = Date.now() - 60_000;
+    const messages = Array.from({ length: 120 }, (_, i) => {
+      return {
+        key: i === 4 || i === 11 ? "paris" : "rome",
+        value: `${i}`,
+        partition: i % 3,
+        timestamp: `${startMs + i}`,
+      };
+    });
+    await create("cities", 3, messages);
+    const page = await stage.open("#/topics/cities/records");
+    const first = expect.poll(async () => (await valuesOf(page))[0], PATIENT);
+    await first.toBe("119");
+    await button(page, "Next page").click();
+    await first.toBe("69");
+    await button(page, "Newer").click();
+    await first.toBe("119");
+
+    await page.getByLabel("Key", { exact: true }).fill("paris");
+    await page.keyboard.press("Enter");
+    await page
+      .getByText(/The last record with key paris is in partition 2 at offset 3, .* also in partition 1/)
+      .waitFor();
+    expect(page.url()).toMatch(/#\/topics\/cities\/records\?key=paris$/);
+
+    await button(page, "Follow live").click();
+    await send("cities", [
+      { key: "rome", value: "other" },
+      { key: "paris", value: "new" },
+    ]);
+    await expect.poll(() => valuesOf(page), PATIENT).toEqual(["new", "11", "4"]);
+    await button(page, "Pause").click();
+    await send(
+      "cities",
+      Array.from({ length: 130 }, () => ({ key: "paris", value: "flood" })),
+    );
+    await button(page, "Follow live").click();
+    await page.getByText("Skipped 30 offsets here").waitFor();
+  });
+
+  test("a long search shows how far it is, stops, and goes on", async () => {
+    await create(
+      "haystack",
+      1,
+      ["needle", "hay", "needle", "hay"].map((value) => ({ value })),
+    );
+    const page = await stage.open("#/topics/haystack/records");
+    await rowsOf(page).first().waitFor();
+    let steps = 0;
+    // The first step ends early, and the second never: as in a large topic.
+    await page.route("**/api/records", async (route) => {
+      if (++steps === 2) return;
+      await route.continue({ postData: { ...(route.request().postDataJSON() as object), most: steps === 1 ? 1 : 50 } });
+    });
+    await page.getByLabel("Text", { exact: true }).fill("NEEDLE");
+    await page.keyboard.press("Enter");
+    await page.getByText("searched 2 of 4 offsets").waitFor();
+    await expect.poll(() => steps, PATIENT).toBe(2);
+    await button(page, "Stop").click();
+    await button(page, "Continue").click();
+    await page.getByText("searched 4 of 4 offsets").waitFor();
+    expect(await valuesOf(page)).toEqual(["needle", "needle"]);
+  });
+
+  test("a user who may describe a topic, but not read it, is told so", async () => {
+    await create("sealed", 1, [{ value: "secret" }]);
+    const rule = {
+      ...{
+        resourceType: AclResourceTypes.TOPIC,
+        resourceName: "sealed",
+        resourcePatternType: ResourcePatternTypes.LITERAL,
+      },
+      ...{
+        principal: "User:alice",
+        host: "*",
+        operation: AclOperationTypes.DESCRIBE,
+        permissionType: AclPermissionTypes.ALLOW,
+      },
+    };
+    await stage.admin.createAcls({ acl: [rule] });
+    const page = await stage.visit("#/topics/sealed/records");
+    await logIn(page, "alice");
+    await page.getByText("you may see topic sealed, but not read its records").waitFor();
+    const whole = await page.evaluate(
+      `fetch("api/record?topic=sealed&partition=0&offset=0").then(({ status }) => status)`,
+    );
+    expect(whole).toBe(403);
+    await stage.admin.deleteAcls({ filters: [rule] });
+  });
+
+  test("a topic is created, a group reset and a partition moved, each after its preview", async () => {
+    const page = await stage.open("#/topics");
+    const dialog = page.getByRole("dialog");
+    const previewed = async (command: string) => {
+      await button(dialog, "Preview").click();
+      await dialog.getByText(command).waitFor();
+    };
+    await button(page, "Create topic").click();
+    await dialog.getByLabel("Name").fill("made");
+    await dialog.getByLabel("Replicas").fill("1");
+    await dialog.getByLabel("Partitions").fill("1");
+    await previewed("kontiki topics create made --partitions 1 --replicas 1");
+    await stage.checkAccess(page);
+    expect(await stage.admin.listTopics()).not.toContain("made");
+    await button(dialog, "Create").click();
+    await page.getByRole("heading", { name: "made", level: 1 }).waitFor();
+
+    await send("made", [{ value: "a" }, { value: "b" }]);
+    const offset = async () => (await stage.admin.fetchOffsets({ groupId: "makers" }))[0]?.partitions[0]?.offset;
+    await stage.command("groups", "reset", "makers", "--topic", "made", "--to", "latest", "--yes");
+    await page.goto(`${stage.url()}/#/groups/makers`);
+    await button(page, "Reset offsets").click();
+    await previewed("kontiki groups reset makers --to earliest");
+    expect(await dialog.textContent()).toContain("goes back 2 offsets");
+    expect(await offset()).toBe("2");
+    await button(dialog, "Reset").click();
+    await button(dialog, "Close").waitFor();
+    expect(await offset()).toBe("0");
+    await button(dialog, "Close").click();
+
+    const replicas = async () =>
+      (await stage.admin.fetchTopicMetadata({ topics: ["made"] })).topics[0]?.partitions[0]?.replicas;
+    const [from = 0] = (await replicas()) ?? [];
+    const to = (from % 3) + 1;
+    await page.goto(`${stage.url()}/#/topics/made`);
+    await button(page, "Move partition 0").click();
+    await dialog.getByLabel(`Broker ${from}`).uncheck();
+    await dialog.getByLabel(`Broker ${to}`).check();
+    await previewed(`kontiki topics move made --partition 0 --to ${to} --no-wait`);
+    expect(await replicas()).toEqual([from]);
+    await button(dialog, "Move").click();
+    await button(dialog, "Close").click();
+    await expect.poll(replicas, PATIENT).toEqual([to]);
+  });
+
+  test("where changes are switched off there is no button for them, and records are still shown", async () => {
+    await create("fixed", 1, [{ value: "still here" }]);
+    const { url, close } = await startConsole(stage.cluster.brokers, { changes: false });
+    stage.atEnd(close);
+    const page = await stage.open(`${url}/#/topics/fixed/records`);
+    const changes = page.getByRole("button", { name: /^(Create|Move|Reset)/ });
+    await page.getByText("still here").waitFor();
+    expect(await changes.count()).toBe(0);
+    await page.goto(`${url}/#/topics`);
+    await page.getByRole("link", { name: "fixed" }).waitFor();
+    expect(await changes.count()).toBe(0);
+    for (const route of ["create-topic", "move-replicas", "reset-offsets"])
+      expect((await page.request.post(`${url}/api/${route}`, { data: {} })).status()).toBe(403);
+  });
+}
