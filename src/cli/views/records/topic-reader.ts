@@ -11,7 +11,9 @@ import { someNames } from "../../output/sizes.js";
 import type { Answer } from "./partition-scan.js";
 
 /** Kafka's special timestamps. */
-export const [LATEST, EARLIEST, MAX_TIMESTAMP] = [-1, -2, -3];
+export const LATEST = -1;
+export const EARLIEST = -2;
+export const MAX_TIMESTAMP = -3;
 const RESPONSE_MAX_BYTES = 4 << 20;
 /** In one request: each reads from the log, and the broker serves its other clients in between. */
 const LOOKUPS_BY_TIME = 50;
