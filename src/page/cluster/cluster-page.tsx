@@ -1,5 +1,6 @@
 /** The cluster at a glance. */
 import type { ComponentChildren } from "preact";
+import { useEffect, useState } from "preact/hooks";
 import type { Overview, Trouble } from "../../views/overview.js";
 import { NoGroups } from "../groups/groups-page.js";
 import { count, plural } from "../kit/format.js";
@@ -15,8 +16,11 @@ import { TrafficCharts } from "./traffic.js";
 
 export function ClusterPage() {
   const [span] = useParam("span");
-  const view = useView<Overview>("overview", { span: span || null });
+  // No answer waits for the reasons of lag before the page has shown that there is some.
+  const [quick, setQuick] = useState(true);
+  const view = useView<Overview>("overview", { span: span || null, quick });
   const { data } = view;
+  useEffect(() => setQuick(quick && (data?.lagging.length ?? 0) === 0), [data]);
   const asOf = data && (
     <small class="muted">
       <span class="mono">{data.clusterId}</span> · as of <Time atMs={data.atMs} />
@@ -95,7 +99,7 @@ function Tiles({ nodes, coordination, topics, partitions, groups, lag }: Overvie
       <Tile name="Brokers up" value={`${up} of ${brokers.length}`} to={href(["quorum"])}>
         {capitalized(coordination.text)}
       </Tile>
-      <Tile name="Topics" value={count(topics)} to={href(["topics"])}>
+      <Tile name="Topics" value={count(topics)} to={href(["topics"], { internal: true })}>
         internal ones included
       </Tile>
       <Tile

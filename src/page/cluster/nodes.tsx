@@ -22,7 +22,7 @@ const COLUMNS: readonly Column<NodeRow>[] = [
       </>
     ),
   },
-  { title: "Leads", number: true, cell: ({ leaders }) => <Amount of={leaders} /> },
+  { title: "Leads", number: true, wide: true, cell: ({ leaders }) => <Amount of={leaders} /> },
   { title: "Replicas", number: true, wide: true, cell: ({ replicas }) => <Amount of={replicas} /> },
   { title: "In", number: true, wide: true, cell: ({ bytesIn }) => <Amount of={bytesIn} as={byteRate} /> },
   { title: "Out", number: true, wide: true, cell: ({ bytesOut }) => <Amount of={bytesOut} as={byteRate} /> },

@@ -26,9 +26,24 @@ const announce = (news: News) => void dispatchEvent(new Event(`kontiki-${news}`)
 
 /** Longer than the server waits for the cluster, or holds a long poll. */
 const TIMEOUT_MS = 45_000;
+const DOUBT_MS = 4_000;
 
-export const get = <T>(route: string, query: Query = {}, signal?: AbortSignal) =>
-  request<T>(`${route}${queryText(query)}`, {}, signal);
+export async function get<T>(route: string, query: Query = {}, signal?: AbortSignal): Promise<T> {
+  const doubt = setTimeout(probe, DOUBT_MS);
+  return request<T>(`${route}${queryText(query)}`, {}, signal).finally(() => clearTimeout(doubt));
+}
+
+/** A slow answer may be due to the cluster, or to a frozen node: the session comes at once from one that runs. */
+function probe(): void {
+  const stop = new AbortController();
+  const silence = setTimeout(() => {
+    stop.abort();
+    announce("away");
+  }, DOUBT_MS);
+  request("session", {}, stop.signal)
+    .catch(() => undefined)
+    .finally(() => clearTimeout(silence));
+}
 
 /** A question that is too long for an address. It changes nothing. */
 export function read<T>(route: string, body: unknown, signal?: AbortSignal): Promise<T> {

@@ -44,11 +44,8 @@ export function Partitions({ view: { topic, partitions, may }, order }: { view: 
     { title: "Size", sort: "bytes", number: true, wide: true, cell: (row) => <Amount of={row.bytes} as={bytes} /> },
     ...(useSession().allowsChanges ? [move] : []),
   ];
-  const legend = partitions.rows.some(({ isr, replicas }) => isr.length < replicas.length)
-    ? "Replicas that are struck out are not in sync."
-    : "All replicas here are in sync.";
   return (
-    <Card title="Partitions" note={legend}>
+    <Card title="Partitions" note="A replica that is not in sync is struck out.">
       <Table
         label="Partitions"
         rows={partitions.rows}
@@ -64,7 +61,7 @@ export function Partitions({ view: { topic, partitions, may }, order }: { view: 
 function Health({ topic, partition, health, reason }: PartitionRow & { topic: string }) {
   return (
     <>
-      <Badge tone={HEALTH_TONES[health]}>{health}</Badge>
+      <Badge tone={HEALTH_TONES[health]}>{health}</Badge>{" "}
       {health !== "healthy" && (
         <span class="text reason">
           <span class="wide">{reason}. </span>
