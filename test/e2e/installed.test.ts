@@ -50,6 +50,10 @@ test.for([
   writeFileSync(join(folder, "package.json"), JSON.stringify({ name: "user", private: true }));
   npm(folder, "install", "--allow-git=root", source());
 
+  expect(readdirSync(join(folder, "node_modules/kontiki/dist/page"))).toEqual(
+    expect.arrayContaining(["index.html", "page.js", "page.css", "LICENSE.txt"]),
+  );
+
   writeFileSync(join(folder, "program.cjs"), PROGRAM);
   expect(execFileSync(process.execPath, ["program.cjs"], { cwd: folder, encoding: "utf8", timeout: 60_000 })).toMatch(
     /^bootstrap [\w.]+:\d+$/m,

@@ -149,6 +149,7 @@ function startNodes(ports: readonly number[]): Promise<ProcessCluster> {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "kontiki.controller.accepts": "PLAINTEXT",
     "super.users": "User:ANONYMOUS;User:admin",
+    "log.index.size.max.bytes": "1048576",
     "offsets.topic.num.partitions": "3",
     "share.coordinator.state.topic.num.partitions": "1",
   };

@@ -1,0 +1,39 @@
+/** A node is killed under two open pages: one of another node's console, and one of its own. */
+import { expect, test } from "vitest";
+import { link, row, rowsOf, sentenceOf, textOf } from "./seen.js";
+import { logIn, type Stage } from "./stage.js";
+
+export function faultTests(stage: Stage): void {
+  test("a killed node: one click says why partition 3 has no leader, and its own page says that it is away", async () => {
+    const replicaAssignment = [1, 3, 1, 2].map((node, partition) => ({ partition, replicas: [node] }));
+    const configEntries = [{ name: "min.insync.replicas", value: "1" }];
+    await stage.admin.createTopics({ topics: [{ topic: "alone", replicaAssignment, configEntries }] });
+    const [page, served] = [await stage.open(), await stage.open(`${stage.url(2)}/#/topics/alone`)];
+    await sentenceOf(page).toMatch(/all healthy/);
+    await rowsOf(served, "Partitions").toHaveLength(4);
+
+    await stage.cluster.kill(2);
+    await textOf(served.getByRole("alert")).toMatch(/does not answer. What you see is from \d\d:\d\d/);
+    await rowsOf(served, "Partitions").toHaveLength(4);
+    await stage.checkAccess(served);
+
+    await sentenceOf(page).toMatch(/^Not healthy: .*broker 2 is down/);
+    await textOf(page.locator(".verdict").getByRole("status")).toMatch(/^Not healthy/);
+    await rowsOf(page, "Nodes").toEqual([row("1", "up"), row("2", "down"), row("3", "up")]);
+    await textOf(page.locator(".verdict .command")).toMatch(/^kontiki /);
+    await stage.checkAccess(page);
+    await link(page, "alone-3").click();
+    await sentenceOf(page).toMatch(/^alone-3 has no leader.*broker 2/);
+    await textOf(page.locator(".timeline")).toMatch(/fenced/);
+    await stage.checkAccess(page);
+    await link(page, "alone").click();
+    await rowsOf(page, "Partitions").toContainEqual(row("3", expect.stringMatching(/^offline .*Why\?$/), "none"));
+    await stage.checkAccess(page);
+
+    // Its sessions have died with it. After the login the page is where it was.
+    stage.cluster.launch(2);
+    await logIn(served, "admin");
+    await rowsOf(served, "Partitions").toContainEqual(row("3", "healthy", "2"));
+    expect(await served.getByRole("alert").allInnerTexts()).not.toContainEqual(expect.stringMatching(/\S/));
+  });
+}
