@@ -14,7 +14,7 @@ export const WHOLE_TOPIC = -1;
 
 /** The batch of metadata that an event was read from. Every controller applies it; only the one that has decided it knows all causes. */
 export interface Batch {
-  readonly position: string;
+  readonly position: number;
   readonly isOwn: boolean;
 }
 

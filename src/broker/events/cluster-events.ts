@@ -19,7 +19,7 @@ import type { World } from "../../world/world.js";
 import type { PeerLinks } from "../peers/peer-links.js";
 import { askController } from "./controller-calls.js";
 import type { Report } from "./merge.js";
-import { select, type EventQuery } from "./select.js";
+import { select, type EventQuery, type Selection } from "./select.js";
 
 const ANSWER_MS = 1_000;
 /** The port of a node that has not answered by then is dialled, for the rest of its time. */
@@ -32,7 +32,7 @@ export interface ClusterEventsParts {
   readonly links: Pick<PeerLinks, "ask">;
 }
 
-type Answer = Pick<Report, "noted" | "hasMore"> & Required<Pick<EventSource, "state">>;
+type Answer = Selection & Required<Pick<EventSource, "state">>;
 
 export class ClusterEvents {
   readonly #startedMs: number;
@@ -106,10 +106,9 @@ export class ClusterEvents {
   async #report(node: NodeId, role: EventSource["role"], at: RpcAddress, asked: Promise<Answer | null>) {
     const { clock, network } = this.world;
     const beganMs = clock.nowMs();
-    const answered = ({ noted, hasMore, state }: Answer): Report => ({
+    const answered = ({ state, ...selection }: Answer): Report => ({
       source: { node, role, reach: "answered", state },
-      noted,
-      hasMore,
+      ...selection,
     });
     const early = await within(clock, DOUBT_MS, asked, null);
     if (early !== null) return answered(early);

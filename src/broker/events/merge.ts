@@ -25,7 +25,7 @@ export function merge(
 
 /** All controllers of a quorum note each batch of metadata. The one that has decided it knows why; of the others, the first has the best time. */
 function eachBatchOnce(reports: readonly Report[]): ClusterEvent[] {
-  const best = new Map<string, { readonly report: Report; readonly rank: number }>();
+  const best = new Map<number, { readonly report: Report; readonly rank: number }>();
   const sharedBatch = (report: Report, { batch }: Report["noted"][number]) =>
     report.source.role === "controller" ? batch : null; // with ZooKeeper each controller counts positions anew
   for (const report of reports)
@@ -35,10 +35,14 @@ function eachBatchOnce(reports: readonly Report[]): ClusterEvent[] {
       const rank = batch.isOwn ? -Infinity : one.event.atMs;
       if (rank < (best.get(batch.position)?.rank ?? Infinity)) best.set(batch.position, { report, rank });
     }
+  const limits = reports.flatMap(({ source, tooOld }) => (source.role === "controller" ? (tooOld ?? []) : []));
+  const isTooOld = (event: ClusterEvent, position: number) =>
+    limits.some(({ ofNodes, ofPartitions }) => position <= ("topics" in event ? ofPartitions : ofNodes));
   return reports.flatMap((report) =>
     report.noted.flatMap((one) => {
       const batch = sharedBatch(report, one);
-      return batch === null || best.get(batch.position)?.report === report ? [one.event] : [];
+      if (batch === null) return [one.event];
+      return best.get(batch.position)?.report === report && !isTooOld(one.event, batch.position) ? [one.event] : [];
     }),
   );
 }

@@ -1,6 +1,12 @@
 /** Picks the events that a query asks for from one ring. */
 import type { ClusterEvent, PartitionEvent, PartitionFacts } from "../../views/events.js";
-import { WHOLE_TOPIC, type Batch, type EventRing, type PartitionEntry } from "../../world/event-ring.js";
+import {
+  WHOLE_TOPIC,
+  type Batch,
+  type EventRing,
+  type NodeEntry,
+  type PartitionEntry,
+} from "../../world/event-ring.js";
 
 export interface EventQuery {
   readonly topic: string | null;
@@ -18,6 +24,8 @@ export interface Selection {
   /** Oldest first. */
   readonly noted: readonly { readonly event: ClusterEvent; readonly batch: Batch | null }[];
   readonly hasMore: boolean;
+  /** Batches up to these positions are too old for the query, or for its limit. A controller that was frozen has noted them later. */
+  readonly tooOld?: { readonly ofNodes: number; readonly ofPartitions: number };
 }
 
 export const LIMIT_MAX = 2_000;
@@ -28,13 +36,12 @@ const LISTED_MAX = { topics: 10, partitions: 200 };
 export function select(ring: EventRing, by: number, query: EventQuery): Selection {
   const { node, sinceMs } = query;
   const limit = Math.min(query.limit, LIMIT_MAX);
-  const ofNodes = newest(query.ofNodes ? ring.nodeEntries() : [], limit, (entry) => {
+  const ofNodes = newest(query.ofNodes ? ring.nodeEntries() : [], sinceMs, limit, (entry) => {
     const about = entry.node ?? by;
-    const isWanted = entry.atMs >= sinceMs && (node < 0 || node === about);
-    return isWanted ? { ...entry.facts, atMs: entry.atMs, by, node: about } : null;
+    return node < 0 || node === about ? { ...entry.facts, atMs: entry.atMs, by, node: about } : null;
   });
-  const ofPartitions = newest(query.ofPartitions ? ring.partitionEntries() : [], limit, (entry) => {
-    if (entry.atMs < sinceMs || (node >= 0 && !nodesOf(entry.facts, by).includes(node))) return null;
+  const ofPartitions = newest(query.ofPartitions ? ring.partitionEntries() : [], sinceMs, limit, (entry) => {
+    if (node >= 0 && !nodesOf(entry.facts, by).includes(node)) return null;
     const listed = listedOf(entry, query);
     return listed.topics.length === 0 ? null : { ...entry.facts, atMs: entry.atMs, by, ...listed };
   });
@@ -43,22 +50,31 @@ export function select(ring: EventRing, by: number, query: EventQuery): Selectio
       .sort((a, b) => a.order - b.order)
       .map(({ event, batch }) => ({ event, batch })),
     hasMore: ofNodes.hasMore || ofPartitions.hasMore,
+    tooOld: { ofNodes: ofNodes.tooOld, ofPartitions: ofPartitions.tooOld },
   };
 }
 
-function newest<Entry extends { readonly order: number; readonly batch: Batch | null }>(
+function newest<Entry extends NodeEntry | PartitionEntry>(
   entries: readonly Entry[],
+  sinceMs: number,
   limit: number,
   wanted: (entry: Entry) => ClusterEvent | null,
 ) {
-  const found = [];
+  const found: { event: ClusterEvent; order: number; batch: Batch | null }[] = [];
+  let [hasMore, tooOld] = [false, -1];
   for (const entry of [...entries].reverse()) {
-    const event = wanted(entry);
-    if (event === null) continue;
-    if (found.length >= limit) return { found, hasMore: true };
-    found.push({ event, order: entry.order, batch: entry.batch });
+    const { atMs, order, batch } = entry;
+    if (!hasMore && atMs >= sinceMs) {
+      const event = wanted(entry);
+      if (event === null) continue;
+      hasMore = found.length >= limit;
+      if (!hasMore) found.push({ event, order, batch });
+    }
+    const isLeftOut = hasMore || atMs < sinceMs;
+    if (isLeftOut && batch !== null && batch.position > tooOld && !found.some((one) => one.batch === batch))
+      tooOld = batch.position;
   }
-  return { found, hasMore: false };
+  return { found, hasMore, tooOld };
 }
 
 function listedOf(

@@ -22,7 +22,7 @@ export interface AppliedBatch {
 }
 
 export function noteMetadata(events: EventRing, { before, after, changes, absences }: AppliedBatch): void {
-  const batch = { position: String(after.position), isOwn: absences !== null };
+  const batch = { position: Number(after.position), isOwn: absences !== null };
   for (const id of changes.brokers) {
     const broker = after.broker(id);
     if (broker === null) continue;

@@ -72,6 +72,9 @@ scenario("a frozen leader is silent, and notes afterwards that it did not run", 
   );
   on.resume(1);
   await on.until("it is in sync", () => on.isr().length === 3);
+  // Its controller has applied only now what was decided meanwhile.
+  for (const filter of [{ sinceMs: frozen.nowMs - 500 }, { limit: 1, only: "partitions" as const }, { limit: 3 }])
+    expect((await ask(on, 2, filter)).lines).not.toContainEqual(line(/fenced or stopping|^node 1 was fenced$/));
   expect((await ask(on, 2)).lines).toContainEqual(line(/^node 1 did not run for [\d.]+ s/));
 });
 

@@ -21,7 +21,7 @@ const SOURCE = { node: 1, role: "broker", reach: "answered" } as const;
 /** 100,000 partitions of 10,000 topics, in blocks as a controller decides them. */
 function storm(ring: EventRing, first: number): void {
   for (let block = 0; block < 100; block++) {
-    const batch = { position: String(first + block), isOwn: true };
+    const batch = { position: first + block, isOwn: true };
     for (let i = block * 1_000; i < (block + 1) * 1_000; i++)
       ring.notePartition({ topic: `t${Math.floor(i / 10)}`, partition: i % 10 }, ELECTED, batch);
   }
