@@ -13,6 +13,7 @@ import { checkFolders, coordinatorBelow } from "./folders.js";
 import { startController, type ControllerRole } from "./controller-role.js";
 import { jobs } from "./jobs.js";
 import { nodeSettings } from "./dev-settings.js";
+import { nodeReports, processMeter } from "./node-reports.js";
 import type { OwnZooKeeper } from "./own-zookeeper.js";
 import { processConfig, type ProcessConfig } from "./process-config.js";
 import { quorumCoordination } from "./quorum-coordination.js";
@@ -192,7 +193,14 @@ async function startNode(config: ProcessConfig, hub: RpcHub, shared: Surrounding
     config.coordinator === "raft"
       ? quorumCoordination(brokerWorld, config)
       : await brokerCoordination(brokerWorld, config, hub.self);
-  return { controller, broker: await startBroker(brokerWorld, config, coordination) };
+  const broker = await startBroker(brokerWorld, config, coordination);
+  broker.services.reporting.reports = nodeReports({
+    world: brokerWorld,
+    coordination,
+    thread: null,
+    meter: processMeter(),
+  });
+  return { controller, broker };
 }
 
 function placeOf(config: ProcessConfig): Parameters<typeof RpcHub.start>[0] {

@@ -4,14 +4,15 @@
  */
 import { Coalesced } from "../base/coalesced.js";
 import { serveHttp, type HttpServer } from "../host/http.js";
-import { HostMeter, type MetricSnapshot } from "../host/meter.js";
+import type { MetricSnapshot } from "../host/meter.js";
 import { uptimeMs } from "../host/process.js";
-import { observeProcess, observeThread } from "../host/process-metrics.js";
+import { observeThread } from "../host/process-metrics.js";
 import { PROMETHEUS_CONTENT_TYPE, prometheusText } from "../host/prometheus.js";
 import type { RoleThread } from "../host/thread.js";
 import type { HostWorld } from "../host/world.js";
 import type { BrokerRole, Recovery } from "./broker-role.js";
 import type { ControllerStatus } from "./controller-thread.js";
+import { processMeter } from "./node-reports.js";
 import { Pulse, STUCK_MS } from "./pulse.js";
 import { mayStopText, type StopRequest, type StopRequests, type NodeShutdown } from "./stopping.js";
 
@@ -40,9 +41,8 @@ export async function serveRoutes(
   node: NodeView,
   stops: Pick<StopRequests, "ask"> | null = null,
   onStranger: (host: string, opening: Uint8Array) => void = () => undefined,
+  meter = processMeter(),
 ): Promise<HttpServer> {
-  const meter = new HostMeter();
-  observeProcess(meter);
   observeThread(meter, "main");
   const scrape = new Coalesced(async () => {
     const controller = node.thread !== null && node.started ? await node.thread.ask("metrics") : [];
