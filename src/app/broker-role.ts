@@ -194,6 +194,7 @@ export async function startBroker(
     events: new ClusterEvents(world, { nodeId, coordination, links: peers }),
     times: new RequestTimes(),
     tracing: { recorder: null },
+    reporting: { reports: null },
     frames: new BufferPool(FRAMES),
   };
 

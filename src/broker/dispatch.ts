@@ -4,6 +4,7 @@ import { APIS, type ApiName } from "../protocol/apis.js";
 import { errorCode } from "../protocol/errors.js";
 import { decodeRequestHeader, encodeResponseFrame, ProtocolError, type RequestHeader } from "../protocol/frame.js";
 import { AppendCopiedRequest } from "../protocol/internal/append-copied.js";
+import { DescribeMetricsRequest } from "../protocol/internal/describe-metrics.js";
 import { DescribeCoordinationRequest } from "../protocol/internal/describe-coordination.js";
 import { DescribeEventsRequest } from "../protocol/internal/describe-events.js";
 import { ProduceRequest } from "../protocol/messages/00-produce.js";
@@ -45,6 +46,7 @@ const DIAGNOSES: ReadonlySet<number> = new Set([
   DescribeQuorumRequest.key,
   DescribeEventsRequest.key,
   DescribeCoordinationRequest.key,
+  DescribeMetricsRequest.key,
 ]);
 
 const DROP: Reply = { parts: [], release: null, drop: true, throttleMs: 0 };

@@ -15,6 +15,7 @@ import type { World } from "../world/world.js";
 import type { BrokerSettings } from "./broker-settings-view.js";
 import type { AutoTopicCreation } from "./auto-create.js";
 import type { Admission } from "./admission.js";
+import type { Reporting } from "./metrics/node-report.js";
 import type { PeerLinks } from "./peers/peer-links.js";
 import type { ProducerIds } from "./producer-ids.js";
 import type { ClientQuotas } from "./quotas/client-quotas.js";
@@ -47,6 +48,7 @@ export interface BrokerServices {
   readonly events: ClusterEvents;
   readonly times: RequestTimes;
   readonly tracing: Tracing;
+  readonly reporting: Reporting;
   /** Memory for large requests. */
   readonly frames: BufferPool;
 }

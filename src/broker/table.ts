@@ -84,6 +84,7 @@ import { replaceLogDir } from "./disks/replace-log-dir.js";
 import { giveUpPartition } from "./give-up/give-up-partition.js";
 import { describeRebalances } from "./groups/describe-rebalances.js";
 import { describeActivity } from "./activity/describe-activity.js";
+import { describeMetrics } from "./metrics/describe-metrics.js";
 import { describeHeld } from "./share/describe-held.js";
 import { traceSlow } from "./trace/trace-slow.js";
 
@@ -172,6 +173,7 @@ const OWN: { readonly [api in OwnApiName]: Handler } = {
   HoldCommits: holdCommits,
   ExportCredentials: exportCredentials,
   ImportCredentials: importCredentials,
+  DescribeMetrics: describeMetrics,
   DescribeHeld: describeHeld,
   DescribeEvents: describeEvents,
   DescribeRebalances: describeRebalances,

@@ -123,6 +123,7 @@ import { DescribeEventsRequest, DescribeEventsResponse } from "./internal/descri
 import { DescribeCoordinationRequest, DescribeCoordinationResponse } from "./internal/describe-coordination.js";
 import { DescribeRebalancesRequest, DescribeRebalancesResponse } from "./internal/describe-rebalances.js";
 import { DescribeActivityRequest, DescribeActivityResponse } from "./internal/describe-activity.js";
+import { DescribeMetricsRequest, DescribeMetricsResponse } from "./internal/describe-metrics.js";
 import { DescribeHeldRequest, DescribeHeldResponse } from "./internal/describe-held.js";
 import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "./internal/replace-log-dir.js";
 import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "./internal/give-up-partition.js";
@@ -219,6 +220,7 @@ const OWN_APIS = [
   api("HoldCommits", HoldCommitsRequest, HoldCommitsResponse),
   api("ExportCredentials", ExportCredentialsRequest, ExportCredentialsResponse),
   api("ImportCredentials", ImportCredentialsRequest, ImportCredentialsResponse),
+  api("DescribeMetrics", DescribeMetricsRequest, DescribeMetricsResponse),
   api("DescribeHeld", DescribeHeldRequest, DescribeHeldResponse),
   api("DescribeEvents", DescribeEventsRequest, DescribeEventsResponse),
   api("DescribeRebalances", DescribeRebalancesRequest, DescribeRebalancesResponse),
