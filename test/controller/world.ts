@@ -6,6 +6,7 @@
  * message is many events, and a port is open or closed as a whole.
  */
 import { uuid } from "../../src/base/ids.js";
+import { EventRing } from "../../src/world/event-ring.js";
 import { NetworkFault } from "../../src/world/network.js";
 import type { RpcAddress, RpcEnd, RpcStream } from "../../src/world/rpc.js";
 import type { World } from "../../src/world/world.js";
@@ -152,6 +153,7 @@ export class TestNode {
       },
       disk: this.disk as World["disk"], // the control plane above the quorum keeps nothing on disk
       logger,
+      events: new EventRing({ wallMs: () => Math.floor(net.nowMs) }),
       meter: { observe: () => undefined },
       offload: never,
       worker: never,

@@ -74,9 +74,9 @@ export class ClusterEvents {
     this.#gatherings++;
     const reports = await Promise.all([
       this.own(query),
-      ...others.map((one) => this.#report(one.id, "broker", one.nodePort, this.#askBroker(one, query))),
+      ...others.map((one) => this.#report(one.id, "broker", one.nodePort, () => this.#askBroker(one, query))),
       ...(coordination.quorum?.controllers() ?? []).map((one) =>
-        this.#report(one.id, "controller", one, this.#askController(one, query)),
+        this.#report(one.id, "controller", one, () => this.#askController(one, query)),
       ),
     ]);
     this.#gatherings--;
@@ -103,9 +103,11 @@ export class ClusterEvents {
     return response?.node === id ? response : null;
   }
 
-  async #report(node: NodeId, role: EventSource["role"], at: RpcAddress, asked: Promise<Answer | null>) {
+  async #report(node: NodeId, role: EventSource["role"], at: RpcAddress, ask: () => Promise<Answer | null>) {
     const { clock, network } = this.world;
     const beganMs = clock.nowMs();
+    // A connection may just have ended for the timeout of an earlier request.
+    const asked = ask().then((answer) => answer ?? (clock.nowMs() - beganMs < ANSWER_MS ? ask() : null));
     const answered = ({ state, ...selection }: Answer): Report => ({
       source: { node, role, reach: "answered", state },
       ...selection,

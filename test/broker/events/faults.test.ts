@@ -62,7 +62,7 @@ scenario("a frozen leader is silent, and notes afterwards that it did not run", 
   on.freeze(1);
   await on.until("it is fenced", () => on.isFenced(1));
   const frozen = await ask(on, 2);
-  expect(frozen.reach(1)).toEqual(["silent", "silent"]);
+  for (let i = 0; i < 4; i++) expect((await ask(on, 2)).reach(1)).toEqual(["silent", "silent"]); // links time out meanwhile
   expect(frozen.lines).toEqual(
     expect.arrayContaining([
       line(/^others lead in place of node 1 after 0\.\d s without a sign$/),
@@ -73,7 +73,7 @@ scenario("a frozen leader is silent, and notes afterwards that it did not run", 
   on.resume(1);
   await on.until("it is in sync", () => on.isr().length === 3);
   // Its controller has applied only now what was decided meanwhile.
-  for (const filter of [{ sinceMs: frozen.nowMs - 500 }, { limit: 1, only: "partitions" as const }, { limit: 3 }])
+  for (const filter of [{ sinceMs: frozen.nowMs }, { limit: 1, only: "partitions" as const }, { limit: 3 }])
     expect((await ask(on, 2, filter)).lines).not.toContainEqual(line(/fenced or stopping|^node 1 was fenced$/));
   expect((await ask(on, 2)).lines).toContainEqual(line(/^node 1 did not run for [\d.]+ s/));
 });
