@@ -73,7 +73,7 @@ export class ClusterEvents {
     const others = coordination.image.brokers().filter((one) => one.id !== nodeId && one.unregistered !== true);
     this.#gatherings++;
     const reports = await Promise.all([
-      this.own(query),
+      Promise.resolve(this.own(query)),
       ...others.map((one) => this.#report(one.id, "broker", one.nodePort, () => this.#askBroker(one, query))),
       ...(coordination.quorum?.controllers() ?? []).map((one) =>
         this.#report(one.id, "controller", one, () => this.#askController(one, query)),
