@@ -1,7 +1,13 @@
-/** `GET api/overview?span=`: the cluster at a glance. */
+/** `GET api/overview?span=&quick=`: the cluster at a glance. */
 import type { GroupRow } from "./groups.js";
-import type { Live, Traffic } from "./live.js";
+import type { Live, Span, Traffic } from "./live.js";
 import type { PartitionHealth } from "./topics.js";
+
+export interface OverviewQuery {
+  readonly span?: Span;
+  /** Does not wait for the reasons why groups lag. */
+  readonly quick?: boolean;
+}
 
 export interface Overview extends Live {
   readonly clusterId: string;

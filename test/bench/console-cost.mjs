@@ -29,7 +29,7 @@ const VIEWS = {
   group: ["group?name=group-0", "explain-group?group=group-0"],
 };
 /** Of what does not say when to ask again. */
-const EXPLAIN_EVERY_MS = 5_000;
+const EXPLAIN_EVERY_MS = 10_000;
 const defaults = { nodes: 1, topics: 100, partitions: 10, replicas: 1, groups: 100, seconds: 30 };
 const { values: given } = parseArgs({
   options: {

@@ -15,13 +15,15 @@ import type { Page, Place } from "./page.js";
 import { clusterPage, groupPage, groupsPage, topicPage, topicsPage } from "./pages.js";
 import { HELP, type State } from "./state.js";
 
-const EXPLAIN_AGAIN_MS = 5_000;
+const EXPLAIN_AGAIN_MS = 10_000;
 
 /** Equal requests have equal JSON. */
 export interface Request extends Required<Omit<ListQuery<string>, "sort">> {
   readonly place: Place;
   readonly span: Span;
   readonly sort: number;
+  /** For a first frame. */
+  readonly quick?: boolean;
 }
 
 export interface Loaded {
@@ -41,7 +43,7 @@ export function requestOf({ here: { place, table, cursor, search, sort, reverse 
 export const HELP_PAGE: Page = { lines: [], graphs: [], tables: [], text: HELP };
 
 export async function load(client: KafkaClient, memory: ViewMemory, request: Request): Promise<Loaded> {
-  const { place, span } = request;
+  const { place } = request;
   const queryOf = <Sort extends string>(keys: { readonly [sort in Sort]: unknown }) => {
     const sorts = sortsOf(keys); // the first is the view's default
     return { ...request, sort: sorts[request.sort % sorts.length] as Sort };
@@ -51,7 +53,7 @@ export async function load(client: KafkaClient, memory: ViewMemory, request: Req
   };
   switch (place.kind) {
     case "cluster": {
-      const view = await overview(client, memory, span);
+      const view = await overview(client, memory, request);
       return loaded(view, clusterPage(view), null);
     }
     case "topics": {

@@ -18,16 +18,18 @@ import type { Place } from "./page.js";
 import { initialState, onKey, type Shown, type State } from "./state.js";
 
 const TIMEOUT_MS = 5_000;
-const RETRY_MS = 2_000;
+const POLL_MS = 2_000;
+/** A view's pause allows for the client's work too, which here costs no broker anything. */
+const BROKERS_PART = 0.5;
 const WIDE_COLUMNS = 1_000;
 const NOTHING: Content = { page: null, error: null, order: null };
 
 export async function top(options: TopOptions): Promise<void> {
   const state = initialState(placeOf(options), options.span);
   if (options.once === true || options.json === true || !hasScreen()) {
-    const memory = new ViewMemory();
-    memory.waitsForReasons = true;
-    const { page, data } = await withCluster(options, "nothing", (client) => load(client, memory, requestOf(state)));
+    const { page, data } = await withCluster(options, "nothing", (client) =>
+      load(client, new ViewMemory(), requestOf(state)),
+    );
     return show(options, { text: plainText(page, terminalColumns() || WIDE_COLUMNS), data });
   }
   await withCluster(options, "nothing", async (client) => {
@@ -118,16 +120,16 @@ class Top {
   }
 
   async #load(lease: Lease): Promise<Content & { readonly nextMs: number }> {
-    const request = requestOf(this.#state);
+    const request = { ...requestOf(this.#state), quick: this.#content.page === null };
     try {
       const client = await KafkaClient.connect(lease.reach, this.#brokers, TIMEOUT_MS);
       this.#prefer([client.address]);
       const { page, order, nextMs } = await load(client, this.#memory, request);
-      return { page, order, nextMs, error: null };
+      return { page, order, nextMs: Math.max(POLL_MS, nextMs * BROKERS_PART), error: null };
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
       const old = this.#content.page === null ? "" : "not up to date: ";
-      return { ...this.#content, error: old + error.message, nextMs: RETRY_MS };
+      return { ...this.#content, error: old + error.message, nextMs: POLL_MS };
     }
   }
 

@@ -1,8 +1,7 @@
 /** The cluster at a glance. */
 import { SPANS } from "../../base/history.js";
 import { DescribeQuorumRequest } from "../../protocol/messages/55-describe-quorum.js";
-import type { Span } from "../../views/live.js";
-import type { Coordination, NodeRow, Overview } from "../../views/overview.js";
+import type { Coordination, NodeRow, Overview, OverviewQuery } from "../../views/overview.js";
 import { addressText } from "../../world/address.js";
 import type { KafkaClient, ReportedState } from "../client/kafka-client.js";
 import { askQuorum } from "../client/quorum.js";
@@ -24,7 +23,11 @@ const TROUBLES_MAX = 10;
 const OUTSIDE_POLL_MS = 2_000;
 const UNKNOWN: Coordination = { kind: "unknown", leader: null, term: null, text: "the controller is not known" };
 
-export async function overview(client: KafkaClient, memory: ViewMemory, span: Span = "1h"): Promise<Overview> {
+export async function overview(
+  client: KafkaClient,
+  memory: ViewMemory,
+  { span = "1h", quick = false }: OverviewQuery = {},
+): Promise<Overview> {
   const { state } = client.broker.greeting;
   if (state?.isServing === false) return outsideCluster(client, state);
   return visiting(client, memory, async (visit) => {
@@ -72,7 +75,9 @@ export async function overview(client: KafkaClient, memory: ViewMemory, span: Sp
       traffic: trafficOf(visit, seen.answers, SPANS[span]),
       groups: groups.length,
       lag: lagging.reduce((sum, { row }) => sum + (row.lag ?? 0), 0),
-      lagging: await withReasons(visit, pageOf(lagging, ({ row }) => largest(row.lag), { limit: LAGGING_MAX }).rows),
+      lagging: await withReasons(visit, pageOf(lagging, ({ row }) => largest(row.lag), { limit: LAGGING_MAX }).rows, {
+        quick,
+      }),
     };
   });
 }

@@ -11,7 +11,10 @@ import type { Query } from "../query.js";
 import { NotFound, type Routes } from "../route.js";
 
 export const CLUSTER_ROUTES: Routes = {
-  overview: { get: ({ client, kept, query }) => overview(client, kept(ViewMemory), spanOf(query)) },
+  overview: {
+    get: ({ client, kept, query }) =>
+      overview(client, kept(ViewMemory), { span: spanOf(query), quick: query.flag("quick") }),
+  },
   topics: {
     get: ({ client, kept, query }) =>
       topicsView(client, kept(ViewMemory), {

@@ -66,7 +66,7 @@ test("traffic and lag of the time before anybody looked are there, step by step"
     if (i === 0) await run((client) => readAll(client, "orders", 0));
     await nextStep();
   }
-  const { traffic, lagging, lag } = await run((client) => overview(client, memory, "5m"));
+  const { traffic, lagging, lag } = await run((client) => overview(client, memory, { span: "5m" }));
   expect(traffic?.history.recordsIn.values.slice(-5, -1)).toEqual([3, 2, 0, 4]);
   expect(traffic?.history.recordsOut.values.slice(-5, -1)).toEqual([3, 0, 0, 0]);
   expect(traffic?.history.recordsIn.values[0], "before the nodes started").toBeNull();

@@ -1,6 +1,6 @@
 /** A result that was expensive, kept for so long that getting it again and again takes a small share of a core. In a small cluster nothing is kept. */
 
-/** Of a core, for each kind of result. */
+/** Of a core, for each kind of result. An open view needs three kinds at most. */
 const SHARE = 0.0015;
 /** A shorter rest is none. */
 const REST_MIN_MS = 1_000;

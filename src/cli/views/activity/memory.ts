@@ -19,8 +19,6 @@ export class ViewMemory {
   readonly lags = new Kept<readonly GroupLag[]>();
   /** By group, of those that lag most. */
   readonly reasons = new Kept<ReadonlyMap<string, LagReason>>({ minMs: 10_000 });
-  /** The first view of a page does not wait for them. */
-  waitsForReasons = false;
   readonly lagSamples = new LagSamples();
   census: { readonly key: string; readonly value: Census } | null = null;
   /** Until when a broker is taken for an older build, by its id. */

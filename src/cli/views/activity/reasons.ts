@@ -6,14 +6,18 @@ import type { GroupLag } from "./lags.js";
 import { COSTS, type Visit, within } from "./visit.js";
 
 /** Finding one may take a second of watching. */
-const WAIT_MS = { first: 250, later: 1_500 } as const;
+const WAIT_MS = 1_500;
 /** A view that has taken so long, as with a frozen broker, shows the reasons that it has. */
 const LATE_MS = 600;
 const REQUESTS_PER_GROUP = 15;
 const PARTITION_COST_MS = 0.05;
 
-export async function withReasons(visit: Visit, groups: readonly GroupLag[]): Promise<readonly LaggingGroup[]> {
-  const isLate = visit.clock.nowMs() - visit.beganMs > LATE_MS;
+export async function withReasons(
+  visit: Visit,
+  groups: readonly GroupLag[],
+  { quick }: { readonly quick: boolean },
+): Promise<readonly LaggingGroup[]> {
+  const isLate = quick || visit.clock.nowMs() - visit.beganMs > LATE_MS;
   const reasons = groups.length === 0 || isLate ? visit.memory.reasons.last : await reasonsOf(visit, groups);
   return groups.map(({ row }) => ({
     ...row,
@@ -24,15 +28,12 @@ export async function withReasons(visit: Visit, groups: readonly GroupLag[]): Pr
 function reasonsOf(visit: Visit, groups: readonly GroupLag[]) {
   const { client, clock, memory } = visit;
   return visit.kept(memory.reasons, null, "", async () => {
-    const isFirst = !memory.waitsForReasons;
-    memory.waitsForReasons = true;
     const names = groups.map(({ row }) => row.name);
-    const found = await within(clock, WAIT_MS[isFirst ? "first" : "later"], answered(lagReasons(client, names)));
+    const found = await within(clock, WAIT_MS, answered(lagReasons(client, names)));
     const partitions = groups.reduce((sum, one) => sum + one.partitions, 0);
     return {
       value: found ?? new Map(),
       costMs: groups.length * REQUESTS_PER_GROUP * COSTS.request + partitions * PARTITION_COST_MS,
-      isPartial: found === null && isFirst,
     };
   });
 }

@@ -17,7 +17,7 @@ import { type Answers, COSTS, type Question, type Visit, within } from "./visit.
 /** Brokers answer DescribeQuorum within 900 ms. */
 const QUORUM_MS = 2_000;
 /** CPU time in ms for a partition: in a summary; in Metadata, or for a replica in DescribeLogDirs. */
-const PARTITION_COSTS = { summary: 0.002, listed: 0.015 } as const;
+const PARTITION_COSTS = { summary: 0.003, listed: 0.015 } as const;
 const NAMED_PARTITIONS = 5;
 
 /** The best first. */

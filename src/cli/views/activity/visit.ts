@@ -23,8 +23,8 @@ const POLL_SHARE = 0.004;
 /** A kept result that is older is a gap. */
 const OLD_MS = 10_000;
 
-/** Estimates of CPU time in ms, by test/bench/console-cost.mjs. `visit`: of a replica or offset on a broker. `row`: a topic or group, sent and read. */
-export const COSTS = { request: 0.5, visit: 0.0005, row: 0.004 } as const;
+/** Estimates of CPU time in ms, for code that runs too seldom to be optimised. `visit`: of a replica or offset on a broker. `row`: a topic or group, sent and read. */
+export const COSTS = { request: 1, visit: 0.001, row: 0.008 } as const;
 
 export type Question = Input<typeof DescribeActivityRequest>;
 
@@ -54,7 +54,8 @@ export class Visit {
   readonly #reconnects = new Map<number, Promise<KafkaClient | null>>();
   readonly #gaps = new Set<string>();
   readonly #silent = new Set<number>();
-  #costMs = 0;
+  /** Begins with the browser's request, the first connection and DescribeCluster. */
+  #costMs = 4 * COSTS.request;
   #isOver = false;
 
   constructor(
