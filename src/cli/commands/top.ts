@@ -10,7 +10,7 @@ export interface TopOptions extends ClusterOptions {
   readonly once?: boolean;
 }
 
-const VIEWS = ["topics", "groups", "topic", "group"];
+const VIEWS: readonly string[] = ["topics", "groups", "topic", "group"];
 
 export function topCommand(program: Command): void {
   const view = (flags: string, description: string) => {

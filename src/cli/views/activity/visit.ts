@@ -13,8 +13,7 @@ import type { ViewMemory } from "./memory.js";
 
 /** How much longer than the fastest broker another may take to accept a connection; twice the time of the fastest is added. */
 const GRACE_MS = 700;
-const CONNECT_MS = 2_500;
-/** Of a broker that has accepted the connection. */
+/** For the first connection, and for each request. */
 const ANSWER_MS = 5_000;
 const OLDER_MS = 60_000;
 const POLL_MIN_MS = 2_000;
@@ -144,7 +143,7 @@ export class Visit {
     });
     const all = Promise.all(attempts);
     const first = attempts.map(async (attempt) => (await attempt) ?? all);
-    await within(clock, CONNECT_MS, Promise.race([all, ...first]));
+    await within(clock, ANSWER_MS, Promise.race([all, ...first]));
     if (this.#clients.size > 0) await within(clock, GRACE_MS + 2 * (clock.nowMs() - beganMs), all);
     isLate = true;
     for (const { brokerId } of up) if (!this.#clients.has(brokerId)) this.#silent.add(brokerId);
