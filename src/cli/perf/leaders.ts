@@ -10,12 +10,14 @@ import { retryFor } from "../client/retry.js";
 import { isRetriable } from "../../client/retriable.js";
 import { errorName } from "../../protocol/errors.js";
 import { connectAdvertised } from "../client/advertised.js";
-import type { CliError } from "../errors.js";
+import { CliError } from "../errors.js";
 
 /** A frozen broker must not delay the news of its own replacement. */
 const GUIDE_MS = 1_000;
 const REFRESH_EVERY_MS = 50;
 const OFFSETS_MS = 10_000;
+/** A busy broker takes a while to open the logs of a new topic. */
+const READY_MS = 30_000;
 
 export interface Range {
   readonly start: number;
@@ -75,7 +77,11 @@ export class Leaders {
       const found = await Promise.all([...this.byBroker].map(([broker, led]) => this.#rangesAt(broker, led)));
       return new Map(found.flat());
     };
-    return retryFor(this.reach.clock, { forMs: OFFSETS_MS, everyMs: REFRESH_EVERY_MS }, attempt, isStopped);
+    const patience = { forMs: READY_MS, everyMs: REFRESH_EVERY_MS };
+    return retryFor(this.reach.clock, patience, attempt, isStopped).catch((error: unknown) => {
+      if (!(error instanceof Retriable)) throw error;
+      throw new CliError(`topic ${this.topic} was not ready within ${READY_MS / 1_000} s: ${error.message}`);
+    });
   }
 
   /** Any broker that answers. The caller closes it. */

@@ -73,9 +73,14 @@ export function planOf(options: PerfOptions, freeBytes: number | null, produces:
   const needs = (phase: Phase) => (isCounted && countOf(phase) < Infinity ? countOf(phase) : 1);
   const short = writing.find((phase) => needs(phase) * recordBytes + BATCH_OVERHEAD_BYTES > phase.bytes);
   if (short === undefined) return plan;
-  const enough = (needs(short) * recordBytes + BATCH_OVERHEAD_BYTES) * writing.length * (1 + 2 * WARM_UP_SHARE);
+  const enough = (needs(short) * recordBytes + BATCH_OVERHEAD_BYTES) * (1 + 2 * WARM_UP_SHARE);
+  const allowing = enough + (writing.length > 1 ? Math.min(enough, pacedMostBytes + 1) : 0);
+  const remedy =
+    allowing > (freeBytes ?? Infinity)
+      ? "ask for less, since that would fill the disk"
+      : `--max-bytes ${Math.ceil(allowing / 2 ** 20)}MiB allows it`;
   throw new UsageError(
-    `${thousands(needs(short))} × ${sizeText(size)} and the warm-up do not fit into ${sizeText(limitBytes)} (${whyLimited(options, freeBytes)}): nothing was written; --max-bytes ${Math.ceil(enough / 2 ** 20)}MiB allows it`,
+    `${thousands(needs(short))} × ${sizeText(size)} and the warm-up do not fit into ${sizeText(limitBytes)} (${whyLimited(options, freeBytes)}): nothing was written; ${remedy}`,
   );
 }
 
@@ -103,5 +108,5 @@ function whyLimited({ maxBytes }: PerfOptions, freeBytes: number | null): string
   if (maxBytes !== undefined) return "--max-bytes";
   return freeBytes === null
     ? "the limit where brokers do not show their free space"
-    : `the fullest disk has ${sizeText(freeBytes)} free`;
+    : `a tenth of the ${sizeText(freeBytes)} free on the fullest disk`;
 }

@@ -11,8 +11,8 @@ import type { Topic } from "./topic.js";
 export const STOPPED = 130;
 /** A test that a limit ends sooner says little about a disk. */
 const SHORT_SECONDS = 3;
-/** Below this share of the asked rate, the cluster has not kept up. */
-const KEPT_UP = 0.95;
+/** A test at a fixed rate that takes so much longer than planned has not kept up. Less is the latency of its last records. */
+const OVERRUN = { share: 0.05, seconds: 0.5 };
 /** The network is the limit where it takes this share of a request's time, from this distance on. */
 const DISTANT = { share: 0.6, ms: 2 };
 
@@ -80,13 +80,16 @@ function figures(results: readonly TestResult[]): string {
   return table(["TEST", "RECORDS", "RECORDS/S", "MIB/S", "P50", "P95", "P99", "P99.9", "MAX"], rows);
 }
 
-function legend(results: readonly TestResult[], { acks }: PerfOptions): readonly string[] {
+function legend(results: readonly TestResult[], { acks, compression }: PerfOptions): readonly string[] {
   const isClean = results.every((one) => Object.keys(one.errors).length + one.retries + one.throttled === 0);
   const lines = results.map(({ test, askedRate, seconds }) => {
     const what = test === "produce" && acks === "0" ? "a record until the leader has read it" : LATENCY_OF[test];
     const pace = askedRate === null ? "at full speed" : `at ${rateText(askedRate)}`;
     return `${test}: ${seconds.toFixed(seconds < 1 ? 2 : 1)} s ${pace}; latency in ms of ${what}`;
   });
+  const [first] = results.filter((one) => compression !== "none" && one.bytes !== one.wireBytes);
+  if (first !== undefined)
+    lines.push(`MIB/S is before compression; ${Math.round((100 * first.wireBytes) / first.bytes)} % of it travelled`);
   return isClean ? [...lines, "no errors, retries or throttling"] : lines;
 }
 
@@ -94,7 +97,8 @@ function legend(results: readonly TestResult[], { acks }: PerfOptions): readonly
 export function notesOn(result: TestResult, { roundTripMs, limitBytes }: Pick<Findings, "roundTripMs" | "limitBytes">) {
   const { askedRate, endedBy, latencyMs, retries, throttled, leaderChanges, unsent, missing } = result;
   const errors = Object.entries(result.errors).map(([name, count]) => `${name} ${thousands(count)} ×`);
-  const isBehind = askedRate !== null && endedBy !== "stopped" && result.recordsPerSecond < askedRate * KEPT_UP;
+  const overrun = result.seconds - result.records / (askedRate ?? Infinity);
+  const isBehind = askedRate !== null && overrun > Math.max(OVERRUN.seconds, OVERRUN.share * result.seconds);
   const isDistant = roundTripMs >= DISTANT.ms && roundTripMs >= DISTANT.share * (latencyMs?.p50 ?? Infinity);
   const isCut = endedBy === "bytes";
   return [

@@ -85,18 +85,19 @@ describe("the plan", () => {
     expect(written(planOf({ ...USUAL, ...more }, freeBytes, true))).toBeCloseTo(bytes, 0);
   });
 
-  test.each([{ records: 5_000_000 }, { rate: { bytes: 100 * MIB } }, { size: 50 * MIB, records: 30 }])(
+  test.each([{ records: 2_000_000 }, { rate: { bytes: 100 * MIB } }, { size: 50 * MIB, records: 30 }])(
     "refuses %j where it does not fit, and names a limit that does",
     (more) => {
       const options = { ...USUAL, ...more };
       let message = "";
       try {
-        planOf(options, GIB, true);
+        planOf(options, 8 * GIB, true);
       } catch (error) {
         message = String(error);
       }
       const maxBytes = Number(/nothing was written; --max-bytes (\d+)MiB/.exec(message)?.[1]) * MIB;
       expect(planOf(options, 10 * maxBytes, true).limitBytes).toBe(maxBytes);
+      expect(() => planOf(options, GIB, true)).toThrow("that would fill the disk");
     },
   );
 });
