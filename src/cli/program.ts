@@ -5,6 +5,7 @@ import { aclsCommands } from "./commands/acls.js";
 import { applyCommands } from "./commands/apply.js";
 import { backupCommands } from "./commands/backup.js";
 import { brokersCommands } from "./commands/brokers.js";
+import { bundleCommand } from "./commands/bundle.js";
 import { checkCommand } from "./commands/check.js";
 import { compareCommand } from "./commands/compare.js";
 import { completionCommands } from "./commands/completion.js";
@@ -57,6 +58,7 @@ const COMMANDS = [
   deadLettersCommands,
   transactionsCommands,
   traceCommands,
+  bundleCommand,
   usersCommands,
   aclsCommands,
   quotasCommands,

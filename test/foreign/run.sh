@@ -9,6 +9,7 @@
 #                                       image-compose image-clients image-testcontainers: see image.sh
 #                                       apply: `kontiki apply` and `kontiki export`
 #                                       log-dirs: moves between the folders of log.dirs, by Kafka's tools
+#                                       perf: `kontiki perf` and `kontiki bundle`
 #                                       s3-minio s3-seaweedfs: as s3, which tests backups on MinIO, with all checks of the store
 #                                       share-4.4.0 share-franz-go share-franz-suite share-compare: share groups, see share.sh
 #                                       streams-group streams-compared: Kafka Streams in a streams group; its requests to Apache Kafka and to ours
@@ -75,7 +76,7 @@ for client in "${clients[@]}"; do
     pipeline) minutes=20 ;; # the first time its jars are fetched
     control-go) words=(control.sh go); minutes=10 ;;
     apply | log-dirs) minutes=10 ;;
-    control | testcontainers | telemetry) ;;
+    control | testcontainers | telemetry | perf) ;;
     *) [ -z "$nodes" ] && start_nodes ;;
   esac
   if [ "$client" = dump ]; then

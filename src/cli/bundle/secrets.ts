@@ -1,0 +1,73 @@
+/**
+ * Keeps secrets out of a support bundle. Brokers do not send the settings that they know to be secret; but a password also ends up in a URL, in a setting with a wrong
+ * name, in a client id or in an error. So all text passes through here. Pure.
+ */
+
+export const HIDDEN = "[hidden]";
+
+/** Longer words are left out whole: nobody reads them, and the patterns below stay quick. */
+const LONG_WORD = /\S{1000,}/g;
+/** Shorter passwords are ordinary words, whose gaps in the text would give them away. */
+const OWN_MIN_LENGTH = 8;
+
+const SECRET_NAME = String.raw`(?:pas+w?o?r?d|pas+phrase|pwd|secret|token|credentials?|jaas[._-]config|(?:api|access|private|secret|keystore)[._-]?key)`;
+
+const PATTERNS: readonly (readonly [RegExp, string])[] = [
+  [/-----BEGIN [A-Z0-9 ]+-----(?:[^]*?-----END [A-Z0-9 ]+-----|.*(?:\n[\w+/=]{16,})*)/g, HIDDEN],
+  [/[\w.$]*LoginModule\b.*/g, HIDDEN],
+  [/\b(?:required|requisite|sufficient|optional)\s+\w+\s*=\s*["'\\].*/g, HIDDEN], // JAAS with a module of any name
+  [/(:\/\/)\S*@/g, `$1${HIDDEN}@`],
+  [/(?<![\w.~%+-])(?!User:)[\w.~%+-]+:(?!\/\/)[^\s@,]+@(?=[\w[])/g, `${HIDDEN}@`], // without a scheme; no principal
+  [/(:\/\/[^\s?#]*[?#])[^\s"]+/g, `$1${HIDDEN}`],
+  [/\b(Bearer|Basic)\s+[\w.~+/=-]{8,}/g, `$1 ${HIDDEN}`],
+  [/\beyJ[\w-]{4,}\.[\w.-]+/g, HIDDEN], // a JSON Web Token
+  [/\b(?:AKIA|ASIA)[A-Z0-9]{16}\b/g, HIDDEN],
+  [
+    new RegExp(
+      String.raw`(${SECRET_NAME}(?:\\?"\s*:\s*| ?= ?|:(?! )))(?:\\".*?\\"|"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|[^\s"]+)`,
+      "gi",
+    ),
+    `$1${HIDDEN}`,
+  ],
+];
+
+/** @param own secrets of the command's own login */
+export function scrubbed(text: string, own: readonly string[] = []): string {
+  let rest = text;
+  for (const secret of own) if (secret.length >= OWN_MIN_LENGTH) rest = rest.replaceAll(secret, HIDDEN);
+  rest = rest.replace(LONG_WORD, (word) => `[${word.length} characters left out]`);
+  for (const [pattern, by] of PATTERNS) rest = rest.replace(pattern, by);
+  return rest.replace(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202a-\u202e\u2066-\u2069]/g, "\ufffd");
+}
+
+/** Plain data with every string in it scrubbed, and numbers for bigints. */
+export function scrubbedData(data: unknown, own: readonly string[] = []): unknown {
+  if (typeof data === "string") return scrubbed(data, own);
+  if (typeof data === "bigint") return Number(data);
+  if (Array.isArray(data)) return data.map((one) => scrubbedData(one, own));
+  if (typeof data !== "object" || data === null) return data;
+  return Object.fromEntries(Object.entries(data).map(([key, one]) => [scrubbed(key, own), scrubbedData(one, own)]));
+}
+
+/** As DescribeConfigs numbers types. */
+const PLAIN_TYPES: readonly number[] = [1, 3, 4, 5, 6]; // boolean, int, short, long, double
+const TEXT_TYPES: readonly number[] = [2, 7, 8]; // string, list, class
+const SUSPECT = /pass|pwd|secret|token|key|jaas|credential|auth(?!orizer)/i;
+const HARMLESS =
+  /\.(location|type|algorithm|class|file|url|mechanisms?|name|names|protocol|rules|audience|issuer)$|\.client\.auth$/;
+
+interface Setting {
+  readonly name: string;
+  readonly value: string | null;
+  readonly isSensitive: boolean;
+  readonly configType: number;
+}
+
+/** A value is shown only if the broker knows its setting, and neither its type nor its name suggests a secret. */
+export function shownValue({ name, value, isSensitive, configType }: Setting): string {
+  if (isSensitive) return HIDDEN;
+  if (value === null || value === "") return "";
+  if (PLAIN_TYPES.includes(configType)) return value;
+  const isSafe = TEXT_TYPES.includes(configType) && (!SUSPECT.test(name) || HARMLESS.test(name));
+  return isSafe ? scrubbed(value) : HIDDEN;
+}
