@@ -11,6 +11,7 @@ import { nodeConfig } from "./config.js";
 import { startController } from "./controller-role.js";
 import { UntrustedNodes } from "./security/untrusted-nodes.js";
 import { LoneVoter } from "./lone-voter.js";
+import { serveReport } from "./node-reports.js";
 import { Settings } from "./settings.js";
 import { whereClientsConnect, WrongPort } from "./wrong-port.js";
 
@@ -65,6 +66,7 @@ async function run(side: ThreadSide): Promise<void> {
   );
   hub.attach(side.rpcPort); // streams of the broker have been queued until here
   if (config.http !== null) observeThread(world.meter, "controller");
+  if (!config.roles.broker) serveReport(world);
   side.answer("metrics", () => world.metrics());
   const lone = new LoneVoter(world);
   side.answer("status", async (): Promise<ControllerStatus> => {

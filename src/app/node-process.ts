@@ -28,6 +28,7 @@ import type { BrokerRole } from "./broker-role.js";
 import { CatchingUp } from "./catching-up.js";
 import type { ConsoleConfig } from "./console/config.js";
 import { serveRoutes, type NodeView } from "./http-routes.js";
+import { nodeReports, processMeter } from "./node-reports.js";
 import type { ProcessConfig } from "./process-config.js";
 import { watchCertificates } from "./security/certificate-watch.js";
 import { UntrustedNodes } from "./security/untrusted-nodes.js";
@@ -121,8 +122,9 @@ export async function joinRoles({ config, web, named, level, warnings, thread, o
       "the port for metrics and health, by plain HTTP",
       clientsAt,
     );
+    const meter = processMeter();
     if (config.http !== null)
-      running.http = await serveRoutes(config.http, running, stops, (host, sent) => wrongPort.note(host, sent)); // first of all, or liveness probes would fail during a long recovery
+      running.http = await serveRoutes(config.http, running, stops, (host, sent) => wrongPort.note(host, sent), meter); // first of all, or liveness probes would fail during a long recovery
     if (web !== null) {
       const { serveNodeConsole } = await import("./console/node-console.js");
       running.web = await serveNodeConsole(web, await named, () => running.broker, lines);
@@ -160,6 +162,7 @@ export async function joinRoles({ config, web, named, level, warnings, thread, o
       const settled = await named;
       const coordination = await brokerCoordination(its, settled, hub?.self ?? null);
       const started = await startBroker(its, settled, coordination, (progress) => (running.recovery = progress));
+      started.services.reporting.reports = nodeReports({ world: its, coordination, thread, meter });
       if (onBroker !== undefined) its.own(onBroker(started), "preparing the broker");
       return started;
     };
