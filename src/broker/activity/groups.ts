@@ -1,8 +1,8 @@
 /** The groups that are coordinated here with their offsets, and the offsets of share groups that are stored here. */
 import { groupBy } from "../../base/group-by.js";
 import { noSums, type Span } from "../../base/history.js";
-import type { GroupSummary } from "../../groups/describe.js";
-import { DELIVERY_STATE, type ShareState } from "../../share/persister.js";
+import type { Progress } from "../../groups/progress.js";
+import { doneUpTo } from "../../share/state/progress.js";
 import type { Walk } from "./walk.js";
 
 /** @param name null: all */
@@ -21,38 +21,45 @@ export async function describeGroups(walk: Walk, name: string | null, span: Span
     const topics = offsets.shown(walk);
     const hasProgress = name !== null && topics.length === offsets.topics.size; // it would tell of hidden topics
     const { id, kind: type, state, members } = group;
-    described.push({ name: id, type, state, members, topics, ...(hasProgress && progressOf(group, span, walk.nowMs)) });
+    described.push({
+      name: id,
+      type,
+      state,
+      members,
+      topics,
+      ...(hasProgress && progressOf(group.progress, span, walk.nowMs)),
+    });
   }
-  return name === null ? [...described, ...shareOffsets(walk)] : described;
+  return [...described, ...shareOffsets(walk, name, span)];
 }
 
-function progressOf({ progress }: GroupSummary, span: Span, nowMs: number) {
+function progressOf({ sinceMs, moved }: Progress, span: Span, nowMs: number) {
   const sums = noSums(1, span);
-  progress.moved?.sumInto(sums, span, nowMs);
-  return { progressSinceMs: progress.sinceMs, progress: sums[0] };
+  moved?.sumInto(sums, span, nowMs);
+  return { progressSinceMs: sinceMs, progress: sums[0] };
 }
 
-function shareOffsets(walk: Walk) {
-  const states = walk.services.shareState.inspect().flatMap(({ loaded, states }) => (loaded ? states : []));
-  walk.visit(states.length);
-  return [...groupBy(states, ({ groupId }) => groupId)]
-    .filter(([name]) => walk.context.could("describe", "group", name))
+function shareOffsets(walk: Walk, only: string | null, span: Span) {
+  const { shareState, world } = walk.services;
+  const stored = shareState
+    .inspect()
+    .flatMap(({ loaded, loadedMs, states }) => (loaded ? states.map((state) => ({ state, loadedMs })) : []));
+  walk.visit(stored.length);
+  return [...groupBy(stored, ({ state }) => state.groupId)]
+    .filter(([name]) => (only ?? name) === name && walk.context.could("describe", "group", name))
     .map(([name, some]) => {
       const offsets = new OffsetLists();
-      for (const state of some) {
+      let { sinceMs } = shareState.progress.of(name);
+      for (const { state, loadedMs } of some) {
         const topic = walk.image.topicById(state.topicId)?.name;
         if (topic !== undefined && state.startOffset >= 0) offsets.add(topic, state.partition, doneUpTo(state));
+        sinceMs = Math.max(sinceMs, walk.nowMs - (world.clock.nowMs() - loadedMs));
       }
-      return { name, topics: offsets.shown(walk) };
+      const topics = offsets.shown(walk);
+      const hasProgress = only !== null && topics.length === offsets.topics.size;
+      const progress = { ...shareState.progress.of(name), sinceMs };
+      return { name, topics, ...(hasProgress && progressOf(progress, span, walk.nowMs)) };
     });
-}
-
-/** Where the group would be if all that it has done had no gaps. */
-function doneUpTo({ startOffset, stateBatches }: ShareState): number {
-  const { acknowledged, archived } = DELIVERY_STATE;
-  return stateBatches
-    .filter(({ deliveryState }) => deliveryState === acknowledged || deliveryState === archived)
-    .reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset + 1 - firstOffset, startOffset);
 }
 
 class OffsetLists {

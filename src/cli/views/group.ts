@@ -78,7 +78,7 @@ export async function groupView(
         topicCount: topics.length,
         lag,
       },
-      lagHistory: await lagHistory(visit, { name, coordinator, rows, lag }, logs.value, query.span ?? "1h"),
+      lagHistory: await lagHistory(visit, { name, rows, lag }, logs.value, query.span ?? "1h"),
       members: memberRows(membership.members, rows),
       partitions: pageOf(listed, GROUP_PARTITION_SORTS[query.sort ?? "lag"], query),
       share: share?.deliveries ?? null,
@@ -103,7 +103,9 @@ async function visibleMembers(visit: Visit, coordinator: KafkaClient, group: str
       memory.hidden = { group, untilMs: clock.nowMs() + HIDDEN_MS };
     }
   visit.note("the members are not shown: the group reads topics that this user may not describe");
-  const [sent] = [...(await visit.ask({ wantsGroups: true, group })).answers.values()].flatMap(({ groups }) => groups);
+  const [sent] = [...(await visit.ask({ wantsGroups: true, group })).answers.values()].flatMap(({ groups }) =>
+    groups.filter(({ type }) => type !== ""),
+  );
   const type = (["share", "streams"] as const).find((one) => one === sent?.type) ?? "consumer";
   return { type, state: sent?.state ?? "Unknown", members: [] };
 }
@@ -124,14 +126,13 @@ function memberRows(members: readonly Member[], rows: readonly GroupPartitionRow
 
 interface Measured {
   readonly name: string;
-  readonly coordinator: number;
   readonly rows: readonly GroupPartitionRow[];
   readonly lag: number | null;
 }
 
-/** Brokers count no progress of share groups: theirs begins with the first poll. */
+/** The progress of a share group is spread over the brokers that store its state. */
 async function lagHistory(visit: Visit, group: Measured, logs: Logs, spanName: Span): Promise<Series> {
-  const { name, coordinator, lag } = group;
+  const { name, lag } = group;
   const span = SPANS[spanName];
   const read = group.rows.filter(({ committed }) => committed !== null);
   const topics = [...new Set(read.map(({ topic }) => topic))];
@@ -140,15 +141,25 @@ async function lagHistory(visit: Visit, group: Measured, logs: Logs, spanName: S
   const times = Array.from(asked.answers.values(), (one) => one.nowMs);
   const nowMs = times.length === 0 ? visit.clock.wallMs() : Math.max(...times);
   const isWhole = read.every((one) => one.lag !== null);
-  const answer = asked.answers.get(coordinator);
-  const sent = answer?.groups.find(({ type, progress }) => type !== "share" && progress.length > 0);
-  const moves =
-    answer === undefined || sent === undefined || !isWhole || asked.isPartial
-      ? null
-      : {
-          sinceMs: topics.reduce((ms, one) => Math.max(ms, logs.get(one)?.ledSinceMs ?? ms), sent.progressSinceMs),
-          appended: sumOfSteps([...stepsOf(asked, "recordsIn"), ...stepsOf(asked, "markers")], span, nowMs),
-          committed: sumOfSteps([{ nowMs: answer.nowMs, values: sent.progress }], span, nowMs),
-        };
-  return lagSeries({ lag, nowMs }, span, moves, visit.memory.lagSamples.add(name, nowMs, isWhole ? lag : null));
+  const parts = [...asked.answers.values()].flatMap((answer) =>
+    answer.groups.filter((one) => one.topics.length > 0).map((one) => ({ ...one, nowMs: answer.nowMs })),
+  );
+  const covered = parts.flatMap((one) => (one.progress.length > 0 ? one.topics : [])).flatMap((one) => one.partitions);
+  const since = [...parts.map((one) => one.progressSinceMs), ...topics.map((one) => logs.get(one)?.ledSinceMs ?? 0)];
+  const moves = {
+    sinceMs: since.reduce((a, b) => Math.max(a, b), 0),
+    appended: sumOfSteps([...stepsOf(asked, "recordsIn"), ...stepsOf(asked, "markers")], span, nowMs),
+    committed: sumOfSteps(
+      parts.map((one) => ({ nowMs: one.nowMs, values: one.progress })),
+      span,
+      nowMs,
+    ),
+  };
+  const isCounted = isWhole && !asked.isPartial && covered.length >= read.length;
+  return lagSeries(
+    { lag, nowMs },
+    span,
+    isCounted ? moves : null,
+    visit.memory.lagSamples.add(name, nowMs, isWhole ? lag : null),
+  );
 }

@@ -18,6 +18,7 @@ import { samples, type Meter } from "../../world/meter.js";
 import type { World } from "../../world/world.js";
 import type { SharePartitionKey } from "../persister.js";
 import { decide, type StateRequest } from "./decide.js";
+import { ShareProgress } from "./progress.js";
 import { hasPartition, keyText, NO_STATE, type StateView } from "./share-state.js";
 import { PRUNE_LEAST_BYTES, StateShard } from "./state-shard.js";
 
@@ -50,6 +51,7 @@ export interface ShareCoordinatorParts {
 
 export class ShareCoordinator {
   readonly commitTimeoutMs: number;
+  readonly progress = new ShareProgress();
   readonly #world: World;
   readonly #coordination: Coordination;
   readonly #runtime: CoordinatorRuntime<StateShard>;
@@ -130,6 +132,7 @@ export class ShareCoordinator {
     }
     const error = await new Promise<ErrorName | null>((resolve) => shard.change(name, key, decision, resolve));
     if (error === null && request.kind === "write") this.#writes++;
+    if (error === null) this.progress.note(key.groupId, state, decision.next, this.#world.clock.wallMs());
     if (error === null) return served(decision.next);
     const message = `${SHARE_STATE_TOPIC}-${context.partition} has not committed the record: ${error}.`;
     return refusal(CLIENT_ERRORS[error] ?? "COORDINATOR_NOT_AVAILABLE", message);
@@ -140,6 +143,7 @@ export class ShareCoordinator {
     return this.#runtime.contexts().map(({ partition, loaded, shard }) => ({
       partition,
       loaded,
+      loadedMs: shard.loadedMs,
       states: [...shard.entries()].map(({ key, state }) => ({ ...key, ...state })),
     }));
   }

@@ -8,13 +8,16 @@ import { withClient } from "../../broker/client.js";
 import { jobs, numbers, QUICK } from "../../queue/stage.js";
 import { client as kafkajs, cluster, producerOf } from "../../testing/stage.js";
 
+const sum = (steps: readonly number[] = []) => steps.reduce((all, one) => all + one, 0);
+
 test("a share group shows what is held and what has failed, and its lag leaves out what is done", async () => {
   const kafka = await cluster({ topics: {}, settings: QUICK });
   const { take, group } = await jobs(kafka, numbers(5));
-  const [{ next, loop }, other] = [take({ prefetch: 0 }), take({ prefetch: 0 })];
+  const { next, loop } = take({ prefetch: 0 });
   await (await next()).done();
   await (await next()).retry();
   await next();
+  const other = take({ prefetch: 0 });
   await (await other.next()).done();
   await other.loop.return?.();
   const view = await withClient(kafka, (client) => groupView(client, new ViewMemory(), group));
@@ -25,6 +28,15 @@ test("a share group shows what is held and what has failed, and its lag leaves o
   });
   const { groups } = await withClient(kafka, (client) => groupsView(client, new ViewMemory()));
   expect(groups.rows).toEqual([view.group]);
+  const finished = () =>
+    withClient(kafka, async (client) => {
+      const answer = await client.askOwn(DescribeActivityRequest, DescribeActivityResponse, {
+        wantsGroups: true,
+        group,
+      });
+      return sum(answer?.groups.flatMap(({ progress }) => progress));
+    });
+  expect(await finished()).toBe(2);
   await loop.return?.();
 });
 
@@ -49,9 +61,7 @@ test("markers count as appended offsets, and offsets of a transaction as progres
       const question = { wantsTraffic: true, wantsGroups: true, topics: ["t"], group: "g" };
       const answer = await client.askOwn(DescribeActivityRequest, DescribeActivityResponse, question);
       const [traffic] = answer?.traffic ?? [];
-      return [traffic?.recordsIn, traffic?.markers, answer?.groups[0]?.progress].map((steps) =>
-        steps?.reduce((sum, one) => sum + one, 0),
-      );
+      return [traffic?.recordsIn, traffic?.markers, answer?.groups[0]?.progress].map((steps) => sum(steps));
     });
   await expect.poll(sums, { timeout: 20_000 }).toEqual([3, 3, 2]);
 });
