@@ -99,7 +99,8 @@ export function Change<Name extends keyof Changes>(props: ChangeProps<Name>) {
 /** Takes the focus, so that a screen reader begins here, and a second Enter confirms nothing unread. */
 function Step({ children }: { children: ComponentChildren }) {
   const step = useRef<HTMLDivElement>(null);
-  useLayoutEffect(() => (step.current?.querySelector<HTMLElement>("input, select") ?? step.current)?.focus(), []);
+  const focus = () => (step.current?.querySelector<HTMLElement>("input, select") ?? step.current)?.focus();
+  useLayoutEffect(() => queueMicrotask(focus), []); // the dialog opens after the effects of its children
   return (
     <div class="stack change-step" ref={step} tabIndex={-1}>
       {children}

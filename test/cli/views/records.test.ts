@@ -105,6 +105,13 @@ test.each(SEEDS)(
   },
 );
 
+test("no record is missed where a page is more than one fetch takes", async () => {
+  await stage.create("large", 1);
+  for (let i = 0; i < 12; i++)
+    await stage.append("large", 0, [stage.record(null, Buffer.alloc(i % 3 === 0 ? 10 : 400_000))]);
+  expect(placesOf(await stage.steps(queryOf("large")))).toEqual(Array.from({ length: 12 }, (_, i) => `0:${11 - i}`));
+});
+
 test("the gaps of compaction are crossed in both directions", async () => {
   const configs = {
     "cleanup.policy": "compact",

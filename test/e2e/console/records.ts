@@ -171,7 +171,8 @@ export function recordsTests(stage: Stage): void {
       await dialog.getByText(command).waitFor();
     };
     await button(page, "Create topic").click();
-    await dialog.getByLabel("Name").fill("made");
+    await dialog.waitFor();
+    await page.keyboard.type("made"); // the first field has the focus
     await dialog.getByLabel("Replicas").fill("1");
     await dialog.getByLabel("Partitions").fill("1");
     await previewed("kontiki topics create made --partitions 1 --replicas 1");
@@ -206,6 +207,7 @@ export function recordsTests(stage: Stage): void {
     await button(dialog, "Move").click();
     await button(dialog, "Close").click();
     await expect.poll(replicas, PATIENT).toEqual([to]);
+    await stage.admin.deleteGroups(["makers"]); // or it would lag in later tests
   });
 
   test("where changes are switched off there is no button for them, and records are still shown", async () => {
