@@ -66,17 +66,8 @@ afterAll(async () => {
 });
 
 test("perf logs in, and after Ctrl-C prints what it has and removes its topic", async () => {
-  const child = cluster.terminal(
-    "perf",
-    "--rate",
-    "200",
-    "--warm-up",
-    "0",
-    "--topic",
-    "probe",
-    "--json",
-    ...as("admin"),
-  );
+  const words = "perf end-to-end --rate 200 --size 10 --duration 3m --warm-up 0 --topic probe --json".split(" ");
+  const child = cluster.terminal(...words, ...as("admin"));
   let printed = "";
   child.stdout.on("data", (chunk: Buffer) => (printed += chunk.toString()));
   const ended = once(child, "close");
