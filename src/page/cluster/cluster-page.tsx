@@ -1,6 +1,6 @@
 /** The cluster at a glance. */
 import type { ComponentChildren } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { Overview, Trouble } from "../../views/overview.js";
 import { NoGroups } from "../groups/groups-page.js";
 import { count, plural } from "../kit/format.js";
@@ -140,42 +140,47 @@ function Tile(props: { name: string; value: string; to: string; children: Compon
 function Lagging({ lagging, groups }: Overview) {
   const most = Math.max(1, ...lagging.map(({ lag }) => lag ?? 0));
   const empty = groups > 0 ? <p class="muted">No group lags.</p> : <NoGroups />;
+  // Groups that lag by a moment come and go: what stands below them must not jump with each answer.
+  const mostRows = useRef(0);
+  mostRows.current = Math.max(mostRows.current, lagging.length);
   return (
-    <Card title="Groups that lag most" actions={groups > 0 && <a href={href(["groups"])}>All groups</a>}>
-      <Table
-        kind="lagging"
-        label="Groups that lag most"
-        rows={lagging}
-        rowKey={({ name }) => name}
-        empty={empty}
-        columns={[
-          { title: "Group", cell: ({ name }) => <GroupLink name={name} /> },
-          {
-            title: "Lag",
-            number: true,
-            cell: ({ lag }) => (
-              <span class="metered">
-                <span class="meter wide" aria-hidden="true">
-                  <span style={{ width: `${(100 * (lag ?? 0)) / most}%` }} />
+    <div class="steady" style={{ "--rows": `${mostRows.current}` }}>
+      <Card title="Groups that lag most" actions={groups > 0 && <a href={href(["groups"])}>All groups</a>}>
+        <Table
+          kind="lagging"
+          label="Groups that lag most"
+          rows={lagging}
+          rowKey={({ name }) => name}
+          empty={empty}
+          columns={[
+            { title: "Group", cell: ({ name }) => <GroupLink name={name} /> },
+            {
+              title: "Lag",
+              number: true,
+              cell: ({ lag }) => (
+                <span class="metered">
+                  <span class="meter wide" aria-hidden="true">
+                    <span style={{ width: `${(100 * (lag ?? 0)) / most}%` }} />
+                  </span>
+                  <Amount of={lag} />
                 </span>
-                <Amount of={lag} />
-              </span>
-            ),
-          },
-          {
-            title: "Why",
-            cell: ({ name, reason }) => (
-              <span class="text">
-                {reason}
-                {reason !== null && ". "}
-                <a href={groupHref(name, "why")} aria-label={`Explain ${groupName(name)}`}>
-                  Explain
-                </a>
-              </span>
-            ),
-          },
-        ]}
-      />
-    </Card>
+              ),
+            },
+            {
+              title: "Why",
+              cell: ({ name, reason }) => (
+                <span class="text">
+                  {reason}
+                  {reason !== null && ". "}
+                  <a href={groupHref(name, "why")} aria-label={`Explain ${groupName(name)}`}>
+                    Explain
+                  </a>
+                </span>
+              ),
+            },
+          ]}
+        />
+      </Card>
+    </div>
   );
 }

@@ -32,7 +32,11 @@ export function GroupPage({ name, tab }: { name: string; tab: string | undefined
   const [span] = useParam("span");
   const view = useView<GroupView>("group", { name, ...query, span: span || null });
   const everyMs = view.data?.nextMs ?? EXPLAIN_EVERY_MS;
-  const why = useView<Explanation>("explain-group", { group: name }, { everyMs: Math.max(everyMs, EXPLAIN_EVERY_MS) });
+  const why = useView<Explanation>(
+    "explain-group",
+    { group: name },
+    { everyMs: 2 * Math.max(everyMs, EXPLAIN_EVERY_MS) },
+  );
   const history = useView<{ rebalances: Rebalances | null }>(
     shown === "why" ? null : "rebalances",
     { group: name },
