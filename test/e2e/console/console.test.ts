@@ -4,6 +4,7 @@ import { CHROMIUM } from "./browser.js";
 import { faultTests } from "./faults.js";
 import { groupTests } from "./groups.js";
 import { quorumTests } from "./quorum.js";
+import { recordsTests } from "./records.js";
 import { shellTests } from "./shell.js";
 import { Stage } from "./stage.js";
 import { topicTests } from "./topics.js";
@@ -19,6 +20,7 @@ describe.skipIf(CHROMIUM === null)("the console in a browser", () => {
   shellTests(stage);
   topicTests(stage);
   groupTests(stage);
+  recordsTests(stage);
   // Last, since they kill nodes.
   quorumTests(stage);
   faultTests(stage);

@@ -3,6 +3,7 @@
  *
  *   npm run screenshots               after five minutes of traffic, so that the charts are full
  *   MINUTES=0 npm run screenshots     at once; OUT=FOLDER leaves those in docs/ alone
+ *   npm run screenshots -- -t time    only the measurement
  *
  * Where pngquant is installed, it makes the files a third as large.
  */
@@ -19,21 +20,37 @@ import { Stage } from "./stage.js";
 const OUT = resolve(process.env["OUT"] ?? join(__dirname, "../../../docs/console"));
 const MINUTES = Number(process.env["MINUTES"] ?? 5);
 const WIDTH = 1_120;
-const HEIGHT_MAX = 1_400;
+const HEIGHT_MAX = 1_500;
 const REASON = '.lagging tbody tr:first-child:has-text(". Explain")';
 
 const stage = new Stage();
-beforeAll(() => stage.start());
+beforeAll(async () => {
+  await stage.start();
+  await openShop(stage);
+});
 afterAll(() => stage.close());
 
+/** From the navigation of a browser with an empty cache until the sentence is in the page. */
+test("time", async () => {
+  const tookMs: number[] = [];
+  for (let i = 0; i < 9; i++) {
+    const page = await stage.open("LICENSE.txt");
+    await page.addInitScript(`new MutationObserver(() => (window.shownMs ??= document.querySelector(".sentence") && performance.now()))
+      .observe(document, { subtree: true, childList: true })`);
+    await page.goto(stage.url());
+    await page.locator(".sentence").waitFor();
+    tookMs.push(Math.round(await page.evaluate<number>("shownMs")));
+    await stage.closePages();
+  }
+  console.log(`the first page is shown after ${tookMs.join(", ")} ms`);
+});
+
 test("screenshots", async () => {
-  await openShop(stage);
   const filled = sleep(MINUTES * 60_000);
   await player();
 
   await save("login", await stage.visit(), "form");
   await filled;
-  await measure();
 
   await shoot("cluster", "#/?span=5m", REASON);
   await shoot("phone", "#/?span=5m", REASON, 390);
@@ -42,7 +59,7 @@ test("screenshots", async () => {
   await shoot("settings", "#/topics/orders/settings?search=retention", "table");
   const records = await stage.open("#/topics/orders/records?key=paris");
   await records.locator(".records summary").first().click();
-  await save("records", records, ".record-details", WIDTH, 900);
+  await save("records", records, ".record-details", WIDTH, 1_025);
   const change = await stage.open("#/groups/nightly-report");
   await change.getByRole("button", { name: "Reset offsets" }).click();
   await change.getByLabel("Continue at").selectOption("latest");
@@ -56,11 +73,14 @@ test("screenshots", async () => {
   await shoot("share-group", "#/groups/mailers?span=5m", "main:has(.verdict) table");
 
   const page = await stage.open("#/?span=5m");
+  const quorum = await stage.open("#/quorum");
+  await quorum.getByRole("img").first().waitFor();
   await stage.cluster.kill(2);
   await sentenceOf(page).toMatch(/broker 2 is down/);
   await save("trouble", page, ".verdict.bad");
-  await shoot("quorum", "#/quorum", ".is-down");
+  await save("quorum", quorum, ".is-down");
   await shoot("partition", "#/topics/sensors/partitions/3", ".timeline");
+  expect(await stage.closePages()).toEqual([]);
 });
 
 /** At a leader that is cut off, beside the new one. */
@@ -75,21 +95,6 @@ async function player(): Promise<void> {
   for (let i = 0; i < 20 && !(await page.locator(".happened").innerText()).includes("commits"); i++)
     await page.keyboard.press("ArrowRight");
   await save("player", page, ".happened");
-}
-
-/** From the navigation of a browser with an empty cache until the sentence is in the page. */
-async function measure(): Promise<void> {
-  const tookMs: number[] = [];
-  for (let i = 0; i < 9; i++) {
-    const page = await stage.open("LICENSE.txt");
-    await page.addInitScript(`new MutationObserver(() => (window.shownMs ??= document.querySelector(".sentence") && performance.now()))
-      .observe(document, { subtree: true, childList: true })`);
-    await page.goto(stage.url());
-    await page.locator(".sentence").waitFor();
-    tookMs.push(Math.round(await page.evaluate<number>("shownMs")));
-    await stage.closePages();
-  }
-  console.log(`the first page is shown after ${tookMs.join(", ")} ms`);
 }
 
 async function shoot(name: string, address: string, ready: string, width = WIDTH): Promise<void> {
@@ -109,5 +114,5 @@ async function save(name: string, page: Page, ready: string, width = WIDTH, heig
     await page.screenshot({ path });
     spawnSync("pngquant", ["--force", "--strip", "--nofs", "--output", path, "128", path]);
   }
-  expect(await stage.closePages()).toEqual([]);
+  await page.close();
 }
