@@ -40,6 +40,9 @@ export class TestQuorum {
     this.#members.push(member);
     return {
       status: () => this.#status(id),
+      report: () => {
+        throw new Error("this quorum is in no picture");
+      },
       voters: () => this.voters,
       propose: (payload): Proposal => {
         if (!member.standing.ready) return { ok: false, error: "not-leader", leader: this.leader };

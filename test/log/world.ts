@@ -10,6 +10,7 @@ import {
 } from "../../src/log/directory/log-directory.js";
 import type { LogSettings, PartitionLog } from "../../src/log/partition-log.js";
 import { assembleBatch, buildBatch } from "../../src/records/builder.js";
+import { EventRing } from "../../src/world/event-ring.js";
 import { readRecords } from "../../src/records/record.js";
 import { readBatchHeader, splitBatches } from "../../src/records/batch.js";
 import type { Logger } from "../../src/world/logger.js";
@@ -84,6 +85,7 @@ export class Incarnation {
           }),
         yield: () => new Promise((resolve) => setImmediate(resolve)),
       },
+      events: new EventRing({ wallMs: () => NOW + this.nowMs }),
       random: {
         below: unused,
         fraction: unused,

@@ -11,6 +11,7 @@ export class TreeClient implements ZooKeeper {
   readonly negotiatedMs = 2_000;
   readonly lastContactMs = 0;
   readonly awaits = null;
+  readonly connected = null;
   readonly counters = new Counters();
   zxid = 0n;
 
