@@ -20,8 +20,8 @@ import type { PeerLinks } from "../peers/peer-links.js";
 import { askController } from "./controller-calls.js";
 import type { Report } from "./merge.js";
 import { select, type EventQuery, type Selection } from "./select.js";
+import { ANSWER_MS, Turns } from "./turns.js";
 
-const ANSWER_MS = 1_000;
 /** The port of a node that has not answered by then is dialled, for the rest of its time. */
 const DOUBT_MS = 400;
 const GATHERINGS_MAX = 64;
@@ -36,6 +36,7 @@ type Answer = Selection & Required<Pick<EventSource, "state">>;
 
 export class ClusterEvents {
   readonly #startedMs: number;
+  readonly #turns: Turns;
   #gatherings = 0;
   #lostMs: number | null = null;
 
@@ -46,6 +47,7 @@ export class ClusterEvents {
     const { clock, events } = world;
     const { coordination } = parts;
     this.#startedMs = clock.wallMs();
+    this.#turns = new Turns(clock);
     coordination.onSession((state) => {
       if (state === "lost" && this.#lostMs === null) {
         this.#lostMs = clock.nowMs();
@@ -58,22 +60,24 @@ export class ClusterEvents {
     });
   }
 
-  /** What this broker has noted itself. */
-  own(query: EventQuery): Report {
+  /** What this broker has noted itself. Null while too many clients ask at once. */
+  async own(query: EventQuery): Promise<readonly Report[] | null> {
     const { nodeId: node, coordination } = this.parts;
+    const selection = await this.#turns.take(() => select(this.world.events, node, query));
+    if (selection === null) return null;
     const diskSilentMs = Math.round(this.world.disk.silentMs);
     const state = { startedMs: this.#startedMs, awaits: coordination.awaits, diskSilentMs };
-    return { source: { node, role: "broker", reach: "answered", state }, ...select(this.world.events, node, query) };
+    return [{ source: { node, role: "broker", reach: "answered", state }, ...selection }];
   }
 
   /** Brokers first, each in the order of ids. Null while too many clients ask at once. */
   async gather(query: EventQuery): Promise<readonly Report[] | null> {
-    if (this.#gatherings >= GATHERINGS_MAX) return null;
+    const own = await this.own(query);
+    if (own === null || this.#gatherings >= GATHERINGS_MAX) return null;
     const { nodeId, coordination } = this.parts;
     const others = coordination.image.brokers().filter((one) => one.id !== nodeId && one.unregistered !== true);
     this.#gatherings++;
     const reports = await Promise.all([
-      Promise.resolve(this.own(query)),
       ...others.map((one) => this.#report(one.id, "broker", one.nodePort, () => this.#askBroker(one, query))),
       ...(coordination.quorum?.controllers() ?? []).map((one) =>
         this.#report(one.id, "controller", one, () => this.#askController(one, query)),
@@ -81,7 +85,7 @@ export class ClusterEvents {
     ]);
     this.#gatherings--;
     const rank = ({ source }: Report) => (source.role === "broker" ? 0 : 1);
-    return reports.sort((a, b) => rank(a) - rank(b) || a.source.node - b.source.node);
+    return [...own, ...reports].sort((a, b) => rank(a) - rank(b) || a.source.node - b.source.node);
   }
 
   async #askBroker({ id }: BrokerImage, query: EventQuery): Promise<Answer | null> {

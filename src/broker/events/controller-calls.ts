@@ -4,6 +4,7 @@ import type { SourceState } from "../../views/events.js";
 import type { RpcAddress } from "../../world/rpc.js";
 import type { World } from "../../world/world.js";
 import { select, type EventQuery, type Selection } from "./select.js";
+import { Turns } from "./turns.js";
 
 const EVENTS = "kontiki.controller.v1.Controller/Events";
 
@@ -27,12 +28,14 @@ export function serveEvents(
   status: () => { readonly clusterId: string; readonly awaits: string | null },
 ): void {
   const startedMs = world.clock.wallMs();
-  serveCalls<Request>(world, EVENTS, (request): Response | null => {
+  const turns = new Turns(world.clock);
+  serveCalls<Request>(world, EVENTS, async (request): Promise<Response | null> => {
     const { clusterId, awaits } = status();
     if (!isValid(request) || (request.clusterId !== "" && clusterId !== "" && request.clusterId !== clusterId))
       return null;
     const state = { startedMs, awaits, diskSilentMs: Math.round(world.disk.silentMs) };
-    return { kind: "events", node, state, ...select(world.events, node, request) };
+    const selection = await turns.take(() => select(world.events, node, request));
+    return selection === null ? null : { kind: "events", node, state, ...selection };
   });
 }
 

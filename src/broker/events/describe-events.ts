@@ -25,7 +25,7 @@ export const describeEvents = handler("DescribeEvents", async ({ events, nodeId,
   const sinceMs = Math.min(Math.max(0, Number(request.sinceMs)), Number.MAX_SAFE_INTEGER);
   const wanted = { ofNodes: request.ofNodes && seesNodes, ofPartitions: seesPartitions };
   const query: EventQuery = { topic, partition, node, sinceMs, limit, ...wanted };
-  const reports = ownOnly ? [events.own(query)] : await events.gather(query);
+  const reports = await (ownOnly ? events.own(query) : events.gather(query));
   if (reports === null) return refused("THROTTLING_QUOTA_EXCEEDED", "too many clients ask at once: try again");
 
   const nowMs = world.clock.wallMs();

@@ -40,14 +40,16 @@ export function callOnce<Response extends Call>(
 export function serveCalls<Request extends Call>(
   world: World,
   method: string,
-  answer: (request: Request) => Call | null,
+  answer: (request: Request) => Call | null | Promise<Call | null>,
 ): void {
   world.rpc.serve(method, (stream) =>
     stream.onMessage((bytes) => {
       const request = decoded<Request>(bytes);
-      const response = request === null ? null : answer(request);
-      if (response !== null) stream.send(encodeCall(1, response));
-      stream.close();
+      const sent = Promise.resolve(request === null ? null : answer(request)).then((response) => {
+        if (response !== null) stream.send(encodeCall(1, response));
+        stream.close();
+      });
+      world.own(sent, `answering ${method}`);
     }),
   );
 }
