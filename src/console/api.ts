@@ -122,7 +122,8 @@ export class ConsoleApi implements Api {
         ...fields,
         reason: errorMessage(error).slice(0, LOGGED_LENGTH),
       }); // a part may have been made
-      throw error;
+      const isInDoubt = error instanceof Retriable || (error instanceof Refusal && error.status === 503);
+      throw isInDoubt ? new Refusal(503, `${error.message}; check whether the change was made`) : error;
     } finally {
       account.dropViews();
     }

@@ -32,6 +32,8 @@ export type WebHandler = (request: WebRequest, gone: AbortSignal) => Promise<Web
 export const BODY_MAX_BYTES = 1024 * 1024;
 /** Beyond so many bytes in all bodies, only small ones are taken. */
 const BODIES = { allMaxBytes: 16 * BODY_MAX_BYTES, smallBytes: 32 * 1024 };
+/** Responses that clients have yet to read. Beyond so many bytes in all, only small ones are sent. */
+const UNSENT = { allMaxBytes: 64 * 1024 * 1024, smallBytes: 128 * 1024 };
 const HEADERS_MAX_BYTES = 32 * 1024; // with the cookies of all other programs on localhost
 const CONNECTIONS_MAX = 512;
 /** Connections that have yet to send a request. Beyond that the oldest is dropped, so that silent peers lock nobody out. */
@@ -43,12 +45,13 @@ const SEND_MAX_MS = 60_000;
 
 const USE_HTTPS = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nUse https://\n";
 
-/** @throws NetworkFault "address-in-use", "failed" */
+/** @param busy is sent in place of a response for which there is no room. @throws NetworkFault "address-in-use", "failed" */
 export async function serveWeb(
   at: { readonly host: string; readonly port: number; readonly tls: TlsIdentity | null },
   handler: WebHandler,
+  busy: WebResponse,
 ): Promise<HttpServer> {
-  const connections = new WebConnections(at.tls, handler);
+  const connections = new WebConnections(at.tls, handler, busy);
   const servers = await listenAt(at, async (host, port) => {
     const server = net.createServer({ noDelay: true }, (socket) => connections.accept(socket));
     server.maxConnections = CONNECTIONS_MAX;
@@ -72,11 +75,15 @@ class WebConnections {
   readonly #waiting = new PendingPeers(WAITING_MAX.all, WAITING_MAX.perHost);
   /** Each with what ends its current time limit. */
   readonly #sockets = new Map<net.Socket, () => void>();
+  /** Those whose request has no response yet. */
+  readonly #asking = new WeakSet<net.Socket>();
   #bodyBytes = 0;
+  #unsentBytes = 0;
 
   constructor(
     private readonly tls: TlsIdentity | null,
     private readonly handler: WebHandler,
+    private readonly busy: WebResponse,
   ) {
     this.#http.on("request", (request, response) => this.#receive(request, response));
   }
@@ -112,6 +119,7 @@ class WebConnections {
   #track(socket: net.Socket): void {
     this.#sockets.set(socket, () => undefined);
     socket.on("error", () => undefined); // "close" follows
+    socket.setMaxListeners(0); // one for each unsent response
     socket.once("close", () => {
       this.#limit(socket, null);
       this.#sockets.delete(socket);
@@ -135,17 +143,13 @@ class WebConnections {
   /** A body that is too large is read to its end too: a client that still writes would see a reset in place of the response. */
   #receive(request: http.IncomingMessage, response: http.ServerResponse): void {
     const { socket } = request;
+    if (this.#asking.has(socket)) return void socket.destroy(); // no browser pipelines, and it would get around the limit of connections
+    this.#asking.add(socket);
     let parts: Buffer[] | null = [];
     let bytes = 0;
     const release = () => ([this.#bodyBytes, bytes] = [this.#bodyBytes - bytes, 0]);
     const gone = new AbortController();
     response.once("close", () => (response.writableEnded ? this.#limit(socket, "receive") : gone.abort()));
-    const send = ({ status, headers, body }: WebResponse) => {
-      if (gone.signal.aborted) return;
-      this.#limit(socket, "send");
-      response.writeHead(status, status === 304 ? headers : { ...headers, "content-length": Buffer.byteLength(body) });
-      response.end(body);
-    };
     request.on("data", (part: Buffer) => {
       if (parts === null) return;
       bytes += part.length;
@@ -167,8 +171,27 @@ class WebConnections {
       };
       this.handler(received, gone.signal)
         .finally(release)
-        .then(send)
+        .then((made) => this.#send(socket, response, made))
         .catch(() => socket.destroy());
     });
+  }
+
+  #send(socket: net.Socket, response: http.ServerResponse, made: WebResponse): void {
+    this.#asking.delete(socket);
+    if (socket.destroyed) return;
+    const hasRoom = Buffer.byteLength(made.body) <= Math.max(UNSENT.smallBytes, UNSENT.allMaxBytes - this.#unsentBytes);
+    const { status, headers, body } = hasRoom ? made : this.busy;
+    const bytes = Buffer.byteLength(body);
+    const release = () => {
+      this.#unsentBytes -= bytes;
+      socket.off("close", release);
+      response.off("finish", release);
+    };
+    this.#unsentBytes += bytes;
+    socket.once("close", release);
+    response.once("finish", release);
+    this.#limit(socket, "send");
+    response.writeHead(status, status === 304 ? headers : { ...headers, "content-length": bytes });
+    response.end(body);
   }
 }

@@ -39,6 +39,7 @@ const routes: Routes = {
       withConnections(client, ({ clients }) => Promise.resolve([client, ...clients.values()].map(portOf).sort())),
   },
   change: { post: ({ body }) => Promise.resolve({ count: changes.push(body) }) },
+  unanswered: { post: () => Promise.reject(ERRORS.later) },
   search: { read: ({ body }) => Promise.resolve({ keys: Object.keys(body) }) },
 };
 
@@ -180,6 +181,33 @@ test("silent connections give way to a browser", async () => {
   await expect.poll(() => sockets.filter((one) => one.destroyed).length, { timeout: 10_000 }).toBe(11);
 });
 
+test("large responses that nobody reads do not pile up in the node's memory", async () => {
+  const { browser, served } = await open();
+  const path = `/api/echo?length=${30 << 20}`;
+  const sockets: Socket[] = [];
+  onTestFinished(() => sockets.forEach((one) => one.destroy()));
+  const statusOf = (socket: Socket) =>
+    new Promise<number>((resolve) => {
+      sockets.push(socket);
+      socket.once("readable", () => resolve(Number(String(socket.read(12)).slice(-3))));
+      socket.write(`GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
+    });
+  const statuses = [];
+  for (let i = 0; i < 3; i++) statuses.push(await statusOf(connect(Number(new URL(served.url).port), "127.0.0.1")));
+  expect(statuses).toEqual([200, 200, 503]);
+  expect((await browser.get("/api/echo?length=1000")).status).toBe(200);
+  sockets[0]?.destroy();
+  await expect.poll(async () => (await browser.get(path)).status, { timeout: 20_000 }).toBe(200);
+});
+
+test("a connection has one request at a time", async () => {
+  const { served } = await open();
+  const socket = connect(Number(new URL(served.url).port), "127.0.0.1").on("error", () => undefined);
+  onTestFinished(() => void socket.destroy());
+  socket.resume().write("GET /api/hold HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(2));
+  await expect.poll(() => socket.destroyed, { timeout: 5_000 }).toBe(true);
+});
+
 describe("calls", () => {
   /** The server has read what was sent before. */
   const settle = (browser: Browser) => browser.get("/api/echo");
@@ -212,6 +240,11 @@ describe("calls", () => {
     await untilHeld(2);
     for (const { release } of held) release();
     await Promise.all([before, after]);
+  });
+
+  test("that may have changed something say so when they fail", async () => {
+    const { browser } = await open();
+    expect(await browser.post("/api/unanswered", {})).toMatchObject(refused(503, "check whether the change was made"));
   });
 
   test("have a connection each, and a limit", async () => {

@@ -8,7 +8,7 @@ import { createHash } from "node:crypto";
 import type { HttpServer } from "../../host/http.js";
 import { pathBeside } from "../../host/process.js";
 import { type Encoding, WebFiles } from "../../host/web-files.js";
-import { BODY_MAX_BYTES, serveWeb, type WebRequest, type WebResponse } from "../../host/web-server.js";
+import { BODY_MAX_BYTES, serveWeb, type WebHandler, type WebRequest, type WebResponse } from "../../host/web-server.js";
 import type { TlsIdentity } from "../../world/tls.js";
 import type { Address } from "../addresses.js";
 import { type Api, type ApiResponse, type ClusterAccess, failure } from "./api-call.js";
@@ -44,6 +44,11 @@ const HEADERS = {
   vary: "accept-encoding",
 };
 
+const BUSY: WebResponse = {
+  ...failure(503, "too many large responses are on their way: try again in a moment"),
+  headers: { ...HEADERS, "content-type": "application/json; charset=utf-8", "retry-after": "1" },
+};
+
 const INDEX = "index.html";
 const NO_PAGE =
   "This build has no page: the bundler (rolldown) has no binary for this machine. Install the npm package, which has the page, or copy dist/page from another build.";
@@ -53,10 +58,11 @@ export async function serveConsole(options: ConsoleOptions): Promise<HttpServer>
   const { at, tls, api, pageFolder = pathBeside(__dirname, "../../page") } = options;
   const site = { ...options, hasTls: tls !== null };
   const files = new WebFiles(pageFolder);
-  const server = await serveWeb({ ...at, tls }, async (request, gone) => {
+  const handler: WebHandler = async (request, gone) => {
     const response = await respond(site, files, request, gone);
     return { ...response, headers: { ...HEADERS, ...response.headers } };
-  });
+  };
+  const server = await serveWeb({ ...at, tls }, handler, BUSY);
   return { port: server.port, close: async () => void (await Promise.all([server.close(), api.close()])) };
 }
 
