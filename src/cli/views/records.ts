@@ -6,6 +6,7 @@
  *
  * A search by key reads every partition: producers with other partitioners, or from before partitions were added, put a key elsewhere.
  */
+import { Semaphore } from "../../base/semaphore.js";
 import { initCodecs } from "../../records/codecs.js";
 import type { Direction, NewRecords, RecordsQuery, RecordsStep, ShownRecord } from "../../views/records.js";
 import { CliError, type KafkaClient } from "../client/kafka-client.js";
@@ -24,6 +25,13 @@ export const RECORDS_MAX = 100;
 /** Between looks for new records; a millisecond for each partition where that is longer. */
 const LOOK_MS = 250;
 
+/** A step may hold some 70 MiB of batches, outside any limit of the heap. So only a few of one user's steps read at once. */
+export class StepTurns extends Semaphore {
+  constructor(atOnce = 3) {
+    super(atOnce);
+  }
+}
+
 export interface StepOptions {
   /** Null: where the query begins. */
   readonly cursor: string | null;
@@ -31,6 +39,7 @@ export interface StepOptions {
   readonly most: number;
   /** Left out: the default of merge.ts. */
   readonly stepBytes?: number;
+  readonly turns?: StepTurns;
 }
 
 /** @throws UsageError, UnknownTopic, CliError where the user may not read the topic */
@@ -60,7 +69,7 @@ export async function recordsStep(
       merge.add(partition, place, direction === "older" ? start : end);
       behind += direction === "older" ? end - place.at : place.at - start;
     }
-    const hits = await merge.run();
+    const hits = await inTurn(merge, options.turns);
     const { left, scans } = merge;
     const reached = new Map(scans.map((one) => [one.partition, one.place]));
     const held = await heldNotes(reader, extents);
@@ -102,7 +111,7 @@ export async function newRecords(
       const seen = cursor.places[partition]?.at ?? (isAdded ? extent.start : extent.end);
       merge.add(partition, { at: extent.end, bound: -Infinity }, within(extent, seen));
     }
-    const hits = await merge.run();
+    const hits = await inTurn(merge, options.turns);
     // A partition that has failed is read again from where it was, unless some of its records are shown.
     const shown = new Set(hits.map(({ partition }) => partition));
     const read = merge.scans.filter(({ partition }) => !reader.failed.has(partition) || shown.has(partition));
@@ -123,13 +132,14 @@ export function wholeRecord(
   topic: string,
   partition: number,
   offset: number,
+  turns?: StepTurns,
 ): Promise<ShownRecord> {
   return withReader(client, { topic, partition: String(partition), uncommitted: true }, async (reader) => {
     const extent = (await extentsOf(reader, [partition])).get(partition);
     const merge = new Merge(reader, "newer", null, 1);
     if (extent !== undefined && offset >= extent.start && offset < extent.end)
       merge.add(partition, { at: offset, bound: -Infinity }, offset + 1);
-    const [hit] = await merge.run();
+    const [hit] = await inTurn(merge, turns);
     if (hit !== undefined) return shownRecord(hit, WHOLE);
     const gone = `partition ${partition} of ${topic} has no record at offset ${offset}: retention or compaction may have removed it`;
     throw new CliError([...reader.notes, ...merge.notes][0] ?? gone);
@@ -154,6 +164,8 @@ async function withReader<T>(
     leaders.close();
   }
 }
+
+const inTurn = (merge: Merge, turns = new StepTurns()) => turns.run(() => merge.run());
 
 const within = ({ start, end }: Extent, at: number): number => Math.min(Math.max(at, start), end);
 

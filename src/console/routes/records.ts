@@ -3,7 +3,7 @@ import { UsageError } from "../../cli/errors.js";
 import { applyCreate, previewCreate } from "../../cli/views/changes/create-topic.js";
 import { applyMove, moveTargets, previewMove } from "../../cli/views/changes/move-replicas.js";
 import { applyReset, previewReset } from "../../cli/views/changes/reset-offsets.js";
-import { newRecords, RECORDS_MAX, recordsStep, wholeRecord } from "../../cli/views/records.js";
+import { newRecords, RECORDS_MAX, recordsStep, StepTurns, wholeRecord } from "../../cli/views/records.js";
 import type { CreateTopic, MoveReplicas, ResetOffsets } from "../../views/changes.js";
 import type { RecordsQuery } from "../../views/records.js";
 import type { ChangeCall, Routes } from "../route.js";
@@ -14,18 +14,27 @@ const LONG_POLL_MS = 10_000;
 
 export const RECORD_ROUTES: Routes = {
   records: {
-    read: ({ client, body }) =>
-      recordsStep(client, queryOf(body), { cursor: text(body, "cursor") || null, most: mostOf(body) }),
+    read: ({ client, body, kept }) =>
+      recordsStep(client, queryOf(body), {
+        cursor: text(body, "cursor") || null,
+        most: mostOf(body),
+        turns: kept(StepTurns),
+      }),
   },
   "new-records": {
-    read: ({ client, body }) =>
-      newRecords(client, queryOf(body), { cursor: required(body, "cursor"), most: mostOf(body), waitMs: LONG_POLL_MS }),
+    read: ({ client, body, kept }) =>
+      newRecords(client, queryOf(body), {
+        cursor: required(body, "cursor"),
+        most: mostOf(body),
+        turns: kept(StepTurns),
+        waitMs: LONG_POLL_MS,
+      }),
   },
   record: {
-    get: ({ client, query }) => {
+    get: ({ client, query, kept }) => {
       const [partition, offset] = [query.integer("partition"), query.integer("offset")];
       if (partition === null || offset === null) throw new UsageError("a record needs a partition and an offset");
-      return wholeRecord(client, query.required("topic"), partition, offset);
+      return wholeRecord(client, query.required("topic"), partition, offset, kept(StepTurns));
     },
   },
   "preview-create-topic": { read: ({ client, body }) => previewCreate(client, createOf(body)) },

@@ -1,7 +1,7 @@
 /** The console's records, against what `kontiki consume` reads. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Consumed, jsonOf } from "../../../src/cli/records/consume.js";
-import { newRecords, recordsStep, wholeRecord } from "../../../src/cli/views/records.js";
+import { newRecords, recordsStep, StepTurns, wholeRecord } from "../../../src/cli/views/records.js";
 import { deleteTopic } from "../../../src/cli/cluster/topics.js";
 import { jsonLine } from "../../../src/page/records/bytes.js";
 import { CODECS } from "../../../src/records/batch.js";
@@ -270,4 +270,17 @@ test("a partition without a leader and a damaged batch are named, and the rest i
   for (const steps of [[first, ...rest], forward]) expect(placesOf(steps).sort()).toEqual(intact);
   for (const steps of [rest, forward])
     expect(notesOf(steps)).toEqual(["Offsets 20 to 29 (10) of partition 0 are left out: damaged on the disk."]);
+});
+
+test("a step reads only in its turn", async () => {
+  await stage.create("turns", 1);
+  await stage.append("turns", 0, [stage.record("paris", "1")]);
+  const turns = new StepTurns(1);
+  const order: string[] = [];
+  await Promise.all([
+    turns.run(() => cluster.world.clock.sleep(2_000).then(() => order.push("the step before"))),
+    recordsStep(stage.client, queryOf("turns"), { cursor: null, most: 1, turns }).then(() => order.push("list")),
+    wholeRecord(stage.client, "turns", 0, 0, turns).then(() => order.push("record")),
+  ]);
+  expect([order[0], order.length]).toEqual(["the step before", 3]);
 });
