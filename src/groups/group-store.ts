@@ -135,7 +135,8 @@ export class GroupStore {
     for (const groupId of this.#openIn.get(producerId) ?? []) {
       const entry = this.groups.get(groupId);
       if (entry === undefined) continue;
-      if (result === "commit" && this.isOpen) noteTransaction(entry, producerId, this.loadedMs);
+      if (result === "commit" && this.isOpen)
+        noteTransaction(entry, producerId, this.loadedMs, this.world.clock.wallMs());
       endTransaction(entry.book, producerId, result);
       this.dropIfVacant(entry);
     }

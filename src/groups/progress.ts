@@ -27,8 +27,9 @@ export function noteCommit(group: Committing, of: TopicPartition, value: Committ
   (progress.moved ??= new History(1)).add(value.commitMs, 0, Number(value.offset - before.offset));
 }
 
-/** The same for the offsets of a transaction that commits. */
-export function noteTransaction(group: Committing, producerId: bigint, loadedMs: number): void {
+/** The same for the offsets of a transaction that commits. They count now, however long ago they were sent. */
+export function noteTransaction(group: Committing, producerId: bigint, loadedMs: number, commitMs: number): void {
   for (const [topic, partitions] of group.book.open.get(producerId) ?? [])
-    for (const [partition, value] of partitions) noteCommit(group, { topic, partition }, value, loadedMs);
+    for (const [partition, value] of partitions)
+      noteCommit(group, { topic, partition }, { ...value, commitMs }, loadedMs);
 }
