@@ -27,6 +27,7 @@ export type NodeFacts =
   | { readonly kind: "controller-lost" }
   | { readonly kind: "controller-found"; readonly controller: number | null; readonly afterMs: number }
   | { readonly kind: "leader-unreachable"; readonly leader: number; readonly fault: string }
+  | { readonly kind: "leader-reached"; readonly leader: number } // again
   | { readonly kind: "disk-slow"; readonly tookMs: number } // one sync, which ended at `atMs`
   | { readonly kind: "disk-stalled"; readonly silentMs: number }
   | { readonly kind: "disk-responds" }

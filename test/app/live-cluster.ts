@@ -13,7 +13,8 @@ export class LiveCluster extends LiveStage {
 
   constructor(nodes: number, settings: { readonly [name: string]: string } = {}) {
     super();
-    this.cluster = new SimCluster(this.sim, { nodes, settings });
+    const onZooKeeper = settings["kontiki.coordination"] === "zookeeper";
+    this.cluster = new SimCluster(this.sim, { nodes, settings, ...(onZooKeeper && { coordination: "zookeeper" }) });
   }
 
   /** Nodes that stop and start only when the test says so. */

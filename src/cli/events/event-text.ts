@@ -1,13 +1,6 @@
 /** Events as sentences for people. They begin in lower case and have no full stop, like the lines of `kontiki status`. */
 import { counted, thousands } from "../../base/counted.js";
-import type {
-  ClusterEvent,
-  EventSource,
-  NodeEvent,
-  PartitionEvent,
-  Reach,
-  ReplicaCause,
-} from "../../views/events.js";
+import type { ClusterEvent, EventSource, NodeEvent, PartitionEvent, Reach, ReplicaCause } from "../../views/events.js";
 import { durationText, named, sizeText, someNames } from "../output/sizes.js";
 
 /** Without the partitions that it concerns: see `partitionsText`. */
@@ -58,6 +51,8 @@ function ofNode(event: NodeEvent): string {
       return `${node} has a session with the controller again, after ${span(event.afterMs)}`;
     case "leader-unreachable":
       return `${node} cannot fetch from node ${event.leader} (${event.fault})`;
+    case "leader-reached":
+      return `${node} fetches from node ${event.leader} again`;
     case "disk-slow":
       return `the disk of ${node} took ${span(event.tookMs)} for a sync`;
     case "disk-stalled":
@@ -98,7 +93,8 @@ function ofNode(event: NodeEvent): string {
 }
 
 function why({ kind, cause, silentMs }: Extract<NodeEvent, { cause: string }>): string {
-  if (cause === "silence") return silentMs === undefined ? ": it gave no sign" : ` after ${span(silentMs)} without a sign`;
+  if (cause === "silence")
+    return silentMs === undefined ? ": it gave no sign" : ` after ${span(silentMs)} without a sign`;
   if (cause === "refused") return ": its connection broke and its port refuses, so its process is gone";
   if (cause === "session-expired") return ": its session with ZooKeeper ended";
   if (cause === "disk-stalled") return ": its disk does not respond";
@@ -131,7 +127,11 @@ function ofPartitions(event: PartitionEvent): string {
       return `node ${event.replica} fell ${span(event.behindMs)} behind the leader: ${lagCause(event)}`;
     case "damage-found": {
       const others =
-        event.hasOtherCopy === null ? "" : event.hasOtherCopy ? ": another replica has it" : ": no other replica is in sync";
+        event.hasOtherCopy === null
+          ? ""
+          : event.hasOtherCopy
+            ? ": another replica has it"
+            : ": no other replica is in sync";
       return `${by} found a damaged record at offset ${thousands(event.offset)}${others}`;
     }
     case "damage-refetched":
@@ -196,7 +196,9 @@ function deletionCause({ cause, limit = 0 }: Of<"log-start-moved">): string {
 }
 
 function offsets(from: number, end: number): string {
-  return end - from === 1 ? `offset ${thousands(from)} was` : `offsets ${thousands(from)} to ${thousands(end - 1)} were`;
+  return end - from === 1
+    ? `offset ${thousands(from)} was`
+    : `offsets ${thousands(from)} to ${thousands(end - 1)} were`;
 }
 
 /** `40 ms`, `0.7 s`, `4 s`, `5 min`. */

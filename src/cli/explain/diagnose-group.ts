@@ -14,6 +14,8 @@ import { ago, gravestFirst, pastEvent, records, remedy, someLines, sumOf } from 
 
 /** Of partitions without a leader: a few brokers are the cause for all. */
 const UNSERVED_MAX = 100;
+/** A group whose offsets were committed so lately is in use. */
+const IN_USE_MS = 900_000;
 
 /** The finding that matters most comes first; there is always one. */
 export function diagnoseGroup(facts: GroupFacts): readonly [Finding, ...Finding[]] {
@@ -124,7 +126,9 @@ function overtaken({ group, cluster, readings }: GroupFacts): Finding | null {
           .map((one) => one.partition)
           .join(",")} --to earliest`,
       ),
-      remedy("keep records longer", `kontiki topics alter ${worst.topic} --config ${setting}`),
+      ...(by === "retention"
+        ? [remedy("keep records longer", `kontiki topics alter ${worst.topic} --config ${setting}`)]
+        : []),
     ],
   };
 }
@@ -159,6 +163,7 @@ function noMembers(facts: GroupFacts): Finding | null {
   const commitMs = history?.lastCommitMs ?? null;
   const emptiedMs = history?.rebalances[0]?.causes.at(-1)?.atMs ?? history?.sinceMs ?? Infinity;
   const isOutsider = commitMs !== null && commitMs > emptiedMs;
+  const isInUse = isOutsider && cluster.nowMs - commitMs < IN_USE_MS;
   const outsider = ", by a client that is no member: a reset, or consumers that assign partitions themselves";
   return {
     cause: "no-members",
@@ -174,7 +179,15 @@ function noMembers(facts: GroupFacts): Finding | null {
     ],
     remedies: [
       remedy("start its consumers; if they run, their logs say why they do not join"),
-      remedy("or, if nobody needs the group any more, delete it", `kontiki groups delete ${quoted(group)} --dry-run`),
+      isInUse
+        ? remedy(
+            "those that assign partitions themselves, as Flink's do, never join: see whether its offsets rise",
+            `kontiki groups describe ${quoted(group)}`,
+          )
+        : remedy(
+            "or, if nobody needs the group any more, delete it",
+            `kontiki groups delete ${quoted(group)} --dry-run`,
+          ),
     ],
   };
 }

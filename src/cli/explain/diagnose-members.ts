@@ -14,6 +14,8 @@ import { ago, rateText, records, remedy, someLines, sumOf } from "./words.js";
 
 /** A member that needs longer for its lag is behind, however young the records are. */
 const BACKLOG_MS = 60_000;
+/** For a member whose interval is not known yet: Kafka Streams commits every 30 s, Connect every 60 s. */
+const RARE_COMMITS_MS = 70_000;
 
 /** Without the marker behind a transaction, which some clients never commit. */
 export const lagOf = ({ lag, mayHaveMarkers }: Reading): number => (lag === 1 && mayHaveMarkers ? 0 : (lag ?? 0));
@@ -69,6 +71,8 @@ function loadOf(
     history?.rebalances[0]?.startedMs ?? 0,
   );
   const isIdle = nowMs - sinceMs > Math.max(PATIENCE_MS, 2 * intervalMs);
+  const commitsInPlace = (activity?.lastCommitMs ?? 0) > sinceMs;
+  const mayCommitRarely = intervalMs === 0 && !commitsInPlace && nowMs - sinceMs < RARE_COMMITS_MS;
   const betweenCommits = intervalMs > PATIENCE_MS / 2 ? (1.5 * (consuming ?? 0) * intervalMs) / 1_000 : 0;
   const isBehind =
     overdue > betweenCommits || (consuming !== null && (lag - betweenCommits) * 1_000 > consuming * BACKLOG_MS);
@@ -76,7 +80,7 @@ function loadOf(
     committed === null && offsets !== null && offsets.stable > offsets.start;
   const state = (): Load["state"] => {
     if (activity !== null && isSilent(activity, nowMs)) return "silent";
-    if (isIdle && overdue > 0) return "stuck";
+    if (isIdle && overdue > 0 && !mayCommitRarely) return "stuck";
     if (isIdle && activity?.lastCommitMs === null && readings.some(isUnread)) return "uncommitted";
     return isBehind ? "behind" : "keeps-up";
   };
@@ -271,7 +275,7 @@ function moreReaders({ membership, readings }: GroupFacts): Remedy {
   if (members < partitions.length)
     return remedy(`start more consumers: it has ${members}, and ${topic} has work for ${partitions.length}`);
   return remedy(
-    "make its consumers faster, or add partitions and then consumers; that changes which partition a key goes to",
+    "make its consumers faster, or add partitions and then consumers. That cannot be undone, changes which partition a key goes to, and breaks the state of Kafka Streams",
     `kontiki topics alter ${topic} --partitions ${2 * partitions.length}`,
   );
 }

@@ -12,15 +12,8 @@ const MAY_BE_LOST: ReadonlySet<Cause> = new Set(["broker-killed", "broker-down",
 
 /** The finding that matters most comes first; there is always one. */
 export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFacts): readonly [Finding, ...Finding[]] {
-  const { leader, isr, adding } = partition;
-  const troubles = new Map(
-    partition.replicas.flatMap((id) => {
-      const trouble = replicaTrouble(cluster, partition, id);
-      return trouble === null || (adding.includes(id) && trouble.cause === "replica-behind")
-        ? []
-        : [[id, trouble] as const];
-    }),
-  );
+  const { leader, isr } = partition;
+  const troubles = troublesOf(cluster, partition);
   const unread = unreadable(cluster, partition);
   const others = [...troubles].flatMap(([id, trouble]) => {
     if (unread?.brief === trouble.clause) return [];
@@ -34,7 +27,7 @@ export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFac
   const findings = gravestFirst([
     unread,
     damage(cluster, partition),
-    tooFewReplicas(partition, troubles),
+    unread?.cause === "too-few-replicas" ? null : tooFewReplicas(partition, troubles),
     ...others,
     openTransaction(cluster, partition),
   ]);
@@ -52,6 +45,16 @@ export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFac
     ...findings,
   ];
   return [{ ...first, evidence: [placeText(partition), ...first.evidence] }, ...rest];
+}
+
+function troublesOf(cluster: ClusterFacts, partition: PartitionFacts): ReadonlyMap<number, Trouble> {
+  return new Map(
+    partition.replicas.flatMap((id) => {
+      const trouble = replicaTrouble(cluster, partition, id);
+      const isCopied = partition.adding.includes(id) && trouble?.cause === "replica-behind";
+      return trouble === null || isCopied ? [] : [[id, trouble] as const];
+    }),
+  );
 }
 
 function because(
@@ -78,60 +81,62 @@ function placeText({ leader, isr, replicas, offsets }: PartitionFacts): string {
 }
 
 /** @param effect begins with the name of the partition or group */
-export function noQuorum({ noQuorum: why, revive }: ClusterFacts, effect: string, severity: Severity): Finding {
+export function noQuorum(cluster: ClusterFacts, effect: string, severity: Severity): Finding {
+  const { noQuorum: why, isOnZooKeeper, revive } = cluster;
+  const brief = isOnZooKeeper ? "the cluster has no controller that works" : "the cluster has no quorum";
   return {
     cause: "no-quorum",
     severity,
-    summary: `${effect}, since the cluster has no quorum`,
-    brief: "the cluster has no quorum",
+    summary: `${effect}, since ${brief}`,
+    brief,
     evidence: why === null ? [] : [why],
     remedies: [
-      remedy(
-        "start or reconnect the missing controllers, on their disks: a majority is enough",
-        revive ?? "kontiki status",
-      ),
+      isOnZooKeeper
+        ? remedy("see that most ZooKeeper servers run, and that the brokers reach them", "kontiki status")
+        : remedy(
+            "start or reconnect the missing controllers, on their disks: a majority is enough",
+            revive ?? "kontiki status",
+          ),
     ],
   };
 }
 
 /** Why there is no leader, or it does not answer; null if it does. */
 export function unreadable(cluster: ClusterFacts, partition: PartitionFacts): Finding | null {
-  const { leader, isr, replicas } = partition;
-  const name = partitionKey(partition);
-  if (leader >= 0) {
-    const isWell = partition.offsets !== null;
-    const trouble = replicaTrouble(cluster, partition, leader);
-    if (isWell && trouble?.cause !== "broker-cut-off") return null;
-    if (trouble !== null) return because(partition, "has no leader that serves it", trouble, "error");
-  }
-  const lost = cluster.events.filter((one) => concerns(one, partition)).findLast((one) => one.kind === "leader-lost");
-  const needed = leader >= 0 ? [] : ([isr, lost?.eligible ?? []].find((ids) => ids.length > 0) ?? replicas);
-  const trouble = needed.map((id) => replicaTrouble(cluster, partition, id)).find((one) => one !== null);
-  if (trouble === undefined)
-    return {
-      cause: "no-leader",
-      severity: "error",
-      summary:
-        leader < 0 ? `${name} has no leader yet, though its brokers run` : `${name} is not served by its leader yet`,
-      brief: "no leader yet",
-      evidence: leader < 0 ? [] : [`broker ${leader} does not tell its offsets`],
-      remedies: [remedy("an election takes a moment; if this lasts, see what else is wrong", "kontiki status")],
-    };
-  const holders =
-    needed.length === replicas.length && needed.length > 1
-      ? []
-      : [`only ${named("broker", needed)} ${needed.length === 1 ? "has" : "have"} all acknowledged records`];
-  const evidence = [...holders, ...trouble.evidence];
-  return because(
-    partition,
-    "has no leader",
-    {
-      ...trouble,
-      evidence,
-      remedies: [...trouble.remedies, ...(MAY_BE_LOST.has(trouble.cause) ? [giveUp(partition)] : [])],
-    },
-    "error",
+  const { leader, offsets } = partition;
+  if (leader < 0) return leaderless(cluster, partition);
+  const trouble = replicaTrouble(cluster, partition, leader);
+  if (offsets !== null && trouble?.cause !== "broker-cut-off") return null;
+  if (trouble !== null) return because(partition, "has no leader that serves it", trouble, "error");
+  // A new leader tells no offsets until its high watermark has moved, which takes min.insync.replicas.
+  return (
+    tooFewReplicas(partition, troublesOf(cluster, partition)) ??
+    notYet(`${partitionKey(partition)} is not served by its leader yet`, [`broker ${leader} does not tell its offsets`])
   );
+}
+
+function leaderless(cluster: ClusterFacts, partition: PartitionFacts): Finding {
+  const eligible = [...partition.isr, ...partition.elr];
+  const troubles = (eligible.length > 0 ? eligible : partition.replicas).flatMap(
+    (id) => replicaTrouble(cluster, partition, id) ?? [],
+  );
+  const [trouble] = troubles;
+  if (trouble === undefined) return notYet(`${partitionKey(partition)} has no leader yet, though its brokers run`, []);
+  const holders =
+    eligible.length === 0
+      ? "no replica is known to have all acknowledged records, so it waits for all of them"
+      : eligible.length === 1
+        ? `only ${named("broker", eligible)} has all acknowledged records`
+        : `${named("broker", eligible)} have all acknowledged records: one of them is enough`;
+  const mayBeLost = troubles.every(({ cause }) => MAY_BE_LOST.has(cause));
+  const remedies = [...troubles.flatMap((one) => one.remedies), ...(mayBeLost ? [giveUp(partition)] : [])];
+  const evidence = [holders, ...trouble.evidence];
+  return because(partition, "has no leader", { ...trouble, evidence, remedies }, "error");
+}
+
+function notYet(summary: string, evidence: readonly string[]): Finding {
+  const remedies = [remedy("an election takes a moment; if this lasts, see what else is wrong", "kontiki status")];
+  return { cause: "no-leader", severity: "error", summary, brief: "no leader yet", evidence, remedies };
 }
 
 function giveUp({ topic, partition }: PartitionFacts): Remedy {
@@ -173,7 +178,7 @@ function tooFewReplicas(partition: PartitionFacts, troubles: ReadonlyMap<number,
     remedies: [
       ...missing.flatMap(({ remedies }) => remedies),
       remedy(
-        "or accept writes with fewer copies meanwhile",
+        "or take writes with fewer copies, and set it back afterwards: acknowledged records are lost if those copies fail",
         `kontiki topics alter ${topic} --config min.insync.replicas=${isr.length}`,
       ),
     ],
@@ -202,7 +207,7 @@ export function openTransaction({ nowMs }: ClusterFacts, partition: PartitionFac
     remedies: [
       id !== null
         ? remedy(
-            "have its producer commit, or abort it and lose its records",
+            "wait if its producer runs, or will resume it as Flink does. Only if not, abort it, which loses its records",
             `kontiki transactions abort ${quoted(id)}`,
           )
         : hangs

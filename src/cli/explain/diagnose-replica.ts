@@ -195,10 +195,11 @@ function behind({ cluster, partition, broker: { id }, own }: Replica): Trouble |
     ...since.slice(-2).map((one) => pastEvent(one, cluster.nowMs)),
   ];
   const lagged = since.findLast((one) => one.kind === "replica-lagged");
-  if (lagged?.diskMs !== undefined) return slow(id, "is slow", evidence);
-  const failed = own.findLast((one) => one.kind === "leader-unreachable" && one.leader === partition.leader);
-  if (lagged !== undefined && failed !== undefined && failed.atMs >= lagged.atMs - lagged.unfetchedMs)
-    return cutOff(id, `the leader, broker ${partition.leader}`, [...evidence, pastEvent(failed, cluster.nowMs)]);
+  const link = own.findLast(
+    (one) => (one.kind === "leader-unreachable" || one.kind === "leader-reached") && one.leader === partition.leader,
+  );
+  if (lagged !== undefined && link?.kind === "leader-unreachable" && link.atMs >= lagged.atMs - lagged.unfetchedMs)
+    return cutOff(id, `the leader, broker ${partition.leader}`, [...evidence, pastEvent(link, cluster.nowMs)]);
   return {
     cause: "replica-behind",
     clause: `broker ${id} is behind`,

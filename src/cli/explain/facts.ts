@@ -27,6 +27,7 @@ export interface ClusterFacts {
   readonly brokers: ReadonlyMap<number, BrokerFacts>;
   /** Why there is no active controller; null if there is one, as far as is known. */
   readonly noQuorum: string | null;
+  readonly isOnZooKeeper: boolean;
   /** The oldest first. */
   readonly events: readonly ClusterEvent[];
   /** The command that brings back a broker, where `kontiki dev` runs the cluster. */
@@ -55,6 +56,8 @@ export interface PartitionFacts extends TopicPartition {
   readonly leader: number;
   readonly isr: readonly number[];
   readonly replicas: readonly number[];
+  /** Without a leader: the replicas outside the ISR that may lead as well (KIP-966). */
+  readonly elr: readonly number[];
   readonly offsets: Offsets | null;
   /** Replicas that a reassignment is still copying. */
   readonly adding: readonly number[];

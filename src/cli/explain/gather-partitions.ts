@@ -7,6 +7,10 @@ import {
   ListPartitionReassignmentsRequest,
   ListPartitionReassignmentsResponse,
 } from "../../protocol/messages/46-list-partition-reassignments.js";
+import {
+  DescribeTopicPartitionsRequest,
+  DescribeTopicPartitionsResponse,
+} from "../../protocol/messages/75-describe-topic-partitions.js";
 import type { EventFilter, EventsView } from "../../views/events.js";
 import { addressText } from "../../world/address.js";
 import { isAuthorized } from "../client/authorized-operations.js";
@@ -41,7 +45,7 @@ export async function locate(
       })
       .filter(isWanted),
   );
-  const details = { adding: [], minIsr: null, damagedFrom: null, diskTroubles: new Map(), transaction: null };
+  const details = { elr: [], adding: [], minIsr: null, damagedFrom: null, diskTroubles: new Map(), transaction: null };
   return gather(
     groupBy(placed, (one) => one.leader),
     async ([leader, led]) => {
@@ -100,12 +104,13 @@ export async function inspect(
   survey: Survey,
   { metadata, partitions, revive, events: filters }: Inspection,
 ): Promise<{ readonly cluster: ClusterFacts; readonly partitions: readonly Located[] }> {
-  const [noQuorum, views, directories, settings, adding, transactions] = await Promise.all([
+  const [noQuorum, views, directories, settings, adding, elr, transactions] = await Promise.all([
     survey.noQuorum(),
     eventsOf(survey, filters),
     directoriesOf(survey, partitions),
     minIsrOf(survey, partitions),
     addedReplicas(survey, partitions),
+    eligibleReplicas(survey, partitions),
     holdingTransactions(survey, partitions),
   ]);
   const [damaged, troubleOf, disks] = [
@@ -127,11 +132,13 @@ export async function inspect(
       nowMs: views[0]?.nowMs ?? survey.first.reach.clock.wallMs(),
       brokers: new Map(brokers.map((one) => [one.id, one])),
       noQuorum,
+      isOnZooKeeper: survey.isOnZooKeeper,
       events: events.sort((a, b) => a.atMs - b.atMs),
       revive,
     },
     partitions: partitions.map((one) => ({
       ...one,
+      elr: elr.get(partitionKey(one)) ?? [],
       adding: adding.get(partitionKey(one)) ?? [],
       minIsr: Number(settings?.get(one.topic)?.get(MIN_ISR)) || null,
       damagedFrom: damaged.get(replicaKey(one.leader, one.topic, one.partition)) ?? null,
@@ -197,6 +204,25 @@ async function minIsrOf(survey: Survey, partitions: readonly Located[]) {
     survey.unknown.add(`whether enough replicas are in sync is unknown without DESCRIBE_CONFIGS on the topic`);
   const names = [...new Set(allowed.map((one) => one.topic))];
   return names.length === 0 ? null : survey.at("guide", (guide) => describeSettings(guide, TOPIC, names, [MIN_ISR]));
+}
+
+async function eligibleReplicas(
+  survey: Survey,
+  partitions: readonly Located[],
+): Promise<ReadonlyMap<string, readonly number[]>> {
+  const leaderless = partitions.filter((one) => one.leader < 0 && lacksReplicas(one));
+  if (leaderless.length === 0 || !survey.first.speaks(DescribeTopicPartitionsRequest)) return new Map();
+  const found = await survey.at("guide", (guide) =>
+    gather(leaderless, async (one) => {
+      const { topics } = await guide.ask(DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, {
+        topics: [{ name: one.topic }],
+        responsePartitionLimit: 1,
+        cursor: { topicName: one.topic, partitionIndex: one.partition },
+      });
+      return [[partitionKey(one), topics[0]?.partitions[0]?.eligibleLeaderReplicas ?? []] as const];
+    }),
+  );
+  return new Map(found);
 }
 
 async function addedReplicas(

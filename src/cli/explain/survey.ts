@@ -1,4 +1,5 @@
 /** Reaches the brokers of a cluster that may be in trouble. Every step has a short deadline, and a connection of its own, so that one that hangs delays no other. */
+import { DescribeQuorumRequest } from "../../protocol/messages/55-describe-quorum.js";
 import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/messages/60-describe-cluster.js";
 import { NetworkFault } from "../../world/network.js";
 import { answered } from "../client/faults.js";
@@ -62,6 +63,10 @@ export class Survey {
     return [...this.probes.values()].every(({ reach, isFenced }) => isFenced || reach === "answered");
   }
 
+  get isOnZooKeeper(): boolean {
+    return this.guide.state !== null && !this.first.speaks(DescribeQuorumRequest);
+  }
+
   /** Why the cluster has no active controller; null if it has one, or does not say. */
   noQuorum(): Promise<string | null> {
     return (this.#noQuorum ??= this.#askQuorum());
@@ -69,6 +74,9 @@ export class Survey {
 
   async #askQuorum(): Promise<string | null> {
     const { state } = this.guide;
+    // A broker without ZooKeeper still names the last controller.
+    const lost = state?.troubles.find((text) => text.includes("ZooKeeper"));
+    if (lost !== undefined) return lost;
     const hasNone = state !== null && state.controllerId < 0;
     if (state !== null && !hasNone && this.isWhole) return null;
     const answer = await this.at("guide", (guide) => waitForElection(guide, () => undefined));

@@ -23,7 +23,12 @@ const REDUNDANT: ReadonlySet<Kind> = new Set([
   "quorum-leader-found",
   "controller-resigned",
 ] as const);
-const RECURRING: ReadonlySet<Kind> = new Set(["log-start-moved", "disk-slow", "leader-unreachable"] as const);
+const RECURRING: ReadonlySet<Kind> = new Set([
+  "log-start-moved",
+  "disk-slow",
+  "leader-unreachable",
+  "leader-reached",
+] as const);
 
 /** Since these partitions exist. @param names "named": each event of partitions says which */
 export function eventEntries(
@@ -36,7 +41,7 @@ export function eventEntries(
     events.findLastIndex((one) => one.kind === "topic-created" && concerns(one, of));
   const relevant = events
     .slice(Math.max(0, Math.min(...partitions.map(creationOf))))
-    .filter((one) => one.kind !== "leader-unreachable" || brokers.has(one.leader))
+    .filter((one) => (one.kind !== "leader-unreachable" && one.kind !== "leader-reached") || brokers.has(one.leader))
     .filter((one) =>
       "topics" in one ? partitions.some((of) => concerns(one, of)) : brokers.has(one.node) || OF_CLUSTER.has(one.kind),
     );

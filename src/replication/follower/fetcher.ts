@@ -59,6 +59,7 @@ export class Fetcher {
   #fetching = false;
   #wake: (() => void) | null = null;
   #attempt = 0;
+  #isUnreachable = false;
   #respondedMs = -Infinity;
   /** Runs since the leader was asked to end the waiting fetch early. */
   #hurry: Timer | null = null;
@@ -137,7 +138,7 @@ export class Fetcher {
         continue;
       }
       try {
-        if (await this.#fetch()) this.#attempt = 0;
+        if (await this.#fetch()) this.#onFetched();
       } catch (error) {
         if (!(error instanceof NetworkFault || error instanceof ConnectionLost || error instanceof ProtocolError))
           throw error;
@@ -153,12 +154,19 @@ export class Fetcher {
     this.#running = false;
   }
 
+  #onFetched(): void {
+    this.#attempt = 0;
+    if (this.#isUnreachable) this.parts.world.events.note({ kind: "leader-reached", leader: this.leader });
+    this.#isUnreachable = false;
+  }
+
   /** A leader that is starting comes back by itself. A certificate that is not trusted needs an operator. */
   #logFailure(error: Error): void {
     const { events, logger } = this.parts.world;
     const fault =
       error instanceof NetworkFault ? error.code : error instanceof ConnectionLost ? error.reason : "invalid";
     events.note({ kind: "leader-unreachable", leader: this.leader, fault });
+    this.#isUnreachable = true;
     const facts = { leader: this.leader, partitions: this.#partitions.size, detail: error.message };
     if (error instanceof NetworkFault && error.code === "untrusted")
       logger.error(facts, "cannot fetch from leader: certificate not trusted by one of the two brokers");

@@ -148,6 +148,10 @@ scenario("a follower that does not reach its leader has not fetched", SHORT_LAG,
   on.cut([1], [2]);
   await on.produce("m1");
   expect((await ask(on, 3)).lines).toContainEqual(line(/^node 2 fell 1 s behind the leader: it had not fetched for/));
+  await on.pass(12_000);
+  on.heal();
+  await on.until("it is in sync", () => on.isr().length === 3);
+  expect((await ask(on, 3)).lines).toContain("node 2 fetches from node 1 again");
 });
 
 scenario("the disk of a leader hangs", THREE, async (on) => {

@@ -4,6 +4,10 @@ import { explainGroup, explainPartition } from "../../../src/cli/explain/explain
 import { alterTopic } from "../../../src/cli/cluster/topics.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/messages/01-fetch.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../../src/protocol/messages/19-create-topics.js";
+import {
+  AlterPartitionReassignmentsRequest,
+  AlterPartitionReassignmentsResponse,
+} from "../../../src/protocol/messages/45-alter-partition-reassignments.js";
 import { errorName } from "../../../src/protocol/errors.js";
 import { expectCauses, Stage } from "./stage.js";
 
@@ -11,6 +15,7 @@ import { expectCauses, Stage } from "./stage.js";
 const TOPICS = { alone: [[3]], led: [[3, 1, 2]], orders: [[1, 2, 3]] };
 
 const happened = ({ timeline }: Awaited<ReturnType<Stage["group"]>>) => timeline.map(({ event }) => event);
+const texts = ({ timeline }: Awaited<ReturnType<Stage["group"]>>) => timeline.map(({ text }) => text);
 
 test("killed: a partition without leader, one that lacks a replica, and a group that reads the first", async () => {
   const stage = await Stage.with(TOPICS);
@@ -33,8 +38,13 @@ test("killed: a partition without leader, one that lacks a replica, and a group 
   expectCauses(group, "broker-killed");
   expect(happened(group)).toContain("leader-lost");
 
+  stage.machine(3).links(["n1", "n2"], { state: "black-hole" });
   stage.cluster.node(3).start();
-  await stage.sim.sleep(5_000);
+  await stage.sim.sleep(1_000);
+  expectCauses(await stage.partition("led"), "broker-starting");
+  stage.machine(3).links(["n1", "n2"], { state: "up" });
+  await stage.until("it is in sync", () => stage.image.topic("led")?.partition(0)?.isr.length === 3);
+  await stage.sim.sleep(1_000);
   const healed = await stage.partition("led");
   expectCauses(healed, "healthy");
   expect(healed.evidence.at(-1)).toMatch(/^last change, \d+ s ago: node 3 /);
@@ -81,20 +91,64 @@ test.each([1, 2, 3])("frozen, killed and cut off, whichever node leads the quoru
   await each("broker-killed");
 });
 
+test("with ZooKeeper: an eligible replica, a leader that lacks replicas, and no ensemble", async () => {
+  const stage = await Stage.with({ orders: [[1, 2]], alone: [[3]] }, {}, { "kontiki.coordination": "zookeeper" });
+  await stage.write("orders", 3);
+  for (const id of [2, 1]) {
+    stage.down(id);
+    await stage.sim.sleep(6_000);
+  }
+  const leaderless = await stage.partition("orders");
+  expect(leaderless.cause).toBe("broker-killed");
+  expect(leaderless.evidence).toContain("brokers 1, 2 have all acknowledged records: one of them is enough");
+  stage.cluster.node(2).start();
+  await stage.until("it leads", () => stage.leaderOf("orders", 0) === 2);
+  await stage.sim.sleep(1_000);
+  const led = await stage.partition("orders");
+  expectCauses(led, "too-few-replicas", "broker-killed");
+  expect(led.timeline.at(-1)?.text).toMatch(/^node 2 was elected.* not in sync, but has all committed records$/);
+
+  for (const member of stage.cluster.ensemble) {
+    member.wanted = false;
+    member.machine.crash();
+  }
+  await stage.sim.sleep(10_000);
+  const lost = await stage.partition("alone");
+  expectCauses(lost, "no-quorum");
+  expect(lost.remedies[0]?.text).toContain("ZooKeeper");
+});
+
 test("a broker that only this machine cannot reach is not called down", async () => {
   const stage = await Stage.with(TOPICS);
   stage.machine(3).links(["client"], { state: "black-hole" });
   expectCauses(await stage.partition("led"), "broker-unreachable");
 });
 
-test("a follower that is cut off from its leader alone", async () => {
-  const stage = await Stage.with({ orders: [[2, 1, 3]] }, {}, { "replica.lag.time.max.ms": "5000" });
+test("a follower that is cut off from its leader alone, is elected all the same, and is moved", async () => {
+  const unclean = { "unclean.leader.election.enable": "true", "min.insync.replicas": "1" };
+  const stage = await Stage.with({ orders: [[2, 3]] }, unclean, { "replica.lag.time.max.ms": "5000" });
   stage.machine(3).links(["n2"], { state: "black-hole" });
   await stage.write("orders", 1, { acks: 1 });
   await stage.sim.sleep(12_000);
   const found = await stage.partition("orders");
   expectCauses(found, "broker-cut-off");
   expect(found.summary).toContain("broker 3 is cut off from the leader, broker 2");
+
+  stage.down(2);
+  await stage.until("it leads", () => stage.leaderOf("orders", 0) === 3);
+  const topics = [{ name: "orders", partitions: [{ partitionIndex: 0, replicas: [1] }] }];
+  await stage.ask((client) =>
+    client.ask(AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, { topics, timeoutMs: 5_000 }),
+  );
+  await stage.until("it has moved", () => stage.leaderOf("orders", 0) === 1);
+  await stage.sim.sleep(500);
+  expect(texts(await stage.partition("orders"))).toEqual(
+    expect.arrayContaining([
+      expect.stringMatching(/^node 3 was elected, .*so records may be lost$/),
+      "the replicas are now on node 1",
+      "node 1 was elected, since the replica of node 3 was moved",
+    ]),
+  );
 });
 
 test("a group whose coordinator had the only copy of its offsets", async () => {
@@ -123,7 +177,14 @@ test("a disk that has failed, of two", async () => {
   disk.volume("/b").failed = true;
   await stage.write(topic, 1);
   await stage.sim.sleep(3_000);
-  expectCauses(await stage.partition(topic), "disk-failed");
+  const found = await stage.partition(topic);
+  expectCauses(found, "disk-failed");
+  expect(texts(found)).toEqual(
+    expect.arrayContaining([
+      "a disk of node 3 failed: /b is offline",
+      "node 3 left the in-sync replicas (2 left), since its disk failed",
+    ]),
+  );
 });
 
 test("full disk", async () => {

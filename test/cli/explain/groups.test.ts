@@ -74,6 +74,19 @@ test("a member that was idle is not stuck when a record has just arrived", async
   expectCauses(await stage.group(), "healthy");
 });
 
+test("a member that has committed once may commit rarely", async () => {
+  const stage = await Stage.with({ orders: [[1]] });
+  await stage.write("orders", 3);
+  const [a] = await stage.members("orders", { a: 10 });
+  await stage.sim.sleep(500);
+  if (a !== undefined) a.state = "blocked";
+  await stage.write("orders", 3);
+  await stage.sim.sleep(25_000);
+  expectCauses(await stage.group(), "lagging");
+  await stage.sim.sleep(50_000);
+  expectCauses(await stage.group(), "stuck-member");
+});
+
 test("a rebalance waits for the member that does not poll; its name cannot move the cursor", async () => {
   const stage = await Stage.with(TWO);
   const [, blocked] = await stage.members("orders", { a: 10, "b\u001b[2J": 10 });
@@ -166,7 +179,9 @@ test("retention that overtook a group, and how many records it has lost", async 
   );
   await stage.write("orders", 100);
   await stage.commit("orders", 40);
-  expectCauses(await stage.group(), "no-members");
+  const unjoined = await stage.group();
+  expectCauses(unjoined, "no-members");
+  expect(explanationText(unjoined)).not.toContain("groups delete"); // somebody commits
   await stage.sim.sleep(10_000);
   const found = await stage.group();
   expectCauses(found, "retention-overtook");

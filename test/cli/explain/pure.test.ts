@@ -1,0 +1,47 @@
+/** States that last too briefly in a small cluster to be asked about. */
+import { expect, test } from "vitest";
+import { diagnosePartition } from "../../../src/cli/explain/diagnose-partition.js";
+import type { BrokerFacts, PartitionFacts } from "../../../src/cli/explain/facts.js";
+import type { ClusterEvent } from "../../../src/views/events.js";
+
+const broker = (id: number): BrokerFacts => ({
+  id,
+  address: `n${id}:9092`,
+  isFenced: false,
+  reach: "answered",
+  state: null,
+  byPeer: null,
+  disks: [],
+});
+
+function causeOf(events: readonly ClusterEvent[], facts: Partial<PartitionFacts> = {}) {
+  const brokers = new Map([1, 2].map((id) => [id, broker(id)]));
+  const cluster = { nowMs: 600_000, brokers, noQuorum: null, isOnZooKeeper: false, events, revive: null };
+  const place = { topic: "t", partition: 0, leader: 1, isr: [1], replicas: [1, 2], elr: [], adding: [], minIsr: 1 };
+  const log = { offsets: { start: 0, stable: 9, end: 9 }, damagedFrom: null, transaction: null };
+  return diagnosePartition(cluster, { ...place, ...log, diskTroubles: new Map(), ...facts })[0].cause;
+}
+
+const LAGGED = {
+  kind: "replica-lagged",
+  replica: 2,
+  behindMs: 30_000,
+  unfetchedMs: 30_000,
+  atMs: 40_000,
+  by: 1,
+  topics: [{ topic: "t", partitions: [0] }],
+  unlisted: 0,
+} as const;
+
+test("a replica that catches up is behind, whatever has put it there", () => {
+  const link = { leader: 1, node: 2, by: 2 };
+  const cut = [LAGGED, { ...link, kind: "leader-unreachable", fault: "timeout", atMs: 41_000 }] as const;
+  expect(causeOf(cut)).toBe("broker-cut-off");
+  expect(causeOf([...cut, { ...link, kind: "leader-reached", atMs: 50_000 }])).toBe("replica-behind");
+  expect(causeOf([{ ...LAGGED, diskMs: 31_000 }])).toBe("replica-behind");
+});
+
+test("brokers that run, and have not elected or begun to serve yet", () => {
+  expect(causeOf([], { leader: -1, offsets: null })).toBe("no-leader");
+  expect(causeOf([], { isr: [1, 2], offsets: null })).toBe("no-leader");
+});
