@@ -37,6 +37,8 @@ const USUAL_LIMIT_BYTES = 2 ** 30;
 /** Where the brokers do not say how much room they have. */
 const BLIND_LIMIT_BYTES = 256 * 2 ** 20;
 const FREE_SHARE = 0.1;
+/** With a little over two reserves free, brokers begin to delete records of other topics before their time. */
+const KEPT_RESERVES = 3;
 /** Of the bytes that are written, and of the records that can be read. */
 export const WARM_UP_SHARE = 0.1;
 /** Latency is measured far below what a cluster can take. */
@@ -84,6 +86,12 @@ export function planOf(options: PerfOptions, freeBytes: number | null, produces:
   );
 }
 
+/** What may be written to a disk without harm to other topics. Negative if the broker does not say. */
+export function spareBytes(disk: { readonly usableBytes: bigint; readonly reserveBytes: bigint }): number {
+  const [usable, reserve] = [Number(disk.usableBytes), Number(disk.reserveBytes)];
+  return usable < 0 || reserve < 0 ? usable : Math.max(0, usable - KEPT_RESERVES * reserve);
+}
+
 /** Infinity where it depends on the cluster's speed. */
 export function countOf({ perSecond, forMs, records }: Omit<Phase, "bytes">): number {
   return Math.min(records, Math.ceil((perSecond * forMs) / 1_000));
@@ -108,5 +116,5 @@ function whyLimited({ maxBytes }: PerfOptions, freeBytes: number | null): string
   if (maxBytes !== undefined) return "--max-bytes";
   return freeBytes === null
     ? "the limit where brokers do not show their free space"
-    : `a tenth of the ${sizeText(freeBytes)} free on the fullest disk`;
+    : `a tenth of the ${sizeText(freeBytes)} that the fullest disk can spare`;
 }

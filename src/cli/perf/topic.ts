@@ -9,6 +9,7 @@ import { accepted, createTopic, deleteTopic } from "../cluster/topics.js";
 import { UsageError } from "../errors.js";
 import type { Leaders } from "./leaders.js";
 import type { PerfOptions } from "./options.js";
+import { spareBytes } from "./plan.js";
 
 const PARTITIONS = { perBroker: 2, most: 24 };
 const REPLICAS = 3;
@@ -41,7 +42,7 @@ export async function chooseTopic(client: KafkaClient, options: PerfOptions): Pr
   const { partitions } = await accepted(client, named, `cannot measure on topic ${named}`, topics[0], "Metadata");
   if (writes && options.writeToExisting !== true)
     throw new UsageError(
-      `topic ${named} exists, and its consumers would get the test's records: nothing was written\n  leave out --topic for a temporary topic, run "kontiki perf consume --topic ${named}" to only read, or add --write-to-existing`,
+      `topic ${named} exists, its consumers would get the test's records, and these may push out its own: nothing was written\n  leave out --topic for a temporary topic, run "kontiki perf consume --topic ${named}" to only read, or add --write-to-existing`,
     );
   const unused = (["partitions", "replicas", "config"] as const).find((one) => options[one] !== undefined);
   if (unused !== undefined) throw new UsageError(`--${unused} is for a new topic, and ${named} exists`);
@@ -98,7 +99,7 @@ export async function freeBytes(client: KafkaClient): Promise<number | null> {
     const { results } = await broker
       .ask(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics: [] })
       .finally(() => broker.close());
-    return Math.min(...results.filter((one) => one.errorCode === 0).map((one) => Number(one.usableBytes)));
+    return Math.min(...results.filter((one) => one.errorCode === 0).map(spareBytes));
   };
   const found = await Promise.all((await client.metadata([])).brokers.map((one) => answered(at(one))));
   const known = found.filter((one) => one !== null && one >= 0 && one < Infinity).map(Number);

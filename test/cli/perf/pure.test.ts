@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { Histogram } from "../../../src/cli/perf/histogram.js";
 import { rate, recordCount } from "../../../src/cli/perf/options.js";
-import { BATCH_OVERHEAD_BYTES, type Phase, planOf } from "../../../src/cli/perf/plan.js";
+import { BATCH_OVERHEAD_BYTES, type Phase, planOf, spareBytes } from "../../../src/cli/perf/plan.js";
 import { notesOn } from "../../../src/cli/perf/report.js";
 import { resultOf } from "../../../src/cli/perf/result.js";
 import { addLatencies, Schedule } from "../../../src/cli/perf/schedule.js";
@@ -121,4 +121,10 @@ test("the report says when the client or the distance was the limit", () => {
   expect(notes(0.5, 1)).toBe("");
   expect(notes(0.97, 1)).toMatch(/^this client was the limit, busy 97 %/);
   expect(notes(0.1, 45)).toMatch(/^the round trip was the limit/);
+});
+
+test("a disk near its reserve has nothing to spare, and nothing is written to it", () => {
+  const spare = (usableBytes: bigint, reserveBytes: bigint) => spareBytes({ usableBytes, reserveBytes });
+  expect([spare(1_000n, 100n), spare(250n, 100n), spare(250n, -1n), spare(-1n, -1n)]).toEqual([700, 0, 250, -1]);
+  expect(() => planOf(USUAL, 0, true)).toThrow("that would fill the disk");
 });
