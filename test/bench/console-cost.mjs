@@ -2,10 +2,11 @@
  * What an open console costs: the CPU of each node without it, and while one view is polled as the page does it; and how long each view takes. Node 1 serves the console.
  *
  *   node test/bench/console-cost.mjs                                                  100 topics of 10 partitions on one node
- *   node test/bench/console-cost.mjs --topics 10000 --groups 1000 --seconds 120       100,000 partitions; needs some GB of memory
+ *   node test/bench/console-cost.mjs --topics 10000 --groups 1000 --seconds 300       100,000 partitions; needs some GB of memory
  *   node test/bench/console-cost.mjs --nodes 3 --replicas 3 --views overview,topics
  *
- * Each group has offsets in all partitions of one topic, and lags. Linux only.
+ * A node with many logs has bursts of its own: retention every five minutes, and garbage collection. So compare means only over 300 s or more; the median of 15 s, in
+ * brackets, leaves out those bursts, and the console's rare large requests too. Each group has offsets in all partitions of one topic, and lags. Linux only.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -44,6 +45,7 @@ if (!Object.values(size).every((one) => Number.isInteger(one) && one > 0) || !vi
   process.exit(2);
 }
 const PARTITIONS_AT_ONCE = 2_000;
+const SLICE_MS = 15_000;
 const TRIES = 600;
 
 /** Finer than the kernel's ticks: the run time of all threads. */
@@ -55,11 +57,22 @@ function cpuMs(nodes, id) {
   );
 }
 
-/** @returns percent of a core, by node */
+/** @returns percent of a core by node: the mean, and in brackets the median of slices */
 async function cpuDuring(nodes, work) {
-  const [before, began] = [nodes.ids.map((id) => cpuMs(nodes, id)), performance.now()];
-  await work(began + size.seconds * 1_000);
-  return nodes.ids.map((id, i) => ((cpuMs(nodes, id) - before[i]) / (performance.now() - began)) * 100);
+  const sample = () => ({ atMs: performance.now(), cpu: nodes.ids.map((id) => cpuMs(nodes, id)) });
+  const samples = [sample()];
+  const timer = setInterval(() => samples.push(sample()), SLICE_MS);
+  await work(samples[0].atMs + size.seconds * 1_000).finally(() => clearInterval(timer));
+  const last = sample();
+  return nodes.ids.map((_, i) => {
+    const percent = (from, to) => ((to.cpu[i] - from.cpu[i]) / (to.atMs - from.atMs)) * 100;
+    const slices = samples
+      .slice(1)
+      .map((one, k) => percent(samples[k], one))
+      .sort((a, b) => a - b);
+    const mean = percent(samples[0], last);
+    return { figure: `${mean.toFixed(2)} (${(slices[Math.floor(slices.length / 2)] ?? mean).toFixed(2)})` };
+  });
 }
 
 async function retried(what, attempt) {
@@ -120,9 +133,15 @@ try {
   client.close();
   await sleep(10_000); // checkpoints
 
-  const closed = await cpuDuring(nodes, (untilMs) => sleep(untilMs - performance.now()));
-  const figure = (percent) => ({ figure: percent.toFixed(2) });
-  const rows = [["none", "-", "-", "-", "-", ...closed.map(figure)]];
+  const closed = async () => [
+    "none",
+    "-",
+    "-",
+    "-",
+    "-",
+    ...(await cpuDuring(nodes, (untilMs) => sleep(untilMs - performance.now()))),
+  ];
+  const rows = [await closed()];
   for (const view of views) {
     console.error(view);
     const [url, ...others] = VIEWS[view].map((route) => `http://127.0.0.1:${port}/api/${route}`);
@@ -134,11 +153,9 @@ try {
       Promise.all([poll(url, untilMs, polls), ...others.map((other) => poll(other, untilMs, []))]),
     );
     const times = summary(polls.map(({ ms }) => ms));
-    const more = open.map((percent, i) => ({
-      figure: `${percent < closed[i] ? "" : "+"}${(percent - closed[i]).toFixed(2)}`,
-    }));
-    rows.push([view, Math.round(opening.ms), times.median, times.p99, polls.at(-1).nextMs, ...more]);
+    rows.push([view, Math.round(opening.ms), times.median, times.p99, polls.at(-1).nextMs, ...open]);
   }
+  rows.push(await closed());
   console.log(
     Object.entries(size)
       .map(([name, value]) => `${value} ${name}`)

@@ -17,6 +17,7 @@ import { FindCoordinatorRequest, FindCoordinatorResponse } from "../../src/proto
 import { DeleteRecordsRequest, DeleteRecordsResponse } from "../../src/protocol/messages/21-delete-records.js";
 import { splitBatches } from "../../src/records/batch.js";
 import { buildBatch } from "../../src/records/builder.js";
+import { expectVerdictOfStatus } from "../cli/views/stage.js";
 import { createTopics, withClient } from "./client.js";
 
 const BATCHES = 12;
@@ -117,6 +118,7 @@ test("what it has changed is told to who asks for it, all else goes on", async (
       expect(await fetch(client, id, 0)).toEqual({ error: "NONE", batches: DAMAGED });
       expect(await fetch(client, id, DAMAGED)).toEqual({ error: "CORRUPT_MESSAGE", batches: 0 });
       expect(await fetch(client, id, DAMAGED + 1)).toEqual({ error: "NONE", batches: BATCHES - DAMAGED - 1 });
+      await expectVerdictOfStatus(client);
       const shown = await status(client);
       expect(shown).toMatchObject({ exitCode: 2, data: { healthy: false } });
       expect(shown.text).toContain(`damaged records from offset ${DAMAGED} on: no other replica is in sync`);

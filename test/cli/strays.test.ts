@@ -7,6 +7,7 @@ import { startCluster } from "../../src/app/cluster.js";
 import { createTopic } from "../../src/cli/cluster/topics.js";
 import { status } from "../../src/cli/cluster/status.js";
 import { withClient } from "../broker/client.js";
+import { expectVerdictOfStatus } from "./views/stage.js";
 
 test("status names a folder that was set aside", async () => {
   const data = await mkdtemp(join(tmpdir(), "kontiki-strays-"));
@@ -28,6 +29,7 @@ test("status names a folder that was set aside", async () => {
         "AAAAAAAAAAAAAAAAAAAAAg",
       );
       expect(shown.text).not.toContain("known-0");
+      await withClient(second, expectVerdictOfStatus);
     } finally {
       await second.close();
     }

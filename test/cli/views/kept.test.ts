@@ -16,7 +16,7 @@ test("what is cheap is loaded at each poll, and what is expensive takes less tha
   for (const burst of [0, 2]) {
     const { length } = await loads(new Kept({ burst }), 36_000, () => 200);
     expect((length * 200) / 36_000_000).toBeLessThan(0.002);
-    expect(length).toBeGreaterThan(200);
+    expect(length).toBeGreaterThan(150);
   }
 });
 

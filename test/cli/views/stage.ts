@@ -1,10 +1,13 @@
 /** Producers, consumers and commits for the tests of views, by single requests. */
-import { expect } from "vitest";
+import { expect, vi } from "vitest";
 import { type KafkaClient } from "../../../src/cli/client/kafka-client.js";
 import { retryFor } from "../../../src/cli/client/retry.js";
 import { TopicLeaders } from "../../../src/cli/client/topic-leaders.js";
 import { errorOf } from "../../../src/cli/access/missing-right.js";
 import { withCoordinator } from "../../../src/cli/groups/coordinator.js";
+import { status } from "../../../src/cli/cluster/status.js";
+import { ViewMemory } from "../../../src/cli/views/activity/memory.js";
+import { overview } from "../../../src/cli/views/overview.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/messages/00-produce.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/messages/01-fetch.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../../src/protocol/messages/08-offset-commit.js";
@@ -55,4 +58,15 @@ export function commit(client: KafkaClient, groupId: string, name: string, offse
     for (const one of answer.topics.flatMap((topic) => topic.partitions))
       if (one.errorCode !== 0) throw errorOf(groupId, one);
   });
+}
+
+/** For faults that other tests stage: the overview has the sentence and the notes of `kontiki status`. */
+export function expectVerdictOfStatus(client: KafkaClient): Promise<void> {
+  const compare = async () => {
+    const { text, data } = await status(client);
+    const { healthy, sentence, notes } = (await overview(client, new ViewMemory())).verdict;
+    expect(text.split("\n")).toContain(sentence);
+    expect(data).toMatchObject({ healthy, notes });
+  };
+  return vi.waitFor(compare, { timeout: 20_000 }); // after a start the cluster may change between the two
 }

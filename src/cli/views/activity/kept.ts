@@ -1,7 +1,7 @@
 /** A result that was expensive, kept for so long that getting it again and again takes a small share of a core. In a small cluster nothing is kept. */
 
 /** Of a core, for each kind of result. An open view needs three kinds at most. */
-const SHARE = 0.0015;
+const SHARE = 0.001;
 /** A shorter rest is none. */
 const REST_MIN_MS = 1_000;
 

@@ -3,7 +3,7 @@ import type { LaggingGroup } from "../../../views/overview.js";
 import { answered } from "../../client/faults.js";
 import { lagReasons } from "../../explain/explain.js";
 import type { GroupLag } from "./lags.js";
-import { COSTS, type Visit, within } from "./visit.js";
+import { answeredWithin, COSTS, type Visit } from "./visit.js";
 
 /** Finding one may take a second of watching. */
 const WAIT_MS = 1_500;
@@ -29,7 +29,7 @@ function reasonsOf(visit: Visit, groups: readonly GroupLag[]) {
   const { client, clock, memory } = visit;
   return visit.kept(memory.reasons, null, "", async () => {
     const names = groups.map(({ row }) => row.name);
-    const found = await within(clock, WAIT_MS, answered(lagReasons(client, names)));
+    const found = await answeredWithin(clock, WAIT_MS, answered(lagReasons(client, names)));
     const partitions = groups.reduce((sum, one) => sum + one.partitions, 0);
     return {
       value: found ?? new Map(),

@@ -12,7 +12,7 @@ import { healthOf } from "../../cluster/health.js";
 import { type Layout, type Placement, readLayout } from "../../cluster/layout.js";
 import { gather } from "../../gather.js";
 import type { Loaded } from "./kept.js";
-import { type Answers, COSTS, type Question, type Visit, within } from "./visit.js";
+import { answeredWithin, type Answers, COSTS, type Question, type Visit } from "./visit.js";
 
 /** Brokers answer DescribeQuorum within 900 ms. */
 const QUORUM_MS = 2_000;
@@ -44,7 +44,7 @@ export async function survey(visit: Visit, topic: string | null, also: Question 
   const { client, memory, cluster } = visit;
   visit.spend(2 * COSTS.request);
   const [told, answers] = await Promise.all([
-    within(visit.clock, QUORUM_MS, askQuorum(client)),
+    answeredWithin(visit.clock, QUORUM_MS, askQuorum(client)),
     visit.ask({ ...also, wantsDisks: true, topics: topic === null ? null : [topic] }),
   ]);
   visit.spend(answers.costMs);

@@ -4,6 +4,7 @@ import { DescribeClusterRequest, DescribeClusterResponse } from "../../../protoc
 import type { Input } from "../../../protocol/schema.js";
 import type { Live } from "../../../views/live.js";
 import type { Clock } from "../../../world/clock.js";
+import { within } from "../../../world/within.js";
 import { refusalOf } from "../../access/missing-right.js";
 import { answered } from "../../client/faults.js";
 import { type Address, type ClusterConnections, KafkaClient, Retriable } from "../../client/kafka-client.js";
@@ -16,9 +17,11 @@ const GRACE_MS = 700;
 /** For the first connection, and for each request. */
 const ANSWER_MS = 5_000;
 const OLDER_MS = 60_000;
-const POLL_MIN_MS = 2_000;
+/** In a large cluster, the rare large requests need most of what the console may cost. */
+const POLL_MIN_MS = { small: 2_000, large: 10_000 } as const;
+const LARGE_PARTITIONS = 10_000;
 /** Of a core, for what is asked at each poll. */
-const POLL_SHARE = 0.004;
+const POLL_SHARE = 0.003;
 /** A kept result that is older is a gap. */
 const OLD_MS = 10_000;
 
@@ -38,10 +41,8 @@ export interface Answers {
 }
 
 /** Null if it takes longer, or the broker does not answer. */
-export async function within<T>(clock: Clock, limitMs: number, work: Promise<T>): Promise<T | null> {
-  let timer = { cancel: (): void => undefined };
-  const late = new Promise<null>((resolve) => (timer = clock.after(limitMs, () => resolve(null))));
-  return Promise.race([answered(work, Retriable), late]).finally(() => timer.cancel());
+export function answeredWithin<T>(clock: Clock, limitMs: number, work: Promise<T>): Promise<T | null> {
+  return within(clock, limitMs, answered(work, Retriable), null);
 }
 
 export class Visit {
@@ -92,8 +93,8 @@ export class Visit {
 
   /** Requests to one broker. Null if it does not answer in time. */
   async at<T>(id: number, work: Promise<T>): Promise<T | null> {
-    this.spend(COSTS.request);
-    const result = await within(this.clock, ANSWER_MS, work);
+    this.#spendRequest(id);
+    const result = await answeredWithin(this.clock, ANSWER_MS, work);
     if (result === null) this.#silent.add(id);
     return result;
   }
@@ -118,10 +119,11 @@ export class Visit {
   /** Call it last. */
   live(): Live {
     const silent = [...this.#silent].sort((a, b) => a - b);
+    const isLarge = (this.memory.census?.value.assessment.partitions ?? 0) >= LARGE_PARTITIONS;
     const silence = `no answer from ${named("broker", silent)}: the offsets, traffic and groups there are missing`;
     return {
       atMs: this.clock.wallMs(),
-      nextMs: Math.max(POLL_MIN_MS, Math.round(this.#costMs / POLL_SHARE / 100) * 100),
+      nextMs: Math.max(POLL_MIN_MS[isLarge ? "large" : "small"], Math.round(this.#costMs / POLL_SHARE / 100) * 100),
       gaps: [...(silent.length === 0 ? [] : [silence]), ...this.#gaps],
     };
   }
@@ -131,26 +133,31 @@ export class Visit {
     for (const one of this.#clients.values()) one.close();
   }
 
+  /** The console runs in its own broker's process, which so does both halves of a request. */
+  #spendRequest(id: number): void {
+    this.spend(id === this.client.broker.greeting.state?.nodeId ? COSTS.request : COSTS.request / 2);
+  }
+
   async #connectAll(): Promise<void> {
     const { clock, beganMs } = this;
     const up = this.cluster.brokers.filter(({ isFenced }) => !isFenced);
     let isLate = false;
     const attempts = up.map(async (broker) => {
-      const one = await this.#connect(broker);
+      const one = await this.#connect(broker.brokerId, broker);
       if (isLate) one?.close();
       else if (one !== null) this.#clients.set(broker.brokerId, one);
       return one;
     });
     const all = Promise.all(attempts);
     const first = attempts.map(async (attempt) => (await attempt) ?? all);
-    await within(clock, ANSWER_MS, Promise.race([all, ...first]));
-    if (this.#clients.size > 0) await within(clock, GRACE_MS + 2 * (clock.nowMs() - beganMs), all);
+    await answeredWithin(clock, ANSWER_MS, Promise.race([all, ...first]));
+    if (this.#clients.size > 0) await answeredWithin(clock, GRACE_MS + 2 * (clock.nowMs() - beganMs), all);
     isLate = true;
     for (const { brokerId } of up) if (!this.#clients.has(brokerId)) this.#silent.add(brokerId);
   }
 
-  async #connect({ host, port }: Address): Promise<KafkaClient | null> {
-    this.spend(COSTS.request);
+  async #connect(id: number, { host, port }: Address): Promise<KafkaClient | null> {
+    this.#spendRequest(id);
     const one = await answered(KafkaClient.connect(this.client.reach, [{ host, port }], ANSWER_MS));
     if (this.#isOver) one?.close();
     return one;
@@ -172,7 +179,7 @@ export class Visit {
   #reconnect(id: number, address: Address): Promise<KafkaClient | null> {
     const again =
       this.#reconnects.get(id) ??
-      this.#connect(address).then((one) => {
+      this.#connect(id, address).then((one) => {
         if (one === null) return null;
         this.#clients.set(id, one);
         this.memory.olderUntilMs.set(id, this.clock.nowMs() + OLDER_MS);
