@@ -46,11 +46,10 @@ test("time", async () => {
 });
 
 test("screenshots", async () => {
-  const filled = sleep(MINUTES * 60_000);
   await player();
 
   await save("login", await stage.visit(), "form");
-  await filled;
+  await sleep(Math.max(0, MINUTES * 60_000 - performance.now()));
 
   await shoot("cluster", "#/?span=5m", REASON);
   await shoot("phone", "#/?span=5m", REASON, 390);

@@ -2,6 +2,7 @@
  * One browser and one cluster of three real nodes, each with a console that asks for a login.
  * Every page is watched: a request to another origin, a violation of the page's policy or an error in it fails the test.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import axe from "axe-core";
 import { type Admin, Kafka, logLevel, Partitioners, type Producer } from "kafkajs";
 import type { Browser, BrowserContext, BrowserContextOptions, Cookie, Page } from "playwright-core";
@@ -11,6 +12,7 @@ import { ProcessCluster } from "../cluster.js";
 import { launchBrowser } from "./browser.js";
 
 const WAIT_MS = 30_000;
+const CLOSE_MS = 10_000;
 const DESK = { width: 1200, height: 800 };
 const PHONE = { width: 360, height: 740 };
 
@@ -26,13 +28,14 @@ export class Stage {
   #logins = new Map<object, Promise<Cookie[]>>();
   #contexts: BrowserContext[] = [];
   #complaints: string[] = [];
+  #started: (ProcessCluster | Browser)[] = [];
   #closers: (() => Promise<unknown>)[] = [];
 
   async start(): Promise<void> {
     const ports = await freePorts(6);
     this.#consolePorts = ports.slice(0, 3);
     const [cluster, browser] = await Promise.allSettled([startNodes(ports), launchBrowser()]);
-    for (const one of [cluster, browser]) if (one.status === "fulfilled") this.atEnd(() => one.value.close());
+    for (const one of [cluster, browser]) if (one.status === "fulfilled") this.#started.push(one.value);
     if (cluster.status === "rejected") throw cluster.reason;
     if (browser.status === "rejected") throw browser.reason;
     [this.cluster, this.#browser] = [cluster.value, browser.value];
@@ -46,13 +49,15 @@ export class Stage {
     }
   }
 
-  /** What is added last is closed first. */
   atEnd(close: () => Promise<unknown>): void {
-    this.#closers.unshift(close);
+    this.#closers.push(close);
   }
 
+  /** A client may wait for ever for a node that was killed: nodes and browser end nonetheless. */
   async close(): Promise<void> {
-    for (const close of this.#closers.splice(0)) await close().catch(() => undefined);
+    const clients = Promise.allSettled(this.#closers.splice(0).map((close) => close()));
+    await Promise.race([clients, sleep(CLOSE_MS, undefined, { ref: false })]);
+    await Promise.all(this.#started.splice(0).map((one) => one.close()));
   }
 
   url(node = 1): string {
