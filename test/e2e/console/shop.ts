@@ -119,7 +119,7 @@ function produce(stage: Stage): void {
   stage.atEnd(() => ((isOpen = false), done));
 }
 
-/** @returns what makes it leave */
+/** It ends with the process: kafkajs can spin for ever if it disconnects after a broker was lost. @returns what makes it leave */
 async function consume(stage: Stage, groupId: string, clientId: string, topic: string, eachMs: number) {
   const kafka = new Kafka({ clientId, brokers: stage.cluster.brokers, logLevel: logLevel.NOTHING });
   const consumer = kafka.consumer({
@@ -128,9 +128,8 @@ async function consume(stage: Stage, groupId: string, clientId: string, topic: s
     maxWaitTimeInMs: 500,
     maxBytesPerPartition: 1_000 * (eachMs > 1 ? 1 : 1_000),
   });
-  const leave = () => consumer.disconnect();
-  stage.atEnd(leave);
+
   await consumer.subscribe({ topic, fromBeginning: true });
   await consumer.run({ eachMessage: async () => void (eachMs > 0 && (await sleep(eachMs))) });
-  return leave;
+  return () => consumer.disconnect();
 }
