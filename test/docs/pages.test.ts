@@ -7,7 +7,9 @@ import { FEATURE_LEVEL } from "../../src/metadata/records.js";
 import { PARTS } from "./written.js";
 
 const ROOT = resolve(__dirname, "../..");
-const PAGES = readdirSync(join(ROOT, "docs")).map((name) => `docs/${name}`);
+const PAGES = readdirSync(join(ROOT, "docs"))
+  .filter((name) => name.endsWith(".md"))
+  .map((name) => `docs/${name}`);
 const READ = ["README.md", "deploy/README.md", "test/mutants/README.md", ...PAGES];
 
 const text = (page: string) => readFileSync(join(ROOT, page), "utf8");
