@@ -102,7 +102,7 @@ function bar(
   const labels =
     term === 0
       ? [name, role === "unknown" ? "?" : name]
-      : [`${name}, ${kind === "raft" ? "term" : "epoch"} ${term}`, `${name} ${term}`, String(term)];
+      : [`${name}, ${kind === "raft" ? "term" : "epoch"} ${term}`, name];
   const label = labels.find((one) => textWidth(one) + 4 <= to - from);
   return shape(
     "g",

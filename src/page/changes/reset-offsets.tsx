@@ -13,7 +13,12 @@ const GOALS = [
   { name: "latest", label: "The end" },
   { name: "time", label: "A time", field: "Time", hint: "Such as -1h, 14:05 or 2026-12-31 23:59" },
   { name: "offset", label: "An offset", field: "Offset", hint: "The same in each partition" },
-  { name: "shift", label: "Some records away", field: "Records", hint: "100 skips so many, -100 reads them again" },
+  {
+    name: "shift",
+    label: "Back or ahead by a count",
+    field: "Records",
+    hint: "100 skips so many, -100 reads them again",
+  },
 ] as const;
 
 export function ResetOffsets(props: Group) {

@@ -2,15 +2,16 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Overview, Trouble } from "../../views/overview.js";
+import { Why } from "../groups/group-table.js";
 import { NoGroups } from "../groups/groups-page.js";
 import { count, plural } from "../kit/format.js";
 import { Loaded } from "../kit/loaded.js";
 import { Card, Page, Sign, Time } from "../kit/parts.js";
-import { groupHref, href, useParam } from "../kit/route.js";
+import { href, useParam } from "../kit/route.js";
 import { Table } from "../kit/table.js";
 import { useView } from "../kit/use-view.js";
 import { Verdict } from "../kit/verdict.js";
-import { Advice, Amount, capitalized, Gaps, GroupLink, groupName, HEALTH_TONES, PartitionLink } from "../kit/words.js";
+import { Advice, Amount, capitalized, Gaps, GroupLink, HEALTH_TONES, PartitionLink } from "../kit/words.js";
 import { Nodes } from "./nodes.js";
 import { TrafficCharts } from "./traffic.js";
 
@@ -168,15 +169,7 @@ function Lagging({ lagging, groups }: Overview) {
             },
             {
               title: "Why",
-              cell: ({ name, reason }) => (
-                <span class="text">
-                  {reason}
-                  {reason !== null && ". "}
-                  <a href={groupHref(name, "why")} aria-label={`Explain ${groupName(name)}`}>
-                    Explain
-                  </a>
-                </span>
-              ),
+              cell: (group) => <Why {...group} />,
             },
           ]}
         />

@@ -18,17 +18,24 @@ export function FindPage() {
   const topics = useView<TopicsView>("topics", { search, limit: SHOWN, internal: search.startsWith("_") });
   const groups = useView<GroupsView>("groups", { search, limit: SHOWN });
   const largest = useView<TopicsView>("topics", { sort: "records", limit: OFFERED }, { poll: false }).data?.topics;
-  const none = (what: string) => <p class="muted">No {what} has that in its name.</p>;
+  const isNoName = topics.data?.topics.total === 0 && groups.data?.groups.total === 0;
   const all = (section: string, found: Paged<unknown> | undefined) =>
     found && found.total > SHOWN && <a href={href([section], { search })}>All {count(found.total)}</a>;
   return (
-    <Page title={search === "" ? "Find" : `Find “${search}”`}>
-      <Card title="Topics" actions={all("topics", topics.data?.topics)}>
-        <Loaded view={topics}>{({ topics }) => <TopicTable rows={topics.rows} empty={none("topic")} />}</Loaded>
-      </Card>
-      <Card title="Groups" actions={all("groups", groups.data?.groups)}>
-        <Loaded view={groups}>{({ groups }) => <GroupTable rows={groups.rows} empty={none("group")} />}</Loaded>
-      </Card>
+    <Page
+      title={search === "" ? "Find" : `Find “${search}”`}
+      lead={isNoName && "No topic or group has that in its name."}
+    >
+      {topics.data?.topics.total !== 0 && (
+        <Card title="Topics" actions={all("topics", topics.data?.topics)}>
+          <Loaded view={topics}>{({ topics }) => <TopicTable rows={topics.rows} empty={null} />}</Loaded>
+        </Card>
+      )}
+      {groups.data?.groups.total !== 0 && (
+        <Card title="Groups" actions={all("groups", groups.data?.groups)}>
+          <Loaded view={groups}>{({ groups }) => <GroupTable rows={groups.rows} empty={null} />}</Loaded>
+        </Card>
+      )}
       {search !== "" && largest !== undefined && largest.total > 0 && (
         <Card
           title="Records with this key"

@@ -19,7 +19,7 @@ export function TrafficCharts({ traffic }: { traffic: Traffic | null }) {
       <Card title="Bytes">
         <Chart label="Bytes" lines={[line("in", "bytesIn"), line("out", "bytesOut")]} format={byteRate} base={1_024} />
       </Card>
-      <Card title="Records" actions={<SpanSwitch />}>
+      <Card title="Records" actions={<SpanSwitch shown={traffic.history.recordsIn} />}>
         <Chart label="Records" lines={[line("in", "recordsIn"), line("out", "recordsOut")]} format={recordRate} />
       </Card>
     </div>

@@ -67,7 +67,7 @@ export function GroupPage({ name, tab }: { name: string; tab: string | undefined
           {(data) => (
             <>
               <Gaps of={data.gaps} />
-              <Card title="Lag" actions={<SpanSwitch />}>
+              <Card title="Lag" actions={<SpanSwitch shown={data.lagHistory} />}>
                 <Chart
                   label="Lag"
                   lines={[{ name: "records", series: data.lagHistory, now: data.group.lag }]}

@@ -1,9 +1,11 @@
 import type { ComponentChildren } from "preact";
 import type { GroupRow } from "../../views/groups.js";
+import type { LaggingGroup } from "../../views/overview.js";
 import { count } from "../kit/format.js";
 import { Badge } from "../kit/parts.js";
+import { groupHref } from "../kit/route.js";
 import { type Column, type Order, Table } from "../kit/table.js";
-import { Amount, GroupLink } from "../kit/words.js";
+import { Amount, GroupLink, groupName } from "../kit/words.js";
 
 const COLUMNS: readonly Column<GroupRow>[] = [
   { title: "Group", sort: "name", cell: ({ name }) => <GroupLink name={name} /> },
@@ -23,12 +25,37 @@ const COLUMNS: readonly Column<GroupRow>[] = [
   { title: "Lag", sort: "lag", number: true, cell: ({ lag }) => <Amount of={lag} /> },
 ];
 
-export function GroupTable(props: { rows: readonly GroupRow[]; empty: ComponentChildren; order?: Order }) {
-  return <Table label="Groups" rowKey={({ name }) => name} columns={COLUMNS} {...props} />;
+interface GroupTableProps {
+  rows: readonly GroupRow[];
+  empty: ComponentChildren;
+  order?: Order;
+  /** Those groups whose reasons are known. */
+  lagging?: readonly LaggingGroup[];
 }
 
-/** `PreparingRebalance` as `preparing rebalance`. */
+export function GroupTable({ lagging = [], ...props }: GroupTableProps) {
+  const why: Column<GroupRow> = {
+    title: "Why",
+    wide: true,
+    cell: ({ name, lag }) =>
+      (lag ?? 0) > 0 && <Why name={name} reason={lagging.find((one) => one.name === name)?.reason ?? null} />,
+  };
+  return <Table label="Groups" rowKey={({ name }) => name} columns={[...COLUMNS, why]} {...props} />;
+}
+
+export function Why({ name, reason }: Pick<LaggingGroup, "name" | "reason">) {
+  return (
+    <span class="text">
+      {reason !== null && `${reason}. `}
+      <a href={groupHref(name, "why")} aria-label={`Explain ${groupName(name)}`}>
+        Explain
+      </a>
+    </span>
+  );
+}
+
+/** `PreparingRebalance` as `preparing rebalance`. A stable group may still lag, so that state is not green. */
 export function State({ state }: { state: string }) {
-  const tone = state === "Stable" ? "good" : state === "Empty" || state === "Dead" ? "plain" : "warn";
+  const tone = ["Stable", "Empty", "Dead"].includes(state) ? "plain" : "warn";
   return <Badge tone={tone}>{state.replace(/(?<=[a-z])(?=[A-Z])/g, " ").toLowerCase()}</Badge>;
 }

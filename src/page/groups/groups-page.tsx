@@ -1,4 +1,5 @@
 import type { GroupSort, GroupsView } from "../../views/groups.js";
+import type { Overview } from "../../views/overview.js";
 import { plural } from "../kit/format.js";
 import { Filter, Pager, useList } from "../kit/list.js";
 import { Loaded } from "../kit/loaded.js";
@@ -9,9 +10,13 @@ import { useView } from "../kit/use-view.js";
 import { Gaps } from "../kit/words.js";
 import { GroupTable } from "./group-table.js";
 
+const REASONS_EVERY_MS = 20_000;
+
 export function GroupsPage() {
   const { query, order } = useList<GroupSort>("lag", ["name", "state"]);
   const view = useView<GroupsView>("groups", query);
+  const lags = view.data?.groups.rows.some(({ lag }) => (lag ?? 0) > 0) === true;
+  const lagging = useView<Overview>(lags ? "overview" : null, {}, { everyMs: REASONS_EVERY_MS }).data?.lagging ?? [];
   return (
     <Page title="Groups">
       <div class="card">
@@ -25,7 +30,12 @@ export function GroupsPage() {
           {({ groups, gaps }) => (
             <>
               <Gaps of={gaps} />
-              <GroupTable rows={groups.rows} order={order} empty={query["search"] ? <NoMatch /> : <NoGroups />} />
+              <GroupTable
+                rows={groups.rows}
+                lagging={lagging}
+                order={order}
+                empty={query["search"] ? <NoMatch /> : <NoGroups />}
+              />
               <Pager of={groups} />
             </>
           )}

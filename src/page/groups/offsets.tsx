@@ -32,7 +32,7 @@ export function Offsets({ view: { group, partitions }, order }: { view: GroupVie
     { title: "Lag", sort: "lag", number: true, cell: ({ lag }) => <Amount of={lag} /> },
   ];
   return (
-    <Card title="Partitions" actions={<Filter label="Filter by topic or member" />}>
+    <Card title="Partitions" actions={<Filter label="Topic or member" />}>
       <Table
         label="Partitions"
         rows={partitions.rows}

@@ -1,6 +1,6 @@
 /** Lines over time. The legend has the values at the pointer, or at the arrow keys: to a screen reader the chart is a slider. */
-import { useState } from "preact/hooks";
-import type { Series } from "../../views/live.js";
+import { useLayoutEffect, useState } from "preact/hooks";
+import type { Series, Span } from "../../views/live.js";
 import { clock } from "./format.js";
 import { areaPath, linePath, roundedUp, SIZE } from "./lines.js";
 import { useParam } from "./route.js";
@@ -106,19 +106,23 @@ export function Chart({ label, lines, format, short = format, base = 1_000 }: Ch
   );
 }
 
-const peakOf = ({ series }: Line) => Math.max(0, ...series.values.map((value) => value ?? 0));
+const peakOf = ({ series, now }: Line) => Math.max(now ?? 0, ...series.values.map((value) => value ?? 0));
 
-/** For all charts of a view. */
-export function SpanSwitch() {
+const YOUNG_MINUTES = 5;
+
+/** For all charts of a view. Unless the user has chosen, a history that fits into five minutes is shown so. */
+export function SpanSwitch({ shown: { stepMs, values } }: { shown: Series }) {
   const [span, setSpan] = useParam("span");
-  const button = (text: string, value: string) => (
-    <button type="button" class="quiet" aria-pressed={span === value} onClick={() => setSpan(value)}>
+  const isYoung = stepMs >= 60_000 && values.slice(0, -YOUNG_MINUTES).every((value) => value === null);
+  useLayoutEffect(() => void (span === "" && isYoung && setSpan("5m")), [span, isYoung]);
+  const button = (text: string, value: Span) => (
+    <button type="button" class="quiet" aria-pressed={(span || "1h") === value} onClick={() => setSpan(value)}>
       {text}
     </button>
   );
   return (
     <div class="switch" role="group" aria-label="Time shown">
-      {button("1 hour", "")}
+      {button("1 hour", "1h")}
       {button("5 min", "5m")}
     </div>
   );

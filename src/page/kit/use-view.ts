@@ -21,15 +21,11 @@ export interface View<T> {
 type Last<T> = Pick<View<T>, "data" | "error" | "status"> & { readonly key: string | null };
 
 /**
- * One request at a time: the pause begins with the answer, so a slow cluster is asked less often. It lasts the answer's `nextMs`, or else `everyMs`.
+ * One request at a time: the pause begins with the answer, so a slow cluster is asked less often. It lasts the answer's `nextMs`, and `everyMs` at least.
  *
  * @param route null: nothing is asked
  */
-export function useView<T>(
-  route: string | null,
-  query: Query = {},
-  { poll = true, everyMs = REFRESH_MS } = {},
-): View<T> {
+export function useView<T>(route: string | null, query: Query = {}, { poll = true, everyMs = 0 } = {}): View<T> {
   const key = route === null ? null : `${route}${queryText(query)}`;
   const [last, setLast] = useState<Last<T>>({ key: null, data: undefined, error: null, status: null });
   const [round, setRound] = useState(0);
@@ -51,7 +47,7 @@ export function useView<T>(
         const data = await get<T>(route, query, stop.signal);
         if (stop.signal.aborted) return;
         setLast({ key, data, error: null, status: null });
-        if (poll) again((data as Partial<Live> | null)?.nextMs ?? pauseMs.current);
+        if (poll) again(Math.max((data as Partial<Live> | null)?.nextMs ?? 0, pauseMs.current) || REFRESH_MS);
       } catch (error) {
         if (stop.signal.aborted) return;
         const status = error instanceof ApiError ? error.status : 0;

@@ -11,7 +11,7 @@ import { Figure, MomentCards, usePictureStyle } from "./figure.js";
 import { type Speed, usePlayback } from "./use-playback.js";
 
 const SPEEDS: readonly (readonly [string, Speed])[] = [
-  ["Rest at each step", "guided"],
+  ["Slow, step by step", "guided"],
   ["100 times slower", 0.01],
   ["10 times slower", 0.1],
   ["Real time", 1],

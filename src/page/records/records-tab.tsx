@@ -45,7 +45,7 @@ export function RecordsTab({ topic, partitions }: { topic: string; partitions: n
   const isAtTop = isNewestFirst && start.cursor === null;
   const follows = params.has("follow") && isAtTop;
   const live = useLive(start, follows && page !== null ? page.back : null);
-  const pause = () => setParams({ follow: null });
+  const pause = () => setParams({ follow: null }); // also by opening a record, which would move away
   const follow = () => (isAtTop ? setParams({ follow: 1 }) : onSearch({ ...search, from: "" }, true));
 
   const found = page?.records ?? [];
@@ -53,7 +53,8 @@ export function RecordsTab({ topic, partitions }: { topic: string; partitions: n
   const rows = [...live.rows, ...inOrder].slice(0, LIVE_ROWS_MAX);
   const records = rows.filter((row) => typeof row !== "number");
   const isSearch = key !== "" || text !== "";
-  const isLive = follows || live.rows.length > 0;
+  const isPaused = !follows && live.rows.length > 0;
+  const isCut = live.rows.length + found.length > LIVE_ROWS_MAX;
   const notes = new Set([...(page?.notes ?? []), ...live.notes]);
   const error = scan.error ?? live.error;
   const onward = useRef<HTMLButtonElement>(null);
@@ -69,7 +70,7 @@ export function RecordsTab({ topic, partitions }: { topic: string; partitions: n
       actions={
         <>
           <button type="button" class={follows ? "record-live" : ""} onClick={follows ? pause : follow}>
-            {follows ? "Pause" : "Follow live"}
+            {follows ? "Pause" : isPaused ? "Resume" : "Follow live"}
           </button>
           <Download topic={topic} records={isNewestFirst ? records.toReversed() : records} />
         </>
@@ -91,11 +92,12 @@ export function RecordsTab({ topic, partitions }: { topic: string; partitions: n
             ? `Following: the newest ${LIVE_ROWS_MAX} records stay`
             : scan.isRunning
               ? isSearch && "Searching…"
-              : page !== null && `${plural(records.length, "record")}, ${order}`}
+              : page !== null &&
+                `${isPaused ? "Paused: " : ""}${plural(records.length, "record")}, ${order}${isCut ? ". Refresh to go to older ones" : ""}`}
         </span>
         <Progress scan={scan} isSearch={isSearch && (!follows || scan.isRunning)} />
         {!follows && (page !== null || scan.error === null) && (
-          <Pager page={page} {...{ isNewestFirst, isLive, turn, onward }} isFirst={start.cursor === null} />
+          <Pager page={page} {...{ isNewestFirst, isCut, turn, onward }} isFirst={start.cursor === null} />
         )}
       </div>
       {rows.length > 0 ? (
@@ -105,7 +107,8 @@ export function RecordsTab({ topic, partitions }: { topic: string; partitions: n
       ) : (
         page.next === null && <NoRecords topic={topic} page={page} {...{ isSearch, follows, isAtTop }} />
       )}
-      {!isLive &&
+      {!follows &&
+        !isCut &&
         rows.length >= PAGE_RECORDS &&
         page !== null &&
         cursorOf(page, isNewestFirst ? "older" : "newer") !== null && (
@@ -144,8 +147,8 @@ interface PagerProps {
   page: RecordsStep | null;
   isNewestFirst: boolean;
   isFirst: boolean;
-  /** Records that have arrived stand above the page, so its cursors no longer fit what is shown. */
-  isLive: boolean;
+  /** Records that have arrived have pushed the page's last ones out, so its cursors no longer fit what is shown. */
+  isCut: boolean;
   turn: (cursor: string | null) => void;
   /** The button to the page below this one. */
   onward: Ref<HTMLButtonElement>;
@@ -154,7 +157,7 @@ interface PagerProps {
 const cursorOf = (page: RecordsStep, direction: Direction) =>
   direction === page.direction ? page.next : page.behind > 0 ? page.back : null;
 
-function Pager({ page, isNewestFirst, isFirst, isLive, turn, onward }: PagerProps) {
+function Pager({ page, isNewestFirst, isFirst, isCut, turn, onward }: PagerProps) {
   const directions: readonly Direction[] = isNewestFirst ? ["newer", "older"] : ["older", "newer"];
   return (
     <span class="row record-pager">
@@ -162,7 +165,7 @@ function Pager({ page, isNewestFirst, isFirst, isLive, turn, onward }: PagerProp
         {isFirst ? "Refresh" : isNewestFirst ? "Newest" : "First page"}
       </button>
       {directions.map((direction, i) => {
-        const cursor = isLive || page === null ? null : cursorOf(page, direction);
+        const cursor = isCut || page === null ? null : cursorOf(page, direction);
         return (
           <button
             type="button"
@@ -243,7 +246,7 @@ function Download({ topic, records }: { topic: string; records: readonly ShownRe
         aria-disabled={isBusy}
         onClick={download}
       >
-        {isBusy ? "Download…" : "Download"}
+        {isBusy ? "Download…" : records.length === 0 ? "Download" : `Download ${plural(records.length, "record")}`}
       </button>
       {error !== null && <Notice tone="bad">{error}</Notice>}
     </>

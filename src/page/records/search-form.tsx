@@ -30,10 +30,10 @@ export function SearchForm(props: { search: Search; partitions: number; onSearch
       }}
     >
       <Field label="Key">
-        <input type="search" placeholder="exact, or 0x2a" {...input("key")} />
+        <input type="search" placeholder="the whole key" {...input("key")} />
       </Field>
       <Field label="Text">
-        <input type="search" placeholder="in key, value, headers" {...input("text")} />
+        <input type="search" placeholder="anywhere" {...input("text")} />
       </Field>
       <Field label="Partition">
         <input
@@ -43,7 +43,7 @@ export function SearchForm(props: { search: Search; partitions: number; onSearch
         />
       </Field>
       <Field label="From">
-        <input placeholder="-1h, 14:05, an offset" list="record-starts" {...input("from")} />
+        <input placeholder="time or offset" list="record-starts" {...input("from")} />
       </Field>
       <datalist id="record-starts">
         {["beginning", "-5m", "-1h", "-1d"].map((one) => (

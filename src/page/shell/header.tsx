@@ -71,8 +71,13 @@ function Find() {
     addEventListener("keydown", onKey);
     return () => removeEventListener("keydown", onKey);
   }, []);
+  const onEnter = (event: KeyboardEvent) => {
+    if (event.key !== "Enter" || !isHere) return;
+    event.preventDefault();
+    document.querySelector<HTMLElement>("main :is(td a, .chip)")?.focus(); // the first result
+  };
   return (
-    <div class="find" role="search" aria-label="Cluster" ref={find}>
+    <div class="find" role="search" aria-label="Cluster" ref={find} onKeyDown={onEnter}>
       <Search
         label="Find a topic, group or key"
         value={isHere ? (query.get("q") ?? "") : ""}

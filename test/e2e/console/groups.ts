@@ -2,7 +2,7 @@
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
 import { openQueue } from "../../../src/queue.js";
-import { link, row, rowsOf, sentenceOf, textOf } from "./seen.js";
+import { focusOf, link, row, rowsOf, sentenceOf, textOf } from "./seen.js";
 import type { Stage } from "./stage.js";
 
 const ODD = 'a/b c?d=1#e%2F <b id="markup">bold</b>';
@@ -33,12 +33,16 @@ export function groupTests(stage: Stage): void {
     await link(page, "Overview").click();
     await rowsOf(page, "Partitions").toEqual([row("invoices-0", "100", "1,500", "1,400")]);
     await link(page, "Groups").click();
-    await rowsOf(page, "Groups").toEqual(expect.arrayContaining([row(ODD, "empty", "invoices", "1,400")]));
+    await rowsOf(page, "Groups").toEqual(
+      expect.arrayContaining([row(ODD, "empty", "invoices", "1,400", expect.stringMatching(/no member/))]),
+    );
     await stage.checkAccess(page);
-    await page.getByLabel("Find a topic, group or key").pressSequentially("proto");
+    await page.getByLabel("Find a topic, group or key").fill("_proto");
     await rowsOf(page, "Groups").toEqual([row("__proto__")]);
     await stage.checkAccess(page);
-    await page.getByRole("table", { name: "Groups" }).getByRole("link").click();
+    await page.keyboard.press("Enter");
+    await focusOf(page).toBe("__proto__");
+    await page.keyboard.press("Enter");
     await rowsOf(page, "Partitions").toEqual([row("invoices-0", "1,490")]);
     expect(await page.locator("#markup").count()).toBe(0);
   });

@@ -68,7 +68,7 @@ export function recordsTests(stage: Stage): void {
     await stage.checkAccess(page);
 
     expect(await downloaded(page, button(details.nth(4), "Save the value"))).toHaveLength(300_000);
-    const lines = (await downloaded(page, button(page, "Download"))).toString();
+    const lines = (await downloaded(page, button(page, "Download 5 records"))).toString();
     expect(lines).toBe(await stage.command("consume", "contents", "--json", "--no-follow"));
   });
 
@@ -109,7 +109,8 @@ export function recordsTests(stage: Stage): void {
       "cities",
       Array.from({ length: 130 }, () => ({ key: "paris", value: "flood" })),
     );
-    await button(page, "Follow live").click();
+    await page.getByText("Paused: 3 records").waitFor();
+    await button(page, "Resume").click();
     await page.getByText("Skipped 30 offsets here").waitFor();
   });
 

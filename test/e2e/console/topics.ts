@@ -53,7 +53,7 @@ export function topicTests(stage: Stage): void {
 
     const chart = page.getByRole("slider", { name: "Records over time" });
     await chart.press("End");
-    await expect.poll(() => chart.getAttribute("aria-valuetext"), SOON).toMatch(/^at \d\d:\d\d: in .*, out /);
+    await expect.poll(() => chart.getAttribute("aria-valuetext"), SOON).toMatch(/^at [\d:]+: in .*, out /);
     await textOf(page.locator("figcaption").last()).toMatch(/in[^]*at most [\d.]*[1-9][^]*out/);
 
     await link(page, "Settings").click();
