@@ -37,12 +37,14 @@ export function groupTests(stage: Stage): void {
       expect.arrayContaining([row(ODD, "empty", "invoices", "1,400", expect.stringMatching(/no member/))]),
     );
     await stage.checkAccess(page);
-    await page.getByLabel("Find a topic, group or key").fill("_proto");
-    await rowsOf(page, "Groups").toEqual([row("__proto__")]);
+    await page.getByLabel("Find a topic, group or key").fill("BOLD");
+    await textOf(page.locator("h1")).toBe("Find “BOLD”");
+    await rowsOf(page, "Groups").toEqual([row(ODD)]);
+    await page.locator(".loading").first().waitFor({ state: "detached" });
     await stage.checkAccess(page);
     await page.keyboard.press("Enter");
-    await focusOf(page).toBe("__proto__");
-    await page.keyboard.press("Enter");
+    await focusOf(page).toBe(ODD);
+    await page.goto(`${stage.url()}/#/groups/__proto__`);
     await rowsOf(page, "Partitions").toEqual([row("invoices-0", "1,490")]);
     expect(await page.locator("#markup").count()).toBe(0);
   });

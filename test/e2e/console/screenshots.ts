@@ -65,7 +65,7 @@ test("screenshots", async () => {
   await change.getByRole("button", { name: "Preview" }).click();
   await save("change", change, "dialog .command", WIDTH, 640);
   await shoot("find", "#/find?q=paris", ".chip");
-  await shoot("groups", "#/groups", "table");
+  await shoot("groups", "#/groups", `tbody tr:first-child:has-text(". Explain")`);
   await shoot("group", "#/groups/billing?span=5m", "main:has(.verdict) table");
   await shoot("group-why", "#/groups/billing/why", ".verdict");
   await shoot("rebalances", "#/groups/billing/rebalances", "table");
