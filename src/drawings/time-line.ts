@@ -17,7 +17,7 @@ import {
   text,
   textWidth,
 } from "./svg.js";
-import { capital, ROLES, timeText } from "./words.js";
+import { ABSENCES, capital, ROLES, timeText } from "./words.js";
 
 export interface TimeLine extends Period {
   readonly kind: Moment["kind"];
@@ -38,7 +38,8 @@ const FAULT_ROWS_MAX = 6;
 const TOP = 10;
 const LEADERS_SAID = 5;
 
-type Piece = Span & Period;
+/** `why`: says more than the name of its role, where there is room. */
+type Piece = Span & Period & { readonly why?: string };
 
 export function timeLine(given: TimeLine, width: number): Picture {
   const { fromMs, untilMs, kind, cursorMs, violationMs } = given;
@@ -77,8 +78,10 @@ export function timeLine(given: TimeLine, width: number): Picture {
   ]);
 }
 
-function piecesOf(spans: readonly Span[], { fromMs, untilMs }: Period): readonly Piece[] {
-  const all: readonly Span[] = [{ fromMs: -Infinity, role: "unknown", term: 0 }, ...spans];
+function piecesOf(spans: readonly Span[], { fromMs, untilMs, zeroMs }: TimeLine): readonly Piece[] {
+  const wasFoundAbsent = zeroMs === untilMs && (spans[0]?.role ?? "") in ABSENCES;
+  const why = wasFoundAbsent ? { why: "not known before this page was opened" } : {};
+  const all: readonly Span[] = [{ fromMs: -Infinity, role: "unknown", term: 0, ...why }, ...spans];
   return all
     .map((span, i) => ({ ...span, untilMs: all[i + 1]?.fromMs ?? Infinity }))
     .filter((one) => one.untilMs > fromMs && one.fromMs <= untilMs);
@@ -94,14 +97,14 @@ function ticks({ fromMs, untilMs, zeroMs, zeroLabel = "0" }: TimeLine, width: nu
 }
 
 function bar(
-  { role, term }: Piece,
+  { role, term, why }: Piece,
   { from, to, y }: { from: number; to: number; y: number },
   kind: Moment["kind"],
 ): Shapes {
   const name = ROLES[role];
   const labels =
     term === 0
-      ? [name, role === "unknown" ? "?" : name]
+      ? [why ?? name, name, role === "unknown" ? "?" : name]
       : [`${name}, ${kind === "raft" ? "term" : "epoch"} ${term}`, name];
   const label = labels.find((one) => textWidth(one) + 4 <= to - from);
   return shape(
@@ -188,7 +191,8 @@ function sentence(
   lanes: readonly { id: number; pieces: readonly Piece[] }[],
 ): string {
   const [who, term] = kind === "raft" ? ["node", "term"] : ["broker", "epoch"];
-  const when = (ms: number) => (zeroMs === untilMs ? `elected ${timeText(-ms)} ago` : `from ${timeText(ms)}`);
+  const when = (ms: number) =>
+    zeroMs === untilMs ? `elected ${timeText(-ms)} ago` : `from ${timeText(ms)}${zeroMs === 0 ? "" : " on this axis"}`;
   const leads = lanes
     .flatMap(({ id, pieces }) => pieces.map((piece) => ({ id, ...piece })))
     .filter(({ role }) => role === "leader" || role === "controller")
