@@ -51,9 +51,15 @@ export function frame(
     body = all.slice(Math.min(selection.cursor, scrolling.lastCursor));
   } else {
     const least = TABLE_LINES + Math.min(3, selection.table.rows.length);
-    const shownHead = head.slice(0, Math.max(1, height - least));
+    const wanted = selection.tables.reduce((sum, { rows }) => sum + TABLE_LINES + Math.min(3, rows.length), 0);
+    const words = [...top, ...(page === null ? [] : headLines({ ...page, graphs: [] }, columns))];
+    // Graphs give way to the tables; words do not, since they say what to do.
+    const shownHead = (head.length + wanted > height ? words : head).slice(0, Math.max(1, height - least));
     const shares = sharesOf(selection, height - shownHead.length);
-    body = [...shownHead, ...[...shares].flatMap(([table, count]) => windowLines(table, count, selection, columns))];
+    body = [
+      ...shownHead,
+      ...[...shares].flatMap(([table, count]) => windowLines(table, count, selection, columns, content.order !== null)),
+    ];
     scrolling = { pageRows: shares.get(selection.table) ?? 1, lastCursor: totalOf(selection.table) - 1 };
   }
   const lines = [
@@ -116,17 +122,24 @@ function sharesOf({ tables, table: selected }: Selection, height: number): Reado
   return shares;
 }
 
-function windowLines(table: Table, count: number, selection: Selection, columns: number): readonly Line[] {
+/** @param isCounted the title says how many rows the selected table has */
+function windowLines(
+  table: Table,
+  count: number,
+  selection: Selection,
+  columns: number,
+  isCounted: boolean,
+): readonly Line[] {
   const isSelected = table === selection.table;
   const at = isSelected ? Math.max(0, Math.min(table.rows.length - 1, selection.cursor - (table.offset ?? 0))) : 0;
   const first = Math.max(0, Math.min(at - Math.floor(count / 2), table.rows.length - count));
   const rows = table.rows.slice(first, first + count);
-  const [head = "", ...texts] = tableLines(table, rows, columns - 2);
-  const more = ` (${count} of ${thousands(totalOf(table))})`;
-  const isCut = !isSelected && count < totalOf(table) && width(head) + more.length + 2 <= columns;
+  const more =
+    count < totalOf(table) && !(isSelected && isCounted) ? ` (${count} of ${thousands(totalOf(table))})` : "";
+  const [head = "", ...texts] = tableLines(table, rows, columns - 2 - more.length);
   return [
     BLANK,
-    { text: `  ${head}${isCut ? more : ""}`, tone: "strong" },
+    { text: `  ${head}${more}`, tone: "strong" },
     ...rows.map((row, i): Line => {
       const text = texts[i] ?? "";
       return row === selection.row

@@ -82,3 +82,21 @@ test("a sparkline rises from zero, keeps peaks when it is narrow, and has gaps w
   expect(sparkline([null, 0, 1, 35, 70], 5)).toBe(" ▁▂▅█");
   expect(sparkline([0, 0, 70, 0, null, null], 3)).toBe("▁█ ");
 });
+
+test("graphs give way to tables, and a table that is cut says so", () => {
+  const table = (name: string) => ({
+    name,
+    columns: [name],
+    spare: [],
+    rows: [1, 2, 3].map((i) => ({ cells: [`${name}${i}`] })),
+  });
+  const text = (notes: number) => {
+    const lines = Array.from({ length: notes }, () => ({ text: "a note", tone: "warning" }) as const);
+    const page = { lines, graphs: ONE.graphs, tables: [table("reason"), table("node")] };
+    return draw(initialState({ kind: "cluster" }, "1h"), page)
+      .lines.map(unstyled)
+      .join("\n");
+  };
+  expect(text(12)).toMatch(/node1\n.*node2\n.*node3/);
+  expect(text(15)).toContain("node (1 of 3)");
+});
