@@ -34,12 +34,20 @@ test("a topic is created with the defaults that the preview has named", async ()
   await expect(previewCreate(stage.client, form)).rejects.toThrow("topic orders exists already");
 });
 
+test("a topic's times and sizes may have units", async () => {
+  const form = { name: "new", partitions: "", replicas: "", settings: "retention.ms=1d\nsegment.bytes=10MiB" };
+  expect((await previewCreate(stage.client, form)).rows).toEqual([
+    ["retention.ms", "86400000"],
+    ["segment.bytes", "10485760"],
+  ]);
+});
+
 test.each([
-  [{ name: "a b" }, /cannot create topic a b: INVALID_TOPIC/],
+  [{ name: "a b" }, /^cannot create topic a b: (?!INVALID)/],
   [{ partitions: "many" }, /^partitions: must be a whole number/],
-  [{ replicas: "4" }, /INVALID_REPLICATION_FACTOR/],
+  [{ replicas: "4" }, /^cannot create topic new: (?!INVALID).*\b4\b/],
   [{ settings: "retention.ms" }, /^settings: each line must be name=value/],
-  [{ settings: "retention.ms=soon" }, /INVALID_CONFIG/],
+  [{ settings: "retention.ms=soon" }, /^(?!.*INVALID).*retention\.ms/],
 ])("the preview of a topic refuses %j", async (wrong, error) => {
   const form = { name: "new", partitions: "", replicas: "", settings: "", ...wrong };
   await expect(previewCreate(stage.client, form)).rejects.toThrow(error);

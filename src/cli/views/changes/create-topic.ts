@@ -1,5 +1,6 @@
 /** Creates a topic. The controller checks the request for the preview, and fills in the cluster's defaults. */
 import { counted } from "../../../base/counted.js";
+import { amountOf } from "../../../cluster-file/units.js";
 import { errorName } from "../../../protocol/errors.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../../protocol/messages/19-create-topics.js";
 import type { Applied, CreateTopic, Preview } from "../../../views/changes.js";
@@ -54,6 +55,9 @@ async function planOf(client: KafkaClient, form: CreateTopic) {
   });
   if (errorName(topics[0]?.errorCode ?? 0) === "TOPIC_ALREADY_EXISTS")
     throw new CliError(`topic ${name} exists already`);
+  const { errorCode = 0, errorMessage = null } = topics[0] ?? {};
+  if (errorName(errorCode).startsWith("INVALID_") && errorMessage)
+    throw new CliError(`cannot create topic ${name}: ${errorMessage}`);
   const checked = await accepted(client, name, `cannot create topic ${name}`, topics[0], "CreateTopics");
   // The answer has the counts only for users who may describe the topic's settings.
   return {
@@ -63,8 +67,10 @@ async function planOf(client: KafkaClient, form: CreateTopic) {
   };
 }
 
+/** Times and sizes may have units, as for `kontiki apply`. */
 function settingOf(line: string): readonly [name: string, value: string] {
   const cut = line.indexOf("=");
-  if (cut < 1) throw new UsageError("each line must be name=value, such as retention.ms=86400000");
-  return [line.slice(0, cut).trim(), line.slice(cut + 1).trim()];
+  if (cut < 1) throw new UsageError("each line must be name=value, such as retention.ms=7d");
+  const [name, value] = [line.slice(0, cut).trim(), line.slice(cut + 1).trim()];
+  return [name, amountOf(name, value) ?? value];
 }

@@ -40,7 +40,7 @@ export async function previewReset(client: KafkaClient, form: ResetOffsets): Pro
     summary:
       moved.length === 0
         ? `Group ${group} has these offsets already.`
-        : `Group ${group} is going to continue elsewhere in ${counted(moved.length, "partition")}.${effects.join("")}`,
+        : `The offsets of group ${group} are going to change in ${counted(moved.length, "partition")}.${effects.join("")}`,
     columns: ["Topic", "Partition", "Before", "After", "Effect"],
     ...firstRows(
       moved.map((one) => [
