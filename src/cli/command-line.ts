@@ -1,5 +1,5 @@
 /** What all commands share: common options, the layout of the help, and exit codes. */
-import { Command as CommanderCommand, Help, InvalidArgumentError, Option } from "commander";
+import { Command as CommanderCommand, type ErrorOptions, Help, InvalidArgumentError, Option } from "commander";
 import { assert } from "../base/assert.js";
 import { isError } from "../base/realm.js";
 import { exit, printError } from "../host/process.js";
@@ -105,6 +105,7 @@ type Action = Parameters<CommanderCommand["action"]>[0];
 export class Command extends CommanderCommand {
   #usage = USAGE;
   #examples: readonly string[] = [];
+  #onUnknown: (word: string) => string | null = () => null;
 
   constructor(name?: string) {
     super(name);
@@ -137,6 +138,18 @@ export class Command extends CommanderCommand {
   checksHealth(): this {
     this.#usage = USAGE_OF_CHECKS;
     return this.exitOverride(({ exitCode }) => exit(exitCode === 0 ? 0 : USAGE_OF_CHECKS));
+  }
+
+  /** @param advice what to type in place of a word that is no subcommand; null: a similar one is suggested, as usual */
+  adviseOnUnknown(advice: (word: string) => string | null): this {
+    this.#onUnknown = advice;
+    return this;
+  }
+
+  override error(message: string, options?: ErrorOptions): never {
+    const [word = ""] = this.args;
+    const advice = options?.code === "commander.unknownCommand" ? this.#onUnknown(word) : null;
+    return super.error(advice === null ? message : `error: unknown command '${word}': ${advice}`, options);
   }
 
   /** Examples below the help. They begin with `$`, so that scripts do not take them for commands or options. */

@@ -75,12 +75,16 @@ const COMMANDS = [
   completionCommands,
 ] as const;
 
+const WHERE_THE_CONSOLE_IS =
+  'the console is a web page. "kontiki dev" prints its address, and a node serves it at kontiki.console.listener; "kontiki top" shows the same in a terminal';
+
 export function makeProgram(): Command {
   const program = configureHelp(new Command("kontiki"))
     .description("Run and manage a Kafka-compatible distributed log.")
     .version(VERSION, "-V, --version", "Show the version")
     .helpCommand("help [command]", "Show the help of a command")
     .showSuggestionAfterError()
+    .adviseOnUnknown((word) => (word === "console" ? WHERE_THE_CONSOLE_IS : null))
     .exitOverride(({ exitCode }) => exit(exitCode === 0 ? 0 : USAGE))
     .examples(
       "kontiki dev",

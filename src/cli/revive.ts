@@ -4,6 +4,7 @@ import { askName, isNameServed, serveName } from "../host/local-socket.js";
 import { environment } from "../host/process.js";
 import { addressText } from "../world/address.js";
 import type { Remote } from "../world/network.js";
+import { DEFAULT_PORTS } from "./advice.js";
 import { CliError } from "./errors.js";
 import { typedProgram } from "./npm-start.js";
 import { addresses } from "./options.js";
@@ -19,8 +20,6 @@ export interface Revived {
 type Answer = { readonly revived: readonly Revived[] } | { readonly error: string };
 
 const READY_MAX_MS = 60_000;
-/** Those of the default of --bootstrap-server. */
-const DEFAULT_PORTS: readonly number[] = [9092, 9093, 9094];
 
 const nameOf = (port: number) => `kontiki-dev-${port}`;
 

@@ -47,7 +47,7 @@ export type Severity = "ok" | "warning" | "error";
 
 export interface Remedy {
   readonly text: string;
-  /** As it is typed, without --bootstrap. Null where no command does it. */
+  /** As it is typed, with --bootstrap where the default would not do. Null where no one command does it. */
   readonly command: string | null;
 }
 

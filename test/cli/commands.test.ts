@@ -120,7 +120,7 @@ test("a broker that does not answer leads nothing, and without a quorum leader i
   expect(led).toBe("leader is not answering: broker 2; broker 3 is down");
   expect(followed).toBe("broker 3 is down; broker 2 is not answering; acks=all waits until the quorum has a leader");
   expect(clientImpact([led, followed, followed], 3)).toBe(
-    "3 of 3 partitions are under-replicated, 1 cannot be read or written, 2 cannot be written with acks=all",
+    "3 of 3 partitions are under-replicated, 1 of them cannot be read or written, 2 of them cannot be written with acks=all",
   );
 
   // Both have died at once: the cluster's own view is that all is well.
@@ -131,7 +131,7 @@ test("a broker that does not answer leads nothing, and without a quorum leader i
     "leader is not answering: broker 3; broker 2 is not answering",
   ]);
   expect(clientImpact(both, 3)).toBe(
-    "3 of 3 partitions are under-replicated, 2 cannot be read or written, 1 cannot be written with acks=all",
+    "3 of 3 partitions are under-replicated, 2 of them cannot be read or written, 1 of them cannot be written with acks=all",
   );
 
   // A quorum removes the silent broker soon, or it is silent only here: writing is neither promised nor denied.
@@ -149,7 +149,7 @@ test("the impact is described as clients notice it", () => {
   ];
   expect(clientImpact([down, down], 9)).toBe("2 of 9 partitions are under-replicated, all can be read and written");
   expect(clientImpact([few, down, none], 9)).toBe(
-    "3 of 9 partitions are under-replicated, 1 cannot be read or written, 1 cannot be written with acks=all",
+    "3 of 9 partitions are under-replicated, 1 of them cannot be read or written, 1 of them cannot be written with acks=all",
   );
 });
 

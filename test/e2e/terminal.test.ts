@@ -102,7 +102,7 @@ test("once the quorum is lost, status promises nothing that clients cannot do", 
   });
   expect(shown.code).toBe(2);
   expect(shown.stdout).toMatch(
-    /; 6 of 6 partitions are under-replicated, [1-5] cannot be read or written, [1-5] cannot be written with acks=all\n/,
+    /; 6 of 6 partitions are under-replicated, [1-5] of them cannot be read or written, [1-5] of them cannot be written with acks=all\n/,
   );
   const checked = await cluster.command("check"); // which nobody has told that node 2 is dead
   expect(checked.code).toBe(2);

@@ -4,6 +4,7 @@ import type { MetadataResponse } from "../../protocol/messages/03-metadata.js";
 import { counted } from "../../base/counted.js";
 import { table } from "../../base/table.js";
 import type { PartitionHealth } from "../../views/topics.js";
+import { commandOn } from "../advice.js";
 import { named } from "../output/sizes.js";
 import type { ReplicaTrouble } from "./disk-status.js";
 
@@ -120,8 +121,8 @@ export function clientImpact(reasons: readonly string[], partitions: number): st
   const leaderless = count(stopsReaders);
   const refusing = count(stopsWriters);
   const felt = [
-    ...(leaderless === 0 ? [] : [`${leaderless} cannot be read or written`]),
-    ...(refusing === 0 ? [] : [`${refusing} cannot be written with acks=all`]),
+    ...(leaderless === 0 ? [] : [`${leaderless} of them cannot be read or written`]),
+    ...(refusing === 0 ? [] : [`${refusing} of them cannot be written with acks=all`]),
   ];
   const damaged = count((one) => one.includes(DAMAGED));
   const lacking = count((one) => !one.startsWith(DAMAGED) && one !== NO_ROOM);
@@ -144,7 +145,7 @@ export function giveUpNotes(unhealthy: readonly UnhealthyPartition[]): readonly 
   );
   if (first === undefined) return [];
   return [
-    `if the last complete copy of a partition is lost for good, "kontiki topics give-up ${first.topic}:${first.partition}" shows what that costs, and asks`,
+    `"${commandOn("explain partition", `${first.topic}:${first.partition}`)}" says what to do, and the last resort if its last complete copy is lost for good`,
   ];
 }
 

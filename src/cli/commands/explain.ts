@@ -1,15 +1,19 @@
 /** `kontiki explain`. */
+import type { Subject } from "../../views/explanation.js";
+import type { KafkaClient } from "../client/kafka-client.js";
 import type { ClusterOptions, Command } from "../command-line.js";
 import { UsageError } from "../errors.js";
 import { INT32_MOST } from "../options.js";
 import type { TopicPartition } from "../topic-partition.js";
 
 const EXIT_CODES =
-  "The exit code is 0 if it is healthy, 2 if it is not, and 1 if no broker answers or the command line is wrong.";
+  "The exit code is 0 if it is healthy, 2 if it is not, and 1 if it does not exist, no broker answers or the command line is wrong.";
 
 export function explainCommands(program: Command): void {
   const explain = program
     .command("explain")
+    .checksHealth()
+    .adviseOnUnknown(() => 'type "kontiki explain group GROUP" or "kontiki explain partition TOPIC NUMBER"')
     .summary("Say why a partition is unhealthy, or a group lags")
     .description(
       "Say why a partition is unhealthy or a group lags: the cause, the evidence, what to do, and what has happened",
@@ -22,11 +26,8 @@ export function explainCommands(program: Command): void {
     .description(`Say why a partition has no leader, lacks replicas, refuses writes or stops readers.\n\n${EXIT_CODES}`)
     .examples("kontiki explain partition orders 3", "kontiki explain partition orders-3 --json")
     .preparedOnCluster("nothing", (topic: string, index: string | undefined, { bootstrap }: ClusterOptions) => {
-      const place = partitionIn(topic, index);
-      return async (client) => {
-        const [{ explainPartition }, { explanationResult }, revive] = await load(bootstrap);
-        return explanationResult(await explainPartition(client, place, { revive }));
-      };
+      const subject = { kind: "partition", ...partitionIn(topic, index) } as const;
+      return (client) => explained(client, subject, bootstrap);
     });
 
   explain
@@ -35,15 +36,17 @@ export function explainCommands(program: Command): void {
     .summary("Say why a group lags")
     .description(`Say why a consumer, share or streams group lags or rebalances.\n\n${EXIT_CODES}`)
     .examples("kontiki explain group billing")
-    .onCluster("nothing", async (client, group: string, { bootstrap }: ClusterOptions) => {
-      const [{ explainGroup }, { explanationResult }, revive] = await load(bootstrap);
-      return explanationResult(await explainGroup(client, group, { revive }));
-    });
+    .onCluster("nothing", (client, group: string, { bootstrap }: ClusterOptions) =>
+      explained(client, { kind: "group", group }, bootstrap),
+    );
 }
 
-function load(bootstrap: string) {
-  const revive = import("../revive.js").then(({ reviveAdvice }) => reviveAdvice(bootstrap));
-  return Promise.all([import("../explain/explain.js"), import("../explain/text.js"), revive]);
+async function explained(client: KafkaClient, subject: Subject, bootstrap: string) {
+  const [{ advised }, { explanationResult }] = await Promise.all([
+    import("../explain/advised.js"),
+    import("../explain/text.js"),
+  ]);
+  return explanationResult(await advised(client, subject, bootstrap));
 }
 
 /** `orders 3`, `orders-3` or `orders:3`. @throws UsageError */

@@ -2,7 +2,8 @@
 import { counted, thousands } from "../../base/counted.js";
 import { groupBy } from "../../base/group-by.js";
 import type { Finding } from "../../views/explanation.js";
-import { quoted, someNames } from "../output/sizes.js";
+import { commandOn } from "../advice.js";
+import { someNames } from "../output/sizes.js";
 import { partitionKey } from "../topic-partition.js";
 import { diagnoseMembers, lagLines, lagOf, totalLag } from "./diagnose-members.js";
 import { damage, diagnosePartition, noQuorum, openTransaction, unreadable } from "./diagnose-partition.js";
@@ -121,13 +122,17 @@ function overtaken({ group, cluster, readings }: GroupFacts): Finding | null {
     remedies: [
       remedy(
         "with auto.offset.reset=latest its consumers skip the remaining records too: stop them, and move the group to the first that is left",
-        `kontiki groups reset ${quoted(group)} --topic ${worst.topic}:${passed
-          .filter(({ topic }) => topic === worst.topic)
-          .map((one) => one.partition)
-          .join(",")} --to earliest`,
+        commandOn(
+          "groups reset",
+          group,
+          `--topic ${worst.topic}:${passed
+            .filter(({ topic }) => topic === worst.topic)
+            .map((one) => one.partition)
+            .join(",")} --to earliest`,
+        ),
       ),
       ...(by === "retention"
-        ? [remedy("keep records longer", `kontiki topics alter ${worst.topic} --config ${setting}`)]
+        ? [remedy("keep records longer", commandOn("topics alter", worst.topic, `--config ${setting}`))]
         : []),
     ],
   };
@@ -148,10 +153,7 @@ function beyondEnd({ group, readings }: GroupFacts): Finding | null {
       ),
     ),
     remedies: [
-      remedy(
-        "see where it stands, stop its consumers, and reset these offsets",
-        `kontiki groups describe ${quoted(group)}`,
-      ),
+      remedy("see where it stands, stop its consumers, and reset these offsets", commandOn("groups describe", group)),
     ],
   };
 }
@@ -182,12 +184,9 @@ function noMembers(facts: GroupFacts): Finding | null {
       isInUse
         ? remedy(
             "those that assign partitions themselves, as Flink's do, never join: see whether its offsets rise",
-            `kontiki groups describe ${quoted(group)}`,
+            commandOn("groups describe", group),
           )
-        : remedy(
-            "or, if nobody needs the group any more, delete it",
-            `kontiki groups delete ${quoted(group)} --dry-run`,
-          ),
+        : remedy("or, if nobody needs the group any more, delete it", commandOn("groups delete", group, "--dry-run")),
     ],
   };
 }
@@ -224,7 +223,7 @@ function healthy(facts: GroupFacts): Finding {
     cause: "healthy",
     severity: "ok",
     summary: `${group} is healthy: it has ${who}, and ${how}`,
-    brief: lag === 0 ? "no lag" : "its lag is recent",
+    brief: lag === 0 ? "no lag" : "it keeps up",
     evidence: [
       ...(uncommitted === 0
         ? []

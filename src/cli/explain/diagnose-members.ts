@@ -6,7 +6,8 @@ import { counted, thousands } from "../../base/counted.js";
 import { groupBy } from "../../base/group-by.js";
 import type { Cause, Finding, Remedy } from "../../views/explanation.js";
 import type { MemberActivity } from "../../views/rebalances.js";
-import { durationText, quoted, someNames } from "../output/sizes.js";
+import { commandOn } from "../advice.js";
+import { durationText, someNames } from "../output/sizes.js";
 import { partitionKey } from "../topic-partition.js";
 import { heartbeatText, isSilent, REVIVE_MEMBER } from "./diagnose-rebalances.js";
 import { type GroupFacts, PATIENCE_MS, type Reading } from "./facts.js";
@@ -170,7 +171,7 @@ function stuck(facts: GroupFacts, loads: readonly Load[]): Finding | null {
     remedies: [
       remedy(
         "see its log: it may be blocked, paused, slow in a large batch, or fail at one record again and again. This is the first that it has not committed",
-        `kontiki consume ${at.topic} --partition ${at.partition} --from ${offset} --max 1`,
+        commandOn("consume", at.topic, `--partition ${at.partition} --from ${offset} --max 1`),
       ),
     ],
   });
@@ -200,7 +201,7 @@ function behind(facts: GroupFacts, loads: readonly Load[], others: readonly Load
           facts.history === null
             ? "compare its offsets over time"
             : "ask again after two commits, or compare its offsets",
-          `kontiki groups describe ${quoted(facts.group)}`,
+          commandOn("groups describe", facts.group),
         ),
       ],
     });
@@ -276,6 +277,6 @@ function moreReaders({ membership, readings }: GroupFacts): Remedy {
     return remedy(`start more consumers: it has ${members}, and ${topic} has work for ${partitions.length}`);
   return remedy(
     "make its consumers faster, or add partitions and then consumers. That cannot be undone, changes which partition a key goes to, and breaks the state of Kafka Streams",
-    `kontiki topics alter ${topic} --partitions ${2 * partitions.length}`,
+    commandOn("topics alter", topic, `--partitions ${2 * partitions.length}`),
   );
 }

@@ -1,8 +1,9 @@
 /** From the facts of a partition to findings. */
 import { counted, thousands } from "../../base/counted.js";
 import type { Cause, Finding, Remedy, Severity } from "../../views/explanation.js";
+import { commandOn } from "../advice.js";
 import { damageReason } from "../cluster/health.js";
-import { durationText, named, quoted } from "../output/sizes.js";
+import { durationText, named } from "../output/sizes.js";
 import { partitionKey } from "../topic-partition.js";
 import { concerns, replicaTrouble, type Trouble } from "./diagnose-replica.js";
 import { type ClusterFacts, type PartitionFacts, PATIENCE_MS } from "./facts.js";
@@ -76,8 +77,9 @@ function placeText({ leader, isr, replicas, offsets }: PartitionFacts): string {
       : offsets.start === offsets.end
         ? `; empty, at offset ${thousands(offsets.end)}`
         : `; offsets ${thousands(offsets.start)} to ${thousands(offsets.end - 1)}`;
-  const led = leader < 0 ? "no leader" : `leader ${leader}; in sync ${isr.join(", ")}`;
-  return `${led}; replicas ${replicas.join(", ")}${range}`;
+  const led = leader < 0 ? "no leader" : `broker ${leader} leads; in sync: ${named("broker", isr)}`;
+  const copies = replicas.length === 1 ? "its only replica is" : `its ${replicas.length} replicas are`;
+  return `${led}; ${copies} on ${named("broker", replicas)}${range}`;
 }
 
 /** @param effect begins with the name of the partition or group */
@@ -123,13 +125,15 @@ function leaderless(cluster: ClusterFacts, partition: PartitionFacts): Finding {
   const [trouble] = troubles;
   if (trouble === undefined) return notYet(`${partitionKey(partition)} has no leader yet, though its brokers run`, []);
   const holders =
-    eligible.length === 0
-      ? "no replica is known to have all acknowledged records, so it waits for all of them"
-      : eligible.length === 1
-        ? `only ${named("broker", eligible)} has all acknowledged records`
-        : `${named("broker", eligible)} have all acknowledged records: one of them is enough`;
+    partition.replicas.length === 1
+      ? "with one replica, no other broker can take over"
+      : eligible.length === 0
+        ? "no replica is known to have all acknowledged records, so it waits for all of them"
+        : eligible.length === 1
+          ? `only ${named("broker", eligible)} has all acknowledged records`
+          : `${named("broker", eligible)} have all acknowledged records: one of them is enough`;
   const mayBeLost = troubles.every(({ cause }) => MAY_BE_LOST.has(cause));
-  const remedies = [...troubles.flatMap((one) => one.remedies), ...(mayBeLost ? [giveUp(partition)] : [])];
+  const remedies = [...troubles.flatMap((one) => one.remedies), ...(mayBeLost ? [giveUp(cluster, partition)] : [])];
   const evidence = [holders, ...trouble.evidence];
   return because(partition, "has no leader", { ...trouble, evidence, remedies }, "error");
 }
@@ -139,9 +143,19 @@ function notYet(summary: string, evidence: readonly string[]): Finding {
   return { cause: "no-leader", severity: "error", summary, brief: "no leader yet", evidence, remedies };
 }
 
-function giveUp({ topic, partition }: PartitionFacts): Remedy {
-  const command = `kontiki topics give-up ${topic}:${partition} --dry-run`;
-  return remedy("only if the last complete copy is lost for good: see what it costs to go on without it", command);
+/** Steps in a sentence, and no command to copy. Nothing can be given up while a replica's broker is down and still registered. */
+function giveUp({ brokers }: ClusterFacts, { topic, partition, replicas }: PartitionFacts): Remedy {
+  const down = replicas.filter((id) => brokers.get(id)?.isFenced === true || brokers.get(id)?.reach === "refused");
+  const steps = [
+    ...down.map(
+      (id) => `if broker ${id} will never come back, "kontiki brokers unregister ${id}" removes it from the cluster`,
+    ),
+    `"${commandOn("topics give-up", `${topic}:${partition}`, "--dry-run")}" shows what is lost`,
+    "the same without --dry-run gives it up",
+  ];
+  return remedy(
+    `the last resort, which loses records, only if the last complete copy is lost for good: ${steps.join("; then ")}`,
+  );
 }
 
 export function damage(cluster: ClusterFacts, partition: PartitionFacts): Finding | null {
@@ -159,7 +173,7 @@ export function damage(cluster: ClusterFacts, partition: PartitionFacts): Findin
         ? [remedy(`wait: another replica takes over. Then check the disk of broker ${leader}`)]
         : [
             ...(partition.replicas.length > 1 ? [remedy("bring back another replica, which may have the record")] : []),
-            giveUp(partition),
+            giveUp(cluster, partition),
           ],
   };
 }
@@ -179,7 +193,7 @@ function tooFewReplicas(partition: PartitionFacts, troubles: ReadonlyMap<number,
       ...missing.flatMap(({ remedies }) => remedies),
       remedy(
         "or take writes with fewer copies, and set it back afterwards: acknowledged records are lost if those copies fail",
-        `kontiki topics alter ${topic} --config min.insync.replicas=${isr.length}`,
+        commandOn("topics alter", topic, `--config min.insync.replicas=${isr.length}`),
       ),
     ],
   };
@@ -208,7 +222,7 @@ export function openTransaction({ nowMs }: ClusterFacts, partition: PartitionFac
       id !== null
         ? remedy(
             "wait if its producer runs, or will resume it as Flink does. Only if not, abort it, which loses its records",
-            `kontiki transactions abort ${quoted(id)}`,
+            commandOn("transactions abort", id),
           )
         : hangs
           ? remedy(

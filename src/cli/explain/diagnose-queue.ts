@@ -1,7 +1,8 @@
 /** What holds up a share group: dead letters that cannot be written, records that fail, records that are held for long. */
 import { thousands } from "../../base/counted.js";
 import type { Finding } from "../../views/explanation.js";
-import { durationText, quoted } from "../output/sizes.js";
+import { commandOn } from "../advice.js";
+import { durationText } from "../output/sizes.js";
 import { partitionKey } from "../topic-partition.js";
 import { lagLines, overdueOf, totalLag } from "./diagnose-members.js";
 import { type GroupFacts, type InFlight, PATIENCE_MS, type Reading } from "./facts.js";
@@ -33,10 +34,7 @@ function blockedLetters({ group }: GroupFacts, readings: readonly Reading[]): Fi
     brief: "dead letters are blocked",
     evidence: lagLines(blocked),
     remedies: [
-      remedy(
-        "mend that; the failed records are kept until then. This shows them",
-        `kontiki groups describe ${quoted(group)}`,
-      ),
+      remedy("mend that; the failed records are kept until then. This shows them", commandOn("groups describe", group)),
     ],
   };
 }
@@ -58,7 +56,7 @@ function failing({ group }: GroupFacts, ranges: readonly Range[]): Finding | nul
     remedies: [
       remedy(
         "the logs of its consumers say why they release it, or let its lock expire. This is the record",
-        `kontiki consume ${worst.of.topic} --partition ${worst.of.partition} --from ${worst.first} --max 1`,
+        commandOn("consume", worst.of.topic, `--partition ${worst.of.partition} --from ${worst.first} --max 1`),
       ),
     ],
   };

@@ -97,10 +97,11 @@ function unanswered(replica: Replica): Trouble {
   const { cluster, partition, broker } = replica;
   const { id, reach, byPeer } = broker;
   const name = `broker ${id}`;
-  const evidence = [
-    `${name} at ${broker.address} ${FROM_HERE[reach === "answered" ? "unreachable" : reach]}`,
-    ...seenByOthers(replica),
-  ];
+  const fromHere = `${name} at ${broker.address} ${FROM_HERE[reach === "answered" ? "unreachable" : reach]}`;
+  const evidence =
+    reach === "refused" && byPeer?.reach === "refused"
+      ? [`${fromHere}, from here and from the other brokers`, ...seenByOthers(replica).slice(1)]
+      : [fromHere, ...seenByOthers(replica)];
   const isOut = broker.isFenced || !partition.isr.includes(id) || replica.departure.length > 0;
   if (isHeard(broker) ?? !(isOut || cluster.noQuorum !== null)) {
     const remedies = [remedy("see whether clients on this machine are sent to a wrong address", "kontiki check")];

@@ -2,10 +2,12 @@
 import type { ListQuery, Span } from "../../views/live.js";
 import { answered } from "../client/faults.js";
 import type { KafkaClient } from "../client/kafka-client.js";
-import { explainGroup, explainPartition, groupRebalances } from "../explain/explain.js";
+import { advised } from "../explain/advised.js";
+import { groupRebalances } from "../explain/explain.js";
 import { explanationText } from "../explain/text.js";
+import { unknownGroup } from "../groups/show.js";
 import type { ViewMemory } from "../views/activity/memory.js";
-import { GROUP_PARTITION_SORTS, groupView } from "../views/group.js";
+import { GROUP_PARTITION_SORTS, groupView, UnknownGroup } from "../views/group.js";
 import { GROUP_SORTS, groupsView } from "../views/groups.js";
 import { overview } from "../views/overview.js";
 import { PAGE_ROWS, sortsOf } from "../views/paging.js";
@@ -73,15 +75,14 @@ export async function load(client: KafkaClient, memory: ViewMemory, request: Req
     }
     case "group": {
       const query = queryOf(GROUP_PARTITION_SORTS);
-      const view = await groupView(client, memory, place.name, query);
+      const view = await groupView(client, memory, place.name, query).catch(async (error: unknown) => {
+        throw error instanceof UnknownGroup ? await unknownGroup(client, place.name) : error;
+      });
       const data = { ...view, rebalances: await answered(groupRebalances(client, place.name)) };
       return loaded(data, groupPage(view, data.rebalances), query.sort);
     }
     case "explain": {
-      const { subject } = place;
-      const data = await (subject.kind === "group"
-        ? explainGroup(client, subject.group)
-        : explainPartition(client, subject));
+      const data = await advised(client, place.subject);
       return { data, page: { ...HELP_PAGE, text: explanationText(data) }, order: null, nextMs: EXPLAIN_AGAIN_MS };
     }
     case "help":

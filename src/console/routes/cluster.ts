@@ -1,4 +1,5 @@
 /** The cluster at a glance, its topics and its groups. */
+import { allAimedAt } from "../../cli/advice.js";
 import { ViewMemory } from "../../cli/views/activity/memory.js";
 import { GROUP_PARTITION_SORTS, groupView, UnknownGroup } from "../../cli/views/group.js";
 import { GROUP_SORTS, groupsView } from "../../cli/views/groups.js";
@@ -7,13 +8,17 @@ import { PAGE_ROWS, sortsOf } from "../../cli/views/paging.js";
 import { PARTITION_SORTS, topicView } from "../../cli/views/topic.js";
 import { TOPIC_SORTS, topicsView } from "../../cli/views/topics.js";
 import type { ListQuery, Span } from "../../views/live.js";
+import { addressText } from "../../world/address.js";
 import type { Query } from "../query.js";
 import { NotFound, type Routes } from "../route.js";
 
 export const CLUSTER_ROUTES: Routes = {
   overview: {
-    get: ({ client, kept, query }) =>
-      overview(client, kept(ViewMemory), { span: spanOf(query), quick: query.flag("quick") }),
+    get: async ({ client, kept, query }) => {
+      const view = await overview(client, kept(ViewMemory), { span: spanOf(query), quick: query.flag("quick") });
+      const notes = view.verdict.notes.map((note) => shownNote(addressText(client.address), note));
+      return { ...view, verdict: { ...view.verdict, notes } };
+    },
   },
   topics: {
     get: ({ client, kept, query }) =>
@@ -44,6 +49,11 @@ export const CLUSTER_ROUTES: Routes = {
       }),
   },
 };
+
+/** The page offers what stands in straight quotes for copying: a last resort is not offered. */
+function shownNote(bootstrap: string, note: string): string {
+  return allAimedAt(bootstrap, note).replaceAll(/"(kontiki (?:brokers unregister|topics give-up) [^"]*)"/g, "“$1”");
+}
 
 const spanOf = (query: Query): Span => query.oneOf("span", ["1h", "5m"]) ?? "1h";
 

@@ -1,6 +1,7 @@
 /** Why a partition or a group is as it is. */
 import { UsageError } from "../../cli/errors.js";
-import { explainGroup, explainPartition, groupRebalances } from "../../cli/explain/explain.js";
+import { advised } from "../../cli/explain/advised.js";
+import { groupRebalances } from "../../cli/explain/explain.js";
 import { UnknownGroup } from "../../cli/explain/gather-group.js";
 import { NotFound, type Routes } from "../route.js";
 
@@ -9,12 +10,12 @@ export const EXPLAIN_ROUTES: Routes = {
     get: ({ client, query }) => {
       const [topic, partition] = [query.required("topic"), query.integer("partition")];
       if (partition === null) throw new UsageError("partition is missing: add partition=... to the address");
-      return explainPartition(client, { topic, partition });
+      return advised(client, { kind: "partition", topic, partition });
     },
   },
   "explain-group": {
     get: ({ client, query }) =>
-      explainGroup(client, query.required("group")).catch((error: unknown) => {
+      advised(client, { kind: "group", group: query.required("group") }).catch((error: unknown) => {
         throw error instanceof UnknownGroup ? new NotFound(error.message) : error;
       }),
   },

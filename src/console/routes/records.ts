@@ -1,4 +1,6 @@
 /** Records, and changes to the cluster. */
+import { aimedAt } from "../../cli/advice.js";
+import type { KafkaClient } from "../../cli/client/kafka-client.js";
 import { UsageError } from "../../cli/errors.js";
 import { applyCreate, previewCreate } from "../../cli/views/changes/create-topic.js";
 import { applyMove, moveTargets, previewMove } from "../../cli/views/changes/move-replicas.js";
@@ -6,6 +8,7 @@ import { applyReset, previewReset } from "../../cli/views/changes/reset-offsets.
 import { newRecords, RECORDS_MAX, recordsStep, StepTurns, wholeRecord } from "../../cli/views/records.js";
 import type { CreateTopic, MoveReplicas, ResetOffsets } from "../../views/changes.js";
 import type { RecordsQuery } from "../../views/records.js";
+import { addressText } from "../../world/address.js";
 import type { ChangeCall, Routes } from "../route.js";
 
 type Body = ChangeCall["body"];
@@ -37,14 +40,27 @@ export const RECORD_ROUTES: Routes = {
       return wholeRecord(client, query.required("topic"), partition, offset, kept(StepTurns));
     },
   },
-  "preview-create-topic": { read: ({ client, body }) => previewCreate(client, createOf(body)) },
+  "preview-create-topic": {
+    read: async ({ client, body }) => aimed(client, await previewCreate(client, createOf(body))),
+  },
   "create-topic": { post: ({ client, body }) => applyCreate(client, createOf(body), required(body, "plan")) },
   "move-targets": { get: ({ client }) => moveTargets(client) },
-  "preview-move-replicas": { read: ({ client, body }) => previewMove(client, moveOf(body)) },
+  "preview-move-replicas": { read: async ({ client, body }) => aimed(client, await previewMove(client, moveOf(body))) },
   "move-replicas": { post: ({ client, body }) => applyMove(client, moveOf(body), required(body, "plan")) },
-  "preview-reset-offsets": { read: ({ client, body }) => previewReset(client, resetOf(body)) },
-  "reset-offsets": { post: ({ client, body }) => applyReset(client, resetOf(body), required(body, "plan")) },
+  "preview-reset-offsets": {
+    read: async ({ client, body }) => aimed(client, await previewReset(client, resetOf(body))),
+  },
+  "reset-offsets": {
+    post: async ({ client, body }) => {
+      const { undo, ...applied } = await applyReset(client, resetOf(body), required(body, "plan"));
+      return { ...applied, ...(undo !== undefined && { undo: aimed(client, undo) }) };
+    },
+  },
 };
+
+function aimed<One extends { readonly command: string }>(client: KafkaClient, one: One): One {
+  return { ...one, command: aimedAt(addressText(client.address), one.command) };
+}
 
 function queryOf(body: Body): RecordsQuery {
   const fields = texts(body, "partition", "from", "key", "text");

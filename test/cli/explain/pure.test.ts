@@ -45,3 +45,16 @@ test("brokers that run, and have not elected or begun to serve yet", () => {
   expect(causeOf([], { leader: -1, offsets: null })).toBe("no-leader");
   expect(causeOf([], { isr: [1, 2], offsets: null })).toBe("no-leader");
 });
+
+test("the only replica is down: starting it comes first, and the last resort is no command to copy", () => {
+  const brokers = new Map([[2, { ...broker(2), isFenced: true, reach: "refused" } as const]]);
+  const cluster = { nowMs: 0, brokers, noQuorum: null, isOnZooKeeper: false, events: [], revive: "kontiki revive" };
+  const place = { topic: "t", partition: 3, leader: -1, isr: [], replicas: [2], elr: [2], adding: [], minIsr: 1 };
+  const log = { offsets: null, damagedFrom: null, transaction: null, diskTroubles: new Map() };
+  const [{ evidence, remedies }] = diagnosePartition(cluster, { ...place, ...log });
+  expect(evidence[0]).toBe("no leader; its only replica is on broker 2");
+  expect(remedies.map(({ command }) => command)).toEqual(["kontiki revive", null]);
+  expect(remedies[1]?.text).toMatch(
+    /^the last resort.*brokers unregister 2".*then "kontiki topics give-up t:3 --dry-run/,
+  );
+});

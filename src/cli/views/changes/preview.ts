@@ -1,6 +1,7 @@
 /** What the previews of changes share. */
 import { createHash } from "node:crypto";
 import type { Preview } from "../../../views/changes.js";
+import { commandOn } from "../../advice.js";
 import { CliError } from "../../errors.js";
 import { quoted } from "../../output/sizes.js";
 
@@ -20,8 +21,7 @@ export function commandText(
   const given = options.flatMap(([option, value]) =>
     value === null ? [] : value === true ? [option] : [option, quoted(String(value))],
   );
-  const words = name.startsWith("-") ? [...given, "--", quoted(name)] : [quoted(name), ...given];
-  return ["kontiki", command, ...words].join(" ");
+  return commandOn(command, name, ...given);
 }
 
 /** Stands for a plan that is made again before it is applied. */
