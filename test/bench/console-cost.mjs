@@ -5,8 +5,8 @@
  *   node test/bench/console-cost.mjs --topics 10000 --groups 1000 --seconds 300       100,000 partitions; needs some GB of memory
  *   node test/bench/console-cost.mjs --nodes 3 --replicas 3 --views overview,topics
  *
- * A node with many logs has bursts of its own: retention every five minutes, and garbage collection. So compare means only over 300 s or more; the median of 15 s, in
- * brackets, leaves out those bursts, and the console's rare large requests too. Each group has offsets in all partitions of one topic, and lags. Linux only.
+ * Retention is checked once a day here, since its pass over all logs would hide the rest. Garbage collection has bursts too: the median of 15 s, in brackets, leaves them
+ * out, and the console's rare large requests with them. Each group has offsets in all partitions of one topic, and lags. Linux only.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -121,6 +121,7 @@ async function poll(url, untilMs, answers) {
   }
 }
 
+process.env.KAFKA_LOG_RETENTION_CHECK_INTERVAL_MS = "86400000";
 const nodes = await Nodes.make(size.nodes);
 try {
   const [port] = await freePorts(1);
