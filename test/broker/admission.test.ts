@@ -11,6 +11,9 @@ import type { BrokerServices } from "../../src/broker/services.js";
 import { HANDLERS } from "../../src/broker/table.js";
 import type { Coordination, SessionState } from "../../src/coordination/coordination.js";
 import type { MetadataImage } from "../../src/metadata/image.js";
+import { DescribeCoordinationRequest } from "../../src/protocol/internal/describe-coordination.js";
+import { DescribeEventsRequest } from "../../src/protocol/internal/describe-events.js";
+import { DescribeMetricsRequest } from "../../src/protocol/internal/describe-metrics.js";
 import { ApiVersionsRequest } from "../../src/protocol/messages/18-api-versions.js";
 import { DescribeQuorumRequest } from "../../src/protocol/messages/55-describe-quorum.js";
 import { Simulation } from "../../src/sim-host/simulation.js";
@@ -95,11 +98,12 @@ const askAll = (broker: StartingBroker) =>
 const countOf = (asked: ReadonlyMap<number, () => string>, what: string) =>
   [...asked].filter(([, become]) => become() === what).map(([key]) => key);
 
-test("every API waits until the broker is let in and its metadata says so; two say at once what it speaks and what it lacks", async () => {
+test("every API waits until the broker is let in and its metadata says so; those that say what it speaks and what is wrong answer at once", async () => {
   answerAll();
   const broker = new StartingBroker();
   const asked = askAll(broker);
-  const always = [ApiVersionsRequest.key, DescribeQuorumRequest.key];
+  const diagnostics = [DescribeCoordinationRequest, DescribeMetricsRequest, DescribeEventsRequest];
+  const always = [ApiVersionsRequest, DescribeQuorumRequest, ...diagnostics].map(({ key }) => key).sort();
   const settled = () => broker.sim.run(broker.sim.nowMs + 10);
   await settled();
   expect(countOf(asked, "answered").sort()).toEqual(always);

@@ -274,11 +274,12 @@ export class DiskView implements Disk {
     return this.later(() => this.#disk.node(path) !== null);
   }
 
-  list(path: string): Promise<readonly DiskEntry[]> {
+  list(path: string, isWanted: (name: string) => boolean = () => true): Promise<readonly DiskEntry[]> {
     return this.later(() => {
       const node = this.#disk.node(path);
       if (node?.kind !== "directory") return [];
       return [...node.entries]
+        .filter(([name]) => isWanted(name))
         .sort(([a], [b]) => (a < b ? -1 : 1))
         .map(([name, entry]) => ({
           name,

@@ -55,7 +55,7 @@ function Dialog({ group, topics = [], onClose }: Group & { onClose: () => void }
         )}
       </div>
       <Field label="Topic" hint="Or some of its partitions, as orders:0,2-5">
-        <input placeholder="all that it has offsets of" list="reset-topics" {...control("topic")} />
+        <input placeholder="all topics of the group" list="reset-topics" {...control("topic")} />
       </Field>
       <datalist id="reset-topics">
         {topics.map((topic) => (
