@@ -1,5 +1,5 @@
 /** A view of the server, kept fresh for as long as somebody can see it. */
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Live } from "../../views/live.js";
 import { ApiError, get, messageOf, onNews, type Query, queryText } from "./api.js";
 
@@ -35,7 +35,8 @@ export function useView<T>(route: string | null, query: Query = {}, { poll = tru
   const isPaused = !useVisible() && poll;
 
   useEffect(() => onNews("changed", refresh), []);
-  useEffect(() => {
+  // Not `useEffect`, or each request would wait until the browser has painted.
+  useLayoutEffect(() => {
     if (route === null || (isPaused && last.key === key)) return;
     const stop = new AbortController();
     let timer: number | undefined;
