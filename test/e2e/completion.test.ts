@@ -40,7 +40,7 @@ afterAll(async () => {
 const has = (program: string) => spawnSync("sh", ["-c", `command -v ${program}`]).status === 0;
 
 const TYPED: readonly (readonly [keys: string, words: RegExp | string])[] = [
-  ["top\tdesc\tord\t", "topics|describe|orders"],
+  ["topi\tdesc\tord\t", "topics|describe|orders"],
   ["groups describe m\t", `groups|describe|${GROUP}`],
   ["dev --coordination=z\t--data di\t", /^dev\|--coordination=zookeeper\|--data\|disk\/?$/],
   ["node --conf\tser\t", "node|--config|server.properties"],
