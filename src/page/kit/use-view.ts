@@ -1,5 +1,5 @@
 /** A view of the server, kept fresh for as long as somebody can see it. */
-import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Live } from "../../views/live.js";
 import { ApiError, get, messageOf, onNews, type Query, queryText } from "./api.js";
 
@@ -34,7 +34,7 @@ export function useView<T>(route: string | null, query: Query = {}, { poll = tru
   pauseMs.current = everyMs;
   const isPaused = !useVisible() && poll;
 
-  useEffect(() => onNews("changed", refresh), []);
+  useLayoutEffect(() => onNews("changed", refresh), []);
   // Not `useEffect`, or each request would wait until the browser has painted.
   useLayoutEffect(() => {
     if (route === null || (isPaused && last.key === key)) return;
@@ -74,7 +74,7 @@ export function useView<T>(route: string | null, query: Query = {}, { poll = tru
 /** Whether the page's tab is shown. */
 export function useVisible(): boolean {
   const [visible, setVisible] = useState(!document.hidden);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const read = () => setVisible(!document.hidden);
     document.addEventListener("visibilitychange", read);
     return () => document.removeEventListener("visibilitychange", read);

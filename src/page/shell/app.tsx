@@ -19,7 +19,7 @@ export function App() {
   const awayMs = useAway();
   const isAway = awayMs !== null && session !== undefined;
 
-  useEffect(() => onNews("logged-out", view.refresh), []);
+  useLayoutEffect(() => onNews("logged-out", view.refresh), []);
   useEffect(() => (isAway ? view.refresh : undefined), [isAway]); // it may be back as another build
   useReload(session?.version);
   useFocus(session === undefined ? null : JSON.stringify([session.needsLogin, path]));
