@@ -1,5 +1,5 @@
 /** Long lists: the server searches, sorts and pages them, as the address's query says. */
-import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Paged } from "../../views/live.js";
 import type { Query } from "./api.js";
 import { count } from "./format.js";
@@ -36,7 +36,7 @@ export function Search(props: { label: string; value: string; onSearch: (text: s
     if (props.value !== sent.current) setTyped(null);
     sent.current = null;
   }, [props.value]);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const timer = typed === null || typed === props.value ? undefined : setTimeout(() => send(typed), TYPING_MS);
     return () => clearTimeout(timer);
   }, [typed]);

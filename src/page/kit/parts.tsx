@@ -1,6 +1,6 @@
 /** The small parts that every view is made of. */
 import type { ComponentChildren } from "preact";
-import { useEffect, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { clock, dateTime, day, isDate } from "./format.js";
 
 export type Tone = "good" | "warn" | "bad" | "plain" | "accent";
@@ -106,7 +106,7 @@ export function Empty({ title, children }: { title: string; children?: Component
 export function Command({ text }: { text: string }) {
   const code = useRef<HTMLElement>(null);
   const [outcome, setOutcome] = useState<"Copied" | "Selected" | null>(null);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const timer = outcome === null ? undefined : setTimeout(() => setOutcome(null), 2_000);
     return () => clearTimeout(timer);
   }, [outcome]);

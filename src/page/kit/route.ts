@@ -1,5 +1,5 @@
 /** Where the page is: the address's fragment, as `#/topics/orders/records?key=paris`. It never reaches a server or its log. */
-import { useEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import { type Query, queryText } from "./api.js";
 
 export interface Route {
@@ -22,7 +22,7 @@ export function go(path: readonly string[], query?: Query): void {
 
 export function useRoute(): Route {
   const [, setHash] = useState(location.hash);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const read = () => setHash(location.hash);
     read();
     addEventListener("hashchange", read);

@@ -1,5 +1,5 @@
 /** Plays the run that `kontiki simulate --watch` has recorded. */
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { closeUp, electionsIn, lanesOf } from "../../drawings/lanes.js";
 import { faultText, isRoutine, type Step, stepsOf } from "../../drawings/story.js";
 import { timeLine } from "../../drawings/time-line.js";
@@ -168,7 +168,7 @@ function Captions({ step, isAnnounced }: { step: Step | undefined; isAnnounced: 
 
 /** Keys keep the meaning that they have for a focused control, but arrows on the slider go by steps. */
 function useKeys(actions: { readonly [key: string]: () => void }): void {
-  useEffect(() => {
+  useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent) => {
       const action = actions[event.key];
       const owners = event.key === " " ? "button, select, [type=checkbox]" : "select";

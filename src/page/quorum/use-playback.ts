@@ -1,5 +1,5 @@
 /** The player's clock. */
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Step } from "../../drawings/story.js";
 import type { Period } from "../../drawings/lanes.js";
 
@@ -19,7 +19,7 @@ export function usePlayback({ fromMs, untilMs }: Period, steps: readonly Step[],
     setAtMs(place.current.atMs);
   };
 
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (!isPlaying) return;
     let lastMs = performance.now();
     const tick = () => {

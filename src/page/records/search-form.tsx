@@ -1,5 +1,5 @@
 /** The search of a topic's records. It lives in the address, so that it can be linked. */
-import { useEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import type { RecordsQuery } from "../../views/records.js";
 import { Field } from "../kit/parts.js";
 
@@ -10,7 +10,7 @@ export const NO_SEARCH: Search = { key: "", text: "", partition: "", from: "", u
 export function SearchForm(props: { search: Search; partitions: number; onSearch: (search: Search) => void }) {
   const { search, partitions, onSearch } = props;
   const [draft, setDraft] = useState(search);
-  useEffect(() => setDraft(search), [search]);
+  useLayoutEffect(() => setDraft(search), [search]);
   const input = (name: Exclude<keyof Search, "uncommitted">) => ({
     value: draft[name],
     autocomplete: "off",

@@ -1,4 +1,4 @@
-import { useEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import type { SessionView } from "../../views/session.js";
 import { post } from "../kit/api.js";
 import { Search } from "../kit/list.js";
@@ -58,7 +58,7 @@ function Find() {
   const { path, query } = useRoute();
   const isHere = path[0] === "find";
   const find = useRef<HTMLDivElement>(null);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent) => {
       if (event.key !== "/" || event.ctrlKey || event.metaKey) return;
       if (event.target instanceof Element && event.target.closest("input, textarea, select, dialog")) return;
