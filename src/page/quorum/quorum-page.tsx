@@ -10,7 +10,7 @@ import { useParam } from "../kit/route.js";
 import { useView } from "../kit/use-view.js";
 import { Figure, MomentCards, usePictureStyle } from "./figure.js";
 
-const EVERY_MS = 1_000;
+const EVERY_MS = 2_000;
 const PERIODS = [
   ["1 min", 1],
   ["10 min", 10],
