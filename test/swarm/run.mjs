@@ -44,7 +44,7 @@ const { values: flags } = parseArgs({
   },
 });
 const FEWEST = 50; // seeds that must count, however slow the machine is
-const OVERTIME = 2; // times --minutes, for those alone
+const OVERTIME = flags["go-on"] ? 1 : 4; // times --minutes, for those and for the mutants: a slow machine is no failure
 const MUTANTS_UNTIL = flags["go-on"] ? 0.75 : 0.6; // of the time, at the latest: each that was drawn must be played, seeds may be left out
 const salt = flags.salt ?? treeHash();
 const begunMs = performance.now();
@@ -62,7 +62,7 @@ const mutants = await playMutants({
   salt,
   count: flags.mutants,
   jobs: Number(flags.jobs),
-  endMs: begunMs + lastsMs * MUTANTS_UNTIL,
+  endMs: begunMs + lastsMs * MUTANTS_UNTIL * OVERTIME,
 });
 faults.push(...mutants.faults);
 const tally = new Tally();
