@@ -8,6 +8,8 @@ import type { RaftProbe } from "./raft-probe.js";
 
 /** A volume that lacked room has it again with this multiple of the reserve. */
 const ROOM_AGAIN = 9 / 8;
+/** A node counts batches against its room before they are written, so it may reach its reserve while the disk has so much more. */
+const IN_FLIGHT_BYTES = 64 * 1024;
 /** Enough for the metadata log, and to write a ballast file again. */
 const METADATA_BYTES = 64 * 1024;
 /** How long the nodes may take to recover from another fault, and from a start. */
@@ -17,7 +19,7 @@ const STARTED_MS = 5_000;
 export interface VolumeRoom {
   /** It works, and has more free than its reserve. */
   hasRoom: boolean;
-  /** When that last changed. */
+  /** When that last changed, or was so close that the node may have seen it either way. */
   sinceMs: number;
   /** When it was last near its reserve, or below it. */
   nearMs: number;
@@ -71,7 +73,8 @@ export class RoomProbe {
         if (freeBytes < METADATA_BYTES) room.exhaustedMs = nowMs;
         const leastBytes = room.hasRoom ? reserveBytes : reserveBytes * ROOM_AGAIN;
         const hasRoom = !volume.failed && freeBytes > Math.max(leastBytes, METADATA_BYTES);
-        if (hasRoom !== room.hasRoom) room.sinceMs = nowMs;
+        const isInDoubt = hasRoom && freeBytes <= reserveBytes * ROOM_AGAIN + IN_FLIGHT_BYTES;
+        if (hasRoom !== room.hasRoom || isInDoubt) room.sinceMs = nowMs;
         room.hasRoom = hasRoom;
       });
     }

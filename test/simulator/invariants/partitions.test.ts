@@ -962,6 +962,18 @@ describe("volumes", () => {
     expect(stage.violations).toEqual(one);
   });
 
+  test("writes-return: a node that has counted itself below its reserve may refuse just above it", async () => {
+    const stage = filling(writesReturn);
+    leaveFree(stage, 1, 2 ** 30 * 1.05);
+    await pass(stage, 5_000);
+    refuse(stage);
+    expect(stage.violations).toEqual([]);
+    leaveFree(stage, 1, 2 ** 30 * 1.2);
+    await pass(stage, 1_100);
+    refuse(stage);
+    expect(stage.violations).toEqual(one);
+  });
+
   test.each([
     [[1], one],
     [[1, 2], []],
