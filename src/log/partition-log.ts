@@ -10,6 +10,7 @@
  *   append/     from a batch to the disk                    read/      read plans, indexes, searches by time
  *   delete/     truncation, log start offset, retention     recover/   what a start does with the files it finds
  *   producers/  idempotence and transactions                files/     file names, open files, files derived from the segments
+ *   journal/    one sync for the small writes of many logs
  *   compact/    keeps the last value of each key            directory/ one `log.dirs` entry: lock, meta.properties, checkpoints, all its logs
  *
  * The parts share one LogState. No call fails for want of room: batches stay in the queue, and truncations wait (log-lane.ts).

@@ -17,12 +17,15 @@ import type { PartitionState, ReassignedRow, RowChange } from "./partition-colum
  *   1  the first release
  *   2  transactions, logs with gaps (compaction), groups of the consumer protocol
  *   3  records and commands of their own for unregistered brokers, for rules, users and quotas, and for this level: older-records.ts
- *   4  share groups and streams groups
+ *   4  share groups and streams groups; the journal of a log directory
  */
 export const FEATURE_LEVEL = 4;
 
 /** From this level on, the records of share groups and streams groups may be written. */
 export const SHARE_GROUPS_LEVEL = 4;
+
+/** From this level on, a log directory may have a journal: an earlier build would start without the records in it. */
+export const JOURNAL_LEVEL = 4;
 
 /** A node that cannot read the cluster's metadata stops before it does harm. */
 export function checkFeatureLevel(level: number): void {

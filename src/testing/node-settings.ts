@@ -12,7 +12,7 @@ const BROKER_PORT = 1;
 
 /** What makes the nodes a cluster on simulated machines. */
 export const FIXED =
-  /^(node\.id|broker\.id|process\.roles|(advertised\.)?listeners|listener\.security\.protocol\.map|inter\.broker\.listener\.name|security\.inter\.broker\.protocol|controller\.(quorum\.(voters|bootstrap\.servers)|listener\.names)|(metadata\.)?log\.dirs?|kontiki\.(coordination|http\.listener|quorum\.(size|address|found)|controller\.accepts)|zookeeper\..*)$/;
+  /^(node\.id|broker\.id|process\.roles|(advertised\.)?listeners|listener\.security\.protocol\.map|inter\.broker\.listener\.name|security\.inter\.broker\.protocol|controller\.(quorum\.(voters|bootstrap\.servers)|listener\.names)|(metadata\.)?log\.dirs?|kontiki\.(coordination|log\.journal\.bytes|http\.listener|quorum\.(size|address|found)|controller\.accepts)|zookeeper\..*)$/;
 
 export const machineName = (id: number): string => `n${id}`;
 
@@ -33,6 +33,7 @@ export function nodeConfigs(options: TestClusterOptions): readonly NodeConfig[] 
     const settings = new Map([
       ...nodeSettings({ index: id - 1, count: ids.length, ports: [], controllerPorts: [], data: "" }),
       ["log.dirs", DATA],
+      ["kontiki.log.journal.bytes", "0"], // a snapshot is taken of the segments
       ["controller.quorum.voters", ids.map((one) => `${one}@${machineName(one)}:${CONTROLLER_PORT}`).join(",")],
       [
         "listeners",

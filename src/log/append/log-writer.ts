@@ -1,7 +1,8 @@
 /**
  * Writes a log's batches to its disk. A tick writes queued batches, requests a sync if one is wanted, and calls the listener.
  *
- *   push ──▶ queue ──tick──▶ file (writtenEnd) ──scheduler──▶ fdatasync (durableEnd) ──▶ tick …
+ *   push ──▶ queue ──tick──▶ file (writtenEnd) ─┬─scheduler──▶ fdatasync ─────────────┬─▶ (durableEnd) ──▶ tick …
+ *                                               └─few bytes──▶ the directory's journal ┘
  *
  * A write that finds no room stays in the queue and is repeated. Any other failure, and any failed sync, halts the directory's World: the node, unless it has other disks.
  * Nothing is written while a sync is in flight, so a power loss can only tear one group commit at the end of the newest segment.
@@ -13,6 +14,8 @@ import { FULL_RETRY_MS } from "../../world/full-disk.js";
 import { WriteQueue, QUEUE_MAX_BYTES, WRITE_MAX_BYTES } from "./write-queue.js";
 import type { NextWrite, QueuedBatch, QueuedRoll } from "./write-queue.js";
 import type { DerivedFiles } from "../files/derived-files.js";
+import type { UnsyncedRange } from "../journal/journal-file.js";
+import type { JournalMember } from "../journal/journal.js";
 import type { LogState } from "../log-state.js";
 import { LOST } from "../files/file-names.js";
 import { syncFile } from "../files/small-files.js";
@@ -23,10 +26,12 @@ import type { SyncTarget } from "./sync-scheduler.js";
 
 /** Unsynced bytes that trigger a sync, on topics that never request one too. Writes wait during a sync: with eight times as much they waited 40 to 65 ms. */
 const UNSYNCED_MAX_BYTES = 2 * 1024 * 1024;
+/** The segment is synced in place once it lacks so much: a larger sync would delay the batches behind it. */
+const JOURNALED_MAX_BYTES = 512 * 1024;
 /** A group commit waits for so much while the queue is not empty. */
 const GROUP_MAX_BYTES = 1024 * 1024;
 
-export class LogWriter implements SyncTarget {
+export class LogWriter implements SyncTarget, JournalMember {
   readonly #queue = new WriteQueue();
   /** The segment that is written to: the newest, unless rolls wait in the queue. */
   #writing: Segment;
@@ -39,6 +44,11 @@ export class LogWriter implements SyncTarget {
   #folderDirty = false;
   #unsyncedBytes = 0;
   #groupBytes = 0;
+  /** Position in the segment up to which the last sync goes. */
+  #syncedTo: number;
+  /** Some durable bytes are so only in the journal. */
+  #isJournaled = false;
+  #isHeld = false;
   /** Set while the queue waits for room. */
   #retry: Timer | null = null;
   #settledWaits: ((isSettled: boolean) => void)[] = [];
@@ -54,6 +64,7 @@ export class LogWriter implements SyncTarget {
     private lostMarker: boolean,
   ) {
     this.#writing = state.active;
+    this.#syncedTo = state.active.written;
   }
 
   get queuedBytes(): number {
@@ -110,12 +121,16 @@ export class LogWriter implements SyncTarget {
   /** Continues with this segment after a truncation. */
   restart(segment: Segment): void {
     assert(this.#isSettled() || this.#queue.isEmpty, "a truncation waits until everything is written");
+    assert(!this.#isJournaled, "a log leaves the journal before it is truncated");
     this.#writing = segment;
+    this.#syncedTo = segment.written;
     this.notify();
   }
 
   /** Nothing is written or synced until `release`: batches wait in the queue, as during a sync. Resolves when the files are at rest. */
   async hold(): Promise<void> {
+    this.#isHeld = true;
+    await this.services.journal.leave(this);
     while (this.#syncing) await this.#inFlight;
     this.#syncing = true;
     await this.#sealing;
@@ -123,7 +138,7 @@ export class LogWriter implements SyncTarget {
 
   /** The log may be in another directory by now, and what was scheduled in the former one may never run. */
   release(): void {
-    this.#syncing = this.#syncQueued = this.#awake = false;
+    this.#syncing = this.#syncQueued = this.#awake = this.#isHeld = false;
     this.#endWait();
     this.notify();
   }
@@ -157,7 +172,7 @@ export class LogWriter implements SyncTarget {
     let room = maxBytes;
     while (!this.#syncing && room > 0) {
       if (this.#queue.roll !== null) {
-        if (this.state.durableEnd !== this.state.writtenEnd || this.#folderDirty) return;
+        if (!this.#isSynced()) return;
         this.#performRoll(this.#queue.takeRoll());
         continue;
       }
@@ -213,8 +228,10 @@ export class LogWriter implements SyncTarget {
     });
     sealed.file.close();
     this.#writing = segment;
+    this.#syncedTo = 0;
     this.#folderDirty = true;
-    this.#sealing = this.#sealing.then(() => this.#finishSealing(sealed, roll));
+    const left = this.services.journal.leave(this); // before compaction or retention may touch the sealed one
+    this.#sealing = Promise.all([this.#sealing, left]).then(() => this.#finishSealing(sealed, roll));
     this.services.world.own(this.#sealing, "writing the index of a sealed segment");
   }
 
@@ -231,28 +248,61 @@ export class LogWriter implements SyncTarget {
   }
 
   #requestSyncIfDue(): void {
-    const behind = this.state.durableEnd < this.state.writtenEnd || this.#folderDirty;
     const wanted =
       this.#queue.roll !== null ||
       this.#syncWanted > this.state.durableEnd ||
       this.#unsyncedBytes >= UNSYNCED_MAX_BYTES ||
       this.#settledWaits.length > 0;
-    if (!behind || !wanted || this.#syncing || this.#syncQueued) return;
+    if (!wanted || this.#isSynced() || this.#syncing || this.#syncQueued) return;
     const isGrowing = !this.#queue.isEmpty && this.#queue.roll === null && this.#retry === null;
     if (isGrowing && this.#groupBytes < GROUP_MAX_BYTES) return;
+    if (this.#mayJournal() && this.services.journal.request(this, this.#writing.written - this.#syncedTo)) return;
     this.#syncQueued = true;
     this.services.syncs.request(this);
   }
 
   beginSync(): Promise<void> | null {
     this.#syncQueued = false;
-    if (this.#syncing || this.state.closed || this.#isSynced()) return null;
+    return this.#syncing || this.state.closed || this.#isSynced() ? null : this.#syncInPlace();
+  }
+
+  /** Whether the next sync concerns nothing but new bytes of the segment. */
+  #mayJournal(): boolean {
+    const isPlain = !this.#folderDirty && !this.lostMarker && this.files.compacted.isDurable;
+    const isLeaving = this.#queue.roll !== null || this.#settledWaits.length > 0 || this.#isHeld;
+    return isPlain && !isLeaving && this.#unsyncedBytes < JOURNALED_MAX_BYTES;
+  }
+
+  unsynced(): UnsyncedRange | null {
+    if (this.#syncing || this.state.closed || this.#isSynced() || !this.#mayJournal()) return null;
+    const { base, file, written } = this.#writing;
+    return { folder: this.state.key, base, file, position: this.#syncedTo, bytes: written - this.#syncedTo };
+  }
+
+  beginJournaledSync(sync: Promise<void>): void {
+    const target = this.#beginSync();
+    this.#isJournaled = true;
+    this.#inFlight = sync.then(() => this.#onSynced(target));
+  }
+
+  /** Also once the log is closed: its folder may be kept. */
+  async syncSegment(): Promise<void> {
+    while (this.#isJournaled) await (this.#syncing ? this.#inFlight : this.#syncInPlace());
+  }
+
+  /** @returns the offset that it makes durable */
+  #beginSync(): number {
     this.#syncing = true;
     this.#groupBytes = 0;
+    this.#syncedTo = this.#writing.written;
+    return this.state.writtenEnd;
+  }
+
+  #syncInPlace(): Promise<void> {
     this.#unsyncedBytes = 0;
     const folder = this.#folderDirty || this.lostMarker;
     this.#folderDirty = false;
-    this.#inFlight = this.#sync(this.#writing, this.state.writtenEnd, folder);
+    this.#inFlight = this.#sync(this.#writing, this.#beginSync(), folder);
     return this.#inFlight;
   }
 
@@ -267,7 +317,11 @@ export class LogWriter implements SyncTarget {
       this.services.syncFailed(segment.file.path, error);
       await new Promise<never>(() => undefined);
     }
-    this.lostMarker = false;
+    this.lostMarker = this.#isJournaled = false;
+    this.#onSynced(target);
+  }
+
+  #onSynced(target: number): void {
     this.#syncing = false;
     this.state.durableEnd = target;
     this.#moved = true;
@@ -276,7 +330,7 @@ export class LogWriter implements SyncTarget {
   }
 
   /**
-   * Everything accepted is written and synced.
+   * Everything accepted is written and synced, and none of it is in the journal.
    * @throws DiskFault "full" if the queue waits for room: what is written is synced then. LogError "closed" when the log was abandoned meanwhile
    */
   async settle(): Promise<void> {
@@ -288,13 +342,15 @@ export class LogWriter implements SyncTarget {
         this.wake();
       });
     }
+    await this.services.journal.leave(this);
     await this.#sealing;
     if (this.state.abandoned) throw new LogError("closed", `${this.state.key} was moved away`);
     if (!isSettled) throw new DiskFault("full", this.#writing.file.path, "batches wait for room");
   }
 
   #isSynced(): boolean {
-    return this.state.durableEnd === this.state.writtenEnd && !this.#folderDirty;
+    const isSealing = this.#isJournaled && this.#queue.roll !== null; // the segment is synced in place before the next begins
+    return this.state.durableEnd === this.state.writtenEnd && !this.#folderDirty && !isSealing;
   }
 
   #isSettled(): boolean {
@@ -313,6 +369,7 @@ export class LogWriter implements SyncTarget {
     this.services.room.written(this.#queue.bytes);
     this.#queue.clear();
     this.#endWait();
+    await this.services.journal.leave(this);
     await this.#inFlight;
     await this.#sealing;
     for (const resolve of this.#settledWaits.splice(0)) resolve(false);

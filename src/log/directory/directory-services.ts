@@ -3,6 +3,7 @@ import type { World } from "../../world/world.js";
 import type { BufferPool } from "../../base/buffer-pool.js";
 import type { Disk } from "../../world/disk.js";
 import type { FilePool } from "../files/file-pool.js";
+import type { Journal } from "../journal/journal.js";
 import type { HeaderWalk } from "../read/header-walk.js";
 import type { IndexFiles } from "../read/index-files.js";
 import type { Checkpoints } from "./checkpoints.js";
@@ -17,6 +18,7 @@ export interface DirectoryServices {
   readonly indexes: IndexFiles;
   readonly walk: HeaderWalk;
   readonly syncs: SyncScheduler;
+  readonly journal: Journal;
   readonly checkpoints: Checkpoints;
   readonly room: RoomWatch;
   /** Writes a small file and awaits its sync. Only some run at a time: each keeps a file open, and a stopping node writes one for every log. */

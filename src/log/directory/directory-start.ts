@@ -11,6 +11,7 @@ import { LogDirectoryRefused } from "./folder-owner.js";
 import { readMetaProperties, writeMetaProperties, type MetaProperties } from "./meta-properties.js";
 import { CLEAN_SHUTDOWN, SYNC_FAILED, UNSYNCED, parseFolderName } from "../files/file-names.js";
 import { markFolder } from "../files/small-files.js";
+import { redoJournal } from "../journal/redo.js";
 import { DEFAULT_RESERVE, type Reserve } from "./room.js";
 import { RoomWatch } from "./room-watch.js";
 import { removeSpareIndexes } from "./spare-indexes.js";
@@ -64,6 +65,7 @@ async function readDirectory(world: World, options: DirectoryOwner, room: RoomWa
   const bootId = await disk.bootId();
   const before = await disk.readFile(`${path}/${BOOT_ID}`);
   const sameBoot = before !== null && bootId !== "unknown" && Buffer.from(before).toString("utf8") === bootId;
+  await patiently(world, () => redoJournal(world, path));
   await patiently(world, () => spreadSyncFailure(world, path));
   const saveBootId = async () => {
     // Without it, the next start takes the end of this process for a power failure.

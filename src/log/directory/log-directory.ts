@@ -1,7 +1,7 @@
 /**
  * One `log.dirs` entry on a disk: opens and keeps partition logs, their shared pools, the sync scheduler and the checkpoints.
  *
- *   meta.properties · .lock · .ballast · .kafka_cleanshutdown · recovery-point-, log-start-, replication-offset-checkpoint · <topic>-<n>/
+ *   meta.properties · .lock · .ballast · .kafka_cleanshutdown · kontiki-journal · recovery-point-, log-start-, replication-offset-checkpoint · <topic>-<n>/
  */
 import { assert } from "../../base/assert.js";
 import { uuid, uuidToBytes, type NodeId, type Uuid } from "../../base/ids.js";
@@ -20,6 +20,7 @@ import { FilePool } from "../files/file-pool.js";
 import { DelayedRemovals } from "./delayed-removals.js";
 import { FolderNames } from "./folder-names.js";
 import { LogDirectoryRefused } from "./folder-owner.js";
+import { Journal } from "../journal/journal.js";
 import { IndexFiles } from "../read/index-files.js";
 import { writeMetaProperties, type MetaProperties } from "./meta-properties.js";
 import { SYNC_FAILED, retiredFolderName, folderName, isDeleted, PARTITION_METADATA } from "../files/file-names.js";
@@ -47,6 +48,7 @@ export interface LogDirectoryOptions {
   readonly checkpointMs?: number; // log.flush.offset.checkpoint.interval.ms
   /** Asked at each measurement. */
   readonly reserve?: () => Reserve; // kontiki.disk.reserve.percent
+  readonly journalBytes?: () => number; // kontiki.log.journal.bytes; left out: 0
 }
 
 /** An empty folder waits for room. @throws LogDirectoryRefused if another process uses it, or if it belongs to another cluster or node */
@@ -100,20 +102,19 @@ export class LogDirectory {
     this.#removals = new DelayedRemovals(world, state.room);
     this.#folders = new FolderNames(disk);
     const walk = new HeaderWalk();
+    const files = new FilePool(disk, { openFilesMax: options.openFilesMax ?? 2048 });
+    const base = { world, disk, files, room: state.room, syncFailed: this.#syncFailed.bind(this) };
     this.services = {
-      world,
-      disk,
-      files: new FilePool(disk, { openFilesMax: options.openFilesMax ?? 2048 }),
+      ...base,
       buffers: new BufferPool({ keepMaxBytes: READ_BUFFERS_MAX_BYTES, largestBytes: READ_MAX_BYTES }),
       walk,
       indexes: new IndexFiles(disk, walk),
       syncs: new SyncScheduler(world, SYNCS_MAX),
       checkpoints: this.#checkpoints,
-      room: state.room,
+      journal: new Journal(base, options.journalBytes ?? (() => 0)),
       inTurn: (write) => this.#writes.run(write),
       removeLater: (remove, delayMs) => this.#removals.add(remove, delayMs),
       mayWait: () => this.#mayWait,
-      syncFailed: (file, cause) => this.#syncFailed(file, cause),
     };
   }
 
@@ -358,6 +359,7 @@ export class LogDirectory {
     );
     this.#closed = true;
     this.stopWaiting();
+    await this.services.journal.close();
     await this.#checkpoints.stop();
     await this.#removals.finish();
     const isClean = this.#unrecovered.count === 0 && ![...this.#logs.values()].some((log) => log.parts.state.abandoned);

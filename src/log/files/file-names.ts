@@ -16,6 +16,9 @@ export const UNSYNCED = "unsynced";
 /** Ours: recovery may have lost acknowledged records, and nothing was appended since. */
 export const LOST = "lost";
 
+/** Ours: copies of what was written to segments of this directory, and not synced there (journal/). */
+export const JOURNAL = "kontiki-journal";
+
 /** Ours: the offset below which compaction may have removed values. */
 export const COMPACTED = "compacted";
 

@@ -25,6 +25,10 @@ export class FilePool {
     return this.#open.size;
   }
 
+  get limit(): number {
+    return this.#limit;
+  }
+
   /** A file of known size, opened when first used. */
   existing(path: string, bytes: number): PooledFile {
     return new PooledFile(this, path, bytes);

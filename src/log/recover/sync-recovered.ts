@@ -3,6 +3,7 @@
  * cache, and its sync would succeed without writing them. So a marker makes the next start rewrite them before it syncs.
  */
 import { parentFolder } from "../../world/atomic-file.js";
+import type { Disk, DiskFile } from "../../world/disk.js";
 import type { PooledFile } from "../files/file-pool.js";
 import { UNSYNCED } from "../files/file-names.js";
 import { writeSmallFile } from "../files/small-files.js";
@@ -28,11 +29,16 @@ export async function syncRecovered(
       own.close();
     }
   }
+  await syncOrMark(services.disk, parentFolder(folder), file);
+}
+
+/** @throws DiskFault */
+export async function syncOrMark(disk: Disk, directory: string, file: Pick<DiskFile, "sync">): Promise<void> {
   try {
     await file.sync();
   } catch (error) {
     try {
-      writeSmallFile(services.disk, `${parentFolder(folder)}/${UNSYNCED}`, new Uint8Array(0)); // to the page cache, which is where the doubtful pages are too
+      writeSmallFile(disk, `${directory}/${UNSYNCED}`, new Uint8Array(0)); // to the page cache, which is where the doubtful pages are too
     } catch {
       // Throw the sync's own failure: for one of this file, such as too many open files, the log might be opened again, and the next sync succeed.
     }

@@ -11,6 +11,7 @@ export interface SlotOptions {
   readonly nodeId: NodeId;
   readonly clusterId: string | null;
   readonly reserve?: () => Reserve;
+  readonly journalBytes?: () => number;
   readonly cordoned?: () => readonly string[];
   /** With one, a failure of its disk halts the broker. */
   readonly paths: readonly string[];

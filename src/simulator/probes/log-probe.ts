@@ -4,20 +4,25 @@ import { MOVING_IN, MOVING_OUT } from "../../log/move/move-names.js";
 import { getOrInsert } from "../maps.js";
 import type { FileContent } from "../../sim-host/file-content.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
+import { JournalProbe } from "./journal-probe.js";
 import { LogEvents, LogReplica } from "./log-replica.js";
 import { type BatchFact, PartitionFacts } from "./partition-facts.js";
 import { Listeners } from "./listeners.js";
 
 const PARTITION_METADATA = "/partition.metadata";
 
+interface NodeLogs {
+  readonly disk: MachineDisk;
+  readonly roots: readonly string[];
+  /** By folder. */
+  readonly replicas: Map<string, LogReplica>;
+  readonly journals: JournalProbe;
+}
+
 export class LogProbe extends LogEvents {
   /** By topic id and partition. */
   readonly partitions = new Map<string, PartitionFacts>();
-  /** Node → folder → replica. */
-  readonly #nodes = new Map<
-    number,
-    { readonly disk: MachineDisk; readonly roots: readonly string[]; readonly replicas: Map<string, LogReplica> }
-  >();
+  readonly #nodes = new Map<number, NodeLogs>();
   readonly tracked = new Map<FileContent, LogReplica>();
 
   readonly onCommitted = new Listeners<{ readonly partition: PartitionFacts; readonly fact: BatchFact }>();
@@ -38,7 +43,16 @@ export class LogProbe extends LogEvents {
   }
 
   addNode(id: number, disk: MachineDisk, roots: readonly string[]): void {
-    this.#nodes.set(id, { disk, roots, replicas: new Map() });
+    const fileOf = (segment: FileContent) => this.tracked.get(segment)?.fileOf(segment);
+    const journals = new JournalProbe(disk, {
+      journaled: (segment, redo) => fileOf(segment)?.journaled(redo),
+      unjournaled: (segment) => fileOf(segment)?.unjournaled(),
+    });
+    this.#nodes.set(id, { disk, roots, replicas: new Map(), journals });
+  }
+
+  journalsOf(node: number): JournalProbe | undefined {
+    return this.#nodes.get(node)?.journals;
   }
 
   replicasOf(node: number): IterableIterator<LogReplica> {
@@ -80,6 +94,7 @@ export class LogProbe extends LogEvents {
     const of = this.#nodes.get(node);
     const root = of?.roots.find((one) => path.startsWith(`${one}/`));
     if (of === undefined || root === undefined) return;
+    if (JournalProbe.rootOf(path) === root) return of.journals.drop(root);
     const rest = path.slice(root.length + 1);
     const slash = rest.indexOf("/");
     const folder = `${root}/${slash < 0 ? rest : rest.slice(0, slash)}`;
@@ -110,6 +125,8 @@ export class LogProbe extends LogEvents {
       of.replicas.delete(replica.folder);
     }
     for (const path of of.roots.filter((one) => `${one}/`.startsWith(`${volume}/`))) {
+      of.journals.drop(path);
+      of.journals.read(path);
       const root = of.disk.tree.find(path);
       if (root?.kind !== "directory") continue;
       for (const name of [...root.entries.keys()].sort()) this.#find(node, `${path}/${name}`);
@@ -155,7 +172,7 @@ export class LogProbe extends LogEvents {
     const topicId = named === null ? null : this.#topicIdIn(of.disk, folder);
     if (named === null || topicId === null) return;
     const facts = this.partition(topicId, named[1] ?? "", Number(named[2]));
-    of.replicas.set(folder, new LogReplica(node, folder, facts, of.disk, this.tracked, this));
+    of.replicas.set(folder, new LogReplica(node, folder, facts, of.disk, this.tracked, this, of.journals));
   }
 
   #topicIdIn(disk: MachineDisk, folder: string): string | null {

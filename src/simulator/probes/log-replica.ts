@@ -6,6 +6,7 @@ import type { FileContent } from "../../sim-host/file-content.js";
 import type { TreeNode } from "../../sim-host/file-tree.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
 import { DirectoryView, numbered } from "./directory-view.js";
+import type { JournalProbe } from "./journal-probe.js";
 import { Listeners } from "./listeners.js";
 import type { BatchFact, PartitionFacts } from "./partition-facts.js";
 import { type Placed, RecordFile, type RecordFileEvents, recordsOf } from "./record-file.js";
@@ -66,6 +67,7 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
     disk: MachineDisk,
     private readonly tracked: Map<FileContent, LogReplica>,
     private readonly events: LogEvents,
+    private readonly journals: Pick<JournalProbe, "redosOf">,
   ) {
     super();
     const segments = (names: ReadonlyMap<string, TreeNode>) => this.#segments(names);
@@ -274,7 +276,7 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
   #file(base: number, content: FileContent): RecordFile<BatchFact> {
     let file = this.files.get(content);
     if (file === undefined) {
-      file = new RecordFile(content, base, 0, this.#read, this);
+      file = new RecordFile(content, base, 0, this.#read, this, () => this.journals.redosOf(content));
       this.files.set(content, file);
       const wasQuiet = this.#quiet;
       this.#quiet ||= this.#swapped.has(content); // its batches are known, and were written under another name

@@ -28,6 +28,7 @@ import { isHello } from "./raft-message.js";
 import { RaftProbe } from "./raft-probe.js";
 import { RaftNode } from "./raft-node.js";
 import { RoomProbe } from "./room-probe.js";
+import { JournalProbe } from "./journal-probe.js";
 import { Listeners } from "./listeners.js";
 import { ShareProbe } from "./share-probe.js";
 import { TransactionProbe } from "./transaction-probe.js";
@@ -147,8 +148,12 @@ export class ProbeObserver implements Observer {
 
   // ------------------------------------------------------------------------------------------------------------ disks
 
-  written(disk: MachineDisk, _path: string, file: FileContent, position: number): void {
-    this.#at(disk, ({ raft }) => (this.probes.logs.tracked.get(file) ?? raft).wrote(file, position));
+  written(disk: MachineDisk, path: string, file: FileContent, position: number): void {
+    this.#at(disk, ({ raft, node }) => {
+      const root = JournalProbe.rootOf(path);
+      if (root === null) (this.probes.logs.tracked.get(file) ?? raft).wrote(file, position);
+      else if (position === 0) this.probes.logs.journalsOf(node.id)?.drop(root);
+    });
   }
 
   truncated(disk: MachineDisk, _path: string, file: FileContent): void {
@@ -158,8 +163,12 @@ export class ProbeObserver implements Observer {
     });
   }
 
-  synced(disk: MachineDisk, _path: string, file: FileContent, snapshot: SyncSnapshot): void {
-    this.#at(disk, ({ raft }) => (this.probes.logs.tracked.get(file) ?? raft).synced(file, snapshot));
+  synced(disk: MachineDisk, path: string, file: FileContent, snapshot: SyncSnapshot): void {
+    this.#at(disk, ({ raft, node }) => {
+      const root = JournalProbe.rootOf(path);
+      if (root === null) (this.probes.logs.tracked.get(file) ?? raft).synced(file, snapshot);
+      else this.probes.logs.journalsOf(node.id)?.read(root);
+    });
   }
 
   syncFailed(disk: MachineDisk, path: string, life: Life): void {

@@ -3,7 +3,10 @@
  *
  *     written   ▒▒▒|▒▒▒▒|▒▒|▒▒▒▒▒|▒▒▒|        shortened when the file is truncated or overwritten
  *     durable   ▒▒▒|▒▒▒▒|▒▒|                  updated at the end of each sync
+ *
+ * Both include what a start would restore from a journal.
  */
+import type { Redo } from "../../log/journal/journal-format.js";
 import { type FileContent, PAGE_BYTES, type SyncSnapshot } from "../../sim-host/file-content.js";
 
 export interface Placed<R> {
@@ -35,6 +38,7 @@ export class RecordFile<R> {
     private readonly headBytes: number,
     private readonly read: ReadRecord<R>,
     private readonly events: RecordFileEvents<R>,
+    private readonly redos: () => readonly Redo[] = () => [],
   ) {}
 
   /** Parses the file again: after a power loss, or when it is first seen. Emits no `cut`. */
@@ -42,8 +46,8 @@ export class RecordFile<R> {
     this.written.length = 0;
     this.durable.length = 0;
     this.#cutVersion = this.content.version;
-    this.#append(this.written, this.content.peek(), (record) => this.events.added(this, record));
-    this.#append(this.durable, this.content.peekDurable(), (record) => this.events.becameDurable(this, record));
+    this.#append(this.written, this.#redone(this.content.peek()), (record) => this.events.added(this, record));
+    this.#append(this.durable, this.#redone(this.content.peekDurable()), (record) => this.events.becameDurable(this, record));
   }
 
   wrote(position: number): void {
@@ -56,7 +60,7 @@ export class RecordFile<R> {
     const { written } = this;
     const first = written.findIndex(({ end }) => end > position);
     const before = written.splice(first);
-    this.#append(written, this.content.peek(), () => undefined);
+    this.#append(written, this.#redone(this.content.peek()), () => undefined);
     let same = 0;
     while (same < before.length && before[same]?.record === written[first + same]?.record) same++;
     this.#cutVersion = this.content.version;
@@ -88,7 +92,27 @@ export class RecordFile<R> {
     }
     const kept = snapshot.pages.reduce((least, page) => Math.min(least, page * PAGE_BYTES), snapshot.size);
     while (durable.length > 0 && (durable.at(-1)?.end ?? 0) > kept) durable.pop();
-    this.#append(durable, this.content.peekDurable(), (record) => this.events.becameDurable(this, record));
+    this.#append(durable, this.#redone(this.content.peekDurable()), (record) => this.events.becameDurable(this, record));
+  }
+
+  /** A durable copy counts if it continues what is durable, with the bytes that the file has there. */
+  journaled({ position, bytes }: Redo): void {
+    const end = position + bytes.length;
+    if (position > this.#endOf(this.durable) || !bytes.equals(this.content.peek().subarray(position, end))) return;
+    for (const next of this.written.slice(this.durable.length)) if (next.end <= end) this.durable.push(next);
+  }
+
+  unjournaled(): void {
+    while ((this.durable.at(-1)?.end ?? 0) > this.content.durableSize) this.durable.pop();
+  }
+
+  #redone(bytes: Buffer): Buffer {
+    const redos = this.redos();
+    if (redos.length === 0) return bytes;
+    const whole = Buffer.alloc(redos.reduce((most, one) => Math.max(most, one.position + one.bytes.length), bytes.length));
+    whole.set(bytes);
+    for (const one of redos) whole.set(one.bytes, one.position);
+    return whole;
   }
 
   #endOf(list: readonly Placed<R>[]): number {

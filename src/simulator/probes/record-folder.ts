@@ -24,6 +24,10 @@ export class RecordFolder<R> {
     this.files.get(file)?.synced(snapshot);
   }
 
+  fileOf(content: FileContent): RecordFile<R> | undefined {
+    return this.files.get(content);
+  }
+
   get lastWritten(): R | null {
     return this.written.findLast(({ written }) => written.length > 0)?.written.at(-1)?.record ?? null;
   }

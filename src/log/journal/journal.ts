@@ -1,0 +1,216 @@
+/**
+ * The door of `journal/`: one sync for the small writes of all logs in a directory. Batches are written to their segments as always, and are read from there. The
+ * journal only takes the place of a segment's sync: it gets a copy of the unsynced bytes, which the next start writes again (redo.ts) before any log is opened.
+ *
+ *   segments   ▒▒▒▒▒▒░░   ▒▒▒░   ▒▒▒▒▒░░░        ▒ synced in place   ░ in the page cache, and synced in the journal
+ *   journal    header │░░ ░│ ░░░│                one frame, and one sync, for all logs that wait
+ *
+ * A lap ends when the file is full, or a log has to leave: each member syncs its segment, and only then are the frames given up. A log leaves before one of its
+ * files changes other than by an append, so the journal never has bytes that a file should no longer have. Whenever the journal cannot take a sync, the log does its own.
+ */
+import { Semaphore } from "../../base/semaphore.js";
+import type { Timer } from "../../world/clock.js";
+import { DiskFault, isFull } from "../../world/disk.js";
+import { ifRoom } from "../../world/full-disk.js";
+import { never } from "../../world/lifetime.js";
+import { SlowSyncs } from "../../world/slow-syncs.js";
+import type { FilePool } from "../files/file-pool.js";
+import { JournalFile, type JournalPlace, type UnsyncedRange } from "./journal-file.js";
+
+/** More is cheaper to sync in place than to write twice. */
+const RANGE_MAX_BYTES = 48 * 1024;
+/** A directory has no journal before so many small syncs: to create and remove it takes three. */
+const BEGIN_AFTER_SYNCS = 16;
+/** It is removed after one to two such periods without a frame. */
+const IDLE_MS = 10_000;
+/** Syncs at the end of a lap. Few, so that those for which a producer waits get past them. */
+const FLUSHES_MAX = 2;
+
+export interface JournalMember {
+  /** What the next sync has to cover; null if there is nothing, or a copy of it would not do. */
+  unsynced(): UnsyncedRange | null;
+  /** That range is in the frame whose sync this is. */
+  beginJournaledSync(sync: Promise<void>): void;
+  /** Resolves when the journal has the only durable copy of none of its bytes. */
+  syncSegment(): Promise<void>;
+  /** The journal has not taken the sync that it asked for. */
+  wake(): void;
+}
+
+interface Services extends JournalPlace {
+  readonly files: Pick<FilePool, "limit">;
+  syncFailed(path: string, cause: unknown): void;
+}
+
+interface Lap {
+  /** Logs with bytes in its frames. */
+  readonly members: Set<JournalMember>;
+  /** Called once its frames count no more. */
+  readonly waits: (() => void)[];
+  /** What becomes of the file; null while it takes frames. */
+  end: "overwrite" | "remove" | null;
+}
+
+export class Journal {
+  /** Frames that were synced. */
+  frames = 0;
+  readonly #waiting = new Set<JournalMember>(); // in order of arrival
+  readonly #slow: SlowSyncs;
+  #lap: Lap | null = null;
+  /** From the file's creation to its removal. */
+  #running: Promise<void> | null = null;
+  #wake: (() => void) | null = null;
+  #idle: Timer | null = null;
+  #syncsWithout = 0;
+  #isClosed = false;
+
+  /** @param maxBytes of the file; 0: there is to be none. Asked with each sync */
+  constructor(
+    readonly services: Services,
+    readonly maxBytes: () => number,
+  ) {
+    this.#slow = new SlowSyncs(services.world.events);
+  }
+
+  /** Asks for a sync of so many bytes. @returns false if the log has to do it by itself */
+  request(log: JournalMember, bytes: number): boolean {
+    const { files, room } = this.services;
+    const lap = this.#lap;
+    const maxBytes = this.maxBytes();
+    // It must not be what brings a disk near its reserve.
+    const spareBytes = room.freeBytes - room.nearBytes;
+    if (maxBytes === 0 || spareBytes < maxBytes) this.#end();
+    if (bytes > Math.min(RANGE_MAX_BYTES, maxBytes / 4)) return false;
+    if (this.#running === null && spareBytes >= 2 * maxBytes && ++this.#syncsWithout >= BEGIN_AFTER_SYNCS)
+      this.#begin(maxBytes);
+    if (lap === null || lap.end !== null) return false;
+    if (lap.members.size + this.#waiting.size >= files.limit / 2 && !lap.members.has(log)) return false; // their files stay open
+    this.#waiting.add(log);
+    this.#wake?.();
+    return true;
+  }
+
+  /** Resolves when no frame counts that has bytes of this log now. */
+  leave(log: JournalMember): Promise<void> {
+    const lap = this.#lap;
+    if (this.#waiting.delete(log)) log.wake();
+    if (lap?.members.has(log) !== true) return Promise.resolve();
+    this.#end();
+    return new Promise((resolve) => lap.waits.push(resolve));
+  }
+
+  /** Resolves when there is no file. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#end();
+    await this.#running;
+  }
+
+  #end(): void {
+    if (this.#lap !== null) this.#lap.end = "remove";
+    this.#wake?.();
+  }
+
+  #begin(maxBytes: number): void {
+    this.#syncsWithout = 0;
+    let file: JournalFile;
+    try {
+      file = new JournalFile(this.services, maxBytes);
+    } catch (error) {
+      if (isFull(error) || (error instanceof DiskFault && error.code === "crowded")) return;
+      throw error;
+    }
+    this.#running = this.#run(file);
+    this.services.world.own(this.#running, "the journal");
+  }
+
+  async #run(file: JournalFile): Promise<void> {
+    this.#watchIdle();
+    while ((await ifRoom(() => file.beginLap())) && !this.#isClosed) {
+      this.#forgetLap();
+      const lap: Lap = (this.#lap = { members: new Set(), waits: [], end: null });
+      await this.#serve(file, lap);
+      for (const log of this.#waiting) log.wake();
+      this.#waiting.clear();
+      const flushes = new Semaphore(FLUSHES_MAX);
+      await Promise.all([...lap.members].map((log) => flushes.run(() => log.syncSegment())));
+      if (lap.end === "remove" || file.maxBytes !== this.maxBytes()) break;
+    }
+    this.#idle?.cancel();
+    await file.remove();
+    this.#forgetLap();
+    this.#running = null;
+  }
+
+  #forgetLap(): void {
+    for (const resolve of this.#lap?.waits ?? []) resolve();
+    this.#lap = null;
+  }
+
+  /** One frame at a time, each at the end of a tick, with all logs that wait by then. */
+  async #serve(file: JournalFile, lap: Lap): Promise<void> {
+    const { clock } = this.services.world;
+    while (lap.end === null) {
+      if (this.#waiting.size === 0) await new Promise<void>((resolve) => (this.#wake = resolve));
+      this.#wake = null;
+      await clock.yield();
+      const logs = lap.end === null ? this.#writeFrame(file, lap) : [];
+      if (logs.length === 0) continue;
+      const sync = this.#sync(file);
+      for (const log of logs) {
+        lap.members.add(log);
+        log.beginJournaledSync(sync);
+      }
+      await sync;
+    }
+  }
+
+  /** @returns the logs in it */
+  #writeFrame(file: JournalFile, lap: Lap): readonly JournalMember[] {
+    const logs: JournalMember[] = [];
+    for (const log of this.#waiting) {
+      const range = log.unsynced();
+      if (range === null || range.bytes > RANGE_MAX_BYTES) log.wake();
+      else if (file.add(range)) logs.push(log);
+      else break;
+      this.#waiting.delete(log);
+    }
+    if (logs.length === 0) {
+      if (this.#waiting.size > 0) lap.end = "overwrite";
+      return logs;
+    }
+    try {
+      file.writeFrame();
+      return logs;
+    } catch (error) {
+      if (!isFull(error)) throw error;
+      lap.end = "remove";
+      for (const log of logs) log.wake();
+      return [];
+    }
+  }
+
+  /** Never rejects: a failed sync halts the directory's World. */
+  #sync(file: JournalFile): Promise<void> {
+    const { clock } = this.services.world;
+    const beganMs = clock.nowMs();
+    return file.sync().then(
+      () => {
+        this.frames++;
+        this.#slow.onSync(beganMs, clock.nowMs());
+      },
+      (error: unknown) => {
+        this.services.syncFailed(file.path, error);
+        return never();
+      },
+    );
+  }
+
+  #watchIdle(): void {
+    const { frames } = this;
+    this.#idle = this.services.world.clock.after(IDLE_MS, () => {
+      if (this.frames === frames) this.#end();
+      this.#watchIdle();
+    });
+  }
+}
