@@ -205,7 +205,7 @@ export class ClientConnection {
       connection: this.#context,
       admit: () => {
         this.#queue.admit(slot);
-        world.clock.soon(() => this.#run());
+        if (this.#queue.hasNext) world.clock.soon(() => this.#run());
       },
       recycle: () => this.#splitter.recycle(frame),
       logRefusal: this.#logRefusal,

@@ -18,6 +18,8 @@ interface Batch {
 }
 
 const KEEPALIVE_MS = 30_000;
+/** So few bytes are cheaper to copy than to pass to Node in parts. They fit its shared slab. */
+const JOINED_MAX_BYTES = 4000;
 const nothing = () => undefined;
 
 export class HostConnection implements Connection {
@@ -173,16 +175,19 @@ export class HostConnection implements Connection {
         this.#written();
         this.#endIfDone();
       });
-    } else {
+    } else if (batch.bytes <= JOINED_MAX_BYTES) this.socket.write(Buffer.concat(parts, batch.bytes), this.#onWrite);
+    else {
       const last = parts.pop();
       this.socket.cork();
       for (const part of parts) this.socket.write(part);
-      this.socket.write(last ?? new Uint8Array(0), (error) => {
-        if (error === null || error === undefined) this.#written();
-      });
+      this.socket.write(last ?? new Uint8Array(0), this.#onWrite);
       this.socket.uncork();
     }
   }
+
+  readonly #onWrite = (error?: Error | null): void => {
+    if (error === null || error === undefined) this.#written();
+  };
 
   /** Node would close the connection before bytes that still wait for the end of this turn, or for room in the kernel. */
   #endIfDone(): void {

@@ -3,6 +3,7 @@
  * counted, so that the folder's lock is released only when all of it has ended.
  */
 import { diskFault } from "./disk-fault.js";
+import { never } from "../world/lifetime.js";
 import { PendingCalls } from "../world/pending-calls.js";
 import type { Life } from "./life.js";
 import { realNowMs } from "./real-timers.js";
@@ -27,29 +28,45 @@ export class DiskTraffic {
 
   /** @param after runs when the work has ended, even if the World has halted meanwhile */
   run<T>(kind: DiskWork, path: string, work: () => Promise<T>, after: () => void = () => undefined): Promise<T> {
-    return this.life.living(async () => {
-      this.#running++;
-      if (kind === "sync") this.syncs++;
-      const silence = kind === "space" ? null : this.silence;
-      silence?.asked();
-      try {
-        if (this.syncClass === "raft") return await work();
-        return await dataGate.run(kind === "space" ? "other" : kind, () => this.#whileAlive(work));
-      } catch (error) {
-        throw diskFault(error, path);
-      } finally {
+    if (this.life.halted) return never();
+    this.#running++;
+    if (kind === "sync") this.syncs++;
+    const silence = kind === "space" ? null : this.silence;
+    silence?.asked();
+    const gate = this.syncClass === "raft" ? null : dataGate;
+    const pooled = kind === "space" ? "other" : kind;
+    // One promise, and no async function: each produce request waits for this three times.
+    return new Promise((resolve, reject) => {
+      const end = <Value>(settle: (value: Value) => void, value: Value) => {
+        gate?.leave(pooled);
         this.#running--;
         silence?.answered();
-        after();
-        this.#settle();
-      }
+        try {
+          after();
+          this.#settle();
+          if (!this.life.halted) settle(value);
+        } catch (error) {
+          if (!this.life.halted) reject(diskFault(error, path));
+        }
+      };
+      const begin = () =>
+        void this.#whileAlive(work).then(
+          (value) => end(resolve, value),
+          (error: unknown) => end(reject, diskFault(error, path)),
+        );
+      if (gate === null) begin();
+      else gate.enter(pooled, begin);
     });
   }
 
   /** Checked again after waiting for a thread. This rejection is never seen, since a halted World settles nothing. */
   #whileAlive<T>(work: () => Promise<T>): Promise<T> {
-    this.life.check();
-    return work();
+    try {
+      this.life.check();
+      return work();
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
   }
 
   /** Calls back at once, or when all work in flight has ended. */
@@ -59,7 +76,7 @@ export class DiskTraffic {
   }
 
   #settle(): void {
-    if (this.#running > 0) return;
+    if (this.#running > 0 || this.#onIdle.length === 0) return;
     const waiting = this.#onIdle;
     this.#onIdle = [];
     for (const fn of waiting) fn();

@@ -20,16 +20,17 @@ export class PoolGate {
     this.#allMax = Math.max(1, threads - KEPT_FREE_BY_ALL);
   }
 
-  async run<T>(kind: PoolWork, work: () => Promise<T>): Promise<T> {
-    if (!this.#admits(kind)) await new Promise<void>((resolve) => this.#waiting[kind].push(resolve));
-    else this.#take(kind);
-    try {
-      return await work();
-    } finally {
-      this.#all--;
-      if (kind === "sync") this.#syncs--;
-      this.#wake();
-    }
+  /** Calls `begin` once a thread may be used, at once if that is now. `leave` has to follow, in a later turn. */
+  enter(kind: PoolWork, begin: () => void): void {
+    if (!this.#admits(kind)) return void this.#waiting[kind].push(begin);
+    this.#take(kind);
+    begin();
+  }
+
+  leave(kind: PoolWork): void {
+    this.#all--;
+    if (kind === "sync") this.#syncs--;
+    this.#wake();
   }
 
   #admits(kind: PoolWork): boolean {
@@ -49,7 +50,7 @@ export class PoolGate {
   #wake(): void {
     for (const kind of ["sync", "other"] as const) {
       while (this.#waiting[kind].length > 0 && this.#hasRoom(kind)) {
-        this.#take(kind); // on behalf of the woken caller, so that no other takes the thread first
+        this.#take(kind);
         this.#waiting[kind].shift()?.();
       }
     }

@@ -1,5 +1,6 @@
 /** Plain data that partition logs take and return, and their errors. */
 import type { Epoch, Offset } from "../base/ids.js";
+import type { BatchHeader } from "../records/batch.js";
 import type { DiskFile } from "../world/disk.js";
 
 export interface LeaderAppend {
@@ -8,6 +9,8 @@ export interface LeaderAppend {
   readonly nowMs: number;
   /** A coordinator's batches have no sequences to check. */
   readonly origin: "client" | "coordinator";
+  /** The batch's, if the caller has read it already. */
+  readonly header?: BatchHeader;
   /** For the first batch of a transaction here: `beginVerification`. */
   readonly guard?: VerificationGuard | null;
   /** The first sequence of the batch's producer that was refused here recently, and will be retried. */

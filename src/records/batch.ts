@@ -82,16 +82,18 @@ function int64(buffer: Buffer, at: number): number {
 /** The header at `position`; its 61 bytes must be there. */
 export function readBatchHeader(bytes: Uint8Array, position = 0): BatchHeader {
   const b = asBuffer(bytes);
-  const attributes = b.readInt16BE(position + ATTRIBUTES);
-  const baseOffset = int64(b, position);
-  const lastOffsetDelta = b.readInt32BE(position + LAST_DELTA);
+  const recordCount = b.readInt32BE(position + COUNT); // the last field: the others need no check of bounds
+  const attributes = int32(b, position + ATTRIBUTES) >> 16;
+  const baseOffset = uncheckedInt64(b, position);
+  const lastOffsetDelta = int32(b, position + LAST_DELTA);
+  const producerId = uncheckedInt64(b, position + PRODUCER_ID);
   return {
     baseOffset,
     lastOffset: baseOffset + lastOffsetDelta,
-    bytes: LOG_OVERHEAD_BYTES + b.readInt32BE(position + LENGTH),
-    leaderEpoch: b.readInt32BE(position + EPOCH),
-    magic: b.readInt8(position + MAGIC_AT),
-    crc: b.readUInt32BE(position + CRC),
+    bytes: LOG_OVERHEAD_BYTES + int32(b, position + LENGTH),
+    leaderEpoch: int32(b, position + EPOCH),
+    magic: int32(b, position + MAGIC_AT) >> 24,
+    crc: int32(b, position + CRC) >>> 0,
     attributes,
     codec: attributes & 7,
     logAppendTime: (attributes & 8) !== 0,
@@ -99,13 +101,24 @@ export function readBatchHeader(bytes: Uint8Array, position = 0): BatchHeader {
     control: (attributes & 32) !== 0,
     deleteHorizon: (attributes & 64) !== 0,
     lastOffsetDelta,
-    baseTimestamp: int64(b, position + BASE_TIMESTAMP),
-    maxTimestamp: int64(b, position + MAX_TIMESTAMP),
-    producerId: b.readBigInt64BE(position + PRODUCER_ID),
-    producerEpoch: b.readInt16BE(position + PRODUCER_EPOCH),
-    baseSequence: b.readInt32BE(position + BASE_SEQUENCE),
-    recordCount: b.readInt32BE(position + COUNT),
+    baseTimestamp: uncheckedInt64(b, position + BASE_TIMESTAMP),
+    maxTimestamp: uncheckedInt64(b, position + MAX_TIMESTAMP),
+    producerId: Number.isSafeInteger(producerId) ? BigInt(producerId) : b.readBigInt64BE(position + PRODUCER_ID),
+    producerEpoch: int32(b, position + PRODUCER_EPOCH) >> 16,
+    baseSequence: int32(b, position + BASE_SEQUENCE),
+    recordCount,
   };
+}
+
+/** Without the checks of `readInt32BE`, which cost more than the reading. */
+function int32(b: Buffer, at: number): number {
+  return (
+    ((b[at] as number) << 24) | ((b[at + 1] as number) << 16) | ((b[at + 2] as number) << 8) | (b[at + 3] as number)
+  );
+}
+
+function uncheckedInt64(b: Buffer, at: number): number {
+  return int32(b, at) * 2 ** 32 + (int32(b, at + 4) >>> 0);
 }
 
 export const baseOffsetAt = (bytes: Uint8Array, position = 0): number => int64(asBuffer(bytes), position);

@@ -1,6 +1,11 @@
 import { expect, test } from "vitest";
 import { PoolGate, threadsForDisks, type PoolWork } from "../../src/host/thread-pool.js";
 
+async function run(gate: PoolGate, kind: PoolWork, work: () => Promise<void>): Promise<void> {
+  await new Promise<void>((begin) => gate.enter(kind, begin));
+  await work().finally(() => gate.leave(kind));
+}
+
 /** Runs this many of each kind through a gate and tells the most that ran at once. */
 async function most(
   threads: number,
@@ -11,17 +16,15 @@ async function most(
   let [syncs, all, done] = [0, 0, 0];
   await Promise.all(
     work.map((kind, i) =>
-      gate
-        .run(kind, async () => {
-          running[kind]++;
-          syncs = Math.max(syncs, running.sync);
-          all = Math.max(all, running.sync + running.other);
-          for (let turn = 0; turn < i % 4; turn++) await new Promise<void>((resolve) => setImmediate(resolve));
-          running[kind]--;
-          done++;
-          if (i % 5 === 0) throw new Error("work may fail");
-        })
-        .catch(() => undefined),
+      run(gate, kind, async () => {
+        running[kind]++;
+        syncs = Math.max(syncs, running.sync);
+        all = Math.max(all, running.sync + running.other);
+        for (let turn = 0; turn < i % 4; turn++) await new Promise<void>((resolve) => setImmediate(resolve));
+        running[kind]--;
+        done++;
+        if (i % 5 === 0) throw new Error("work may fail");
+      }).catch(() => undefined),
     ),
   );
   return { syncs, all, done };
@@ -53,6 +56,6 @@ test("what look-ups of names can hold is not counted on, in a pool that is large
 test("syncs begin in the order in which they were asked for", async () => {
   const gate = new PoolGate(4);
   const order: number[] = [];
-  await Promise.all(Array.from({ length: 20 }, (_, i) => gate.run("sync", () => Promise.resolve(void order.push(i)))));
+  await Promise.all(Array.from({ length: 20 }, (_, i) => run(gate, "sync", () => Promise.resolve(void order.push(i)))));
   expect(order).toEqual(Array.from({ length: 20 }, (_, i) => i));
 });

@@ -32,7 +32,7 @@ else void (async () => {
   const [fifo, log] = [process.argv[2] + "/fifo", fs.openSync(process.argv[2] + "/log", "w")];
   execFileSync("mkfifo", [fifo]);
   let held = 0;
-  for (let i = 0; i < 40; i++) void dataGate.run("sync", () => { held++; return fs.promises.open(fifo, "r"); }); // a disk that takes its time
+  for (let i = 0; i < 40; i++) dataGate.enter("sync", () => { held++; void fs.promises.open(fifo, "r"); }); // a disk that takes its time
   const syncsMs = [], namesMs = [];
   while (performance.now() < until) {
     let beganMs = performance.now();

@@ -58,7 +58,7 @@ export async function handleFetch(
   if (round.error !== "NONE") return refuseFetch(round.error);
   const { session, incremental } = round;
   if (replica !== null && session !== null)
-    return followerFetch(services, request, context, round, { session, replica });
+    return await followerFetch(services, request, context, round, { session, replica });
 
   const { quotas } = services;
   const quotaMaxBytes = quotas.inForce && replica === null ? quotas.fetchMaxBytes(context) : Infinity;

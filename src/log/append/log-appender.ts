@@ -35,7 +35,7 @@ export class LogAppender {
 
   appendAsLeader(batch: Uint8Array, options: LeaderAppend): AppendResult {
     this.#checkAppendable();
-    const sent = readBatchHeader(batch);
+    const sent = options.header ?? readBatchHeader(batch);
     assert(sent.bytes === batch.length, "the leader appends one whole batch at a time");
     assert(
       options.epoch >= this.state.epochs.last,

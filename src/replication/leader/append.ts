@@ -178,12 +178,13 @@ export class Appender {
 
     const validated = checked ?? validateProduce(item.records, this.#rules(replica, options));
     if (!validated.ok) return refused(validated.error, validated.message, validated.recordErrors);
-    const { batch } = validated;
+    const { batch, header } = validated;
     const nowMs = this.world.clock.wallMs();
     const result = replica.log.appendAsLeader(batch, {
       epoch: role.view.epoch as Replica["log"]["lastEpoch"],
       nowMs,
       origin: "client",
+      header,
       guard: admission.guard,
       refused: this.#refused.before(item, replica.topicId),
     });
@@ -192,7 +193,6 @@ export class Appender {
     traffic.bytesIn += batch.length;
     traffic.history.countIn(nowMs, result.last - result.base + 1, batch.length);
     if (replica.rules.durable) replica.log.requestSync();
-    replica.notifyMoved();
     const outcome: ProduceOutcome = {
       error: "NONE",
       message: null,
@@ -213,25 +213,23 @@ export class Appender {
       this.signal,
     );
     const outcomes = pending.map((one) => one.outcome);
-    const open = new Set(pending.keys());
-    const settle = (i: number): boolean => {
-      const one = pending[i];
-      if (one === undefined || one.wait === null) return true;
-      const verdict = acknowledgement(one.wait, options.acks);
-      if (verdict === "waits") return false;
-      if (verdict !== "NONE") outcomes[i] = failed(verdict);
-      return true;
-    };
+    const open = pending.map((one) => one.wait); // null once it is settled
     const look = () => {
-      for (const i of open) if (settle(i)) open.delete(i);
-      return open.size === 0 ? outcomes : null;
+      let isOver = true;
+      for (let i = 0; i < open.length; i++) {
+        const wait = open[i];
+        if (wait == null) continue;
+        const verdict = acknowledgement(wait, options.acks);
+        if (verdict === "waits") isOver = false;
+        else open[i] = null;
+        if (verdict !== "waits" && verdict !== "NONE") outcomes[i] = failed(verdict);
+      }
+      return isOver ? outcomes : null;
     };
     if (look() !== null) return Promise.resolve(outcomes);
-    const expired = () => {
-      for (const i of open) outcomes[i] = failed("REQUEST_TIMED_OUT");
-      return outcomes;
-    };
-    const keys = [...open].map((i) => pending[i]?.wait?.replica.key ?? "");
+    const expired = () => outcomes.map((outcome, i) => (open[i] === null ? outcome : failed("REQUEST_TIMED_OUT")));
+    const keys: string[] = [];
+    for (const wait of open) if (wait !== null) keys.push(wait.replica.key);
     return this.waiting.until({ look, expired, keys, timeoutMs: Math.max(WRITE_MIN_MS, options.timeoutMs) });
   }
 }

@@ -238,11 +238,11 @@ export class Reader {
   }
 
   /** All reads begin in this turn. A failed read is an error of its partition alone. */
-  async #respond(
+  #respond(
     initial: readonly Lookup[],
     items: readonly FetchItem[],
     options: FetchOptions,
-  ): Promise<FetchOutcome> {
+  ): FetchOutcome | Promise<FetchOutcome> {
     const reads = initial.map((lookup, i) =>
       lookup.plan === null || lookup.plan.bytes === 0 || lookup.replica === null
         ? null
@@ -253,10 +253,21 @@ export class Reader {
     );
     const isolated = options.isolation === "read-committed" && options.replica === null;
     const aborted = isolated ? initial.map(abortedIn) : null; // before any await: segments may be deleted during the reads
+    if (!reads.some(isPromise)) return this.#outcome(initial, reads as (Read | null)[], aborted, options);
+    return Promise.all(reads.map((read) => Promise.resolve(read))).then((all) =>
+      this.#outcome(initial, all, aborted, options),
+    );
+  }
+
+  #outcome(
+    initial: readonly Lookup[],
+    reads: readonly (Read | null)[],
+    aborted: readonly FetchedPartition["aborted"][] | null,
+    options: FetchOptions,
+  ): FetchOutcome {
     const records: (LentBytes | null)[] = [];
     const lookups = [...initial];
-    for (const [i, read] of reads.entries()) {
-      const found = isPromise(read) ? await read : read;
+    for (const [i, found] of reads.entries()) {
       if (typeof found === "string") lookups[i] = failed(found, null);
       records.push(typeof found === "string" ? null : found);
     }
