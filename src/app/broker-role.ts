@@ -104,7 +104,8 @@ export async function startBroker(
     nodeId,
     clusterId: null,
     reserve: () => reserveOf(settings),
-    journalBytes: () => (coordination.image.featureLevel < JOURNAL_LEVEL ? 0 : settings.number("kontiki.log.journal.bytes")),
+    journalBytes: () =>
+      coordination.image.featureLevel < JOURNAL_LEVEL ? 0 : settings.number("kontiki.log.journal.bytes"),
     cordoned: () => listOf(settings.text(CORDONED) ?? ""),
   });
   onRecovery(() => directories.recovery);

@@ -83,7 +83,7 @@ export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
   const redos: Redo[] = [];
   let end = from;
   let isDamaged = false;
-  for (let at = file.indexOf(lap, from); at >= 0 && at + HEAD_BYTES <= file.length; ) {
+  for (let at = file.indexOf(lap, from); at >= 0 && at + HEAD_BYTES <= file.length;) {
     const frame = file.subarray(at, at + HEAD_BYTES + file.readUInt32BE(at + LENGTH_AT));
     const counts = isIntact(frame);
     if (counts) {
@@ -105,7 +105,7 @@ function checksumOf(bytes: Buffer): number {
 }
 
 function readEntries(frame: Buffer, into: Redo[]): void {
-  for (let at = HEAD_BYTES; at < frame.length; ) {
+  for (let at = HEAD_BYTES; at < frame.length;) {
     const numbers = at + 2 + frame.readUInt16BE(at);
     const folder = frame.toString("latin1", at + 2, numbers);
     assert(parseFolderName(folder) !== null, "an entry of the journal names a partition");

@@ -13,6 +13,7 @@ export function watchPartitions(run: Run, { logs, brokers, clients, metadata, on
     if (led !== null && led.start <= first.base && !led.holds(first))
       run.cover("partition log cut where it diverged");
   });
+  logs.onOnlyInJournal.on(() => run.cover("records restored from a journal"));
   onTailCut.on((of) => {
     if (of === "partition") run.cover("torn tail of a partition cut");
   });

@@ -33,6 +33,7 @@ export const POINTS = [
   // partitions
   "partition log cut where it diverged",
   "torn tail of a partition cut",
+  "records restored from a journal",
   "retention removed a segment",
   "duplicate answered after a failover",
   "written batch lost with its leader",

@@ -28,6 +28,8 @@ export class LogProbe extends LogEvents {
   readonly onCommitted = new Listeners<{ readonly partition: PartitionFacts; readonly fact: BatchFact }>();
   /** A leader's high watermark is beyond the end of its log. */
   readonly onMissing = new Listeners<{ readonly replica: LogReplica; readonly highWatermark: number }>();
+  /** After a power loss, a segment lacks bytes that a journal has. */
+  readonly onOnlyInJournal = new Listeners<FileContent>();
   /** The volume of a replica was replaced by an empty one. */
   readonly onLost = new Listeners<LogReplica>();
 
@@ -45,7 +47,10 @@ export class LogProbe extends LogEvents {
   addNode(id: number, disk: MachineDisk, roots: readonly string[]): void {
     const fileOf = (segment: FileContent) => this.tracked.get(segment)?.fileOf(segment);
     const journals = new JournalProbe(disk, {
-      journaled: (segment, redo) => fileOf(segment)?.journaled(redo),
+      journaled: (segment, redo) => {
+        if (segment.size < redo.position + redo.bytes.length) this.onOnlyInJournal.emit(segment);
+        fileOf(segment)?.journaled(redo);
+      },
       unjournaled: (segment) => fileOf(segment)?.unjournaled(),
     });
     this.#nodes.set(id, { disk, roots, replicas: new Map(), journals });

@@ -47,7 +47,9 @@ export class RecordFile<R> {
     this.durable.length = 0;
     this.#cutVersion = this.content.version;
     this.#append(this.written, this.#redone(this.content.peek()), (record) => this.events.added(this, record));
-    this.#append(this.durable, this.#redone(this.content.peekDurable()), (record) => this.events.becameDurable(this, record));
+    this.#append(this.durable, this.#redone(this.content.peekDurable()), (record) =>
+      this.events.becameDurable(this, record),
+    );
   }
 
   wrote(position: number): void {
@@ -92,7 +94,9 @@ export class RecordFile<R> {
     }
     const kept = snapshot.pages.reduce((least, page) => Math.min(least, page * PAGE_BYTES), snapshot.size);
     while (durable.length > 0 && (durable.at(-1)?.end ?? 0) > kept) durable.pop();
-    this.#append(durable, this.#redone(this.content.peekDurable()), (record) => this.events.becameDurable(this, record));
+    this.#append(durable, this.#redone(this.content.peekDurable()), (record) =>
+      this.events.becameDurable(this, record),
+    );
   }
 
   /** A durable copy counts if it continues what is durable, with the bytes that the file has there. */
@@ -109,7 +113,9 @@ export class RecordFile<R> {
   #redone(bytes: Buffer): Buffer {
     const redos = this.redos();
     if (redos.length === 0) return bytes;
-    const whole = Buffer.alloc(redos.reduce((most, one) => Math.max(most, one.position + one.bytes.length), bytes.length));
+    const whole = Buffer.alloc(
+      redos.reduce((most, one) => Math.max(most, one.position + one.bytes.length), bytes.length),
+    );
     whole.set(bytes);
     for (const one of redos) whole.set(one.bytes, one.position);
     return whole;

@@ -1,0 +1,266 @@
+/** The journal of a log directory, on a simulated disk that forgets and tears what was not synced. */
+import { afterEach, describe, expect, test } from "vitest";
+import { nodeId, offset } from "../../src/base/ids.js";
+import { openLogDirectory, type LogDirectoryOptions } from "../../src/log/directory/log-directory.js";
+import { decodeJournal, HEAD_BYTES } from "../../src/log/journal/journal-format.js";
+import type { LogSettings, PartitionLog } from "../../src/log/partition-log.js";
+import { LiveSimulation } from "../sim-host/live-simulation.js";
+import { append, drawsFrom, NOW, openLog, readAll, recordsOf } from "./world.js";
+
+const JOURNAL = "/data/kontiki-journal";
+const JOURNAL_BYTES = 64 * 1024;
+
+let sim: LiveSimulation;
+afterEach(() => sim.close());
+
+function stage(seed = 1, settings: Partial<LogSettings> = {}) {
+  sim = new LiveSimulation({ seed });
+  const machine = sim.machine("n1");
+  const boot = () => {
+    machine.powerOn();
+    return machine.start().world({ role: "broker" });
+  };
+  const open = async (count: number, options: Partial<LogDirectoryOptions> = {}, world = boot()) => {
+    const owner = { path: "/data", nodeId: nodeId(1), clusterId: "c" };
+    const directory = await openLogDirectory(world, { ...owner, journalBytes: () => JOURNAL_BYTES, ...options });
+    const logs: PartitionLog[] = [];
+    for (let partition = 0; partition < count; partition++)
+      logs.push(await openLog(directory, settings, { partition }));
+    return { world, directory, logs, journal: directory.services.journal };
+  };
+  const journalFile = () => Buffer.from(machine.disk.cached(JOURNAL) ?? []);
+  return { machine, boot, open, journalFile };
+}
+
+/** A batch for each log, and their syncs. */
+async function round(logs: readonly PartitionLog[], valueBytes = 100): Promise<void> {
+  for (const log of logs) {
+    append(log, { valueBytes });
+    log.requestSync();
+  }
+  await sim.until("all are synced", () => logs.every((log) => log.durableEnd === log.end));
+}
+
+/** Until the directory has a journal. */
+async function warmUp(logs: readonly PartitionLog[]): Promise<void> {
+  for (let i = 0; i < 16; i++) await round(logs);
+  await sim.sleep(100);
+}
+
+function unsyncedBytes(machine: ReturnType<typeof stage>["machine"], log: PartitionLog): number {
+  const path = `/data/${log.key}/${"0".repeat(20)}.log`;
+  return log.bytes - (machine.disk.durable(path)?.length ?? 0);
+}
+
+describe("a sync", () => {
+  test("is shared by the small batches of all logs, and they outlive a power loss that takes their segments' pages", async () => {
+    const { machine, open } = stage();
+    const { logs, journal } = await open(20);
+    await warmUp(logs);
+    const frames = journal.frames;
+    await round(logs);
+    expect(journal.frames).toBe(frames + 1);
+    expect(logs.every((log) => unsyncedBytes(machine, log) > 0)).toBe(true);
+    const before = logs.map((log) => readAll(log));
+
+    machine.powerLoss("none");
+    const after = await open(20);
+    expect(after.logs.map((log) => readAll(log))).toEqual(before);
+    expect(after.logs.some((log) => log.recovery.lostBelowDurable)).toBe(false);
+    expect(machine.disk.durable(JOURNAL)).toBeNull();
+  });
+
+  test.each([
+    [48 * 1024 - 100, true],
+    [48 * 1024, false],
+  ])("of a batch with %i bytes goes to the journal: %s", async (valueBytes, isJournaled) => {
+    const { machine, open } = stage();
+    const { logs } = await open(1, { journalBytes: () => 1 << 20 });
+    await warmUp(logs);
+    await round(logs, valueBytes);
+    expect(logs.map((log) => unsyncedBytes(machine, log) > 0)).toEqual([isJournaled]);
+  });
+
+  test("that fails acknowledges nothing, and ends the process", async () => {
+    const { machine, open } = stage();
+    const { logs, world } = await open(2);
+    await warmUp(logs);
+    await round(logs);
+    const ends = logs.map((log) => log.end);
+    machine.disk.fault({ syncs: "fail-once" });
+    for (const log of logs) {
+      append(log);
+      log.requestSync();
+    }
+    await sim.until("the node has halted", () => world.halted);
+    expect(logs.map((log) => log.durableEnd)).toEqual(ends);
+    machine.crash();
+    expect((await open(2)).logs.map((log) => log.end)).toEqual(ends);
+  });
+});
+
+describe("the file", () => {
+  test("stays within its size, lap after lap", async () => {
+    const { open, journalFile } = stage();
+    const { logs, journal } = await open(4);
+    for (let i = 0; i < 200; i++) await round(logs, 1000);
+    expect(journal.frames).toBeGreaterThan(150);
+    expect(journalFile().length).toBeLessThanOrEqual(JOURNAL_BYTES);
+  });
+
+  type Opened = Awaited<ReturnType<ReturnType<typeof stage>["open"]>>;
+  const size = { bytes: JOURNAL_BYTES };
+  test.each<[string, (opened: Opened, machine: ReturnType<typeof stage>["machine"]) => Promise<unknown>]>([
+    ["nothing was written for 20 s", () => sim.sleep(20_100)],
+    [
+      "a clean stop",
+      ({ logs, directory }) => Promise.all(logs.map((log) => log.close())).then(() => directory.close(1n)),
+    ],
+    ["its size is set to 0", ({ logs }) => ((size.bytes = 0), round(logs).then(() => sim.sleep(100)))],
+    [
+      "the disk comes near its reserve",
+      async ({ logs, directory }, machine) => {
+        machine.disk.volume("/data").leaveFree(directory.room.nearBytes);
+        await directory.room.measure();
+        await round(logs);
+        await sim.sleep(100);
+      },
+    ],
+  ])("is gone, and all is in the segments, after: %s", async (_, happen) => {
+    size.bytes = JOURNAL_BYTES;
+    const { machine, open } = stage();
+    const opened = await open(3, { journalBytes: () => size.bytes });
+    await warmUp(opened.logs);
+    await round(opened.logs);
+    expect(machine.disk.durable(JOURNAL)).not.toBeNull();
+    await happen(opened, machine);
+    expect(machine.disk.durable(JOURNAL)).toBeNull();
+    expect(opened.logs.map((log) => unsyncedBytes(machine, log))).toEqual([0, 0, 0]);
+  });
+
+  test("that cannot grow gives way, and the logs sync by themselves", async () => {
+    const { machine, open } = stage();
+    const { logs, journal } = await open(1);
+    await warmUp(logs);
+    const frames = journal.frames;
+    machine.disk.volume("/data").leaveFree(15_000); // for the batch, and not for its copy
+    await round(logs, 10_000);
+    expect(journal.frames).toBe(frames);
+    expect(logs.map((log) => unsyncedBytes(machine, log))).toEqual([0]);
+  });
+
+  test("keeps no more segments open than half of what the directory may", async () => {
+    const { open } = stage();
+    const { logs, directory } = await open(40, { openFilesMax: 16 });
+    for (const log of logs) for (let i = 0; i < 3; i++) await round([log]);
+    expect(directory.inspect().openFiles).toBeLessThanOrEqual(16);
+  });
+
+  test("with a flipped bit never yields other bytes, and says so unless it is in the last frame", async () => {
+    const { open, journalFile } = stage();
+    const { logs } = await open(2);
+    await warmUp(logs);
+    const file = journalFile();
+    const lastFrame = decodeJournal(file).end;
+    await round(logs);
+    const whole = decodeJournal(journalFile());
+    const text = ({ path, position, bytes }: (typeof whole.redos)[number]) =>
+      `${path} ${position} ${bytes.toString("hex")}`;
+    const known = new Set(whole.redos.map(text));
+    for (let at = 0; at < whole.end; at++) {
+      const flipped = journalFile();
+      flipped.writeUInt8(flipped.readUInt8(at) ^ (1 << (at % 8)), at);
+      const { redos, isDamaged } = decodeJournal(flipped);
+      expect(redos.every((redo) => known.has(text(redo)))).toBe(true);
+      expect(isDamaged, `at ${at}`).toBe(at < lastFrame);
+    }
+  });
+
+  test("that is damaged is kept, and every log reports a loss", async () => {
+    const { machine, open } = stage();
+    const { logs } = await open(2);
+    await warmUp(logs);
+    machine.powerLoss("none");
+    machine.disk.flipBit(JOURNAL, HEAD_BYTES + 50, 0);
+    expect((await open(2)).logs.map((log) => log.recovery.lostBelowDurable)).toEqual([true, true]);
+    expect(machine.disk.durable(`${JOURNAL}.damaged`)).not.toBeNull();
+  });
+});
+
+/** What a log must hold after a crash: `values` up to `durable`, and nothing but a prefix of them. */
+interface Expected {
+  values: string[];
+  durable: number;
+}
+
+test.each(Array.from({ length: 150 }, (_, seed) => seed))(
+  "what was synced is there after a crash at any call, and what was cut or deleted stays away, seed %i",
+  async (seed) => {
+    const draw = drawsFrom(seed);
+    const settings = { segmentBytes: [20_000, 1 << 20][seed % 2] ?? 0, fileDeleteDelayMs: 0 };
+    const { machine, boot, open } = stage(seed, settings);
+    const options = { journalBytes: () => [4096, 16_384, JOURNAL_BYTES][seed % 3] ?? 0 };
+    const expected: Expected[] = Array.from({ length: 4 }, () => ({ values: [], durable: 0 }));
+    const crash = () => (draw(4) === 0 ? "kill" : "power");
+    let frames = 0;
+
+    for (let life = 0; life < 4; life++) {
+      const { world, directory, logs, journal } = await open(expected.length, options);
+      logs.forEach((log, i) => {
+        const values = recordsOf(readAll(log)).map(({ value }) => value);
+        const known = expected[i] as Expected;
+        expect(values.length).toBeGreaterThanOrEqual(known.durable);
+        expect(values).toEqual(known.values.slice(0, values.length));
+        expect(log.inspect().damaged).toEqual([]);
+        expected[i] = { values, durable: values.length };
+      });
+
+      const work = async (i: number) => {
+        let log = logs[i] as PartitionLog;
+        const known = expected[i] as Expected;
+        const watch = () => log.onProgress(() => (known.durable = isCutting ? known.durable : log.durableEnd));
+        let isCutting = false;
+        watch();
+        for (let step = 0; !world.halted; step++) {
+          const what = draw(120);
+          if (what < 2) {
+            isCutting = true;
+            const to = what === 0 ? 0 : draw(log.end + 1);
+            known.durable = Math.min(known.durable, to);
+            if (what === 0) await directory.deleteLog(log);
+            else await log.truncateTo(offset(to));
+            known.values.length = to;
+            isCutting = false;
+            if (what === 0) log = await openLog(directory, settings, { partition: i });
+            if (what === 0) watch();
+            continue;
+          }
+          if (what === 2) await log.maintain({ nowMs: NOW, upTo: log.end });
+          if (what === 3) await directory.checkpoint();
+          const [fill, valueBytes] = [`${life}.${step}.`, draw(15) === 0 ? 17_000 : 1 + draw(700)];
+          known.values.push(Buffer.alloc(valueBytes, fill).toString());
+          append(log, { valueBytes, fill });
+          log.requestSync();
+          await world.clock.sleep(draw(8));
+        }
+      };
+      machine.crashAfter(300 + draw(4000), world, crash());
+      for (const i of logs.keys()) world.own(work(i), "a test's writer");
+      await sim.until("the crash", () => world.halted);
+      expect(sim.halts.filter(({ cause }) => cause !== undefined)).toEqual([]);
+      frames += journal.frames;
+
+      // And again, while the journal is replayed.
+      const next = boot();
+      machine.crashAfter(1 + draw(80), next, crash());
+      let isOpen = false;
+      next.own(
+        open(expected.length, options, next).then(() => (isOpen = true)),
+        "a start",
+      );
+      await sim.until("the start has ended, or the node", () => isOpen || next.halted);
+      machine.crash();
+    }
+    expect(frames).toBeGreaterThan(0);
+  },
+);
