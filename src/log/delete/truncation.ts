@@ -193,6 +193,7 @@ export class Truncation {
       if (quarantined && segment.written > 0)
         await this.lane.patiently(async () => disk.rename(path, await unusedName(disk, `${path}.damaged`)));
       await this.files.removeSegment(segment.base);
+      if (segment !== gone[0]) await disk.syncDirectory(this.files.folder); // or a power loss may bring this one back, and not the one before
     }
   }
 }

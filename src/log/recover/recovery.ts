@@ -243,6 +243,7 @@ class Recovery {
     for (const segment of [...segments].reverse()) {
       segment.file.retire();
       await this.#folder.removeSegment(segment.base);
+      await this.services.disk.syncDirectory(this.#folder.path); // removals become durable in any order
     }
   }
 
