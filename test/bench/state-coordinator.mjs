@@ -34,7 +34,7 @@ const shard = { replay: (record) => loader.add(record) };
 const sinceMs = performance.now();
 const before = process.cpuUsage();
 for (const bytes of batches) replayBatch(shard, bytes, { position: 0, bytes: bytes.length });
-const [{ state }] = loader.finish().entries;
+const state = loader.finish().entries[0].decode();
 const { user, system } = process.cpuUsage(before);
 const took = `${(performance.now() - sinceMs).toFixed(1)} ms, ${((user + system) / 1000).toFixed(1)} ms of CPU`;
 console.log(`${batches.length} records, ${state.stateBatches.length} state batches: ${took}`);

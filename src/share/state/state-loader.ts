@@ -1,6 +1,6 @@
 /**
  * Makes the states of share partitions from their log. Consumers wait for that after a failover, so it does little: records are only sorted by key while the log is read,
- * and just the last snapshot of each key and the updates since are decoded. Their batches are merged in one go.
+ * and the last snapshot of a key and the updates since are decoded only when that share partition is asked for. Their batches are merged in one go.
  */
 import { SHARE_STATE_KEYS } from "../../protocol/internal/prefix.js";
 import { ProtocolError } from "../../protocol/schema.js";
@@ -12,11 +12,12 @@ import { decodeSnapshot, decodeStateKey, decodeUpdate } from "./state-records.js
 
 const TYPE_BYTES = 2;
 
-export interface StateEntry {
+export interface FoundState {
   readonly key: SharePartitionKey;
-  state: StoredState;
   /** Of its last snapshot. */
   readonly bytes: number;
+  /** @throws ProtocolError */
+  decode(): StoredState;
 }
 
 interface History {
@@ -41,13 +42,14 @@ export class StateLoader {
     else this.#histories.set(name, { key: Buffer.from(record.key), snapshot: Buffer.from(value), updates: [] });
   }
 
-  /** Once. @returns the states, and why others could not be decoded */
-  finish(): { readonly entries: readonly StateEntry[]; readonly faults: readonly string[] } {
-    const entries: StateEntry[] = [];
+  /** Once. @returns the states, and why the keys of others could not be decoded */
+  finish(): { readonly entries: readonly FoundState[]; readonly faults: readonly string[] } {
+    const entries: FoundState[] = [];
     const faults: string[] = [];
     for (const history of this.#histories.values()) {
       try {
-        entries.push(entryOf(history));
+        const { key, snapshot } = history;
+        entries.push({ key: decodeStateKey(key), bytes: key.length + snapshot.length, decode: () => stateOf(history) });
       } catch (error) {
         if (!(error instanceof ProtocolError)) throw error;
         faults.push(error.message);
@@ -58,16 +60,12 @@ export class StateLoader {
   }
 }
 
-function entryOf({ key, snapshot, updates }: History): StateEntry {
+function stateOf({ snapshot, updates }: History): StoredState {
   const { stateBatches: stored, ...rest } = decodeSnapshot(snapshot);
   const decoded = updates.map(decodeUpdate);
   let state: StoredState = { ...rest, stateBatches: [] };
   for (const update of decoded) state = applyUpdate(state, { ...update, stateBatches: [] });
   const { startOffset } = state;
   const added = decoded.flatMap(({ stateBatches }) => stateBatches).filter((one) => one.lastOffset >= startOffset);
-  return {
-    key: decodeStateKey(key),
-    state: { ...state, stateBatches: mergeBatches(stored, added, startOffset) },
-    bytes: key.length + snapshot.length,
-  };
+  return { ...state, stateBatches: mergeBatches(stored, added, startOffset) };
 }

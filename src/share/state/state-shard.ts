@@ -7,6 +7,7 @@
 import { assert } from "../../base/assert.js";
 import type { MetadataImage } from "../../metadata/image.js";
 import type { ErrorName } from "../../protocol/errors.js";
+import { ProtocolError } from "../../protocol/schema.js";
 import { PendingReplies, type Reply } from "../../shards/pending-replies.js";
 import type { CoordinatorShard, PrunedLog } from "../../shards/shard.js";
 import type { StoredRecord } from "../../shards/stored-record.js";
@@ -14,7 +15,7 @@ import type { World } from "../../world/world.js";
 import type { SharePartitionKey } from "../persister.js";
 import type { Change } from "./decide.js";
 import { hasPartition, keyText, snapshotOf, type StoredState } from "./share-state.js";
-import { StateLoader, type StateEntry } from "./state-loader.js";
+import { StateLoader, type FoundState } from "./state-loader.js";
 import { stateRecord } from "./state-records.js";
 
 /** Bytes of keys and values between two prunings: some 800 updates. Each pruning costs every replica a sync. */
@@ -22,10 +23,16 @@ export const PRUNE_LEAST_BYTES = 64 * 1024;
 /** A larger state is pruned once the log has this many times its size, so that snapshots are at most a third of what is written. */
 const PRUNE_AT_FACTOR = 3;
 
+interface StateEntry extends Omit<FoundState, "decode"> {
+  state: StoredState;
+}
+
 export class StateShard implements CoordinatorShard {
   /** On the monotonic clock. */
   loadedMs = Infinity;
   readonly #entries = new Map<string, StateEntry>();
+  /** Loaded, and not asked for since. */
+  readonly #undecoded = new Map<string, FoundState>();
   /** Share partitions with a record that is not appended yet. */
   readonly #queued = new Set<string>();
   readonly #replies = new PendingReplies();
@@ -50,10 +57,12 @@ export class StateShard implements CoordinatorShard {
   /** With all that was decided before. */
   state(name: string): StoredState | null {
     if (this.#queued.has(name)) this.log.flush();
+    this.#decode(name);
     return this.#entries.get(name)?.state ?? null;
   }
 
   entries(): Iterable<{ readonly key: SharePartitionKey; readonly state: StoredState }> {
+    this.#decodeAll();
     return this.#entries.values();
   }
 
@@ -83,7 +92,7 @@ export class StateShard implements CoordinatorShard {
 
   /** What is refused now is dropped with the next pruning, or after the next load. */
   dropDeletedTopics(): void {
-    for (const [name, { key }] of [...this.#entries])
+    for (const [name, { key }] of [...this.#entries, ...this.#undecoded])
       if (!hasPartition(this.metadata.image, key) && this.state(name) !== null)
         this.change(name, key, { do: "delete", next: null }, () => undefined);
   }
@@ -100,14 +109,10 @@ export class StateShard implements CoordinatorShard {
   onLoaded(log: PrunedLog): void {
     const { entries, faults } = this.#loader.finish();
     for (const entry of entries) {
-      this.#entries.set(keyText(entry.key), entry);
+      this.#undecoded.set(keyText(entry.key), entry);
       this.#snapshotBytes += entry.bytes;
     }
-    if (faults.length > 0)
-      this.world.logger.error(
-        { count: faults.length, detail: faults[0] },
-        "unreadable state of share partitions skipped",
-      );
+    this.#logFaults(faults);
     this.#log = log;
     this.loadedMs = this.world.clock.nowMs();
     this.dropDeletedTopics();
@@ -115,6 +120,31 @@ export class StateShard implements CoordinatorShard {
 
   onClosed(): void {
     this.#replies.close();
+  }
+
+  #decode(name: string): void {
+    const found = this.#undecoded.get(name);
+    if (found === undefined) return;
+    this.#undecoded.delete(name);
+    try {
+      this.#entries.set(name, { key: found.key, bytes: found.bytes, state: found.decode() });
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      this.#snapshotBytes -= found.bytes;
+      this.#logFaults([error.message]);
+    }
+  }
+
+  #decodeAll(): void {
+    for (const name of this.#undecoded.keys()) this.#decode(name);
+  }
+
+  #logFaults(faults: readonly string[]): void {
+    if (faults.length > 0)
+      this.world.logger.error(
+        { count: faults.length, detail: faults[0] },
+        "unreadable state of share partitions skipped",
+      );
   }
 
   #apply(name: string, key: SharePartitionKey, change: Change, bytes: number): void {
@@ -141,6 +171,7 @@ export class StateShard implements CoordinatorShard {
   async #prune(): Promise<void> {
     const { log } = this;
     log.flush();
+    this.#decodeAll();
     const { end } = log;
     const redundantBytes = this.#logBytes;
     const written = [...this.#entries].map(([name, { key, state }]) => {

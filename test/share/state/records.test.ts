@@ -27,7 +27,7 @@ function loaded() {
     onClosed: none,
   };
   for (const span of spans) replayBatch(shard, LOG, span);
-  return loader.finish().entries;
+  return loader.finish().entries.map((found) => ({ key: found.key, bytes: found.bytes, state: found.decode() }));
 }
 
 test("Kafka's log loads", () => {
