@@ -73,7 +73,8 @@ export class RoomProbe {
         if (freeBytes < METADATA_BYTES) room.exhaustedMs = nowMs;
         const leastBytes = room.hasRoom ? reserveBytes : reserveBytes * ROOM_AGAIN;
         const hasRoom = !volume.failed && freeBytes > Math.max(leastBytes, METADATA_BYTES);
-        const isInDoubt = hasRoom && freeBytes <= reserveBytes * ROOM_AGAIN + IN_FLIGHT_BYTES;
+        const isInDoubt =
+          !volume.failed && freeBytes > reserveBytes && freeBytes <= reserveBytes * ROOM_AGAIN + IN_FLIGHT_BYTES;
         if (hasRoom !== room.hasRoom || isInDoubt) room.sinceMs = nowMs;
         room.hasRoom = hasRoom;
       });
