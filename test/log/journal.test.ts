@@ -13,9 +13,9 @@ const JOURNAL_BYTES = 64 * 1024;
 let sim: LiveSimulation;
 afterEach(() => sim.close());
 
-function stage(seed = 1, settings: Partial<LogSettings> = {}) {
+function stage(seed = 1, settings: Partial<LogSettings> = {}, names?: "any") {
   sim = new LiveSimulation({ seed });
-  const machine = sim.machine("n1");
+  const machine = sim.machine("n1", names === undefined ? {} : { disk: { names } });
   const boot = () => {
     machine.powerOn();
     return machine.start().world({ role: "broker" });
@@ -147,6 +147,57 @@ describe("the file", () => {
     await round(logs, 10_000);
     expect(journal.frames).toBe(frames);
     expect(logs.map((log) => unsyncedBytes(machine, log))).toEqual([0]);
+  });
+
+  test("that has room for a frame and no more is gone before that frame's log is truncated", async () => {
+    const { machine, open } = stage();
+    const { logs } = await open(21);
+    const [late, ...others] = logs as [PartitionLog, ...PartitionLog[]];
+    await round(others);
+    await sim.sleep(100);
+    await round(others);
+    const volume = machine.disk.volume("/data");
+    volume.leaveFree(20_000); // for the batch and its copy, and not for the zeros behind it
+    append(late, { valueBytes: 10_000 });
+    late.requestSync();
+    await sim.until("the frame is written", () => journalBytes().includes(late.key));
+    volume.leaveFree(Infinity);
+    await late.truncateTo(offset(0));
+    expect(machine.disk.durable(JOURNAL)).toBeNull();
+
+    function journalBytes() {
+      return decodeJournal(Buffer.from(machine.disk.cached(JOURNAL) ?? [])).redos.map(({ path }) => path.split("/")[0]);
+    }
+  });
+
+  test("that a killed process has removed does not come back after a power loss", async () => {
+    const { machine, open } = stage(1, {}, "any");
+    await warmUp((await open(2)).logs);
+    await sim.until("it is removed", () => machine.disk.cached(JOURNAL) === null);
+    machine.crash();
+    expect(machine.disk.durable(JOURNAL)).not.toBeNull();
+    await open(0);
+    expect(machine.disk.durable(JOURNAL)).toBeNull();
+  });
+
+  test("is damaged if its header is zeros and there is more, and was never in use if all of it is", async () => {
+    const { open, journalFile } = stage();
+    await warmUp((await open(2)).logs);
+    expect(decodeJournal(journalFile().fill(0, 0, HEAD_BYTES)).isDamaged).toBe(true);
+    expect(decodeJournal(journalFile().fill(0)).isDamaged).toBe(false);
+  });
+
+  test("has nothing of a sealed segment once compaction may take that", async () => {
+    const { open, journalFile } = stage(1, { segmentBytes: 4_000 });
+    const { logs } = await open(1);
+    const log = logs[0] as PartitionLog;
+    await warmUp(logs);
+    while (log.segments.length === 1) await round(logs);
+    const hasSealed = () =>
+      decodeJournal(journalFile()).redos.some(({ path }) => path.endsWith(`${"0".repeat(20)}.log`));
+    expect(hasSealed()).toBe(true);
+    await sim.until("it is complete", () => log.parts.state.segments[0]?.indexed, 1_100);
+    expect(hasSealed()).toBe(false);
   });
 
   test("keeps no more segments open than half of what the directory may", async () => {

@@ -230,7 +230,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     this.#writing = segment;
     this.#syncedTo = 0;
     this.#folderDirty = true;
-    const left = this.services.journal.leave(this); // before compaction or retention may touch the sealed one
+    const left = this.services.journal.outlast(this); // before compaction or retention may touch the sealed one
     this.#sealing = Promise.all([this.#sealing, left]).then(() => this.#finishSealing(sealed, roll));
     this.services.world.own(this.#sealing, "writing the index of a sealed segment");
   }

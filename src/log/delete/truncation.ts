@@ -155,6 +155,7 @@ export class Truncation {
     await this.lane.patiently(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, 0));
     // First: with it a crash from here on leads to the same empty log.
     await this.lane.patiently(() => this.services.checkpoints.saveLogStart(this.state.key, start));
+    this.logStart.dropSegments(); // one that was still being sealed when the start passed it
     await this.logStart.removeDropped(); // without delay: after a crash they would seem to be part of the new log, with a hole between
     const gone = this.state.segments.splice(0);
     const segment = new Segment(start, this.services.files.existing(this.files.path(segmentName(start, "log")), 0), {

@@ -75,8 +75,7 @@ function seal(bytes: Buffer, lap: Uint8Array, length: number): void {
 /** @param from the `end` of an earlier call, for the frames since */
 export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
   const header = file.subarray(0, HEAD_BYTES);
-  if (header.length < HEAD_BYTES || header.every((byte) => byte === 0))
-    return { redos: [], end: from, isDamaged: false }; // its creation was interrupted
+  if (header.length < HEAD_BYTES || file.every((byte) => byte === 0)) return { redos: [], end: from, isDamaged: false }; // its creation was interrupted
   if (!isIntact(header)) return { redos: [], end: from, isDamaged: true };
   assert(header.readUInt32BE(LENGTH_AT) === VERSION, "the journal was written by a newer build: run that one");
   const lap = header.subarray(0, LAP_ID_BYTES);

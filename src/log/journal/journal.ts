@@ -23,8 +23,10 @@ const RANGE_MAX_BYTES = 48 * 1024;
 const BEGIN_AFTER_SYNCS = 16;
 /** It is removed after one to two such periods without a frame. */
 const IDLE_MS = 10_000;
-/** Syncs at the end of a lap. Few, so that those for which a producer waits get past them. */
-const FLUSHES_MAX = 2;
+/** Syncs at the end of a lap. Few, so that those for which a producer waits get past them; more where a truncation or a stop may be waiting. */
+const FLUSHES_MAX = { overwrite: 2, remove: 8 } as const;
+/** How long a lap may go on after a segment in it was sealed: with many logs, one lap's end serves several. */
+const SEALED_MS = 1_000;
 
 export interface JournalMember {
   /** What the next sync has to cover; null if there is nothing, or a copy of it would not do. */
@@ -42,13 +44,17 @@ interface Services extends JournalPlace {
   syncFailed(path: string, cause: unknown): void;
 }
 
+/** What becomes of the file. */
+type LapEnd = "overwrite" | "remove";
+
 interface Lap {
   /** Logs with bytes in its frames. */
   readonly members: Set<JournalMember>;
   /** Called once its frames count no more. */
   readonly waits: (() => void)[];
-  /** What becomes of the file; null while it takes frames. */
-  end: "overwrite" | "remove" | null;
+  /** Null while it takes frames. */
+  end: LapEnd | null;
+  deadline: Timer | null;
 }
 
 export class Journal {
@@ -99,6 +105,18 @@ export class Journal {
     return new Promise((resolve) => lap.waits.push(resolve));
   }
 
+  /** The same, without haste. */
+  outlast(log: JournalMember): Promise<void> {
+    const lap = this.#lap;
+    if (lap?.members.has(log) !== true) return Promise.resolve();
+    if (lap.end === null)
+      lap.deadline ??= this.services.world.clock.after(SEALED_MS, () => {
+        lap.end ??= "overwrite";
+        this.#wake?.();
+      });
+    return new Promise((resolve) => lap.waits.push(resolve));
+  }
+
   /** Resolves when there is no file. */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -128,11 +146,12 @@ export class Journal {
     this.#watchIdle();
     while ((await ifRoom(() => file.beginLap())) && !this.#isClosed) {
       this.#forgetLap();
-      const lap: Lap = (this.#lap = { members: new Set(), waits: [], end: null });
-      await this.#serve(file, lap);
+      const lap: Lap = (this.#lap = { members: new Set(), waits: [], end: null, deadline: null });
+      const end = await this.#serve(file, lap);
+      lap.deadline?.cancel();
       for (const log of this.#waiting) log.wake();
       this.#waiting.clear();
-      const flushes = new Semaphore(FLUSHES_MAX);
+      const flushes = new Semaphore(FLUSHES_MAX[end]);
       await Promise.all([...lap.members].map((log) => flushes.run(() => log.syncSegment())));
       if (lap.end === "remove" || file.maxBytes !== this.maxBytes()) break;
     }
@@ -148,7 +167,7 @@ export class Journal {
   }
 
   /** One frame at a time, each at the end of a tick, with all logs that wait by then. */
-  async #serve(file: JournalFile, lap: Lap): Promise<void> {
+  async #serve(file: JournalFile, lap: Lap): Promise<LapEnd> {
     const { clock } = this.services.world;
     while (lap.end === null) {
       if (this.#waiting.size === 0) await new Promise<void>((resolve) => (this.#wake = resolve));
@@ -157,12 +176,10 @@ export class Journal {
       const logs = lap.end === null ? this.#writeFrame(file, lap) : [];
       if (logs.length === 0) continue;
       const sync = this.#sync(file);
-      for (const log of logs) {
-        lap.members.add(log);
-        log.beginJournaledSync(sync);
-      }
+      for (const log of logs) log.beginJournaledSync(sync);
       await sync;
     }
+    return lap.end;
   }
 
   /** @returns the logs in it */
@@ -179,6 +196,7 @@ export class Journal {
       if (this.#waiting.size > 0) lap.end = "overwrite";
       return logs;
     }
+    for (const log of logs) lap.members.add(log); // also if the write fails: the frame may be whole all the same
     try {
       file.writeFrame();
       return logs;

@@ -24,7 +24,7 @@ interface Write {
 export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger">, directory: string): Promise<void> {
   const path = `${directory}/${JOURNAL}`;
   const bytes = await disk.readFile(path);
-  if (bytes === null) return;
+  if (bytes === null) return disk.syncDirectory(directory); // the last process may have died before its removal was durable
   const { redos, isDamaged } = decodeJournal(asBuffer(bytes));
   const segments = [...writesOf(redos)];
   for (let i = 0; i < segments.length; i += FILES_AT_ONCE)
