@@ -67,6 +67,8 @@ export class QuorumMembership implements Membership {
   #answeredMs = -Infinity;
   #attempt = 0;
   #redial: Timer | null = null;
+  /** Once for each session that is lost: a broker that is refused must not ask with each new image. */
+  #mayHurry = false;
   #closed = false;
 
   constructor(
@@ -80,7 +82,10 @@ export class QuorumMembership implements Membership {
     this.feed = new FeedClient(
       world,
       () => [...controllers.filter(isOwn), ...this.#search.controllers.filter((one) => !isOwn(one))],
-      (image, previous, changes) => this.#session?.advanced({ image, previous, changes }),
+      (image, previous, changes) => {
+        if (this.#controller === null) this.#hurry();
+        this.#session?.advanced({ image, previous, changes });
+      },
     );
   }
 
@@ -144,13 +149,17 @@ export class QuorumMembership implements Membership {
     }
     if (response.kind === "registered") {
       this.#attempt = 0;
+      this.#mayHurry = true;
       this.#controller = id;
       this.#search.found();
       this.#answeredMs = sentMs;
       this.#session?.epochChanged(BigInt(response.epoch ?? -1n));
       return;
     }
-    if (response.kind === "not-active") this.#search.notActive(id, response);
+    if (response.kind === "not-active") {
+      this.#search.notActive(id, response);
+      return this.#abandon(call); // in a failover the other side is busy, and may take long to end the stream
+    }
     if (response.kind === "refused" && response.error === "CLUSTER_AUTHORIZATION_FAILED")
       return this.world.halt(`no cluster begins with these settings: ${response.message}`); // another try would not help
     if (
@@ -213,6 +222,19 @@ export class QuorumMembership implements Membership {
 
   inspect() {
     return { answeredMs: this.#answeredMs, feed: this.feed.inspect() };
+  }
+
+  /** New metadata shows that a controller is active again. Coordinators on this broker answer nothing until it has a session there, so the backoff ends. */
+  #hurry(): void {
+    const session = this.#session;
+    if (!this.#mayHurry || this.#closed || session === null) return;
+    this.#mayHurry = false;
+    this.#attempt = 0;
+    if (this.#call !== null) return;
+    const { nodeId } = this.config;
+    if (!this.#search.isSent && this.servers.some(({ id }) => id === nodeId)) this.#search.back(nodeId); // it has the news, so it knows the leader
+    this.#redial?.cancel();
+    this.#dial(session);
   }
 
   #dial(session: SessionPort): void {

@@ -797,6 +797,20 @@ describe("failover of the controller", () => {
     await cluster.topic(b, [2, 3], "after");
   });
 
+  test.each([700, 770, 840])(
+    "a broker that has looked for a controller for %i ms has a session soon after the next one's first decision",
+    async (withoutMs) => {
+      const { cluster, a, b } = await three();
+      cluster.controllers[0]?.node.kill();
+      a.kill();
+      await cluster.net.run(withoutMs);
+      cluster.quorum.elect(nodeId(101));
+      await cluster.net.until(() => b.client.image.broker(a.id)?.fenced === true, 500, "it has the decision");
+      await cluster.net.until(() => b.client.leased, 60, "it has a session");
+      expect(b.client.controller).toBe(101);
+    },
+  );
+
   test("a broker that was started with one controller has heard of those that came later, and finds them when that one is gone", async () => {
     const cluster = new Cluster({}, 3);
     const [first] = cluster.controllers;
