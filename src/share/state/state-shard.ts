@@ -18,8 +18,8 @@ import { hasPartition, keyText, snapshotOf, type StoredState } from "./share-sta
 import { StateLoader, type FoundState } from "./state-loader.js";
 import { stateRecord } from "./state-records.js";
 
-/** Bytes of keys and values between two prunings: some 800 updates. Each pruning costs every replica a sync. */
-export const PRUNE_LEAST_BYTES = 64 * 1024;
+/** Bytes of keys and values between two prunings: some 200 updates. Each pruning costs every replica a sync, and each update a new coordinator 20 µs. */
+export const PRUNE_LEAST_BYTES = 16 * 1024;
 /** A larger state is pruned once the log has this many times its size, so that snapshots are at most a third of what is written. */
 const PRUNE_AT_FACTOR = 3;
 
