@@ -45,6 +45,7 @@ async function round(logs: readonly PartitionLog[], valueBytes = 100): Promise<v
 async function warmUp(logs: readonly PartitionLog[]): Promise<void> {
   for (let i = 0; i < 16; i++) await round(logs);
   await sim.sleep(100);
+  for (let i = 0; i < 3; i++) await round(logs);
 }
 
 function unsyncedBytes(machine: ReturnType<typeof stage>["machine"], log: PartitionLog): number {
@@ -55,7 +56,7 @@ function unsyncedBytes(machine: ReturnType<typeof stage>["machine"], log: Partit
 describe("a sync", () => {
   test("is shared by the small batches of all logs, and they outlive a power loss that takes their segments' pages", async () => {
     const { machine, open } = stage();
-    const { logs, journal } = await open(20);
+    const { logs, journal } = await open(20, { journalBytes: () => 1 << 20 });
     await warmUp(logs);
     const frames = journal.frames;
     await round(logs);
@@ -75,10 +76,40 @@ describe("a sync", () => {
     [48 * 1024, false],
   ])("of a batch with %i bytes goes to the journal: %s", async (valueBytes, isJournaled) => {
     const { machine, open } = stage();
-    const { logs } = await open(1, { journalBytes: () => 1 << 20 });
+    const { logs } = await open(2, { journalBytes: () => 1 << 20 });
     await warmUp(logs);
     await round(logs, valueBytes);
-    expect(logs.map((log) => unsyncedBytes(machine, log) > 0)).toEqual([isJournaled]);
+    expect(logs.map((log) => unsyncedBytes(machine, log) > 0)).toEqual([isJournaled, isJournaled]);
+  });
+
+  test("of one log alone is in its segment, and logs that take turns get no journal", async () => {
+    const { machine, open } = stage();
+    const { logs, journal } = await open(2);
+    for (let i = 0; i < 40; i++) await round(logs.slice(i % 2, (i % 2) + 1));
+    expect(machine.disk.cached(JOURNAL)).toBeNull();
+    await warmUp(logs);
+    await round(logs);
+    const frames = journal.frames;
+    await round(logs.slice(1));
+    expect(journal.frames).toBe(frames);
+    expect(logs.map((log) => unsyncedBytes(machine, log) > 0)).toEqual([true, false]);
+  });
+
+  test("of segments follows one at a time, so that little is left for the end of a lap", async () => {
+    const { machine, open } = stage();
+    const { logs, journal } = await open(12, { journalBytes: () => 16 << 20 });
+    await warmUp(logs);
+    let most = 0;
+    for (let i = 0; i < 150; i++) {
+      await round(logs, 4_000);
+      most = Math.max(
+        most,
+        logs.reduce((sum, log) => sum + unsyncedBytes(machine, log), 0),
+      );
+    }
+    expect(journal.frames).toBeGreaterThanOrEqual(150);
+    expect(most).toBeGreaterThan(1 << 20);
+    expect(most).toBeLessThan(1.25 * (1 << 20));
   });
 
   test("that fails acknowledges nothing, and ends the process", async () => {
@@ -140,13 +171,13 @@ describe("the file", () => {
 
   test("that cannot grow gives way, and the logs sync by themselves", async () => {
     const { machine, open } = stage();
-    const { logs, journal } = await open(1);
+    const { logs, journal } = await open(2);
     await warmUp(logs);
     const frames = journal.frames;
-    machine.disk.volume("/data").leaveFree(15_000); // for the batch, and not for its copy
+    machine.disk.volume("/data").leaveFree(25_000); // for the batches, and not for their copies
     await round(logs, 10_000);
     expect(journal.frames).toBe(frames);
-    expect(logs.map((log) => unsyncedBytes(machine, log))).toEqual([0]);
+    expect(logs.map((log) => unsyncedBytes(machine, log))).toEqual([0, 0]);
   });
 
   test("that has room for a frame and no more is gone before that frame's log is truncated", async () => {
@@ -157,7 +188,8 @@ describe("the file", () => {
     await sim.sleep(100);
     await round(others);
     const volume = machine.disk.volume("/data");
-    volume.leaveFree(20_000); // for the batch and its copy, and not for the zeros behind it
+    volume.leaveFree(22_000); // for the batches and their copies, and not for the zeros behind them
+    void round(others.slice(0, 1));
     append(late, { valueBytes: 10_000 });
     late.requestSync();
     await sim.until("the frame is written", () => journalBytes().includes(late.key));
@@ -189,7 +221,7 @@ describe("the file", () => {
 
   test("has nothing of a sealed segment once compaction may take that", async () => {
     const { open, journalFile } = stage(1, { segmentBytes: 4_000 });
-    const { logs } = await open(1);
+    const { logs } = await open(2);
     const log = logs[0] as PartitionLog;
     await warmUp(logs);
     while (log.segments.length === 1) await round(logs);
@@ -203,7 +235,7 @@ describe("the file", () => {
   test("keeps no more segments open than half of what the directory may", async () => {
     const { open } = stage();
     const { logs, directory } = await open(40, { openFilesMax: 16 });
-    for (const log of logs) for (let i = 0; i < 3; i++) await round([log]);
+    for (let i = 0; i < logs.length * 3; i++) await round(logs.slice(i / 3, i / 3 + 2));
     expect(directory.inspect().openFiles).toBeLessThanOrEqual(16);
   });
 
@@ -292,7 +324,7 @@ test.each(Array.from({ length: 150 }, (_, seed) => seed))(
           known.values.push(Buffer.alloc(valueBytes, fill).toString());
           append(log, { valueBytes, fill });
           log.requestSync();
-          await world.clock.sleep(draw(8));
+          await world.clock.sleep(draw(3) === 0 ? draw(8) : 0.001 + 2 - (world.clock.nowMs() % 2)); // mostly in step with the others
         }
       };
       machine.crashAfter(300 + draw(4000), world, crash());

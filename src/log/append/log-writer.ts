@@ -26,8 +26,6 @@ import type { SyncTarget } from "./sync-scheduler.js";
 
 /** Unsynced bytes that trigger a sync, on topics that never request one too. Writes wait during a sync: with eight times as much they waited 40 to 65 ms. */
 const UNSYNCED_MAX_BYTES = 2 * 1024 * 1024;
-/** The segment is synced in place once it lacks so much: a larger sync would delay the batches behind it. */
-const JOURNALED_MAX_BYTES = 512 * 1024;
 /** A group commit waits for so much while the queue is not empty. */
 const GROUP_MAX_BYTES = 1024 * 1024;
 
@@ -257,6 +255,10 @@ export class LogWriter implements SyncTarget, JournalMember {
     const isGrowing = !this.#queue.isEmpty && this.#queue.roll === null && this.#retry === null;
     if (isGrowing && this.#groupBytes < GROUP_MAX_BYTES) return;
     if (this.#mayJournal() && this.services.journal.request(this, this.#writing.written - this.#syncedTo)) return;
+    this.syncAlone();
+  }
+
+  syncAlone(): void {
     this.#syncQueued = true;
     this.services.syncs.request(this);
   }
@@ -270,7 +272,7 @@ export class LogWriter implements SyncTarget, JournalMember {
   #mayJournal(): boolean {
     const isPlain = !this.#folderDirty && !this.lostMarker && this.files.compacted.isDurable;
     const isLeaving = this.#queue.roll !== null || this.#settledWaits.length > 0 || this.#isHeld;
-    return isPlain && !isLeaving && this.#unsyncedBytes < JOURNALED_MAX_BYTES;
+    return isPlain && !isLeaving && this.#unsyncedBytes < UNSYNCED_MAX_BYTES;
   }
 
   unsynced(): UnsyncedRange | null {
@@ -299,6 +301,7 @@ export class LogWriter implements SyncTarget, JournalMember {
   }
 
   #syncInPlace(): Promise<void> {
+    if (this.#isJournaled) this.services.journal.onSyncInPlace(this);
     this.#unsyncedBytes = 0;
     const folder = this.#folderDirty || this.lostMarker;
     this.#folderDirty = false;

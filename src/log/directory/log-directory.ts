@@ -103,13 +103,13 @@ export class LogDirectory {
     this.#folders = new FolderNames(disk);
     const walk = new HeaderWalk();
     const files = new FilePool(disk, { openFilesMax: options.openFilesMax ?? 2048 });
-    const base = { world, disk, files, room: state.room, syncFailed: this.#syncFailed.bind(this) };
+    const syncs = new SyncScheduler(world, SYNCS_MAX);
+    const base = { world, disk, files, syncs, room: state.room, syncFailed: this.#syncFailed.bind(this) };
     this.services = {
       ...base,
       buffers: new BufferPool({ keepMaxBytes: READ_BUFFERS_MAX_BYTES, largestBytes: READ_MAX_BYTES }),
       walk,
       indexes: new IndexFiles(disk, walk),
-      syncs: new SyncScheduler(world, SYNCS_MAX),
       checkpoints: this.#checkpoints,
       journal: new Journal(base, options.journalBytes ?? (() => 0)),
       inTurn: (write) => this.#writes.run(write),

@@ -14,12 +14,15 @@ import { DiskFault, isFull } from "../../world/disk.js";
 import { ifRoom } from "../../world/full-disk.js";
 import { never } from "../../world/lifetime.js";
 import { SlowSyncs } from "../../world/slow-syncs.js";
+import type { SyncScheduler } from "../append/sync-scheduler.js";
 import type { FilePool } from "../files/file-pool.js";
 import { JournalFile, type JournalPlace, type UnsyncedRange } from "./journal-file.js";
 
 /** More is cheaper to sync in place than to write twice. */
 const RANGE_MAX_BYTES = 48 * 1024;
-/** A directory has no journal before so many small syncs: to create and remove it takes three. */
+/** While the segments together lack more, one after the other is synced. If all waited for the lap's end, that burst would hold up every write for 30 ms. */
+const BACKLOG_MAX_BYTES = 1024 * 1024;
+/** A directory has no journal before so many small syncs have overlapped with others: to create and remove it takes three. */
 const BEGIN_AFTER_SYNCS = 16;
 /** It is removed after one to two such periods without a frame. */
 const IDLE_MS = 10_000;
@@ -35,12 +38,13 @@ export interface JournalMember {
   beginJournaledSync(sync: Promise<void>): void;
   /** Resolves when the journal has the only durable copy of none of its bytes. */
   syncSegment(): Promise<void>;
-  /** The journal has not taken the sync that it asked for. */
-  wake(): void;
+  /** The journal does not take the sync that it has asked for. */
+  syncAlone(): void;
 }
 
 interface Services extends JournalPlace {
   readonly files: Pick<FilePool, "limit">;
+  readonly syncs: Pick<SyncScheduler, "inFlight">;
   syncFailed(path: string, cause: unknown): void;
 }
 
@@ -61,6 +65,10 @@ export class Journal {
   /** Frames that were synced. */
   frames = 0;
   readonly #waiting = new Set<JournalMember>(); // in order of arrival
+  /** Bytes that each log has synced in the journal alone, the oldest first. */
+  readonly #backlog = new Map<JournalMember, number>();
+  #backlogBytes = 0;
+  #isWritingBack = false;
   readonly #slow: SlowSyncs;
   #lap: Lap | null = null;
   /** From the file's creation to its removal. */
@@ -80,15 +88,15 @@ export class Journal {
 
   /** Asks for a sync of so many bytes. @returns false if the log has to do it by itself */
   request(log: JournalMember, bytes: number): boolean {
-    const { files, room } = this.services;
+    const { files, room, syncs } = this.services;
     const lap = this.#lap;
     const maxBytes = this.maxBytes();
     // It must not be what brings a disk near its reserve.
     const spareBytes = room.freeBytes - room.nearBytes;
     if (maxBytes === 0 || spareBytes < maxBytes) this.#end();
     if (bytes > Math.min(RANGE_MAX_BYTES, maxBytes / 4)) return false;
-    if (this.#running === null && spareBytes >= 2 * maxBytes && ++this.#syncsWithout >= BEGIN_AFTER_SYNCS)
-      this.#begin(maxBytes);
+    const wouldHelp = this.#running === null && syncs.inFlight > 0 && spareBytes >= 2 * maxBytes;
+    if (wouldHelp && ++this.#syncsWithout >= BEGIN_AFTER_SYNCS) this.#begin(maxBytes);
     if (lap === null || lap.end !== null) return false;
     if (lap.members.size + this.#waiting.size >= files.limit / 2 && !lap.members.has(log)) return false; // their files stay open
     this.#waiting.add(log);
@@ -96,10 +104,16 @@ export class Journal {
     return true;
   }
 
+  /** The log has begun a sync of its segment. */
+  onSyncInPlace(log: JournalMember): void {
+    this.#backlogBytes -= this.#backlog.get(log) ?? 0;
+    this.#backlog.delete(log);
+  }
+
   /** Resolves when no frame counts that has bytes of this log now. */
   leave(log: JournalMember): Promise<void> {
     const lap = this.#lap;
-    if (this.#waiting.delete(log)) log.wake();
+    if (this.#waiting.delete(log)) log.syncAlone();
     if (lap?.members.has(log) !== true) return Promise.resolve();
     this.#end();
     return new Promise((resolve) => lap.waits.push(resolve));
@@ -149,8 +163,7 @@ export class Journal {
       const lap: Lap = (this.#lap = { members: new Set(), waits: [], end: null, deadline: null });
       const end = await this.#serve(file, lap);
       lap.deadline?.cancel();
-      for (const log of this.#waiting) log.wake();
-      this.#waiting.clear();
+      for (const log of this.#takeWaiting()) log.syncAlone();
       const flushes = new Semaphore(FLUSHES_MAX[end]);
       await Promise.all([...lap.members].map((log) => flushes.run(() => log.syncSegment())));
       if (lap.end === "remove" || file.maxBytes !== this.maxBytes()) break;
@@ -173,6 +186,7 @@ export class Journal {
       if (this.#waiting.size === 0) await new Promise<void>((resolve) => (this.#wake = resolve));
       this.#wake = null;
       await clock.yield();
+      this.#writeBack();
       const logs = lap.end === null ? this.#writeFrame(file, lap) : [];
       if (logs.length === 0) continue;
       const sync = this.#sync(file);
@@ -182,30 +196,56 @@ export class Journal {
     return lap.end;
   }
 
-  /** @returns the logs in it */
+  #writeBack(): void {
+    if (this.#backlogBytes <= BACKLOG_MAX_BYTES || this.#isWritingBack) return;
+    const [oldest] = this.#backlog.keys();
+    if (oldest === undefined) return;
+    this.#isWritingBack = true;
+    const synced = oldest.syncSegment().then(() => void (this.#isWritingBack = false));
+    this.services.world.own(synced, "syncing a segment behind the journal");
+  }
+
+  #takeWaiting(): readonly JournalMember[] {
+    const logs = [...this.#waiting];
+    this.#waiting.clear();
+    return logs;
+  }
+
+  /** A log that is alone gains nothing from it. @returns the logs in it */
   #writeFrame(file: JournalFile, lap: Lap): readonly JournalMember[] {
-    const logs: JournalMember[] = [];
-    for (const log of this.#waiting) {
+    const wanted: { readonly log: JournalMember; readonly range: UnsyncedRange }[] = [];
+    for (const log of this.#takeWaiting()) {
       const range = log.unsynced();
-      if (range === null || range.bytes > RANGE_MAX_BYTES) log.wake();
-      else if (file.add(range)) logs.push(log);
-      else break;
-      this.#waiting.delete(log);
+      if (range === null || range.bytes > RANGE_MAX_BYTES) log.syncAlone();
+      else wanted.push({ log, range });
     }
-    if (logs.length === 0) {
-      if (this.#waiting.size > 0) lap.end = "overwrite";
-      return logs;
+    if (wanted.length < 2) {
+      wanted[0]?.log.syncAlone();
+      return [];
     }
-    for (const log of logs) lap.members.add(log); // also if the write fails: the frame may be whole all the same
+    const taken: typeof wanted = [];
+    for (const one of wanted) {
+      if (file.add(one.range)) taken.push(one);
+      else this.#waiting.add(one.log); // for the next frame
+    }
+    if (taken.length === 0) {
+      lap.end = "overwrite";
+      return [];
+    }
+    for (const { log } of taken) lap.members.add(log); // also if the write fails: the frame may be whole all the same
     try {
       file.writeFrame();
-      return logs;
     } catch (error) {
       if (!isFull(error)) throw error;
       lap.end = "remove";
-      for (const log of logs) log.wake();
+      for (const { log } of taken) log.syncAlone();
       return [];
     }
+    for (const { log, range } of taken) {
+      this.#backlog.set(log, (this.#backlog.get(log) ?? 0) + range.bytes);
+      this.#backlogBytes += range.bytes;
+    }
+    return taken.map(({ log }) => log);
   }
 
   /** Never rejects: a failed sync halts the directory's World. */
