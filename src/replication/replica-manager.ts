@@ -24,7 +24,6 @@ import { Appender, type Appended } from "./leader/append.js";
 import { appendCopied, type CopyOutcome } from "./leader/append-copied.js";
 import { deleteRecords, type DeleteOptions, type DeleteOutcome } from "./leader/delete-records.js";
 import { endOfEpoch, type EpochEnd } from "./leader/end-of-epoch.js";
-import { FollowerNews } from "./leader/follower-news.js";
 import { IsrProposals } from "./leader/isr-proposals.js";
 import { LedPartitionLog } from "./leader/leader-log.js";
 import { listOffset, type ListOffsetOptions, type ListOffsetOutcome } from "./leader/list-offsets.js";
@@ -186,12 +185,6 @@ export class ReplicaManager {
   /** Calls back each time that the replica moves; returns how to unsubscribe. */
   watch(topicId: Uuid, partition: number, onMove: () => void): () => void {
     return this.#signal.on(keyOf(topicId, partition), onMove);
-  }
-
-  /** The same for moves that concern a follower's fetch. */
-  watchForFollower(topicId: Uuid, partition: number, onNews: () => void): () => void {
-    const news = new FollowerNews();
-    return this.#signal.on(keyOf(topicId, partition), (replica) => news.has(replica) && onNews());
   }
 
   /** ListOffsets of one partition. */

@@ -9,7 +9,7 @@
  */
 import type { Replica } from "./replica.js";
 
-type Listener = (replica: Replica) => void;
+type Listener = () => void;
 
 export class ReplicaSignal {
   readonly #all: ((replica: Replica) => void)[] = [];
@@ -34,7 +34,7 @@ export class ReplicaSignal {
 
   emit(replica: Replica): void {
     const here = this.#byPartition.get(replica.key);
-    if (here !== undefined) for (const listener of here) listener(replica);
+    if (here !== undefined) for (const listener of here) listener();
     for (const listener of this.#all) listener(replica);
   }
 }

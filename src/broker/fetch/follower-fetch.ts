@@ -27,7 +27,7 @@ export async function followerFetch(
     one.awaited = false;
     session.dirty.add(one);
     if (session.watches.has(one)) continue;
-    const stop = services.replicas.watchForFollower(one.topicId, one.partition, () => mark(session, one));
+    const stop = services.replicas.watch(one.topicId, one.partition, () => mark(session, one));
     session.watches.set(one, stop);
   }
   let isCutShort = false; // the connection has ended, or the follower has sent its next request
