@@ -112,6 +112,25 @@ describe("a sync", () => {
     expect(most).toBeLessThan(1.25 * (1 << 20));
   });
 
+  test("that the rest of a lap has no room for does not wait while smaller ones fill it", async () => {
+    const { open, journalFile } = stage();
+    const { logs, journal } = await open(3);
+    const [large, ...small] = logs as [PartitionLog, ...PartitionLog[]];
+    await warmUp(logs);
+    while (decodeJournal(journalFile()).end < JOURNAL_BYTES - 12_000) await round(small, 1_000);
+    const frames = journal.frames;
+    append(large, { valueBytes: 15_000 });
+    large.requestSync();
+    while (large.durableEnd < large.end) {
+      for (const log of small) {
+        append(log, { valueBytes: 1 });
+        log.requestSync();
+      }
+      await sim.sleep(0.3);
+    }
+    expect(journal.frames - frames).toBeLessThanOrEqual(1);
+  });
+
   test("that fails acknowledges nothing, and ends the process", async () => {
     const { machine, open } = stage();
     const { logs, world } = await open(2);

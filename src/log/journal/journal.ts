@@ -223,11 +223,9 @@ export class Journal {
       wanted[0]?.log.syncAlone();
       return [];
     }
-    const taken: typeof wanted = [];
-    for (const one of wanted) {
-      if (file.add(one.range)) taken.push(one);
-      else this.#waiting.add(one.log); // for the next frame
-    }
+    const left = wanted.findIndex(({ range }) => !file.add(range));
+    const taken = left < 0 ? wanted : wanted.slice(0, left);
+    for (const { log } of wanted.slice(taken.length)) this.#waiting.add(log); // first in the next frame, so that smaller ones cannot pass them for ever
     if (taken.length === 0) {
       lap.end = "overwrite";
       return [];
