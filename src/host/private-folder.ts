@@ -119,7 +119,8 @@ async function openNew(file: string): Promise<fs.FileHandle> {
       await fs.mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
       return await fs.open(file, "wx", 0o600);
     } catch (error) {
-      if (errorCode(error) !== "ENOENT" || attempt === CREATE_ATTEMPTS) throw error;
+      const mayBeRemoved = ["ENOENT", "ENOTDIR"].includes(errorCode(error)); // a recursive mkdir says the second of a folder that vanishes under it
+      if (!mayBeRemoved || attempt === CREATE_ATTEMPTS) throw error;
     }
   }
 }
