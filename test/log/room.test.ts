@@ -127,8 +127,8 @@ describe("a directory on a small disk", () => {
     log.configure({ ...log.parts.state.settings, retentionBytes: 200 * KIB });
     await log.maintain({ nowMs: NOW, upTo: offset(30) });
     expect(log.durableStart).toBe(24);
-    expect(volume.freeBytes).toBeGreaterThan(650 * KIB);
     await synced(log);
+    expect(volume.freeBytes).toBeGreaterThan((650 - 30) * KIB); // less the batch that has waited
   });
 
   test("segments that go before the start is saved leave no hole, whenever the power fails", async () => {
