@@ -298,12 +298,12 @@ export class Admin implements Actor {
       });
   }
 
-  /** A newer incarnation under the same name has newer values; those of an older one are what must not be. */
+  /** Values of another topic of that name prove nothing here: the broker may be ahead of this client, or not have heard of the deletion yet. Fetches by id judge them. */
   #isOf(partition: Partition, values: readonly number[]): boolean {
     const { observed } = this.body.context.oracle;
     return values.every((value) => {
       const write = observed.write(value);
-      return write === null || write.partition === partition || write.partition.number < partition.number;
+      return write === null || write.partition === partition;
     });
   }
 
