@@ -1,6 +1,6 @@
 /**
- * The table of docs/performance.md, from results of the benchmark that runs Kontiki and Apache Kafka in turn: a line of JSON for each measurement, with `scenario`,
- * `case`, `metric`, `system`, `round` and `value`. `node test/bench/beside-kafka.mjs RESULT.jsonl... | node test/bench/into-page.mjs docs/performance.md beside`
+ * A table of docs/performance.md, from results of the benchmark that runs Kontiki and Apache Kafka in turn: a line of JSON for each measurement, with `scenario`,
+ * `case`, `metric`, `system`, `round` and `value`. `node test/bench/beside-kafka.mjs beside RESULT.jsonl... | node test/bench/into-page.mjs docs/performance.md beside`, or `wire` in both places.
  */
 import { readFileSync } from "node:fs";
 import { short, table } from "./table.mjs";
@@ -25,6 +25,13 @@ const ROWS = [
   ["CPU at rest, 1,000 partitions", "footprint", "idle, 1,000 partitions", "idle CPU", "% of a core"],
   ["A node alone: start to first record", "start", "one node, empty", "first ack", "ms"],
 ];
+
+const WIRE_ROWS = [...wire(1024, 64, 2), ...wire(1024, 4, 4), ...wire(100, 64, 2), ...wire(100, 4, 4)];
+
+function wire(bytes, kiB, connections) {
+  const name = `${bytes} B records in batches of ${kiB} KiB, ${connections} connections a leader`;
+  return work(`${bytes === 1024 ? "1 KiB" : `${bytes} B`} records in batches of ${kiB} KiB`, "wire", name);
+}
 
 function produced(size, producers) {
   const some = `${producers} producer${producers > 1 ? "s" : ""}`;
@@ -66,8 +73,9 @@ function readRounds(files) {
 const sorted = (values) => [...values].sort((a, b) => a - b);
 const median = (values) => (sorted(values)[(values.length - 1) >> 1] + sorted(values)[values.length >> 1]) / 2;
 
-const results = readRounds(process.argv.slice(2));
-const cells = ROWS.map(([title, scenario, name, metric, unit]) => {
+const [which, ...files] = process.argv.slice(2);
+const results = readRounds(files);
+const cells = (which === "wire" ? WIRE_ROWS : ROWS).map(([title, scenario, name, metric, unit]) => {
   const rounds = (system) =>
     new Map(
       results
