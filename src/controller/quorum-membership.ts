@@ -195,10 +195,12 @@ export class QuorumMembership implements Membership {
 
   onEnd(): void {
     const session = this.#session;
+    const isOfAnother = this.#controller !== null && this.#controller !== this.config.nodeId;
     this.#call = null;
     this.#controller = null;
     if (this.#closed || session === null) return;
     const delayMs = this.#search.isSent ? HINT_MS : backoffMs(this.#attempt++, REDIAL, this.world.random.fraction());
+    if (isOfAnother) this.#askOwnNext();
     this.#redial = this.world.clock.after(delayMs, () => this.#dial(session));
   }
 
@@ -231,10 +233,15 @@ export class QuorumMembership implements Membership {
     this.#mayHurry = false;
     this.#attempt = 0;
     if (this.#call !== null) return;
-    const { nodeId } = this.config;
-    if (!this.#search.isSent && this.servers.some(({ id }) => id === nodeId)) this.#search.back(nodeId); // it has the news, so it knows the leader
+    this.#askOwnNext();
     this.#redial?.cancel();
     this.#dial(session);
+  }
+
+  /** The controller of this node is asked without a connection, and knows the leader or waits for the election. */
+  #askOwnNext(): void {
+    const { nodeId } = this.config;
+    if (!this.#search.isSent && this.servers.some(({ id }) => id === nodeId)) this.#search.back(nodeId);
   }
 
   #dial(session: SessionPort): void {

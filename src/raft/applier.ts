@@ -1,5 +1,5 @@
 /**
- * Applies committed entries to the state machine, in order, and takes snapshots of it at intervals. This is synchronous, unless there are many entries or a
+ * Applies committed entries to the state machine, in order, and takes snapshots of it at intervals. This is synchronous, unless there are many entries, large ones, or a
  * snapshot to load.
  */
 import { assert } from "../base/assert.js";
@@ -7,7 +7,7 @@ import type { World } from "../world/world.js";
 import type { Effect } from "./core/messages.js";
 import type { StateMachine } from "./quorum.js";
 import type { SnapshotFiles } from "./store/snapshot-files.js";
-import type { Entry, Index, LogPoint, Membership, Snapshot } from "./types.js";
+import { SLOW_TO_APPLY_BYTES, type Entry, type Index, type LogPoint, type Membership, type Snapshot } from "./types.js";
 
 /** Effects for the state machine, and for calls that wait for it. */
 export type Delivery = Extract<Effect, { do: "apply" | "restore" | "lead" | "read-ready" | "read-failed" }>;
@@ -94,6 +94,7 @@ export class Applier {
 
   async #applyAll(entries: readonly Entry[]): Promise<void> {
     const { clock } = this.world;
+    if (entries.some(({ payload }) => payload.length >= SLOW_TO_APPLY_BYTES)) await clock.yield(); // messages leave at the end of a turn
     let turnMs = clock.nowMs();
     for (const [i, entry] of entries.entries()) {
       if (i > 0 && (i % APPLY_AT_ONCE === 0 || clock.nowMs() - turnMs > APPLY_MS)) {

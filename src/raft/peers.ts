@@ -18,6 +18,8 @@ import { encodeEnvelope, METHOD, WireError, type Hello } from "./wire.js";
 const REDIAL = { firstMs: 25, maxMs: 500 };
 /** During bootstrap all nodes wait for the last one to start. */
 const REDIAL_FOUNDING = { firstMs: 25, maxMs: 60 };
+/** A process that has ended dials this node when it is back. Dials before that would only slow down the failover: each takes milliseconds. */
+const REDIAL_ENDED_MS = 250;
 /** Queued to one peer; beyond it messages are dropped, and Raft retries. */
 const QUEUE_MAX_BYTES = 32 << 20;
 const INCOMING_MAX = 64;
@@ -241,12 +243,12 @@ export class Peers {
       return this.#dial(link); // at once: a refused connection means that the process has ended
     }
     const speaks = lost !== null && this.#paths.has(lost);
-    if (end === "refused" && lost !== null && !speaks) this.events.onDisconnected(lost, true);
+    const hasEnded = end === "refused" && lost !== null && !speaks;
+    if (hasEnded) this.events.onDisconnected(lost, true);
     link.lost = speaks && link.attempt === 0 ? lost : null; // the stream that it opened may break a moment later: then the next attempt shows it
     const limits = this.events.clusterId() === "" ? REDIAL_FOUNDING : REDIAL;
-    link.redial = this.world.clock.after(backoffMs(link.attempt++, limits, this.world.random.fraction()), () =>
-      this.#dial(link),
-    );
+    const delayMs = backoffMs(link.attempt++, limits, this.world.random.fraction());
+    link.redial = this.world.clock.after(hasEnded ? REDIAL_ENDED_MS : delayMs, () => this.#dial(link));
     this.events.onUnreached?.();
   }
 

@@ -61,3 +61,5 @@ export interface HardState {
 
 /** Largest payload of an entry. Messages and records on disk have limits by it. */
 export const PAYLOAD_MAX_BYTES = 16 << 20;
+/** So much takes milliseconds to apply, as when the leaders of a dead broker move. All members do that side by side, not the leader first. */
+export const SLOW_TO_APPLY_BYTES = 512;

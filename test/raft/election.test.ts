@@ -223,6 +223,19 @@ describe("elections", () => {
     ]);
   });
 
+  test("a pre-vote that came just before the leader's end was noticed is granted then", () => {
+    const s = new Script([1, 2, 3]).elect(1);
+    s.propose(1, "a").settle().timeout(1).settle().skip();
+    const killedAt = s.cluster.now;
+    s.crash(1).skip();
+    s.event(2, { kind: "disconnected", peer: s.key(1), refused: true });
+    s.timeout(2).settle();
+    expect(s.said()).toContain("3→2 pre-vote refused t2");
+    s.event(3, { kind: "disconnected", peer: s.key(1), refused: true });
+    s.settle();
+    expect([s.inspect(2).role, s.inspect(3).role, s.cluster.now]).toEqual(["leader", "follower", killedAt]);
+  });
+
   test("a leader whose process is gone is replaced at once, with the help of who knows it too", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.propose(1, "a").settle().timeout(1).settle().skip();
@@ -236,6 +249,7 @@ describe("elections", () => {
       2→3 pre-vote t3 last 3@2
       3→2 pre-vote refused t2"
     `);
+    s.wait(101); // too late to answer 2 again
     s.event(3, { kind: "disconnected", peer: s.key(1), refused: true });
     s.timeout(3).settle();
     expect(s.said()).toMatchInlineSnapshot(`

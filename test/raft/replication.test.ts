@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { SLOW_TO_APPLY_BYTES } from "../../src/raft/types.js";
 import { Script } from "./transcript.js";
 
 describe("replication", () => {
@@ -15,6 +16,12 @@ describe("replication", () => {
     expect(s.said()).toMatchInlineSnapshot(`"2→1 has t2 up to 3, on disk 3"`);
     s.sync(1);
     expect(s.said()).toMatchInlineSnapshot(`"1 applies 3@2=a"`);
+  });
+
+  test("followers hear at once that a large entry is committed, so that all apply it side by side", () => {
+    const s = new Script([1, 2, 3]).elect(1);
+    s.propose(1, "a".repeat(SLOW_TO_APPLY_BYTES)).deliver(1, 2).sync(2).deliver(2, 1).skip().sync(1);
+    expect(s.said()).toMatch(/^1→2 append t2 after 3@2: nothing, commit 3\n1→3 .*commit 3\n1 applies 3@2/);
   });
 
   test("a quorum of followers commits while the leader's own disk is slow", () => {

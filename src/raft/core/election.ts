@@ -20,6 +20,8 @@ import {
 
 /** When the leader's process has ended, followers start elections in order of their ids, so far apart that the first usually wins. */
 const RANK_MS = 25;
+/** Followers notice that end at most so far apart. */
+const NOTICE_MS = 100;
 
 /** Starts pre-votes, which find out whether an election could be won without changing any term. */
 export function startElection(raft: Raft, out: Out): void {
@@ -67,6 +69,7 @@ export function onPreVote(raft: Raft, from: MemberKey, ask: MessageOf<"pre-vote"
     isAsComplete(ask.last, raft.log.last) &&
     mayVote(raft) &&
     !raft.stalled; // a stalled disk could not make the vote durable
+  raft.earlyPreVote = hearsLeader(raft, out.nowMs) ? { from, ask, atMs: out.nowMs } : null;
   out.send(from, { kind: "pre-vote-answer", term: granted ? ask.term : raft.term, granted });
   // Two simultaneous candidates would split the votes of the next term, so one of them waits.
   if (granted && raft.role.name === "prospective" && from < raft.key) {
@@ -139,6 +142,8 @@ export function onLeaderGone(raft: Raft, out: Out): void {
   raft.heardMs = -Infinity;
   raft.leader = null;
   hasten(raft, gone, out);
+  const early = raft.earlyPreVote; // of a member that has noticed it first
+  if (early !== null && out.nowMs - early.atMs <= NOTICE_MS) onPreVote(raft, early.from, early.ask, out);
 }
 
 /** Another voter has connected and there is no leader, as when all have just started: an election need not wait. */
@@ -155,7 +160,8 @@ function hasten(raft: Raft, gone: MemberKey | null, out: Out): void {
     .sort();
   const rank = ranks.indexOf(raft.key);
   const delayMs = (rank < 0 ? ranks.length : rank) * RANK_MS;
-  raft.electionAtMs = Math.min(raft.electionAtMs, out.nowMs + delayMs + raft.draw() * 10);
+  const spreadMs = gone !== null && rank === 0 ? 0 : raft.draw() * 10;
+  raft.electionAtMs = Math.min(raft.electionAtMs, out.nowMs + delayMs + spreadMs);
 }
 
 function others(raft: Raft): readonly MemberKey[] {

@@ -4,7 +4,7 @@
  */
 import { assert } from "../../base/assert.js";
 import { decodeMembership, isQuorum, isVoter, quorumValue } from "../members.js";
-import { memberKey, PAYLOAD_MAX_BYTES, type Entry, type MemberKey } from "../types.js";
+import { memberKey, PAYLOAD_MAX_BYTES, SLOW_TO_APPLY_BYTES, type Entry, type MemberKey } from "../types.js";
 import { mayChange } from "./membership.js";
 import type { MessageOf } from "./messages.js";
 import { announce, arrived, probe, replicate, restart, sendChunk, trackMembers } from "./progress.js";
@@ -172,10 +172,11 @@ export function tryCommit(raft: Raft, out: Out): void {
     key === raft.key ? raft.writing.durable : (role.progress.get(key)?.match ?? 0),
   );
   if (reached <= raft.commit || raft.log.termAt(reached) !== raft.term) return;
-  for (const entry of raft.log.slice(Math.max(raft.commit + 1, role.firstIndex), reached + 1))
-    role.uncommittedBytes -= entry.payload.length;
+  const entries = raft.log.slice(Math.max(raft.commit + 1, role.firstIndex), reached + 1);
+  for (const entry of entries) role.uncommittedBytes -= entry.payload.length;
   raft.commit = reached;
-  role.heartbeatAtMs = Math.min(role.heartbeatAtMs, out.nowMs + COMMIT_NOTICE_MS);
+  if (entries.some(({ payload }) => payload.length >= SLOW_TO_APPLY_BYTES)) announce(raft, role, out);
+  else role.heartbeatAtMs = Math.min(role.heartbeatAtMs, out.nowMs + COMMIT_NOTICE_MS);
   confirmReads(raft, out);
   if (raft.log.membersIndex <= raft.commit && !isVoter(raft.log.members, raft.key)) leave(raft, role, out);
 }

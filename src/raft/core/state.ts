@@ -13,7 +13,7 @@ import {
   type Term,
 } from "../types.js";
 import type { Entries } from "./entries.js";
-import type { Effect, Message, Timing } from "./messages.js";
+import type { Effect, Message, MessageOf, Timing } from "./messages.js";
 
 export interface Raft {
   readonly self: Member;
@@ -38,6 +38,8 @@ export interface Raft {
   /** When this log last had all that the leader had committed; -Infinity if never. */
   caughtUpMs: number;
   electionAtMs: number;
+  /** The last pre-vote that came while this member heard from a leader. */
+  earlyPreVote: { readonly from: MemberKey; readonly ask: MessageOf<"pre-vote">; readonly atMs: number } | null;
   readonly writing: Writing;
   /** A sync takes longer than an election timeout: this member must not lead. */
   stalled: boolean;
@@ -157,6 +159,7 @@ export function makeRaft(self: Member, restored: Restored, timing: Timing, draw:
     heardFrom: null,
     caughtUpMs: -Infinity,
     electionAtMs: nowMs + timing.electionMs * (0.3 + draw() * 0.7), // pre-votes do not disturb a leader, so the first one need not wait long
+    earlyPreVote: null,
     writing: { count: 0, synced: 0, savedAt: 0, marks: [], durable: log.last.index, held: [] },
     stalled: false,
     repair: restored.damaged ? { upTo: null } : null,
