@@ -53,6 +53,8 @@ export class Session {
   readonly held: HeldLocks;
   /** Its last fetch found nothing. */
   isDry = false;
+  /** It has got a partition, and no record since. */
+  isNew = false;
   /** How many records the fetch under way is expected to bring. */
   expected = 0;
   fetchedMs = -Infinity;
@@ -81,6 +83,7 @@ export class Session {
     const before = this.#assigned;
     this.#assigned = new Map(places.map((one) => [keyOf(one), one]));
     if (places.some((one) => !before.has(keyOf(one)))) {
+      this.isNew = true;
       this.#pause("fetch", 0);
       this.#pause("poll", 0);
       this.#outage.end();
@@ -184,7 +187,7 @@ export class Session {
         if (place === undefined) continue;
         if (one.errorCode !== 0) pauseMs = this.#refused(place, one);
         if (one.acquiredRecords.length === 0) continue;
-        this.isDry = false;
+        this.isDry = this.isNew = false;
         this.host.deliver(this.held.acquire(place, deliveriesOf(one.records, one.acquiredRecords), grant));
       }
     if (pauseMs === null) this.#outage.end();
