@@ -2,8 +2,8 @@
  * How long kill -9 of a partition's leader, of the share coordinator and of the group coordinator delays the records of a queue.
  * `node test/bench/queue-failover.mjs [rounds]`
  *
- * Three nodes, each with one of these roles. A record is due every 10 ms, and one worker takes it. A round's figure is the longest delay of any record:
- * from when it was due, which includes the producer's own failover, and from when the producer had it acknowledged.
+ * Three nodes, each with one of these roles; in every other round the killed one is the active controller too. A record is due every 10 ms, and one worker takes it.
+ * A kill's figure is the longest wait of any record after it, with the producer's own failover. The whole way of records that were due earlier is shown too.
  */
 import "./arguments.mjs";
 import { createRequire } from "node:module";
@@ -19,8 +19,11 @@ const { MetadataRequest, MetadataResponse } = load("protocol/messages/03-metadat
 const { FindCoordinatorRequest, FindCoordinatorResponse } = load("protocol/messages/10-find-coordinator.js");
 const { DescribeQuorumRequest, DescribeQuorumResponse } = load("protocol/messages/55-describe-quorum.js");
 const { ElectLeadersRequest, ElectLeadersResponse } = load("protocol/messages/43-elect-leaders.js");
+const { AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse } = load(
+  "protocol/messages/45-alter-partition-reassignments.js",
+);
 
-const rounds = Number(process.argv[2] ?? 5);
+const rounds = Number(process.argv[2] ?? 6);
 const TOPIC = "jobs";
 const EVERY_MS = 10;
 const RETRY_MS = 5;
@@ -45,11 +48,22 @@ async function until(what, look, everyMs = 20) {
   throw new Error(`not within a minute: ${what}`);
 }
 
-/**
- * Waits for a whole cluster with its preferred leaders, and finds a group whose three roles are on three nodes.
- * @param onController  a coordinator's role that is to be on the active controller, unless that leads the partition
- */
-async function cast(name, onController) {
+/** Makes the active controller, or another node, the partition's preferred leader. */
+async function prefer(active, isActive) {
+  const others = nodes.ids.filter((id) => id !== active);
+  const replicas = isActive ? [active, ...others] : [...others, active];
+  const request = { timeoutMs: 5_000, topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, replicas }] }] };
+  await ask(1, AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, 0, request);
+  await until("the new order of replicas is known", async () => {
+    const [{ partitions }] = await topicsAt(1, [{ name: TOPIC }]);
+    return partitions[0].replicaNodes[0] === replicas[0];
+  });
+}
+
+/** Waits for a whole cluster with its preferred leaders, and finds a group whose three roles are on three nodes. */
+async function cast(name, role, withController) {
+  const active = await controller();
+  await prefer(active, (role === 0) === withController);
   await until(
     "all replicas are in sync, and preferred ones lead",
     async () => {
@@ -63,8 +77,6 @@ async function cast(name, onController) {
   const coordinator = async (keyType, key) =>
     (await ask(1, FindCoordinatorRequest, FindCoordinatorResponse, 6, { keyType, coordinatorKeys: [key] }))
       .coordinators[0].nodeId;
-  const active = await controller();
-  const isFree = !onController || active === partitions[0].leaderId;
   let tries = 0;
   return until("a group whose coordinators are on two other nodes", async () => {
     const group = `${name}-${tries++}`;
@@ -73,7 +85,8 @@ async function cast(name, onController) {
       await coordinator(SHARE_KEY, `${group}:${topicId}:0`),
       await coordinator(GROUP_KEY, group),
     ];
-    return new Set(ids.filter((id) => id > 0)).size === 3 && (isFree || ids[onController] === active) && { group, ids };
+    const isSpread = new Set(ids.filter((id) => id > 0)).size === 3;
+    return isSpread && (ids[role] === active) === withController && { group, ids };
   });
 }
 
@@ -110,7 +123,7 @@ async function produce(run, leader) {
 }
 
 async function round(role, name, withController) {
-  const { group, ids } = await cast(name, withController ? role : null);
+  const { group, ids } = await cast(name, role, withController);
   const run = { group, isOver: false, due: new Map(), stored: new Map(), delivered: new Map() };
   const queue = openQueue({ brokers: nodes.brokers, group, clientId: "bench" });
   const working = (async () => {
@@ -137,8 +150,9 @@ async function round(role, name, withController) {
   await queue.close();
   await working;
   await nodes.launch(ids[role]);
-  const worst = (values, from) => Math.max(0, ...values.map((value) => run.delivered.get(value) - from.get(value)));
-  return { isController, calm: worst(before, run.due), due: worst(after, run.due), stored: worst(after, run.stored) };
+  const worst = (values, fromMs = -Infinity) =>
+    Math.max(0, ...values.map((value) => run.delivered.get(value) - Math.max(fromMs, run.due.get(value))));
+  return { isController, calm: worst(before), due: worst(after), delay: worst(after, killedMs) };
 }
 
 function figures(results, name) {
@@ -157,9 +171,9 @@ try {
     for (const role of ROLES.keys()) all[role].push(await round(role, `workers-${role}-${i}`, i % 2 === 1));
   for (const [role, name] of ROLES.entries()) {
     const results = all[role];
-    const each = results.map((one) => `${Math.round(one.due)}${one.isController ? "*" : ""}`).join(" ");
-    console.log(`kill -9 of the ${name}: ${figures(results, "due")}  [${each}]`);
-    console.log(`  since acknowledged: ${figures(results, "stored")}; before the kill: ${figures(results, "calm")}`);
+    const each = results.map((one) => `${Math.round(one.delay)}${one.isController ? "*" : ""}`).join(" ");
+    console.log(`kill -9 of the ${name}: ${figures(results, "delay")}  [${each}]`);
+    console.log(`  whole way: ${figures(results, "due")}; before the kill: ${figures(results, "calm")}`);
   }
   console.log("* the node was the active controller too");
 } finally {
