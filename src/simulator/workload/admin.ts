@@ -51,6 +51,8 @@ export class Admin implements Actor {
   readonly #deleted = new Set<string>();
   readonly #names: readonly string[];
   readonly #last = new Map<Partition, number>();
+  /** Brokers and the numbers of partitions in which they have acknowledged a write. */
+  readonly #acknowledged = new Set<string>();
   #open: AdminOp | null = null;
   /** What it is doing; null between two operations. */
   pending: string | null = null;
@@ -242,7 +244,9 @@ export class Admin implements Actor {
     context.tally(outcome);
     if (outcome === "info") write.unknowns++;
     context.endWrite(write, outcome, why, offset);
-    if (outcome === "ok") this.#last.set(partition, offset + count);
+    if (outcome !== "ok") return;
+    this.#last.set(partition, offset + count);
+    this.#acknowledged.add(`${to.node} ${partition.number}`);
   }
 
   /** From the log's beginning, by name: an old topic's records would show. */
@@ -253,6 +257,7 @@ export class Admin implements Actor {
     if (from === null || link === null) return;
     const { partition, epoch } = from;
     const invokedMs = context.nowMs();
+    const isKnown = this.#acknowledged.has(`${from.node} ${partition.number}`);
     const byName = this.body.draws.chance(0.5);
     const answer = await link.ask(
       FetchRequest,
@@ -282,7 +287,7 @@ export class Admin implements Actor {
     if (found?.errorCode !== 0) return;
     // By name, the response may be from a topic that was recreated meanwhile. Its leader epochs start again too, so only its records show that.
     const read = readAll(found.records ?? new Uint8Array(0), 0);
-    if (read.offsets.length > 0 && (!byName || this.#isOf(partition, read.values)))
+    if (read.offsets.length > 0 && (!byName || this.#isOf(partition, read.values, { isKnown })))
       context.add({
         f: "poll",
         poll: {
@@ -298,12 +303,15 @@ export class Admin implements Actor {
       });
   }
 
-  /** Values of another topic of that name prove nothing here: the broker may be ahead of this client, or not have heard of the deletion yet. Fetches by id judge them. */
-  #isOf(partition: Partition, values: readonly number[]): boolean {
+  /**
+   * Values of a newer topic of that name prove nothing: the broker may be ahead of this client. Those of an older one must not be, once the broker has heard of this one.
+   * @param isKnown it has acknowledged a write to this partition
+   */
+  #isOf(partition: Partition, values: readonly number[], { isKnown }: { readonly isKnown: boolean }): boolean {
     const { observed } = this.body.context.oracle;
     return values.every((value) => {
       const write = observed.write(value);
-      return write === null || write.partition === partition;
+      return write === null || write.partition === partition || (isKnown && write.partition.number < partition.number);
     });
   }
 
