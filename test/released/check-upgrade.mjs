@@ -190,6 +190,17 @@ async function shrinks() {
     throw new Error(`after compaction offsets are ${committed.join()}`);
 }
 
+/** Small batches for all partitions at once. @returns whether a node has begun a journal, which an earlier build would not replay */
+async function beginsJournal(kafka) {
+  const producer = kafka.producer();
+  await producer.connect();
+  const messages = [0, 1, 2].map((partition) => ({ partition, value: "small" }));
+  const hasOne = () => ids.some((id) => existsSync(join(folder, String(id), "kontiki-journal")));
+  for (let i = 0; i < 200 && !hasOne(); i++) await producer.send({ topic: "small", acks: -1, messages });
+  await producer.disconnect();
+  return hasOne();
+}
+
 async function refuses(id, build) {
   await stop(id);
   const log = join(folder, `${id}.log`);
@@ -227,7 +238,7 @@ try {
   await admin.connect();
   await admin.createTopics({
     waitForLeaders: true,
-    topics: ["rolled", "read", "moved", "jobs"].map((topic) => ({
+    topics: ["rolled", "read", "moved", "jobs", "small"].map((topic) => ({
       topic,
       numPartitions: topic === "jobs" ? 1 : 3,
       replicationFactor: 3,
@@ -263,6 +274,8 @@ try {
   await sleep(1000);
   await roll(here, withShare); // a share consumer that was refused leaves the way back open
   await share.prepare(port);
+  if (!existsSync(join(old, "dist/log/journal")) && (await beginsJournal(kafka)))
+    throw new Error("there is a journal while the way back is open");
   if (options.includes("--back")) {
     await roll(old);
     if (stays) await roll(here);
@@ -274,6 +287,7 @@ try {
   }
   if (withShare) {
     await share.consume(port, JOBS);
+    if (!(await beginsJournal(kafka))) throw new Error("there is no journal at the new feature level");
     if (!forGood) await refuses(3, old);
   }
   await sleep(1000);
