@@ -65,6 +65,12 @@ export function observeDisks({ clock, meter }: World, replicas: ReplicaManager):
     samples([[{}, sum(offline().map(([, count]) => count))]]),
   );
 
+  meter.observe(
+    "kontiki_log_dir_journal_syncs_total",
+    "Syncs of the folder's journal, each for several partitions.",
+    () => samples(directories.online.map(({ path, services }) => [{ logdirectory: path }, services.journal.frames])),
+  );
+
   for (const of of ["segments", "bytes"] as const)
     meter.observe(
       `kontiki_deleted_under_pressure_${of}_total`,

@@ -5,7 +5,7 @@
  *                                               └─few bytes──▶ the directory's journal ┘
  *
  * A write that finds no room stays in the queue and is repeated. Any other failure, and any failed sync, halts the directory's World: the node, unless it has other disks.
- * Nothing is written while a sync is in flight, so a power loss can only tear one group commit at the end of the newest segment.
+ * Nothing is written while a sync is in flight, so once the journal is replayed, a power loss has torn at most one group commit at the end of the newest segment.
  */
 import { assert } from "../../base/assert.js";
 import type { Timer } from "../../world/clock.js";
