@@ -12,6 +12,7 @@ export interface DelayedOperation<Result> {
   readonly timeoutMs: number;
   /** Receives a function that ends the wait early. */
   readonly onCancel?: (cancel: () => void) => void;
+  readonly onEnd?: () => void;
 }
 
 interface Entry<Result> {
@@ -75,6 +76,7 @@ export class Purgatory {
     entry.done = true;
     entry.timer?.cancel();
     this.#count--;
+    entry.wait.onEnd?.();
     for (const key of entry.wait.keys) {
       const set = this.#byKey.get(key);
       set?.delete(entry);

@@ -46,6 +46,7 @@ import type {
   LeaderLog,
   Outcome,
   PartitionRef,
+  ProduceCounts,
   ProduceItem,
   ProduceOptions,
   ReplicasInspection,
@@ -180,6 +181,15 @@ export class ReplicaManager {
    */
   fetch(items: readonly FetchItem[], options: FetchOptions): Promise<FetchOutcome> {
     return this.#reader.read(items, options);
+  }
+
+  /** The part of `fetch` that moves high watermarks, for a follower whose response is put off. */
+  onFollower(items: readonly FetchItem[], replica: NonNullable<FetchOptions["replica"]>): void {
+    this.#reader.onFollower(items, replica);
+  }
+
+  get produceCounts(): ProduceCounts {
+    return this.#appender.counts;
   }
 
   /** Calls back each time that the replica moves; returns how to unsubscribe. */

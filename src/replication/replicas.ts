@@ -44,6 +44,14 @@ export interface ProduceOutcome {
 
 export type Isolation = "read-uncommitted" | "read-committed";
 
+/** Produce requests that have had to wait for followers. */
+export interface ProduceCounts {
+  /** Since the start. */
+  readonly begun: number;
+  /** Of those, how many still wait. */
+  readonly waiting: number;
+}
+
 export interface FetchItem {
   readonly ref: PartitionRef;
   readonly fetchOffset: bigint;
@@ -92,6 +100,8 @@ export interface FetchedPartition {
   readonly highWatermark: number; // -1 on error
   readonly lastStable: number; // -1 on error
   readonly logStart: number; // -1 on error
+  /** The end of what a follower may fetch; -1 on error. */
+  readonly writtenEnd: number;
   readonly diverging: { readonly epoch: number; readonly end: number } | null;
   readonly currentLeader: { readonly id: number; readonly epoch: number } | null;
   readonly aborted:

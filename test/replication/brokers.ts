@@ -381,13 +381,19 @@ export class HandCluster {
     on: number,
     topicId: Uuid,
     values: readonly string[],
-    options: { readonly acks?: 0 | 1 | -1; readonly timeoutMs?: number; readonly codec?: "gzip" } = {},
+    options: {
+      readonly acks?: 0 | 1 | -1;
+      readonly timeoutMs?: number;
+      readonly codec?: "gzip";
+      readonly partition?: number;
+    } = {},
   ): Promise<ProduceOutcome> {
     const records = buildBatch(
       values.map((value) => ({ key: null, value: Buffer.from(value), timestamp: this.wallMs(on) })),
       { ...(options.codec === undefined ? {} : { codec: options.codec }) },
     );
-    const { done } = this.broker(on).manager.produce([{ ref: { topicId, partition: 0 }, records }], {
+    const ref = { topicId, partition: options.partition ?? 0 };
+    const { done } = this.broker(on).manager.produce([{ ref, records }], {
       acks: options.acks ?? -1,
       timeoutMs: options.timeoutMs ?? 10_000,
       zstd: true,

@@ -155,6 +155,7 @@ const DENIED_PARTITION: FetchedPartition = {
   highWatermark: -1,
   lastStable: -1,
   logStart: -1,
+  writtenEnd: -1,
   diverging: null,
   currentLeader: null,
   aborted: null,

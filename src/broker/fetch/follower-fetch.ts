@@ -37,6 +37,18 @@ export async function followerFetch(
   };
   const forgets = [connection.onClose(cutShort), connection.onNext?.(cutShort)];
 
+  const counts = services.replicas.produceCounts;
+  const wait = session.gathering.onFetch(clock.nowMs(), counts);
+  if (wait !== null) {
+    services.replicas.onFollower(
+      listed.map((one) => fetchItem(one, version)),
+      replica,
+    );
+    const leftMs = () => Math.min(deadline, wait.untilMs) - clock.nowMs();
+    while (counts.begun < wait.begun && leftMs() > 0 && !isCutShort) await moveOrDeadline(services, session, leftMs());
+    session.gathering.onWaited(wait, counts);
+  }
+
   let sendByMs = Infinity;
   for (;;) {
     const checked = [...session.dirty];
@@ -70,11 +82,12 @@ export async function followerFetch(
     }
 
     for (const forget of forgets) forget?.();
+    session.gathering.onResponse(nowMs, counts, bytes);
     for (const { one, found } of each) {
       if (found.bytes > 0) {
         one.awaited = true;
         session.dirty.delete(one); // it may have moved during the read
-      } else if ((bytes > 0 || found.heldMs > 0) && found.error === "NONE") session.dirty.add(one); // there may have been no room for it
+      } else if ((bytes > 0 || found.heldMs > 0) && found.writtenEnd > one.fetchOffset) session.dirty.add(one); // there was no room for it
     }
     const changed = each.filter((one) => hasChanges(one, incremental));
     rememberSent(changed);

@@ -9,6 +9,7 @@
 import { NO_UUID, type Uuid } from "../../base/ids.js";
 import type { ErrorName } from "../../protocol/errors.js";
 import type { FetchRequest } from "../../protocol/messages/01-fetch.js";
+import { Gathering } from "./gathering.js";
 
 /** Neither an offset, nor the -1 of an error. */
 export const NEVER_SENT = -2;
@@ -42,6 +43,7 @@ export interface Session {
   readonly dirty: Set<SessionPartition>;
   /** Of a follower: unsubscribes from each partition. */
   readonly watches: Map<SessionPartition, () => void>;
+  readonly gathering: Gathering;
   /** Set while a fetch waits. */
   wake: (() => void) | null;
 }
@@ -195,6 +197,7 @@ export class FetchSessions {
       partitions: new Map(),
       dirty: new Set(),
       watches: new Map(),
+      gathering: new Gathering(),
       wake: null,
     };
     this.#sessions.set(id, session);

@@ -51,6 +51,7 @@ type Admissions = readonly Admission[];
 const NOT_TRANSACTIONAL: Admissions = [];
 
 export class Appender {
+  readonly counts = { begun: 0, waiting: 0 };
   readonly #refused: RefusedSequences;
 
   constructor(
@@ -230,8 +231,14 @@ export class Appender {
     const expired = () => outcomes.map((outcome, i) => (open[i] === null ? outcome : failed("REQUEST_TIMED_OUT")));
     const keys: string[] = [];
     for (const wait of open) if (wait !== null) keys.push(wait.replica.key);
-    return this.waiting.until({ look, expired, keys, timeoutMs: Math.max(WRITE_MIN_MS, options.timeoutMs) });
+    const timeoutMs = Math.max(WRITE_MIN_MS, options.timeoutMs);
+    if (options.acks !== -1) return this.waiting.until({ look, expired, keys, timeoutMs });
+    this.counts.begun++;
+    this.counts.waiting++;
+    return this.waiting.until({ look, expired, keys, timeoutMs, onEnd: this.#onAnswered });
   }
+
+  readonly #onAnswered = (): void => void this.counts.waiting--;
 }
 
 function isHeavyBatch({ item: { records }, leader }: Batch): boolean {

@@ -57,7 +57,7 @@ export class Reader {
   }
 
   async read(items: readonly FetchItem[], options: FetchOptions): Promise<FetchOutcome> {
-    if (options.replica !== null) this.#onFollower(items, options.replica);
+    if (options.replica !== null) this.onFollower(items, options.replica);
     const first = this.#lookUpAll(items, options);
     const waits = !isEnough(first, options) && options.maxWaitMs > 0 && items.length > 0;
     if (waits) {
@@ -78,7 +78,7 @@ export class Reader {
   }
 
   /** Takes the followers' fetch offsets as their synced ends, if they have our leader epoch and do not diverge. */
-  #onFollower(items: readonly FetchItem[], replica: NonNullable<FetchOptions["replica"]>): void {
+  onFollower(items: readonly FetchItem[], replica: NonNullable<FetchOptions["replica"]>): void {
     this.racks.onFetch(replica.id);
     const from = { ...replica, registered: this.registeredEpoch(replica.id) };
     for (const item of items) {
@@ -280,6 +280,7 @@ export class Reader {
         lastStable: ok ? lookup.lastStable : -1,
         // A follower that is out of range needs our log start.
         logStart: lookup.replica === null || (!ok && options.replica === null) ? -1 : lookup.replica.log.start,
+        writtenEnd: ok ? (lookup.replica?.log.writtenEnd ?? -1) : -1,
         diverging: lookup.diverging,
         currentLeader: lookup.currentLeader,
         aborted: ok ? (aborted?.[i] ?? null) : null,
