@@ -77,18 +77,13 @@ export class Sessions {
     for (const { held } of this.#sessions.values()) held.loseAll(why);
   }
 
-  /**
-   * A broker that has had nothing may wait a long time: it is asked for little, and others are asked all the same. Not so a leader that has just taken over: it has had
-   * nothing while it loaded the partition's state, and records have piled up.
-   */
+  /** A broker that has had nothing may wait a long time: it is asked for little, and others are asked all the same. */
   #step(): void {
     const sessions = [...this.#sessions.values()].sort((a, b) => Math.sign(a.fetchedMs - b.fetchedMs) || 0);
     const { needed, wanted } = this.customer.demand();
     for (const session of sessions) {
       const left = wanted - sessions.reduce((sum, one) => sum + one.expected, 0);
-      const little = Math.min(wanted, Math.max(1, needed));
-      if (!session.isDry) session.step(left);
-      else session.step(session.isNew && this.#isUnsettled() ? Math.max(little, left) : little);
+      session.step(session.isDry ? Math.min(wanted, Math.max(1, needed)) : left);
     }
   }
 

@@ -59,6 +59,7 @@ export class ChaosNode {
       ...nodeSettings({ index: id - 1, count: hosts.length, ports: [], controllerPorts: [], data: folder }),
       ["controller.quorum.voters", hosts.map((host, i) => `${i + 1}@${host}:${CONTROLLER_PORT}`).join(",")],
       ["listeners", `PLAINTEXT://${this.host}:${PORT},CONTROLLER://${this.host}:${CONTROLLER_PORT}`],
+      ["advertised.listeners", `PLAINTEXT://${this.host}:${PORT}`],
       ["log.dirs", this.dataDirectory],
       ["kontiki.http.listener", `${this.host}:${HTTP_PORT}`],
       ...Object.entries(options.settings),
