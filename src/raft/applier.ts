@@ -83,6 +83,7 @@ export class Applier {
   }
 
   async #run(): Promise<void> {
+    if (this.#queue.some(isSlow)) await this.world.clock.yield(); // messages leave at the end of a turn
     for (let next = this.#queue.shift(); next !== undefined && !this.#closed; next = this.#queue.shift()) {
       if (next.do === "restore") await this.#restore(next.snapshot);
       else if (next.do === "apply") await this.#applyAll(next.entries);
@@ -94,7 +95,6 @@ export class Applier {
 
   async #applyAll(entries: readonly Entry[]): Promise<void> {
     const { clock } = this.world;
-    if (entries.some(({ payload }) => payload.length >= SLOW_TO_APPLY_BYTES)) await clock.yield(); // messages leave at the end of a turn
     let turnMs = clock.nowMs();
     for (const [i, entry] of entries.entries()) {
       if (i > 0 && (i % APPLY_AT_ONCE === 0 || clock.nowMs() - turnMs > APPLY_MS)) {
@@ -144,4 +144,8 @@ export class Applier {
       );
     else this.hooks.onSnapshot(snapshot);
   }
+}
+
+function isSlow(delivery: Delivery): boolean {
+  return delivery.do === "apply" && delivery.entries.some(({ payload }) => payload.length >= SLOW_TO_APPLY_BYTES);
 }

@@ -62,7 +62,8 @@ function hearsLeader(raft: Raft, nowMs: number): boolean {
   return raft.role.name === "leader" || (raft.leader !== null && nowMs - raft.heardMs < raft.timing.electionMs);
 }
 
-export function onPreVote(raft: Raft, from: MemberKey, ask: MessageOf<"pre-vote">, out: Out): void {
+/** @returns whether it is granted */
+export function onPreVote(raft: Raft, from: MemberKey, ask: MessageOf<"pre-vote">, out: Out): boolean {
   const granted =
     ask.term > raft.term &&
     !hearsLeader(raft, out.nowMs) &&
@@ -76,6 +77,7 @@ export function onPreVote(raft: Raft, from: MemberKey, ask: MessageOf<"pre-vote"
     raft.role = { name: "follower" };
     raft.electionAtMs = out.nowMs + raft.timing.electionMs * (0.3 + 0.3 * raft.draw());
   }
+  return granted;
 }
 
 export function onVote(raft: Raft, from: MemberKey, ask: MessageOf<"vote">, out: Out): void {
@@ -143,7 +145,8 @@ export function onLeaderGone(raft: Raft, out: Out): void {
   raft.leader = null;
   hasten(raft, gone, out);
   const early = raft.earlyPreVote; // of a member that has noticed it first
-  if (early !== null && out.nowMs - early.atMs <= NOTICE_MS) onPreVote(raft, early.from, early.ask, out);
+  if (early === null || out.nowMs - early.atMs > NOTICE_MS || !onPreVote(raft, early.from, early.ask, out)) return;
+  raft.electionAtMs = Math.max(raft.electionAtMs, out.nowMs + RANK_MS); // that one goes first, whatever its rank
 }
 
 /** Another voter has connected and there is no leader, as when all have just started: an election need not wait. */
