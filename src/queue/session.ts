@@ -26,6 +26,8 @@ const REQUEST_MS = 30_000;
 const WAIT_MS = 100;
 /** The same while a partition is looking for its leader. */
 const UNSETTLED_WAIT_MS = 10;
+/** A leader that has just taken over has nothing while it loads the partition's state, though records have piled up. */
+const LOAD_MS = 250;
 /** Between fetches that find nothing and cannot wait at the broker. */
 const POLL_MS = 50;
 /** Without a response for so long, other brokers are asked whether this one still leads. */
@@ -51,13 +53,13 @@ export interface SessionHost {
 
 export class Session {
   readonly held: HeldLocks;
-  /** Its last fetch found nothing. */
-  isDry = false;
-  /** It has got a partition, and no record since. */
-  isNew = false;
   /** How many records the fetch under way is expected to bring. */
   expected = 0;
   fetchedMs = -Infinity;
+  /** Its last fetch found nothing. */
+  #isDry = false;
+  /** Until then that says nothing. */
+  #loadsUntilMs = -Infinity;
   #assigned: ReadonlyMap<string, Place> = new Map();
   /** What the broker has in the session. */
   #subscribed: ReadonlyMap<string, Place> = new Map();
@@ -78,12 +80,17 @@ export class Session {
     this.#outage = new Outage(context);
   }
 
+  /** Its next fetch will probably find nothing. */
+  get isDry(): boolean {
+    return this.#isDry && this.context.world.clock.nowMs() >= this.#loadsUntilMs;
+  }
+
   /** Locks of a partition that is taken away stay, and are answered. */
   assign(places: readonly Place[]): void {
     const before = this.#assigned;
     this.#assigned = new Map(places.map((one) => [keyOf(one), one]));
     if (places.some((one) => !before.has(keyOf(one)))) {
-      this.isNew = true;
+      if (this.host.isUnsettled()) this.#loadsUntilMs = this.context.world.clock.nowMs() + LOAD_MS;
       this.#pause("fetch", 0);
       this.#pause("poll", 0);
       this.#outage.end();
@@ -156,7 +163,7 @@ export class Session {
         [...from].flatMap(([key, place]) => (other.has(key) ? [] : [place])),
         ({ topicId }) => topicId,
       );
-    const waits = this.isDry && this.held.locks.size === 0;
+    const waits = this.#isDry && this.held.locks.size === 0;
     const askedMs = clock.nowMs();
     const answer = await this.#client.request(ShareFetchRequest, ShareFetchResponse, {
       ...this.#member(),
@@ -179,7 +186,7 @@ export class Session {
     this.#subscribed = assigned;
     const grant = { askedMs, answeredMs: clock.nowMs(), lockMs: answer.acquisitionLockTimeoutMs };
     let pauseMs: number | null = null;
-    this.isDry = true;
+    this.#isDry = true;
     for (const { topicId, partitions } of answer.responses)
       for (const one of partitions) {
         const key = keyOf({ topicId, partition: one.partitionIndex });
@@ -187,11 +194,11 @@ export class Session {
         if (place === undefined) continue;
         if (one.errorCode !== 0) pauseMs = this.#refused(place, one);
         if (one.acquiredRecords.length === 0) continue;
-        this.isDry = this.isNew = false;
+        [this.#isDry, this.#loadsUntilMs] = [false, -Infinity];
         this.host.deliver(this.held.acquire(place, deliveriesOf(one.records, one.acquiredRecords), grant));
       }
     if (pauseMs === null) this.#outage.end();
-    if (!this.isDry) return;
+    if (!this.#isDry) return;
     const isEarly = waits && grant.answeredMs - askedMs < UNSETTLED_WAIT_MS / 2; // such a broker is not asked in a spin
     if (pauseMs === null && this.held.locks.size > 0) this.#pause("poll", POLL_MS);
     else this.#pause("fetch", pauseMs ?? (isEarly ? UNSETTLED_WAIT_MS : 0));
@@ -241,7 +248,7 @@ export class Session {
 
   #reset(error: QueueError): void {
     const client = this.#client;
-    [this.#client, this.#epoch, this.#subscribed, this.isDry] = [null, OPEN, new Map(), false];
+    [this.#client, this.#epoch, this.#subscribed, this.#isDry] = [null, OPEN, new Map(), false];
     client?.connection.close();
     this.held.loseAll(error.message);
     this.#pause("fetch", this.#outage.failed(error));
