@@ -69,6 +69,8 @@ async function configuredTopic(client: KafkaClient, group: string): Promise<stri
   if (topic !== "") return topic;
   throw (
     refused.get(group) ??
-    new CliError(`group ${group} has no dead letters, since its ${TOPIC_SETTING} is not set; --from names a topic`)
+    new CliError(
+      `group ${group} has no dead letters, since its ${TOPIC_SETTING} is not set; "kontiki groups alter ${group} --config ${TOPIC_SETTING}=TOPIC" sets it, and --from TOPIC reads a topic that it had before`,
+    )
   );
 }

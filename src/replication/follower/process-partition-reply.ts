@@ -29,7 +29,10 @@ export function processPartitionReply(
   const where = { topic: log.topic, partition: log.partition, from: log.end, highWatermark: replica.highWatermark };
   switch (step.do) {
     case "reset":
-      world.logger.warn({ ...where, to: step.start }, "log reset: the leader's log starts after the end of this one");
+      world.logger.warn(
+        { ...where, to: step.start, detail: "the leader has deleted those records meanwhile, and the rest is fetched" },
+        "log reset: the leader's log starts after the end of this one",
+      );
       return replica.exclusively(() => log.resetTo(toOffset(step.start)));
     case "truncate":
       world.events.notePartition(log, { kind: "log-truncated", from: log.end, to: step.to });
