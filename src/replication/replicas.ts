@@ -44,7 +44,7 @@ export interface ProduceOutcome {
 
 export type Isolation = "read-uncommitted" | "read-committed";
 
-/** Produce requests that have had to wait for followers. */
+/** Produce requests with acks=all that have had to wait. */
 export interface ProduceCounts {
   /** Since the start. */
   readonly begun: number;

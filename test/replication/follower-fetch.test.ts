@@ -49,9 +49,22 @@ test("few producers are never made to wait, and those that keep their own pace s
 
   const fetch = vi.spyOn(cluster.broker(1).fetches, "fetch");
   const sent: Promise<unknown>[] = [];
-  for (let i = 0; i < 3_000; i++, await clock.sleep(1)) sent.push(cluster.produce(1, id, ["v"]));
+  const { random } = cluster.broker(1).world;
+  for (let i = 0; i < 3_000; i++) {
+    sent.push(cluster.produce(1, id, ["v"]));
+    await clock.sleep(-Math.log(1 - random.fraction())); // at random, one a millisecond
+  }
   await Promise.all(sent);
   expect(waits.mock.calls.length).toBeLessThan(fetch.mock.calls.length / 10);
+});
+
+test("a follower that has much to fetch does not wait", async () => {
+  const { id, manager } = await stage();
+  cluster.settings.set("replica.fetch.max.bytes", 100);
+  expect((await cluster.produce(1, id, ["now with that limit"])).error).toBe("NONE");
+  const waits = vi.spyOn(manager, "onFollower");
+  await atFullSpeed(id, 8, 10);
+  expect(waits).not.toHaveBeenCalled();
 });
 
 test("partitions without new records are not looked at, though every response has records", async () => {

@@ -46,7 +46,6 @@ export async function followerFetch(
     );
     const leftMs = () => Math.min(deadline, wait.untilMs) - clock.nowMs();
     while (counts.begun < wait.begun && leftMs() > 0 && !isCutShort) await moveOrDeadline(services, session, leftMs());
-    session.gathering.onWaited(wait, counts);
   }
 
   let sendByMs = Infinity;
@@ -82,7 +81,7 @@ export async function followerFetch(
     }
 
     for (const forget of forgets) forget?.();
-    session.gathering.onResponse(nowMs, counts, bytes);
+    session.gathering.onResponse(nowMs, counts, { bytes, isFull: each.some(isFull) });
     for (const { one, found } of each) {
       if (found.bytes > 0) {
         one.awaited = true;
@@ -96,9 +95,14 @@ export async function followerFetch(
   }
 }
 
-/** Is there something that must not wait for more bytes? A new log start must not: DeleteRecords waits until all followers have it. */
+/** Is there something that must not wait until the deadline for more bytes? A new log start must not: DeleteRecords waits until all followers have it. */
 function isUrgent({ one, found }: Found): boolean {
   return found.error !== "NONE" || found.diverging !== null || found.logStart !== one.sentLogStart;
+}
+
+/** Batches are served whole, so half of the limit may be all that fits. */
+function isFull({ one, found }: Found): boolean {
+  return found.bytes > one.maxBytes / 2;
 }
 
 function mark(session: Session, one: SessionPartition): void {

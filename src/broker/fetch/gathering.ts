@@ -6,19 +6,20 @@
  *
  *   without   ──AAAA──BBBB──AAAA──BBBB──▶        with   ────AAAABBBB────AAAABBBB──▶
  *
- * Producers that send at their own pace would only be delayed. Their requests do not come in time, and the waits become rare.
+ * A wait has paid if no request begins during the round after it: all producers are in that round. Those that send at their own pace would only be delayed. They go on
+ * sending, and the waits become rare.
  */
 import type { ProduceCounts } from "../../replication/replicas.js";
 
 /** With fewer there is little to share. */
 const REQUESTS_MIN = 4;
-/** A wait is no longer than the follower's last round, nor than this. */
+/** A wait is no longer than the follower's last round, nor than this. Timers round up to whole milliseconds. */
 const WAIT_MAX_MS = 8;
-/** Timers cannot keep a shorter one. */
+/** After a shorter round there is none. */
 const WAIT_MIN_MS = 1;
 /** A round with more is limited by its bytes. */
 const ROUND_MAX_BYTES = 2 * 1024 * 1024;
-/** After so many waits in a row that have run out, waits are left out: twice as many after each further one, up to SKIPS_MAX. */
+/** After so many waits in a row that have not paid, waits are left out: twice as many after each further one, up to SKIPS_MAX. */
 const MISSES_MAX = 4;
 const SKIPS_MAX = 64;
 
@@ -30,28 +31,37 @@ export interface Wait {
 
 /** Of one follower's session. */
 export class Gathering {
-  /** The last response, if it had records. */
+  /** The last response, if more records would have fitted beside its own. */
   #round: { readonly atMs: number; readonly begun: number } | null = null;
+  #hasWaited = false;
   #skips = 0;
   #misses = 0;
 
   /** @param counts from before this fetch has acknowledged anything. @returns null: the response does not wait */
   onFetch(nowMs: number, { begun, waiting }: ProduceCounts): Wait | null {
     const round = this.#round;
+    if (this.#hasWaited) this.#judge({ hasPaid: begun === round?.begun });
     if (round === null || waiting < REQUESTS_MIN || begun >= round.begun + waiting) return null;
     const ms = Math.min(WAIT_MAX_MS, nowMs - round.atMs);
     if (ms < WAIT_MIN_MS) return null;
-    if (this.#skips === 0) return { begun: round.begun + waiting, untilMs: nowMs + ms };
+    this.#hasWaited = this.#skips === 0;
+    if (this.#hasWaited) return { begun: round.begun + waiting, untilMs: nowMs + ms };
     this.#skips--;
     return null;
   }
 
-  onWaited(wait: Wait, { begun }: ProduceCounts): void {
-    this.#misses = begun >= wait.begun ? 0 : this.#misses + 1;
-    if (this.#misses >= MISSES_MAX) this.#skips = Math.min(SKIPS_MAX, 2 ** (this.#misses - MISSES_MAX + 1));
+  /** @param isFull a partition has had no room for all its records, or may not have */
+  onResponse(
+    nowMs: number,
+    { begun }: ProduceCounts,
+    sent: { readonly bytes: number; readonly isFull: boolean },
+  ): void {
+    this.#round = sent.bytes > 0 && sent.bytes <= ROUND_MAX_BYTES && !sent.isFull ? { atMs: nowMs, begun } : null;
   }
 
-  onResponse(nowMs: number, { begun }: ProduceCounts, bytes: number): void {
-    this.#round = bytes > 0 && bytes <= ROUND_MAX_BYTES ? { atMs: nowMs, begun } : null;
+  #judge({ hasPaid }: { readonly hasPaid: boolean }): void {
+    this.#hasWaited = false;
+    this.#misses = hasPaid ? 0 : this.#misses + 1;
+    if (this.#misses >= MISSES_MAX) this.#skips = Math.min(SKIPS_MAX, 2 ** (this.#misses - MISSES_MAX + 1));
   }
 }
