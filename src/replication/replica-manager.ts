@@ -28,6 +28,7 @@ import { IsrProposals } from "./leader/isr-proposals.js";
 import { LedPartitionLog } from "./leader/leader-log.js";
 import { listOffset, type ListOffsetOptions, type ListOffsetOutcome } from "./leader/list-offsets.js";
 import { openTransactions, type OpenTransaction } from "./leader/open-transactions.js";
+import type { ProduceFlow } from "./leader/produce-flow.js";
 import { CONFIRM_MS, Reader } from "./leader/read.js";
 import { TransactionGate } from "./leader/transaction-gate.js";
 import { LocalReplicas, type FoundLeader } from "./local-replicas.js";
@@ -188,8 +189,8 @@ export class ReplicaManager {
     this.#reader.onFollower(items, replica);
   }
 
-  get produceCounts(): ProduceCounts {
-    return this.#appender.counts;
+  get produceFlow(): ProduceCounts & Pick<ProduceFlow, "gather"> {
+    return this.#appender.flow;
   }
 
   /** Calls back each time that the replica moves; returns how to unsubscribe. */

@@ -48,7 +48,9 @@ export type Isolation = "read-uncommitted" | "read-committed";
 export interface ProduceCounts {
   /** Since the start. */
   readonly begun: number;
-  /** Of those, how many still wait. */
+  /** Those of them that have reached their files. */
+  readonly written: number;
+  /** Those without a response yet, written or not. */
   readonly waiting: number;
 }
 

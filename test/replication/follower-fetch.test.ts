@@ -1,12 +1,16 @@
 /** What followers' fetches cost their leader under load, in simulated time. */
 import { afterEach, expect, test, vi } from "vitest";
 import type { Uuid } from "../../src/base/ids.js";
+import { Gathering } from "../../src/broker/fetch/gathering.js";
 import { HandCluster } from "./brokers.js";
 
 const SYNC_MS = 4;
 
 let cluster: HandCluster;
-afterEach(() => cluster.end());
+afterEach(() => {
+  vi.restoreAllMocks();
+  return cluster.end();
+});
 
 /** Broker 1 leads. Each sync takes SYNC_MS. */
 async function stage(partitions = 1) {
@@ -20,14 +24,14 @@ async function stage(partitions = 1) {
   return { id, clock: world.clock, manager };
 }
 
-/** Each of `count` producers sends its next request a millisecond after the response. They begin out of step. */
-async function atFullSpeed(id: Uuid, count: number, requests: number): Promise<void> {
+/** Each of `count` producers sends its next request a pause after the response. They begin out of step. */
+async function atFullSpeed(id: Uuid, count: number, requests: number, pauseMs = () => 1): Promise<void> {
   const { clock } = cluster.broker(1).world;
   const producer = async (_: unknown, i: number) => {
     await clock.sleep(i);
     for (let sent = 0; sent < requests; sent++) {
       expect((await cluster.produce(1, id, ["v"])).error).toBe("NONE");
-      await clock.sleep(1);
+      await clock.sleep(pauseMs());
     }
   };
   await Promise.all(Array.from({ length: count }, producer));
@@ -38,7 +42,20 @@ test("the requests of producers at full speed share one round of replication", a
   const fetch = vi.spyOn(cluster.broker(1).fetches, "fetch");
   await atFullSpeed(id, 8, 100);
   expect(fetch.mock.calls.length / 2).toBeLessThan(115); // 100 at best; in two groups 200
-  expect(manager.produceCounts).toEqual({ begun: 801, waiting: 0 });
+  expect(manager.produceFlow).toMatchObject({ written: 801, waiting: 0 });
+});
+
+test("where only disks limit them, the waits make them faster: the leader's own syncs do not hold up their writes", async () => {
+  const { id, clock } = await stage();
+  const { random } = cluster.broker(1).world;
+  const simulatedMs = async () => {
+    const beganMs = clock.nowMs();
+    await atFullSpeed(id, 8, 60, () => random.fraction() / 2);
+    return clock.nowMs() - beganMs;
+  };
+  const withWaits = await simulatedMs();
+  vi.spyOn(Gathering.prototype, "onFetch").mockReturnValue(null);
+  expect(withWaits / (await simulatedMs())).toBeLessThan(0.8);
 });
 
 test("few producers are never made to wait, and those that keep their own pace seldom", async () => {

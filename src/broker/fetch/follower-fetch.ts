@@ -37,15 +37,14 @@ export async function followerFetch(
   };
   const forgets = [connection.onClose(cutShort), connection.onNext?.(cutShort)];
 
-  const counts = services.replicas.produceCounts;
-  const wait = session.gathering.onFetch(clock.nowMs(), counts);
+  const flow = services.replicas.produceFlow;
+  const wait = session.gathering.onFetch(clock.nowMs(), flow);
   if (wait !== null) {
     services.replicas.onFollower(
       listed.map((one) => fetchItem(one, version)),
       replica,
     );
-    const leftMs = () => Math.min(deadline, wait.untilMs) - clock.nowMs();
-    while (counts.begun < wait.begun && leftMs() > 0 && !isCutShort) await moveOrDeadline(services, session, leftMs());
+    await flow.gather(wait.written, Math.min(wait.forMs, request.maxWaitMs));
   }
 
   let sendByMs = Infinity;
@@ -81,7 +80,7 @@ export async function followerFetch(
     }
 
     for (const forget of forgets) forget?.();
-    session.gathering.onResponse(nowMs, counts, { bytes, isFull: each.some(isFull) });
+    session.gathering.onResponse(nowMs, flow, { bytes, isFull: each.some(isFull) });
     for (const { one, found } of each) {
       if (found.bytes > 0) {
         one.awaited = true;

@@ -24,28 +24,28 @@ const MISSES_MAX = 4;
 const SKIPS_MAX = 64;
 
 export interface Wait {
-  /** It ends once `ProduceCounts.begun` is so much. */
-  readonly begun: number;
-  readonly untilMs: number;
+  /** It ends once `ProduceCounts.written` is so much. */
+  readonly written: number;
+  readonly forMs: number;
 }
 
 /** Of one follower's session. */
 export class Gathering {
   /** The last response, if more records would have fitted beside its own. */
-  #round: { readonly atMs: number; readonly begun: number } | null = null;
+  #round: { readonly atMs: number; readonly begun: number; readonly written: number } | null = null;
   #hasWaited = false;
   #skips = 0;
   #misses = 0;
 
   /** @param counts from before this fetch has acknowledged anything. @returns null: the response does not wait */
-  onFetch(nowMs: number, { begun, waiting }: ProduceCounts): Wait | null {
+  onFetch(nowMs: number, { begun, written, waiting }: ProduceCounts): Wait | null {
     const round = this.#round;
     if (this.#hasWaited) this.#judge({ hasPaid: begun === round?.begun });
-    if (round === null || waiting < REQUESTS_MIN || begun >= round.begun + waiting) return null;
-    const ms = Math.min(WAIT_MAX_MS, nowMs - round.atMs);
-    if (ms < WAIT_MIN_MS) return null;
+    if (round === null || waiting < REQUESTS_MIN || written >= round.written + waiting) return null;
+    const forMs = Math.min(WAIT_MAX_MS, nowMs - round.atMs);
+    if (forMs < WAIT_MIN_MS) return null;
     this.#hasWaited = this.#skips === 0;
-    if (this.#hasWaited) return { begun: round.begun + waiting, untilMs: nowMs + ms };
+    if (this.#hasWaited) return { written: round.written + waiting, forMs };
     this.#skips--;
     return null;
   }
@@ -53,10 +53,11 @@ export class Gathering {
   /** @param isFull a partition has had no room for all its records, or may not have */
   onResponse(
     nowMs: number,
-    { begun }: ProduceCounts,
+    { begun, written }: ProduceCounts,
     sent: { readonly bytes: number; readonly isFull: boolean },
   ): void {
-    this.#round = sent.bytes > 0 && sent.bytes <= ROUND_MAX_BYTES && !sent.isFull ? { atMs: nowMs, begun } : null;
+    this.#round =
+      sent.bytes > 0 && sent.bytes <= ROUND_MAX_BYTES && !sent.isFull ? { atMs: nowMs, begun, written } : null;
   }
 
   #judge({ hasPaid }: { readonly hasPaid: boolean }): void {

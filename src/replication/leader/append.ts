@@ -15,6 +15,7 @@ import type { ProduceItem, ProduceOptions, ProduceOutcome } from "../replicas.js
 import { isFailure } from "../traffic.js";
 import type { Purgatory } from "../purgatory.js";
 import type { ReplicaSignal } from "../replica-signal.js";
+import { ProduceFlow } from "./produce-flow.js";
 import { RefusedSequences } from "./refused-sequences.js";
 import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transaction-gate.js";
 
@@ -51,7 +52,7 @@ type Admissions = readonly Admission[];
 const NOT_TRANSACTIONAL: Admissions = [];
 
 export class Appender {
-  readonly counts = { begun: 0, waiting: 0 };
+  readonly flow: ProduceFlow;
   readonly #refused: RefusedSequences;
 
   constructor(
@@ -62,6 +63,7 @@ export class Appender {
     readonly signal: ReplicaSignal,
     readonly parts: Pick<ReplicaManagerParts, "directories" | "coordination">,
   ) {
+    this.flow = new ProduceFlow(world.clock);
     this.#refused = new RefusedSequences(world.clock);
   }
 
@@ -193,7 +195,7 @@ export class Appender {
     traffic.messagesIn += result.last - result.base + 1;
     traffic.bytesIn += batch.length;
     traffic.history.countIn(nowMs, result.last - result.base + 1, batch.length);
-    if (replica.rules.durable) replica.log.requestSync();
+    if (replica.rules.durable) this.flow.requestSync(replica);
     const outcome: ProduceOutcome = {
       error: "NONE",
       message: null,
@@ -233,12 +235,17 @@ export class Appender {
     for (const wait of open) if (wait !== null) keys.push(wait.replica.key);
     const timeoutMs = Math.max(WRITE_MIN_MS, options.timeoutMs);
     if (options.acks !== -1) return this.waiting.until({ look, expired, keys, timeoutMs });
-    this.counts.begun++;
-    this.counts.waiting++;
-    return this.waiting.until({ look, expired, keys, timeoutMs, onEnd: this.#onAnswered });
+    let isCounted = false;
+    const lookAndCount = () => {
+      if (!isCounted && (isCounted = pending.every(isWritten))) this.flow.onWritten();
+      return look();
+    };
+    this.flow.begun++;
+    this.flow.waiting++;
+    return this.waiting.until({ look: lookAndCount, expired, keys, timeoutMs, onEnd: this.#onAnswered });
   }
 
-  readonly #onAnswered = (): void => void this.counts.waiting--;
+  readonly #onAnswered = (): void => void this.flow.waiting--;
 }
 
 function isHeavyBatch({ item: { records }, leader }: Batch): boolean {
