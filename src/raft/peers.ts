@@ -245,7 +245,9 @@ export class Peers {
     const speaks = lost !== null && this.#paths.has(lost);
     const hasEnded = end === "refused" && lost !== null && !speaks;
     if (hasEnded) this.events.onDisconnected(lost, true);
-    link.lost = speaks && link.attempt === 0 ? lost : null; // the stream that it opened may break a moment later: then the next attempt shows it
+    // A process closes its sockets one by one as it ends: its port, or the stream that it opened, may last a moment longer. Then the next attempt shows it.
+    const mayBeEnding = speaks || end === "hung-up" || end === "reset";
+    link.lost = mayBeEnding && link.attempt === 0 ? lost : null;
     const limits = this.events.clusterId() === "" ? REDIAL_FOUNDING : REDIAL;
     const delayMs = backoffMs(link.attempt++, limits, this.world.random.fraction());
     link.redial = this.world.clock.after(hasEnded ? REDIAL_ENDED_MS : delayMs, () => this.#dial(link));

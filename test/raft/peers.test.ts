@@ -1,5 +1,5 @@
 /** Who is reached where, and what a lost stream says of the member behind it. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { nodeId, uuid } from "../../src/base/ids.js";
 import type { Message } from "../../src/raft/core/messages.js";
 import { Peers } from "../../src/raft/peers.js";
@@ -78,6 +78,29 @@ test("a member that we cannot reach is spoken to on the stream that it has opene
   b.node.kill();
   await net.until(() => a.told.at(-1) === "gone", 50, "gone");
 });
+
+test.each(["hung-up", "reset"] as const)(
+  "a dial that an ending process has accepted (%s) does not hide its end",
+  async (end) => {
+    const net = new TestNet();
+    const [a, b] = [member(net, "a", 1), member(net, "b", 2)];
+    a.reach(2, "b");
+    await net.until(() => a.told.includes("connected"), 1_000, "connected");
+    const { rpc } = a.node.world;
+    const open = rpc.open.bind(rpc);
+    vi.spyOn(rpc, "open").mockImplementationOnce((to, method) => {
+      const stream = open(to, method);
+      const onEnd = stream.onEnd.bind(stream);
+      return Object.assign(stream, { onEnd: (callback: (how: typeof end) => void) => onEnd(() => callback(end)) });
+    });
+    b.node.kill();
+    await net.until(() => a.told.at(-1) === "gone", 50, "gone");
+
+    const dials = vi.mocked(rpc.open).mock.calls.length;
+    await net.run(200);
+    expect(rpc.open).toHaveBeenCalledTimes(dials); // the failover has the CPU
+  },
+);
 
 test("who still speaks to us is not gone, whatever its port says", async () => {
   const net = new TestNet();

@@ -221,14 +221,16 @@ export class FailureDetector {
     return heard.length * 2 > up.length;
   }
 
-  /** Where the vote on the same node has ended too, that stands for the second dial. */
+  /** Where the vote on the same node has ended too, that stands for one of the dials. The port of a process that is ending may accept the first. */
   async #refusesTwice(id: NodeId, addresses: readonly RpcAddress[]): Promise<boolean> {
-    if (!(await this.#refuses(addresses))) return false;
+    const lostMs = this.#dialled.get(id) ?? 0;
+    const hasRefused = await this.#refuses(addresses);
     for (const endMs = this.world.clock.nowMs() + DIAL_AGAIN_MS; this.world.clock.nowMs() < endMs;) {
-      if (this.parts.vote.isGone(id)) return true;
+      if (this.parts.vote.isGone(id)) return hasRefused || this.#refuses(addresses);
       await this.world.clock.sleep(VOTE_LOOK_MS);
     }
-    return this.#refuses(addresses);
+    if (hasRefused) return this.#refuses(addresses);
+    return (this.#dialled.get(id) ?? 0) > lostMs && this.#refusesTwice(id, addresses); // it has lost another session meanwhile
   }
 
   /** At all of its addresses: one alone may have lost its way to a broker that is alive. */
