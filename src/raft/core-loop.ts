@@ -42,6 +42,7 @@ export class CoreLoop {
   readonly #heartbeat = () => heartbeat(this.raft);
   #installing: Promise<void> | null = null;
   #noChunksUntilMs = -Infinity;
+  #toldTerm = 0;
   #closed = false;
 
   constructor(
@@ -61,6 +62,10 @@ export class CoreLoop {
     });
     this.#applier = new Applier(world, machine, snapshotEvery, {
       ...hooks,
+      onNotice: (notice) => {
+        if (notice.do === "lead") this.#toldTerm = notice.term;
+        hooks.onNotice(notice);
+      },
       written: () => this.#writes.written(), // a snapshot with a term that is not on the disk yet would look like a lost vote at the next start
       snapshots: () => store.snapshots,
       membersAt: (index) => this.raft.log.membersAt(index),
@@ -72,6 +77,11 @@ export class CoreLoop {
   /** Events are queued meanwhile. */
   get isStepping(): boolean {
     return this.#stepping;
+  }
+
+  /** Until the state machine is told of this term, it may decide as the leader of an earlier one. */
+  get isTermTold(): boolean {
+    return this.#toldTerm === this.raft.term;
   }
 
   get appliedIndex(): Index {

@@ -93,8 +93,6 @@ class Driver implements Quorum {
   readonly #leaderless: Reminder;
   readonly #gone = new Set<MemberKey>();
   readonly report = () => memberReport(this.#core);
-  /** The term of the last leadership that the state machine was told of. */
-  #toldTerm = 0;
   #closing = false;
   #closed = false;
 
@@ -179,9 +177,9 @@ class Driver implements Quorum {
     const raft = this.#raft;
     if (this.#closing || raft === null || raft.role.name !== "leader" || raft.role.transfer !== null)
       return { ok: false, error: "not-leader", leader: idOf(raft?.leader ?? null) };
-    const isOutdated = this.#toldTerm !== raft.term; // the state machine has decided as the leader of an earlier term
-    if (isOutdated || !maySubmit(raft, payload.length)) return { ok: false, error: "busy", leader: this.config.nodeId };
-    assert(this.#core?.isStepping === false, "no proposals from within a step");
+    if (this.#core?.isTermTold !== true || !maySubmit(raft, payload.length))
+      return { ok: false, error: "busy", leader: this.config.nodeId };
+    assert(!this.#core.isStepping, "no proposals from within a step");
     const place = { index: raft.log.last.index + 1, term: raft.term }; // taken now: a membership change may follow at once
     this.#event({ kind: "propose", entry: { kind: "data", payload } });
     return { ok: true, ...place };
@@ -329,7 +327,6 @@ class Driver implements Quorum {
         else if (!this.#closed) this.#leaderless.begin();
         this.#leaderChanged.notify();
         if (!self) this.#changes.giveUp();
-        this.#toldTerm = term;
         this.machine.leadership({ leader, term, self, ready });
         if (ready) this.#considerLearners();
         return;
