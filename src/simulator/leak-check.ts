@@ -43,14 +43,22 @@ export function leakIn({ nodes, ensemble }: SimCluster, of: "connections" | "oth
       for (const [what, bound] of Object.entries(AT_REST) as [Counted, (typeof AT_REST)[Counted]][]) {
         // its own keys
         if ((what === "connections") !== (of === "connections")) continue;
+        const role = world.slice(world.lastIndexOf("/") + 1);
         const most =
-          bound(nodes.length, partitions, world.slice(world.lastIndexOf("/") + 1)) +
+          bound(nodes.length, partitions, role) +
+          (what === "timers" && role === "broker" ? waitingRemovals(node) : 0) +
           (ensemble.length > 0 ? (MORE_ON_ZOOKEEPER[what]?.(nodes.length) ?? 0) : 0);
         if (counts[what] > most) return `${world} has ${counts[what]} ${what}, an idle one has at most ${most}`;
       }
     }
   }
   return null;
+}
+
+/** Each has a timer until `file.delete.delay.ms` is over, and compaction may have left many just now. */
+function waitingRemovals({ current }: SimNode): number {
+  const directories = current?.broker?.services.replicas.directories.online ?? [];
+  return directories.reduce((sum, one) => sum + one.inspect().waitingRemovals, 0);
 }
 
 /** A copy, a marker, or a second folder of one partition. An empty `-future` folder only notes a move for the next start. */
