@@ -9,6 +9,10 @@ export type Ask = (text: string) => Promise<boolean>;
 /** @param yes the option --yes: nothing is asked */
 export const confirmation = (yes: boolean | undefined): Ask => (yes === true ? () => Promise.resolve(true) : typedYes);
 
+/** For commands that were released without a question: a person is asked, and a script goes on as it always has. */
+export const confirmationOnTerminal = (yes: boolean | undefined): Ask =>
+  confirmation(yes === true || standardInput().kind !== "typed");
+
 /** @throws CliError where standard input is no terminal */
 export async function typedYes(text: string): Promise<boolean> {
   const input = standardInput();
