@@ -42,8 +42,8 @@ export interface BrokerDefaults {
 export const UNDER_PRESSURE = "kontiki.retention.under.pressure";
 
 /**
- * Where a cluster stores the default that it was created with. Older clusters have none, so an upgrade does not begin to delete their records. It is not the setting's own
- * name: a value under that would override the nodes' files. No build shows it or lets it be set, since it is not a setting.
+ * Where builds up to bcfcd22 have stored `delete` as the default of the clusters that they created. Those keep it, since they may count on it to stay writable. New
+ * clusters have no such entry. No build shows it or lets it be set, since it is not a setting: any value of the setting itself overrides it.
  */
 export const UNDER_PRESSURE_DEFAULT = `${UNDER_PRESSURE}.default`;
 

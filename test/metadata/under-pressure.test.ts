@@ -6,10 +6,11 @@ import { UNDER_PRESSURE, UNDER_PRESSURE_DEFAULT } from "../../src/metadata/setti
 import { topicSetting, topicSettingValues } from "../../src/metadata/topic-settings.js";
 import { Model } from "../coordination/model.js";
 
-/** Its first records are those of an earlier build, unless it is `founded` by this one. */
-function cluster(founded: boolean, file: Readonly<Record<string, string>> = {}) {
+function cluster(founder: "this build" | "bcfcd22", file: Readonly<Record<string, string>> = {}) {
   const model = new Model(file);
-  if (founded) model.commit(foundingRecords("c", model.context).filter(({ kind }) => kind === "config-changed"));
+  model.commit(foundingRecords("c", model.context).filter(({ kind }) => kind === "config-changed"));
+  const changes = [{ name: UNDER_PRESSURE_DEFAULT, value: "delete" }];
+  if (founder === "bcfcd22") model.commit([{ kind: "config-changed", type: "broker", name: "", changes }]);
   const setting = topicSetting(UNDER_PRESSURE);
   if (setting === null) throw new Error("no such setting");
   return {
@@ -25,16 +26,21 @@ function cluster(founded: boolean, file: Readonly<Record<string, string>> = {}) 
   };
 }
 
-test("a new cluster deletes, unless the node's file says otherwise", () => {
-  expect(cluster(true).values()).toEqual(["default delete"]);
-  expect(cluster(true, { [UNDER_PRESSURE]: "keep" }).values()).toEqual(["static keep", "default delete"]);
+test("a new cluster keeps, unless the node's file says otherwise", () => {
+  expect(cluster("this build").values()).toEqual(["default keep"]);
+  expect(cluster("this build", { [UNDER_PRESSURE]: "delete" }).values()).toEqual(["static delete", "default keep"]);
+});
+
+test("a cluster that has stored delete goes on deleting, unless the node's file says otherwise", () => {
+  expect(cluster("bcfcd22").values()).toEqual(["default delete"]);
+  expect(cluster("bcfcd22", { [UNDER_PRESSURE]: "keep" }).values()).toEqual(["static keep", "default delete"]);
 });
 
 test.each([
-  [true, "delete"],
-  [false, "keep"],
-])("no change of the settings changes the default; founded by this build: %s", (founded, standard) => {
-  const { values, replace } = cluster(founded);
+  ["bcfcd22", "delete"],
+  ["this build", "keep"],
+] as const)("no change of the settings changes the default of a cluster that %s has founded", (founder, standard) => {
+  const { values, replace } = cluster(founder);
   expect(replace({ [UNDER_PRESSURE]: "delete" })).toBe("NONE");
   expect(values()).toEqual(["cluster delete", `default ${standard}`]);
   expect(replace({})).toBe("NONE");

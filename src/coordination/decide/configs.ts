@@ -85,13 +85,14 @@ export function firstSettings(context: DecideContext): ReadonlyMap<string, strin
   return new Map([
     [MIN_ISR, context.setting(MIN_ISR) ?? "1"],
     [PLAIN_STORED, "false"],
-    [UNDER_PRESSURE_DEFAULT, "delete"],
   ]);
 }
 
 function keptFromTheFirst(changes: readonly Change[], context: DecideContext): readonly Change[] {
   const first = firstSettings(context);
-  return changes.map((one) => (one.value === null ? { ...one, value: first.get(one.name) ?? null } : one));
+  return changes
+    .filter(({ name }) => name !== UNDER_PRESSURE_DEFAULT) // AlterConfigs removes all that it does not name
+    .map((one) => (one.value === null ? { ...one, value: first.get(one.name) ?? null } : one));
 }
 
 /** What a change of these two settings means for partitions, in the same batch: the ELR is emptied where the ISR suffices, and replicas that may lead from now on do. */
