@@ -19,7 +19,7 @@ import type { Store } from "./store/store.js";
 import { verify } from "./verify.js";
 
 type Given = StoreOptions & Pick<ClusterOptions, "json">;
-type From = Given & { readonly from: string };
+export type From = Given & { readonly from: string };
 
 async function withStore(location: string, given: Given, run: (store: Store, line: Line) => Promise<CommandResult>) {
   const store = await openStore(location, given);
@@ -29,7 +29,7 @@ async function withStore(location: string, given: Given, run: (store: Store, lin
 const offline = (given: From, run: (store: Store, world: HostWorld, line: Line) => Promise<CommandResult>) =>
   withStore(given.from, given, (store, line) => inWorld((world) => run(store, world, line)));
 
-const online = (
+export const online = (
   location: string,
   given: Given & ClusterOptions,
   run: (client: KafkaClient, store: Store, line: Line) => Promise<CommandResult>,

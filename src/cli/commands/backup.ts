@@ -15,20 +15,20 @@ const PLACE = "A folder, or s3://bucket/prefix";
 const listed = (text: string) => text.split(",").map((one) => one.trim());
 
 /** May be repeated, or a list with commas. */
-const partsOf = (parts: readonly Part[]) =>
+export const partsOf = (parts: readonly Part[]) =>
   offering(parts, ((text: string, before: readonly Part[] = []) => [
     ...before,
     ...listed(text).map((one) => parsed(oneOf(...parts))(one)),
   ]) as (text: string) => readonly Part[]);
 
 /** Null: all. An empty name, as from a variable that is not set, must not mean that. */
-function topicsOf({ topic }: { readonly topic?: readonly string[] }): readonly string[] | null {
+export function topicsOf({ topic }: { readonly topic?: readonly string[] }): readonly string[] | null {
   const names = topic?.flatMap(listed).filter(Boolean) ?? null;
   if (names?.length === 0) throw new UsageError("--topic is empty; leave it out for all topics");
   return names;
 }
 
-const fromStore = (command: Command) => command.requiredOption("--from <folder>", `${PLACE}, with backups`);
+export const fromStore = (command: Command) => command.requiredOption("--from <folder>", `${PLACE}, with backups`);
 
 const keepOptions = (command: Command) =>
   command
@@ -95,7 +95,7 @@ export function backupCommands(program: Command): void {
       await (await implementation()).runPrune(given);
     });
 
-  restoreCommand(program);
+  if (!program.commands.some((one) => one.name() === "restore")) restoreCommand(program);
 }
 
 function restoreCommand(program: Command): void {

@@ -42,11 +42,13 @@ export interface StoredObject {
   readonly bytes: number;
   /** By the store's clock. */
   readonly modifiedMs: number;
+  /** Its storage class, such as `GLACIER`, if that keeps it from being read until it is retrieved. */
+  readonly archivedIn?: string;
 }
 
 export class StoreError extends CliError {
   constructor(
-    readonly code: "missing" | "bad-key" | "too-large" | "failed",
+    readonly code: "missing" | "archived" | "bad-key" | "too-large" | "failed",
     message: string,
   ) {
     super(message);
