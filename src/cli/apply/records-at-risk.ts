@@ -2,13 +2,10 @@
 import { thousands } from "../../base/counted.js";
 import { groupBy } from "../../base/group-by.js";
 import type { Risk } from "../../cluster-file/data-loss.js";
-import { ListOffsetsRequest, ListOffsetsResponse } from "../../protocol/messages/02-list-offsets.js";
-import { type ClusterClient, partitionSizes, type PartitionState } from "../client/cluster-client.js";
-import type { KafkaClient } from "../client/kafka-client.js";
+import { type ClusterClient, partitionSizes } from "../client/cluster-client.js";
+import { EARLIEST, LATEST, type Led, offsetsOf } from "../client/leader-offsets.js";
 import { durationText, sizeText } from "../output/sizes.js";
-import { partitionKey, type TopicPartition } from "../topic-partition.js";
-
-const [EARLIEST, LATEST] = [-2, -1] as const;
+import { partitionKey } from "../topic-partition.js";
 
 export interface Loss {
   readonly line: number;
@@ -62,30 +59,6 @@ export async function lossesOf(cluster: ClusterClient, risks: readonly Risk[]): 
         return loss("may delete records, if the default keeps fewer; a value in its place can be compared");
     }
   });
-}
-
-type Led = Pick<PartitionState, "topic" | "partition" | "leader">;
-
-/** Without partitions whose leader does not answer. */
-async function offsetsOf(cluster: ClusterClient, partitions: readonly Led[], timestampOf: (topic: string) => number) {
-  const offsets = new Map<string, number>();
-  const ask = (leader: KafkaClient, led: readonly TopicPartition[]) =>
-    leader.ask(ListOffsetsRequest, ListOffsetsResponse, {
-      replicaId: -1,
-      timeoutMs: leader.timeoutMs,
-      topics: [...groupBy(led, ({ topic }) => topic)].map(([name, some]) => ({
-        name,
-        partitions: some.map((one) => ({
-          partitionIndex: one.partition,
-          timestamp: BigInt(Math.floor(timestampOf(name))),
-        })),
-      })),
-    });
-  for (const [id, led] of groupBy(partitions, ({ leader }) => leader))
-    for (const { name: topic, partitions: some } of (await cluster.atBroker(id, (one) => ask(one, led)))?.topics ?? [])
-      for (const { partitionIndex: partition, errorCode, offset } of some)
-        if (errorCode === 0) offsets.set(partitionKey({ topic, partition }), Number(offset));
-  return offsets;
 }
 
 async function sizesOf(cluster: ClusterClient, partitions: readonly Led[]): Promise<Offsets> {
