@@ -23,6 +23,7 @@ import { perfCommand } from "./commands/perf.js";
 import { produceCommand } from "./commands/produce.js";
 import { quorumCommands } from "./commands/quorum.js";
 import { quotasCommands } from "./commands/quotas.js";
+import { restoreCommand } from "./commands/restore.js";
 import { reviveCommand } from "./commands/revive.js";
 import { scaleCommand } from "./commands/scale.js";
 import { simulateCommand } from "./commands/simulate.js";
@@ -53,6 +54,7 @@ const COMMANDS = [
   produceCommand,
   consumeCommand,
   copyCommand,
+  restoreCommand,
   backupCommands,
   groupsCommands,
   deadLettersCommands,

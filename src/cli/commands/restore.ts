@@ -1,0 +1,50 @@
+/** `kontiki restore`. */
+import { PARTS } from "../backup/parts.js";
+import type { runRestore } from "../backup/restore/run.js";
+import { addStoreOptions } from "../backup/store/options.js";
+import { type Command, parsed, repeatable, replicaCount } from "../command-line.js";
+import { UsageError } from "../errors.js";
+import { byteCount, moment } from "../options.js";
+import { fromStore, partsOf, topicsOf } from "./backup.js";
+
+type Given = Omit<Parameters<typeof runRestore>[0], "topics"> & { readonly topic?: readonly string[] };
+
+export function restoreCommand(program: Command): void {
+  const restore = fromStore(program.command("restore"))
+    .summary("Restore a backup, with the same offsets")
+    .description(
+      "Restore topics with the same offsets, and the offsets of their groups. An empty cluster also gets users, ACLs, quotas and settings. Run it again to continue.",
+    )
+    .option("--backup <id>", "The backup to use (default: the newest with these topics, or the first after --until)")
+    .option("--topic <name>", "Only this topic; may be repeated, or a list with commas", repeatable)
+    .option("--as <name>", "Restore the one topic under this name, without its groups")
+    .option(
+      "--until <time>",
+      "The state at that time: 2026-12-22T10:00 (this machine's zone), 2026-12-22T09:00Z, -2h",
+      parsed(moment),
+    )
+    .option(
+      "--with <parts>",
+      "Also groups, users, acls, quotas or settings, where they would be left out",
+      partsOf(PARTS.slice(1)),
+    )
+    .option("--without <parts>", "Leave out topics, groups, users, acls, quotas or settings", partsOf(PARTS))
+    .option("--replace", "Delete topics of the same name that have other records")
+    .option("--replicas <count>", "Replicas of the topics that are created (default: as in the backup)", replicaCount)
+    .option("--same-retention", "Do not raise a retention that would delete restored records")
+    .option("--throttle <size>", "Bytes per second, such as 50MiB (default: no limit)", parsed(byteCount))
+    .option("--dry-run", "Only say what would be restored");
+  addStoreOptions(restore)
+    .examples(
+      "kontiki restore --from /backups/kontiki",
+      "kontiki restore --from /backups/kontiki --topic orders --until 2026-12-22T10:00 --as orders-yesterday",
+    )
+    .clusterOptions()
+    .action(async (given: Given) => {
+      const topics = topicsOf(given);
+      if (given.as !== undefined && topics?.length !== 1) throw new UsageError("--as needs exactly one --topic");
+      const both = given.with?.find((part) => given.without?.includes(part));
+      if (both !== undefined) throw new UsageError(`--with and --without both name ${both}`);
+      await (await import("../backup/restore/run.js")).runRestore({ ...given, topics });
+    });
+}
