@@ -87,6 +87,17 @@ export interface Extent {
 /** The broker has closed the connection: it is going down, or does not know the API. */
 export class AppendUnanswered extends Retriable {}
 
+/** A disk has no room for an append, which was not carried out. */
+export class NoRoom extends Retriable {
+  /** @param disk names it, in words that do not change while it fills */
+  constructor(
+    readonly disk: string,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
 /** @param sent `records` null: only asks. @returns for each the committed extent of its log afterwards, or why that is unknown */
 export async function appendCopied(
   client: KafkaClient,
@@ -122,6 +133,7 @@ async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<r
     if (one.errorCode === 0) return { start: Number(one.logStartOffset), end: Number(one.logEndOffset) };
     const name = errorName(one.errorCode);
     const error = errorOf(`target: ${partitionKey(where)}`, one, adviceFor(name, where.topic));
+    if (name === "KAFKA_STORAGE_ERROR" && one.errorMessage) return new NoRoom(one.errorMessage, error.message); // a failed disk has no message
     return name === "OFFSET_OUT_OF_RANGE" ? new Retriable(error.message) : error;
   });
 }

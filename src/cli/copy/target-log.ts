@@ -6,7 +6,8 @@ import { allowedBy, errorOf } from "../access/missing-right.js";
 import { CliError, type KafkaClient, Retriable } from "../client/kafka-client.js";
 import { partitionKey } from "../topic-partition.js";
 import { isCopied, skip, SPAN_MAX } from "./batches.js";
-import { appendCopied, fetchCommitted, fetchError, type Extent, type Place } from "./requests.js";
+import { appendCopied, fetchCommitted, fetchError, type Extent, NoRoom, type Place } from "./requests.js";
+import type { RoomGate } from "./room-gate.js";
 import type { Side } from "./side.js";
 
 /** Each batch of so many offsets costs the target a segment. */
@@ -17,12 +18,13 @@ const DELETE_MS = 10_000;
 export class TargetLog {
   readonly key: string;
 
-  /** @param origin what its batches are marked with */
+  /** @param origin what its batches are marked with. @param gate appends wait at it for room, and end with Stopped */
   constructor(
     readonly side: Side,
     readonly place: Place,
     readonly origin: number,
     readonly lane = 0,
+    readonly gate: RoomGate | null = null,
   ) {
     this.key = partitionKey(place);
   }
@@ -44,12 +46,17 @@ export class TargetLog {
   }
 
   /** @param records null: only asks */
-  append(records: Uint8Array | null): Promise<Extent> {
-    return this.#atLeader(async (leader) => {
-      const [outcome = new Retriable("no response")] = await appendCopied(leader, [{ ...this.place, records }]);
-      if (outcome instanceof CliError) throw outcome;
-      return outcome;
-    });
+  async append(records: Uint8Array | null): Promise<Extent> {
+    const { gate, place } = this;
+    const send = () =>
+      this.#atLeader(async (leader) => {
+        const [outcome = new Retriable("no response")] = await appendCopied(leader, [{ ...place, records }]);
+        if (outcome instanceof NoRoom) gate?.announce(outcome);
+        if (outcome instanceof CliError) throw outcome;
+        return outcome;
+      });
+    gate?.throwIfStopped();
+    return gate === null || records === null ? send() : gate.pass(place, records.length, send);
   }
 
   /** Of the target's first batches from this offset on; none within an open transaction, which is never ours. */
