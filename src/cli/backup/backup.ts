@@ -7,25 +7,21 @@
  * taken. So it is after a truncation. What was stored by then stays.
  */
 import { toHex } from "../../base/bytes.js";
-import { counted } from "../../base/counted.js";
-import { groupBy } from "../../base/group-by.js";
 import { initCodecs } from "../../records/codecs.js";
 import { withClusterClient } from "../client/cluster-client.js";
 import { CliError, type KafkaClient } from "../client/kafka-client.js";
 import { retryFor } from "../client/retry.js";
 import { Side } from "../copy/side.js";
-import { timeText } from "../options.js";
 import { someNames } from "../output/sizes.js";
 import { partitionKey, type TopicPartition } from "../topic-partition.js";
 import { VERSION } from "../../client/version.js";
 import { eachAtOnce, type Line, Pace } from "./at-once.js";
-import { readCatalog, readManifest, scopeOf, storedFiles } from "./catalog.js";
+import { readCatalog, readManifest, storedFiles, unreadableFiles } from "./catalog.js";
 import { groupSettings, readCluster, topicSettings } from "./cluster-state.js";
 import { PATIENCE, positionOf, positions, TopicGone } from "./leaders.js";
 import { type Job, LogBackup } from "./log-backup.js";
 import {
   bytesOf,
-  chunkKey,
   Damaged,
   encodeManifest,
   FORMAT,
@@ -35,6 +31,7 @@ import {
   type Manifest,
   manifestKey,
   OFFSETS_TOPIC,
+  type Refused,
   settingOf,
   type StoredLog,
   type StoredTopic,
@@ -42,15 +39,16 @@ import {
 } from "./manifest.js";
 import { CLUSTER_PARTS, type Part, PARTS } from "./parts.js";
 import { partitionsOf, type Point, type Scope, survey, type Survey, takePoint, within } from "./point.js";
+import { predecessors } from "./predecessors.js";
+import { isRefusal } from "./refusals.js";
 import { backupResult } from "./report.js";
 import { type Running, whileRunning } from "./running.js";
+import { seriesIn } from "./series.js";
 import type { Store } from "./store/store.js";
 
 const CHUNK_BYTES = 16 * 1024 * 1024;
 const POINTS_MAX = 5;
 const PRUNE_POLL_MS = 2_000;
-/** Backups are ordered by their times. A backup waits so long at most for that of the newest, from a clock that is ahead. */
-const AHEAD_MAX_MS = 60_000;
 /** A compacted log is read anew once its files have twice its size, and so many chunks more. */
 const SLACK_CHUNKS = 4;
 
@@ -58,6 +56,9 @@ export interface BackupOptions {
   /** Null: all. */
   readonly topics: readonly string[] | null;
   readonly without?: readonly Part[] | undefined;
+  /** Parts that are left out if the cluster refuses them. */
+  readonly ifAllowed?: readonly Part[] | undefined;
+  readonly allowOtherClusters?: boolean | undefined;
   /** Uses no stored file. */
   readonly full?: boolean | undefined;
   /** Bytes per second. */
@@ -82,12 +83,9 @@ export async function backup(client: KafkaClient, store: Store, options: BackupO
         chunkBytes: options.chunkBytes ?? CHUNK_BYTES,
         sent: { files: 0, bytes: 0 },
       };
-      const { manifest, point, logs } = await new Backup(job, options).run();
-      const there = await storedFiles(store);
-      for (const log of manifest.logs)
-        for (const chunk of log.chunks)
-          if (there.get(chunkKey(log, chunk)) !== chunk.bytes)
-            throw new CliError(`${chunkKey(log, chunk)} was removed during the backup: run it again`);
+      const { manifest, point, logs } = await readAll(job, options);
+      const [fault] = await unreadableFiles(store, manifest.logs);
+      if (fault !== undefined) throw new CliError(`no backup was made: by its end ${fault}; run it again`);
       await publish(store, manifest, running);
       const outrun = namesOf(logs.filter((one) => one.isOutrun));
       if (outrun !== "") line.warn(`records of ${outrun} were deleted before any backup had read them`);
@@ -95,6 +93,18 @@ export async function backup(client: KafkaClient, store: Store, options: BackupO
     });
   } finally {
     side.close();
+  }
+}
+
+/** Without the topic of their commits no group can be backed up, and its refusal can come at any step. */
+async function readAll(job: Job, options: BackupOptions) {
+  try {
+    return await new Backup(job, options, []).run();
+  } catch (error) {
+    if (!isRefusal(error) || !error.message.includes(OFFSETS_TOPIC)) throw error;
+    if (options.ifAllowed?.includes("groups") !== true)
+      throw new CliError(`${error.message}; --without groups leaves the groups out`);
+    return new Backup(job, options, [{ part: "groups", text: `without groups: ${error.message}` }]).run();
   }
 }
 
@@ -113,6 +123,16 @@ async function publish(store: Store, manifest: Manifest, running: Running): Prom
   }
 }
 
+interface Shortfall {
+  readonly warnings: readonly string[];
+  /** Parts that the cluster has refused. */
+  readonly wholly: readonly Refused[];
+  readonly partly: readonly Refused[];
+}
+
+const refusedGroupsText = (groups: readonly string[]): readonly string[] =>
+  groups.length === 0 ? [] : [`without the groups that its user may not describe: ${someNames(groups)}`];
+
 class Backup {
   readonly #scope: Scope;
   /** By topic id and partition, so that a topic that was made anew has nothing of its namesake. */
@@ -120,19 +140,26 @@ class Backup {
   readonly #earlier = new Map<string, { log: StoredLog; pointMs: number; topic: StoredTopic }>();
   readonly #gone = new Set<string>();
 
+  /** @param refused parts that are not asked for again */
   constructor(
     readonly job: Job,
     readonly options: BackupOptions,
+    readonly refused: readonly Refused[],
   ) {
     const topics = options.topics && [...new Set(options.topics)].sort();
     const internal = topics?.find(isInternal);
     if (internal !== undefined)
       throw new CliError(`${internal} is an internal topic: the offsets of groups come with the topics that they read`);
-    this.#scope = { topics, groups: options.without?.includes("groups") !== true };
+    this.#scope = {
+      topics,
+      groups: options.without?.includes("groups") !== true && !refused.some(({ part }) => part === "groups"),
+      skipsRefusedGroups: topics !== null || options.ifAllowed?.includes("groups") === true,
+    };
   }
 
   async run(): Promise<{ manifest: Manifest; point: Point; logs: readonly LogBackup[] }> {
     const { side, pace } = this.job;
+    const { ifAllowed = [] } = this.options;
     const parts =
       this.#scope.topics === null ? CLUSTER_PARTS.filter((one) => !this.options.without?.includes(one)) : [];
     const look = () =>
@@ -152,7 +179,7 @@ class Backup {
       const tails = await this.#extend(described.filter(isCompacted), point, point.pointMs, "reading compacted topics");
       const gaps = tails.logs.filter((one) => one.hasGaps).map((one) => partitionKey(one.place));
       if (points < POINTS_MAX && (gaps.length > 0 || tails.changed.length > 0)) continue;
-      const { cluster, hidden } = await readCluster(side, parts);
+      const { cluster, hidden, refused } = await readCluster(side, parts, ifAllowed);
       const others = described.filter((one) => !isCompacted(one));
       const rest = await this.#extend(others, point, point.pointMs, "reading");
       const changed = [...tails.changed, ...rest.changed];
@@ -167,18 +194,25 @@ class Backup {
       const stored = logs.map((one) => one.stored);
       const groups = within(point.groups, new Map(stored.map((log) => [partitionKey(log), { offset: log.end }])));
       const ofGroups = this.#scope.groups ? await groupSettings(side, groups, this.#scope.topics === null) : null;
+      const [unread, areGroupsOptional] = [ofGroups?.warnings ?? [], ifAllowed.includes("groups")];
+      const lacking = [...refusedGroupsText(point.refusedGroups), ...(areGroupsOptional ? unread : [])];
       const warnings = [
-        ...(ofGroups?.warnings ?? []),
+        ...(areGroupsOptional ? [] : unread),
         ...(truncated === "" ? [] : [`${truncated} lost records that were backed up: only earlier backups have them`]),
         ...(gaps.length === 0 ? [] : [`compaction went past the point in ${someNames(gaps)}: keys may be missing`]),
         ...(deleted.length === 0 ? [] : [`deleted during the backup, and not in it: ${someNames(deleted)}`]),
       ];
       const contents = { topics, cluster, logs: stored, groups, groupSettings: ofGroups?.found ?? [] };
-      return { manifest: this.#manifest(point, contents, warnings), point, logs };
+      const shortfall = {
+        warnings,
+        wholly: [...this.refused, ...refused],
+        partly: lacking.map((text): Refused => ({ part: "groups", text })),
+      };
+      return { manifest: this.#manifest(point, contents, shortfall), point, logs };
     }
   }
 
-  #manifest(point: Point, parts: Omit<Manifest, "header">, warnings: readonly string[]): Manifest {
+  #manifest(point: Point, parts: Omit<Manifest, "header">, { warnings, wholly, partly }: Shortfall): Manifest {
     const { side } = this.job;
     const possible: readonly Part[] = this.#scope.topics === null ? PARTS : ["groups"];
     const header = {
@@ -188,7 +222,10 @@ class Backup {
       clusterId: side.clusterId,
       version: VERSION,
       scope: this.#scope.topics,
-      without: possible.filter((part) => this.options.without?.includes(part)),
+      without: possible.filter(
+        (part) => this.options.without?.includes(part) === true || wholly.some((one) => one.part === part),
+      ),
+      refused: [...wholly, ...partly],
       topics: parts.topics.filter(({ name }) => name !== OFFSETS_TOPIC).map(({ name, id }) => ({ name, id })),
       bytes: sum(parts.logs, bytesOf),
       warnings,
@@ -196,27 +233,20 @@ class Backup {
     return { header, ...parts };
   }
 
-  /** From the newest backup of each series. */
+  /** From the newest backup of each series of this cluster. */
   async #inherit({ topics }: Survey): Promise<void> {
     const { store, side, pace } = this.job;
-    const { headers } = await readCatalog(store);
-    const newest = headers.at(-1);
-    if (newest !== undefined && newest.clusterId !== side.clusterId)
-      throw new CliError(
-        `${store.location} has backups of cluster ${newest.clusterId}, and this is ${side.clusterId}: give each cluster a folder or prefix of its own`,
-      );
-    if (newest !== undefined && newest.topics.length > 0 && topics.every(({ name }) => name === OFFSETS_TOPIC))
-      throw new CliError(
-        `the cluster has no topics, and backup ${newest.id} has ${counted(newest.topics.length, "topic")}: restore it first, or use another folder or prefix`,
-      );
-    const aheadMs = (newest?.pointMs ?? 0) - pace.clock.wallMs();
-    if (newest !== undefined && aheadMs > AHEAD_MAX_MS)
-      throw new CliError(
-        `backup ${newest.id} is dated ${timeText(newest.pointMs)}, in the future, and would count as newer than this one: correct this machine's clock, or if it is right, delete ${manifestKey(newest.id)} in ${store.location}`,
-      );
+    const headers = predecessors((await readCatalog(store)).headers, {
+      location: store.location,
+      clusterId: side.clusterId,
+      hasTopics: topics.some(({ name }) => name !== OFFSETS_TOPIC),
+      nowMs: pace.clock.wallMs(),
+      allowOtherClusters: this.options.allowOtherClusters === true,
+    });
+    const aheadMs = (headers.at(-1)?.pointMs ?? 0) - pace.clock.wallMs();
     if (aheadMs > 0) await pace.during(pace.clock.sleep(aheadMs + 1), "waiting for the time of the last backup");
     if (this.options.full === true) return;
-    const latest = new Set([...groupBy(headers, scopeOf).values()].map((series) => series.at(-1)));
+    const latest = new Set(seriesIn(headers).map((series) => series.at(-1)));
     for (const { id, pointMs } of headers.filter((one) => latest.has(one))) {
       const manifest = await readManifest(store, id).catch((error: unknown) => {
         if (!(error instanceof Damaged)) throw error;

@@ -1,11 +1,9 @@
 /** The backups in a store. One counts once its manifest is there. */
-import { table } from "../../base/table.js";
 import { CliError } from "../errors.js";
-import { timeText } from "../options.js";
-import type { CommandResult } from "../output/result.js";
-import { sizeText, someNames } from "../output/sizes.js";
+import { quoted } from "../output/sizes.js";
 import { eachAtOnce } from "./at-once.js";
 import {
+  chunkKey,
   Damaged,
   DATA,
   decodeHeader,
@@ -16,18 +14,25 @@ import {
   manifestKey,
   MANIFESTS,
   NEWLINE,
+  type StoredLog,
 } from "./manifest.js";
-import type { Store } from "./store/store.js";
+import type { Store, StoredObject } from "./store/store.js";
 
 export interface Catalog {
   /** The oldest first. */
   readonly headers: readonly Header[];
   /** Ids of those whose header cannot be read. */
   readonly damaged: readonly string[];
+  /** Ids of those whose manifest has to be retrieved from an archive first. */
+  readonly archived: readonly string[];
 }
 
+const isReadable = ({ archivedIn }: StoredObject): boolean => archivedIn === undefined;
+
 export async function readCatalog(store: Store): Promise<Catalog> {
-  const ids = (await store.list(MANIFESTS)).flatMap(({ key }) => idOf(key) ?? []);
+  const listed = await store.list(MANIFESTS);
+  const ids = listed.filter(isReadable).flatMap(({ key }) => idOf(key) ?? []);
+  const archived = listed.filter((one) => !isReadable(one)).flatMap(({ key }) => idOf(key) ?? []);
   const found = new Map<string, Header>();
   await eachAtOnce(ids, async (id) => {
     const parts: Uint8Array[] = [];
@@ -41,13 +46,21 @@ export async function readCatalog(store: Store): Promise<Catalog> {
       if (!(error instanceof Damaged)) throw error;
     }
   });
-  return { headers: ids.flatMap((id) => found.get(id) ?? []), damaged: ids.filter((id) => !found.has(id)) };
+  return { headers: ids.flatMap((id) => found.get(id) ?? []), damaged: ids.filter((id) => !found.has(id)), archived };
 }
+
+/** For a message, with its quotes. */
+export const commandFor = (
+  { location }: Pick<Store, "location">,
+  verb: string,
+  ...options: readonly string[]
+): string =>
+  `"${["kontiki backup", verb, verb === "create" ? "--to" : "--from", quoted(location), ...options].join(" ")}"`;
 
 /** The same where there has to be a backup. */
 export async function requireCatalog(store: Store): Promise<Catalog> {
   const catalog = await readCatalog(store);
-  if (catalog.headers.length + catalog.damaged.length === 0)
+  if (catalog.headers.length + catalog.damaged.length + catalog.archived.length === 0)
     throw new CliError(`${store.location} has no backup: name the place that was given to "kontiki backup --to"`);
   return catalog;
 }
@@ -55,32 +68,25 @@ export async function requireCatalog(store: Store): Promise<Catalog> {
 /** @throws Damaged */
 export async function readManifest(store: Store, id: string): Promise<Manifest> {
   const bytes = idOf(manifestKey(id)) === null ? null : await store.get(manifestKey(id));
-  if (bytes === null) throw new CliError(`${store.location} has no backup ${id}; "kontiki backup list" shows them`);
+  if (bytes === null)
+    throw new CliError(`${store.location} has no backup ${id}; ${commandFor(store, "list")} shows them`);
   return decodeManifest(id, bytes);
 }
 
-/** The size of each data file, by key. */
+/** The size of each data file that can be read, by key. */
 export async function storedFiles(store: Store): Promise<Map<string, number>> {
-  return new Map((await store.list(DATA)).map(({ key, bytes }) => [key, bytes]));
+  return new Map((await store.list(DATA)).filter(isReadable).map(({ key, bytes }) => [key, bytes]));
 }
 
-/** Backups of other topics or parts are another series. */
-export const scopeOf = ({ scope, without }: Header): string => JSON.stringify([scope, without]);
-
-export async function listBackups(store: Store): Promise<CommandResult> {
-  const { headers, damaged } = await readCatalog(store);
-  const rows = headers.map(({ id, pointMs, topics, bytes, scope, without, warnings }) => [
-    id,
-    timeText(pointMs),
-    topics.length,
-    { figure: sizeText(bytes) },
-    [
-      ...(scope === null ? [] : [`only ${someNames(scope, 3)}`]),
-      ...(without.length === 0 ? [] : [`without ${without.join(", ")}`]),
-      ...warnings,
-    ].join("; "),
-  ]);
-  const all = [...rows, ...damaged.map((id) => [id, "-", "-", "-", "its manifest is damaged"])];
-  const text = table(["BACKUP", "CONSISTENT AT", "TOPICS", "SIZE", "NOTES"], all);
-  return { text: all.length === 0 ? `${store.location} has no backup` : text, data: { backups: headers, damaged } };
+/** Downloads none. @returns a sentence for each file of these logs that is missing, cut or archived */
+export async function unreadableFiles(store: Store, logs: readonly StoredLog[]): Promise<string[]> {
+  const files = new Map((await store.list(DATA)).map((one) => [one.key, one]));
+  return logs.flatMap((log) =>
+    log.chunks.flatMap((chunk) => {
+      const key = chunkKey(log, chunk);
+      const file = files.get(key);
+      if (file?.bytes !== chunk.bytes) return `${key} is missing or cut`;
+      return isReadable(file) ? [] : `${key} is archived in ${file.archivedIn}, and has to be retrieved first`;
+    }),
+  );
 }

@@ -1,21 +1,23 @@
 /** What a backup has beside records and offsets: settings of topics, groups and the cluster, users, ACLs and quotas. */
 import { errorName } from "../../protocol/errors.js";
 import { ExportCredentialsRequest, ExportCredentialsResponse } from "../../protocol/internal/backup.js";
-import { allowedBy, refusalOf } from "../access/missing-right.js";
+import { allowedBy, errorOf } from "../access/missing-right.js";
 import { observe } from "../apply/observe.js";
 import { CliError, type KafkaClient, Retriable } from "../client/kafka-client.js";
 import { ABOUT_RECORDS, type SourceSetting } from "../copy/settings.js";
 import type { Side } from "../copy/side.js";
 import { configuredGroups, ownSettings } from "../groups/settings.js";
 import { someNames } from "../output/sizes.js";
-import type { StoredCluster, StoredGroup, StoredGroupSettings } from "./manifest.js";
-import type { ClusterPart } from "./parts.js";
+import type { Refused, StoredCluster, StoredGroup, StoredGroupSettings } from "./manifest.js";
+import type { ClusterPart, Part } from "./parts.js";
+import { isRefusal, LoginNeeded } from "./refusals.js";
+
+const NO_PARTS = { users: false, acls: false, quotas: false, settings: false };
 
 /** Each topic's own settings, and those about records that it has from its brokers. A topic that was deleted meanwhile is left out. */
 export async function topicSettings(side: Side, topics: readonly { readonly name: string }[]) {
   const names = new Set(topics.map(({ name }) => name));
-  const nothing = { users: false, acls: false, quotas: false, settings: false };
-  const state = await side.run((client) => observe(client, { configsOf: (name) => names.has(name), ...nothing }));
+  const state = await side.run((client) => observe(client, { configsOf: (name) => names.has(name), ...NO_PARTS }));
   const found = new Map<string, readonly SourceSetting[]>();
   for (const [topic, { config }] of state.topics) {
     const all = [...config].map(([name, { value, isOwn }]) => ({ name, value, isOwn }));
@@ -47,18 +49,35 @@ export function groupSettings(side: Side, groups: readonly StoredGroup[], isAll:
   });
 }
 
-export async function readCluster(side: Side, parts: readonly ClusterPart[]) {
-  const [acls, quotas, settings] = [parts.includes("acls"), parts.includes("quotas"), parts.includes("settings")];
-  const state = await side.run((one) => observe(one, { configsOf: () => false, users: false, acls, quotas, settings }));
-  const shown = [...state.settings].flatMap(([name, value]) => (value === null ? [] : [[name, value] as const]));
-  const cluster: StoredCluster = {
-    users: parts.includes("users") ? await side.run(credentialsOf) : null,
-    acls: acls && state.hasAuthorizer ? state.acls : null,
-    quotas: quotas ? state.quotas : null,
-    settings: settings ? Object.fromEntries(shown) : null,
+/** @param optional parts that are left out if the cluster refuses them */
+export async function readCluster(side: Side, parts: readonly ClusterPart[], optional: readonly Part[]) {
+  const refused: Refused[] = [];
+  const read = async <T>(part: ClusterPart, ask: (client: KafkaClient) => Promise<T>): Promise<T | null> => {
+    try {
+      return parts.includes(part) ? await side.run(ask) : null;
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      if (!optional.includes(part))
+        throw new CliError(
+          `${error.message}; --without ${part} leaves them out, and --if-allowed ${part} only while they are refused`,
+        );
+      refused.push({ part, text: `without ${part}: ${error.message}` });
+      return null;
+    }
   };
-  const hidden = [...state.settings].filter(([, value]) => value === null).map(([name]) => name);
-  return { cluster, hidden };
+  const observed = (part: ClusterPart) =>
+    read(part, (client) => observe(client, { configsOf: () => false, ...NO_PARTS, [part]: true }));
+  const users = await read("users", credentialsOf);
+  const [acls, quotas, settings] = [await observed("acls"), await observed("quotas"), await observed("settings")];
+  const values = [...(settings?.settings ?? [])];
+  const shown = values.flatMap(([name, value]) => (value === null ? [] : [[name, value] as const]));
+  const cluster: StoredCluster = {
+    users,
+    acls: acls?.hasAuthorizer === true ? acls.acls : null,
+    quotas: quotas?.quotas ?? null,
+    settings: settings && Object.fromEntries(shown),
+  };
+  return { cluster, refused, hidden: values.filter(([, value]) => value === null).map(([name]) => name) };
 }
 
 async function credentialsOf(client: KafkaClient): Promise<NonNullable<StoredCluster["users"]>> {
@@ -66,10 +85,10 @@ async function credentialsOf(client: KafkaClient): Promise<NonNullable<StoredClu
   if (answer === null) throw new Retriable("a broker has closed the connection");
   if (answer.errorCode === 0) return answer.credentials;
   const isDenied = errorName(answer.errorCode) === "CLUSTER_AUTHORIZATION_FAILED";
-  const remedy =
-    answer.errorMessage?.includes("logged in") === true
-      ? "; log in with --command-config, at a listener with SASL or client certificates"
-      : allowedBy("--cluster --operation alter --operation describe-configs");
-  const advice = isDenied ? remedy : "";
-  throw new CliError(`${refusalOf("cannot read the users", answer).message}${advice}; --without users leaves them out`);
+  if (isDenied && answer.errorMessage?.includes("logged in") === true)
+    throw new LoginNeeded(
+      `cannot read the users: ${answer.errorMessage}; log in with --command-config, at a listener with SASL or client certificates`,
+    );
+  const advice = isDenied ? allowedBy("--cluster --operation alter --operation describe-configs") : "";
+  throw errorOf("cannot read the users", answer, advice);
 }

@@ -34,12 +34,21 @@ export interface Header {
   readonly version: string;
   /** The topics that were asked for; null: all. */
   readonly scope: readonly string[] | null;
-  /** The parts that --without has left out. */
+  /** The parts that are left out: by --without, or as refused. */
   readonly without: readonly Part[];
+  /** Absent in backups of earlier builds. Of a part that is not in `without`, only some is missing. */
+  readonly refused?: readonly Refused[];
   readonly topics: readonly { readonly name: string; readonly id: Uuid }[];
   readonly bytes: number;
   /** What falls short. */
   readonly warnings: readonly string[];
+}
+
+/** What the cluster would not give. Unlike a warning, it does not keep a backup from pruning. */
+export interface Refused {
+  readonly part: Part;
+  /** A sentence that says what is missing, and why. */
+  readonly text: string;
 }
 
 /** One data file. */
@@ -132,6 +141,9 @@ export function chunkKey({ topic, partition }: TopicPartition, chunk: Pick<Chunk
   return `${DATA}${topic}/${partition}/${String(chunk.base).padStart(20, "0")}.${chunk.sha256.slice(0, 32)}.log`;
 }
 
+/** Whatever else is in the folder is not ours. */
+export const isDataFile = (key: string): boolean => /^data\/[^/]+\/\d+\/\d{20}\.[\da-f]{32}\.log$/.test(key);
+
 export const sum = <T>(ones: readonly T[], of: (one: T) => number) => ones.reduce((total, one) => total + of(one), 0);
 export const bytesOf = ({ chunks }: Pick<StoredLog, "chunks">): number => sum(chunks, (one) => one.bytes);
 
@@ -173,7 +185,7 @@ export function decodeHeader(id: string, bytes: Uint8Array): Header {
   }
   if ((header?.format ?? 0) > FORMAT)
     throw new CliError(`backup ${id} has format ${header?.format}, which needs Kontiki ${header?.version} or later`);
-  const hasLists = [header?.topics, header?.without, header?.warnings].every(Array.isArray);
+  const hasLists = [header?.topics, header?.without, header?.warnings, header?.refused ?? []].every(Array.isArray);
   if (header?.format !== FORMAT || header.id !== id || !hasLists || header.scope === undefined)
     throw new Damaged(`${manifestKey(id)} does not begin with its header`);
   return header as Header;

@@ -20,6 +20,7 @@ import { startOffsets } from "../groups/share-offsets.js";
 import { partitionKey, type TopicPartition } from "../topic-partition.js";
 import { PATIENCE, type Position, positionOf, positions } from "./leaders.js";
 import { OFFSETS_TOPIC, type StoredGroup } from "./manifest.js";
+import { isRefusal } from "./refusals.js";
 
 const HOLD_MS = 5_000;
 /** Between attempts, for the commits that have waited. */
@@ -33,6 +34,8 @@ export interface Scope {
   /** Null: all. */
   readonly topics: readonly string[] | null;
   readonly groups: boolean;
+  /** Whether a group that the user may not describe is left out, or ends the backup. */
+  readonly skipsRefusedGroups: boolean;
 }
 
 export interface Survey {
@@ -44,6 +47,8 @@ export interface Point extends Survey {
   readonly pointMs: number;
   readonly heldMs: number;
   readonly groups: readonly StoredGroup[];
+  /** The groups that are left out, since the user may not describe them. */
+  readonly refusedGroups: readonly string[];
 }
 
 export const partitionsOf = (topics: readonly { name: string; partitions: number }[]): readonly TopicPartition[] =>
@@ -70,13 +75,19 @@ export function takePoint(side: Side, scope: Scope): Promise<Point> {
       const held = await hold(holders, HOLD_MS);
       const pointMs = clock.wallMs();
       const topics = await topicsOf(side, scope);
-      const groups = scope.groups ? (await Promise.all(brokers.map((id) => side.atBroker(id, groupsAt)))).flat() : [];
+      const read = (id: number) => side.atBroker(id, (coordinator) => groupsAt(coordinator, scope));
+      const found = scope.groups ? await Promise.all(brokers.map(read)) : [];
       const ends = await positions(side, partitionsOf(topics), "end");
       if ((await hold(holders, 0)) !== held) throw new Retriable("a transaction coordinator has moved");
       for (const one of partitionsOf(topics.filter(({ name }) => name === OFFSETS_TOPIC)))
         if (positionOf(before.ends, one).epoch !== positionOf(ends, one).epoch)
           throw new Retriable("a group coordinator has moved"); // its groups may be in no broker's list
-      return { pointMs, heldMs: clock.nowMs() - beganMs, topics, ends, groups: within(groups, ends) };
+      const groups = within(
+        found.flatMap((one) => one.groups),
+        ends,
+      );
+      const refusedGroups = found.flatMap((one) => one.refused).sort();
+      return { pointMs, heldMs: clock.nowMs() - beganMs, topics, ends, groups, refusedGroups };
     } finally {
       for (const one of holders) one.close();
     }
@@ -127,14 +138,25 @@ async function topicsOf(side: Side, scope: Scope): Promise<Survey["topics"]> {
   return found.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Without the offsets of open transactions. */
-async function groupsAt(coordinator: KafkaClient): Promise<readonly StoredGroup[]> {
+/** Without the offsets of open transactions. A user with rights on the cluster is told the names of all groups, also of those that it may not describe. */
+async function groupsAt(coordinator: KafkaClient, { skipsRefusedGroups }: Scope) {
+  const refused: string[] = [];
+  const skip = (group: string, error: unknown): [] => {
+    if (!isRefusal(error)) throw error;
+    if (!skipsRefusedGroups) throw new CliError(`${error.message}; --if-allowed groups leaves such groups out`);
+    refused.push(group);
+    return [];
+  };
   const listed = await coordinator.ask(ListGroupsRequest, ListGroupsResponse, {});
   if (listed.errorCode !== 0) throw errorOf("cannot list the groups", listed);
   const isShare = ({ groupType }: { readonly groupType: string }) => groupType.toLowerCase() === "share";
   const found: StoredGroup[] = await Promise.all(
     listed.groups.filter(isShare).map(async ({ groupId: group }) => {
-      return { group, type: "share" as const, offsets: await startOffsets(coordinator, group) };
+      return {
+        group,
+        type: "share" as const,
+        offsets: await startOffsets(coordinator, group).catch((error: unknown) => skip(group, error)),
+      };
     }),
   );
   const committing = listed.groups.filter((one) => !isShare(one));
@@ -144,7 +166,10 @@ async function groupsAt(coordinator: KafkaClient): Promise<readonly StoredGroup[
     for (const { groupId: group, errorCode, topics } of answer.groups) {
       const refusal = (code: number) =>
         errorOf(`offsets of ${group}`, { errorCode: code }, missingRight("OffsetFetch", code, group));
-      if (errorCode !== 0) throw refusal(errorCode);
+      if (errorCode !== 0) {
+        skip(group, refusal(errorCode));
+        continue;
+      }
       const offsets = topics.flatMap(({ name: topic, partitions }) =>
         partitions.map(({ partitionIndex: partition, committedOffset, metadata, errorCode }) => {
           if (errorCode !== 0) throw refusal(errorCode);
@@ -154,7 +179,7 @@ async function groupsAt(coordinator: KafkaClient): Promise<readonly StoredGroup[
       found.push({ group, offsets });
     }
   }
-  return found;
+  return { groups: found, refused };
 }
 
 /** Only the offsets in these partitions, and none beyond its end: anybody may commit any number. */

@@ -1,73 +1,112 @@
 /** `kontiki backup prune`: removes old manifests, and then the data files that no manifest names. */
 import { counted } from "../../base/counted.js";
-import { groupBy } from "../../base/group-by.js";
 import type { World } from "../../world/world.js";
 import { answered } from "../client/faults.js";
 import { CliError } from "../errors.js";
-import { sizeText } from "../output/sizes.js";
+import { timeText } from "../options.js";
+import type { Ask } from "../output/confirm.js";
+import { sizeText, someNames } from "../output/sizes.js";
 import { eachAtOnce } from "./at-once.js";
-import { readManifest, requireCatalog, scopeOf, storedFiles } from "./catalog.js";
-import { chunkKey, Damaged, type Header, manifestKey, sum } from "./manifest.js";
+import { readManifest, requireCatalog } from "./catalog.js";
+import { chunkKey, Damaged, DATA, type Header, idOf, isDataFile, manifestKey, sum } from "./manifest.js";
 import { whileRunning } from "./running.js";
+import { byCluster, clusterOf, expired, type Keep } from "./series.js";
 import type { Store } from "./store/store.js";
 
 const UNFINISHED_MS = 86_400_000;
-/** Whatever else is in the folder is not ours. */
-const DATA_FILE = /^data\/[^/]+\/\d+\/\d{20}\.[\da-f]{32}\.log$/;
+const VERSIONED =
+  "the bucket keeps versions: the records stay, and take room, until a lifecycle rule expires noncurrent versions";
 
-/** A backup stays if either says so. */
-export interface Keep {
-  readonly keep?: number | undefined;
-  readonly keepWithin?: number | undefined;
+export interface PruneOptions extends Keep {
+  readonly dryRun?: boolean | undefined;
+  /** The id of a backup that stays in any case. Only backups of its cluster are removed. */
+  readonly spare?: string;
+  /** All backups of this cluster are removed, and no other. */
+  readonly removeCluster?: string | undefined;
 }
 
-/** Of each series the newest always stays, and so does the newest without warnings. @param headers the oldest first */
-export function expired(headers: readonly Header[], { keep = 1, keepWithin = 0 }: Keep, nowMs: number) {
-  return [...groupBy(headers, scopeOf).values()]
-    .flatMap((series) => {
-      const sound = series.findLast(({ warnings }) => warnings.length === 0);
-      return series.slice(0, -Math.max(1, keep)).filter((one) => one !== sound);
-    })
-    .filter(({ pointMs }) => keepWithin === 0 || nowMs - pointMs > keepWithin);
-}
-
-/** @param options.spare the id of a backup that stays in any case */
-export async function prune(
-  store: Store,
-  world: Pick<World, "clock" | "random">,
-  options: Keep & { readonly dryRun?: boolean | undefined; readonly spare?: string },
-) {
+export async function prune(store: Store, world: Pick<World, "clock" | "random">, options: PruneOptions) {
   const { dryRun = false } = options;
   return whileRunning(store, world, "prune", async (running) => {
     const isBusy = (await running.sees("backup")) || (await running.sees("prune"));
+    const versioned = store.keepsVersions === true;
     if (isBusy) {
       const text = "nothing was removed: a backup or another prune is running, or was killed within 5 minutes";
-      return { text, data: { skipped: true, backups: [], files: 0, bytes: 0 } };
+      if (options.removeCluster !== undefined) throw new CliError(text);
+      return { text, data: { skipped: true, backups: [], files: 0, bytes: 0, versioned } };
     }
-    const { headers, damaged } = await requireCatalog(store);
-    const old = expired(headers, options, world.clock.wallMs()).filter(({ id }) => id !== options.spare);
-    const unused = await storedFiles(store);
-    for (const id of [...damaged, ...headers.filter((one) => !old.includes(one)).map((one) => one.id)]) {
-      const { logs } = await readManifest(store, id).catch((error: unknown) => {
-        if (!(error instanceof Damaged)) throw error;
-        throw new CliError(`nothing was removed: ${error.message}, so the files that it needs are unknown; delete it`);
-      });
-      for (const log of logs) for (const chunk of log.chunks) unused.delete(chunkKey(log, chunk));
-    }
-    const files = [...unused].filter(([key]) => DATA_FILE.test(key));
+    const { headers, damaged, archived } = await requireCatalog(store);
+    if (archived.length > 0)
+      throw new CliError(
+        `nothing was removed: archived manifests may need any file; retrieve or delete ${someNames(archived.map(manifestKey))} in ${store.location}`,
+      );
+    const old = removable(headers, options, world.clock.wallMs());
+    const left = headers.filter((one) => !old.includes(one));
+    const files = await unusedFiles(store, [...damaged, ...left.map(({ id }) => id)]);
     const remove = async (key: string) => {
       running.check();
       if (!dryRun) await store.remove(key);
     };
     await eachAtOnce(old, ({ id }) => remove(manifestKey(id)));
-    await eachAtOnce(files, ([key]) => remove(key));
-    const clearing = dryRun ? Promise.resolve(0) : store.removeUnfinished(world.clock.wallMs() - UNFINISHED_MS);
-    const hint = (await answered(clearing)) === null ? "; unfinished uploads could not be cleared" : ""; // many policies forbid it
-    const bytes = sum(files, ([, size]) => size);
+    await eachAtOnce(files, ({ key }) => remove(key));
+    const isOurs = (key: string) => isDataFile(key) || idOf(key) !== null;
+    const clearing = dryRun ? Promise.resolve(0) : store.removeUnfinished(world.clock.wallMs() - UNFINISHED_MS, isOurs);
+    const bytes = sum(files, (one) => one.bytes);
     const what = `${counted(old.length, "backup")} and ${counted(files.length, "data file")} (${sizeText(bytes)})`;
+    const clusters = byCluster(left).size;
+    const parts = [
+      `${dryRun ? "would remove" : "removed"} ${what}`,
+      `${counted(left.length, "backup")} left${clusters > 1 ? `, of ${clusters} clusters` : ""}`,
+      ...((await answered(clearing)) === null ? ["unfinished uploads could not be cleared"] : []), // many policies forbid it
+      ...(versioned && old.length + files.length > 0 ? [VERSIONED] : []),
+    ];
     return {
-      text: `${dryRun ? "would remove" : "removed"} ${what}; ${counted(headers.length - old.length, "backup")} left${hint}`,
-      data: { skipped: false, backups: old.map(({ id }) => id), files: files.length, bytes },
+      text: parts.join("; "),
+      data: { skipped: false, backups: old.map(({ id }) => id), files: files.length, bytes, versioned },
     };
   });
+}
+
+/** Asks before the prune begins, since backups wait for one that runs. @throws CliError unless the answer is yes */
+export async function confirmRemoval(store: Store, cluster: string, ask: Ask): Promise<void> {
+  const all = allOfCluster((await requireCatalog(store)).headers, cluster);
+  const { pointMs, topics, bytes } = all.at(-1) as Header; // there is one
+  const newest = `${timeText(pointMs)}, with ${counted(topics.length, "topic")} and ${sizeText(bytes)}`;
+  if (!(await ask(`This removes ${counted(all.length, "backup")} of cluster ${cluster}. The newest is of ${newest}.`)))
+    throw new CliError("nothing was removed");
+}
+
+function removable(headers: readonly Header[], options: PruneOptions, nowMs: number): readonly Header[] {
+  if (options.removeCluster !== undefined) return allOfCluster(headers, options.removeCluster);
+  const spared = headers.find(({ id }) => id === options.spare);
+  const own = headers.filter(({ clusterId }) => options.spare === undefined || clusterId === spared?.clusterId);
+  return expired(own, options, nowMs).filter((one) => one !== spared);
+}
+
+/** @throws CliError if there is none, or if the others would be no backup at all */
+function allOfCluster(headers: readonly Header[], cluster: string): readonly Header[] {
+  const clusters = byCluster(headers);
+  const all = clusters.get(cluster);
+  if (all === undefined)
+    throw new CliError(`there is no backup of cluster ${cluster}, only of ${someNames([...clusters.keys()])}`);
+  const others = headers.filter((one) => clusterOf(one) !== cluster);
+  const hasRecords = (some: readonly Header[]) => some.some(({ bytes }) => bytes > 0);
+  if (others.length === 0 || (hasRecords(all) && !hasRecords(others)))
+    throw new CliError(
+      `nothing was removed: no other cluster has a backup with records here; restore, and back up the new cluster first`,
+    );
+  return all;
+}
+
+/** @param ids of the backups that stay */
+async function unusedFiles(store: Store, ids: readonly string[]) {
+  const unused = new Map((await store.list(DATA)).map((one) => [one.key, one]));
+  for (const id of ids) {
+    const { logs } = await readManifest(store, id).catch((error: unknown) => {
+      if (!(error instanceof Damaged)) throw error;
+      throw new CliError(`nothing was removed: ${error.message}, so the files that it needs are unknown; delete it`);
+    });
+    for (const log of logs) for (const chunk of log.chunks) unused.delete(chunkKey(log, chunk));
+  }
+  return [...unused.values()].filter(({ key }) => isDataFile(key));
 }

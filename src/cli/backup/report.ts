@@ -54,10 +54,12 @@ export function backupResult(manifest: Manifest, { store, sent, pace }: Job, hel
           "share groups are kept with their start offsets and settings, without acknowledgements beyond them and delivery counts",
         ]
       : []),
+    ...(header.refused ?? []).map(({ text }) => `but: ${text}`),
     ...header.warnings.map((one) => `but: ${one}`),
   ];
   const data = {
     id: header.id,
+    clusterId: header.clusterId,
     pointMs: header.pointMs,
     bytes: header.bytes,
     readBytes: pace.bytes,
@@ -66,6 +68,7 @@ export function backupResult(manifest: Manifest, { store, sent, pace }: Job, hel
     heldMs: Math.ceil(heldMs),
     ...counts,
     topics,
+    refused: header.refused ?? [],
     warnings: header.warnings,
   };
   return { text: lines.join("\n"), data };

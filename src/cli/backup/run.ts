@@ -3,20 +3,20 @@ import type { HostWorld } from "../../host/world.js";
 import { initCodecs } from "../../records/codecs.js";
 import type { KafkaClient } from "../client/kafka-client.js";
 import type { ClusterOptions } from "../command-line.js";
-import { type Moment, timeText } from "../options.js";
+import { CliError } from "../errors.js";
+import { confirmationOnTerminal } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
 import type { CommandResult } from "../output/result.js";
 import { inWorld, show, withCluster } from "../run-command.js";
 import { type Line, Pace } from "./at-once.js";
 import { backup, type BackupOptions } from "./backup.js";
-import { listBackups, requireCatalog } from "./catalog.js";
-import { type Keep, prune } from "./prune.js";
-import type { RestoreOptions } from "./restore/plan.js";
-import { restore } from "./restore/restore.js";
+import { listBackups } from "./list.js";
+import { confirmRemoval, prune, type PruneOptions } from "./prune.js";
+import type { Keep } from "./series.js";
 import { openStore } from "./store/open.js";
 import type { StoreOptions } from "./store/options.js";
 import type { Store } from "./store/store.js";
-import { verify } from "./verify.js";
+import { backupsToVerify, verify } from "./verify.js";
 
 type Given = StoreOptions & Pick<ClusterOptions, "json">;
 export type From = Given & { readonly from: string };
@@ -42,35 +42,34 @@ export function runBackup(given: Given & ClusterOptions & BackupOptions & Keep &
     const verified = given.verify === true ? await verify(store, [data.id], new Pace(client.reach.clock, line)) : null;
     const exitCode = verified?.exitCode ?? 0;
     const prunes = (given.keep ?? given.keepWithin) !== undefined && exitCode === 0 && data.warnings.length === 0;
-    const pruned = prunes ? await prune(store, client.reach, { ...given, spare: data.id }) : null;
+    // The backup is made, and is reported, whatever becomes of the prune.
+    const pruned = prunes ? await prune(store, client.reach, { ...given, spare: data.id }).catch(failedPrune) : null;
+    const pruneError = pruned?.data === null ? pruned.text : null;
     return {
       text: [text, verified?.text, pruned?.text].filter(Boolean).join("\n"),
-      data: { ...data, verified: verified?.data ?? null, pruned: pruned?.data ?? null },
-      exitCode,
+      data: { ...data, verified: verified?.data ?? null, pruned: pruned?.data ?? null, pruneError },
+      exitCode: pruneError === null ? exitCode : 1,
     };
   });
 }
 
+function failedPrune(error: unknown) {
+  if (!(error instanceof CliError)) throw error;
+  return { text: `the backup is complete, but pruning failed: ${error.message}`, data: null };
+}
+
 export const runList = (given: From) => offline(given, listBackups);
 
-export const runPrune = (given: From & Keep & { dryRun?: boolean }) =>
-  offline(given, (store, world) => prune(store, world, given));
+export const runPrune = (given: From & PruneOptions & { yes?: boolean }) =>
+  offline(given, async (store, world) => {
+    if (given.removeCluster !== undefined && given.dryRun !== true)
+      await confirmRemoval(store, given.removeCluster, confirmationOnTerminal(given.yes));
+    return prune(store, world, given);
+  });
 
 export function runVerify(given: From & { backup?: string; all?: boolean }) {
   return offline(given, async (store, { clock }, line) => {
     await initCodecs();
-    const { headers, damaged } = await requireCatalog(store);
-    const ids = [...headers.map(({ id }) => id), ...damaged].sort();
-    return verify(store, given.all === true ? ids : [given.backup ?? ids.at(-1) ?? ""], new Pace(clock, line));
-  });
-}
-
-export function runRestore(given: From & ClusterOptions & RestoreOptions & { until?: Moment }) {
-  return online(given.from, given, (client, store, line) => {
-    const { until } = given;
-    const untilMs = until && ("agoMs" in until ? Math.floor(client.reach.clock.wallMs() - until.agoMs) : until.sinceMs);
-    if (until !== undefined && "isLocal" in until && until.isLocal)
-      line.warn(`--until has no zone, so it is this machine's time: ${timeText(until.sinceMs)}`);
-    return restore(client, store, { ...given, untilMs }, line);
+    return verify(store, await backupsToVerify(store, given), new Pace(clock, line));
   });
 }

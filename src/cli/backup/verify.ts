@@ -3,10 +3,11 @@ import { counted } from "../../base/counted.js";
 import { sizeText } from "../output/sizes.js";
 import type { TopicPartition } from "../topic-partition.js";
 import { eachAtOnce, type Pace } from "./at-once.js";
-import { readManifest } from "./catalog.js";
+import { commandFor, readManifest, requireCatalog } from "./catalog.js";
 import { loadChunk } from "./chunk.js";
 import { type Chunk, chunkKey, Damaged, type StoredLog, sum } from "./manifest.js";
-import type { Store } from "./store/store.js";
+import { byCluster } from "./series.js";
+import { isArchived, type Store } from "./store/store.js";
 
 const SHOWN_MAX = 20;
 
@@ -19,13 +20,22 @@ export async function damageIn(store: Store, logs: readonly StoredLog[], pace: P
   const before = pace.bytes;
   const reading = eachAtOnce([...files], async ([key, { of, chunk }]) => {
     await loadChunk(store, of, chunk).catch((error: unknown) => {
-      if (!(error instanceof Damaged)) throw error;
+      if (!(error instanceof Damaged) && !isArchived(error)) throw error;
       faults.set(key, error.message);
     });
     await pace.add(chunk.bytes);
   });
   await pace.during(reading, "verifying", () => (pace.bytes - before) / bytes);
   return { faults, files: files.size, bytes };
+}
+
+/** By default the newest of each cluster: that of a new cluster says nothing about the records of the lost one. */
+export async function backupsToVerify(store: Store, wanted: { readonly backup?: string; readonly all?: boolean }) {
+  const { headers, damaged, archived } = await requireCatalog(store);
+  if (wanted.backup !== undefined) return [wanted.backup];
+  const ids = [...headers.map(({ id }) => id), ...damaged, ...archived].sort();
+  const newest = new Set([ids.at(-1), ...[...byCluster(headers).values()].map((some) => some.at(-1)?.id)]);
+  return wanted.all === true ? ids : ids.filter((id) => newest.has(id));
 }
 
 export async function verify(store: Store, ids: readonly string[], pace: Pace) {
@@ -47,7 +57,7 @@ export async function verify(store: Store, ids: readonly string[], pace: Pace) {
       for (const fault of found.faults.values()) problems.add(fault);
       if (keys.some((key) => known.get(key) !== null)) damaged.push(id);
     } catch (error) {
-      if (!(error instanceof Damaged)) throw error;
+      if (!(error instanceof Damaged) && !isArchived(error)) throw error;
       problems.add(error.message);
       damaged.push(id);
     }
@@ -57,7 +67,7 @@ export async function verify(store: Store, ids: readonly string[], pace: Pace) {
   const lines = [
     ...[...problems].sort().slice(0, SHOWN_MAX),
     ...(problems.size > SHOWN_MAX ? [`and ${problems.size - SHOWN_MAX} more`] : []),
-    `damaged: ${named(damaged)}; "kontiki backup --full" makes one that uses no stored file`,
+    `damaged: ${named(damaged)}; ${commandFor(store, "create", "--full")} makes one that uses no stored file`,
   ];
   const which = ids.length === 1 ? `${named(ids)} is` : `all ${ids.length} backups are`;
   return {

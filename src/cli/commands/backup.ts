@@ -1,10 +1,10 @@
-/** `kontiki backup` and `kontiki restore`. */
+/** `kontiki backup`. */
 import { type Part, PARTS } from "../backup/parts.js";
 import type * as Run from "../backup/run.js";
 import { addStoreOptions } from "../backup/store/options.js";
-import { type Command, count, offering, Option, parsed, repeatable, replicaCount } from "../command-line.js";
+import { type Command, count, offering, Option, parsed, repeatable } from "../command-line.js";
 import { UsageError } from "../errors.js";
-import { byteCount, longDuration, moment, oneOf } from "../options.js";
+import { byteCount, longDuration, oneOf } from "../options.js";
 
 const implementation = () => import("../backup/run.js");
 type Given<Name extends keyof typeof Run> = Omit<Parameters<(typeof Run)[Name]>[0], "topics"> & {
@@ -56,6 +56,17 @@ export function backupCommands(program: Command): void {
     .requiredOption("--to <folder>", PLACE)
     .option("--topic <name>", "Only this topic and its groups; may be repeated, or a list with commas", repeatable)
     .option("--without <parts>", "Leave out groups, users, acls, quotas or settings", partsOf(PARTS.slice(1)))
+    .addOption(
+      new Option("--if-allowed <parts>", "Leave out these parts, and say so, if the cluster refuses to give them")
+        .env("KONTIKI_IF_ALLOWED")
+        .argParser(partsOf(PARTS.slice(1))),
+    )
+    .addOption(
+      new Option(
+        "--allow-other-clusters",
+        "Accept a place with backups of other clusters, as after a restore; they stay as they are",
+      ).env("KONTIKI_ALLOW_OTHER_CLUSTERS"),
+    )
     .option("--full", "Read and send everything again")
     .option("--verify", "Read the backup back, and verify its checksums")
     .option("--throttle <size>", "Bytes per second, such as 50MiB (default: no limit)", parsed(byteCount));
@@ -77,7 +88,7 @@ export function backupCommands(program: Command): void {
   const verify = fromStore(backup.command("verify"))
     .summary("Read a backup, and verify all its checksums")
     .description("Read all that a restore would, and verify the checksum of every file and batch. It needs no cluster.")
-    .option("--backup <id>", "The backup to verify (default: the newest)")
+    .option("--backup <id>", "The backup to verify (default: the newest of each cluster)")
     .addOption(new Option("--all", "Verify all backups; a file that they share is read once").conflicts("backup"));
   addStoreOptions(verify)
     .examples("kontiki backup verify --from /backups/kontiki")
@@ -86,54 +97,24 @@ export function backupCommands(program: Command): void {
 
   const prune = fromStore(backup.command("prune"))
     .summary("Remove old backups")
-    .description("Remove old backups, and the files that no other needs. The newest always stays.");
-  addStoreOptions(keepOptions(prune).option("--dry-run", "Only say what would be removed"))
+    .description(
+      "Remove old backups, and the files that no other needs. Clusters are counted apart, and the newest backup of each stays.",
+    );
+  keepOptions(prune)
+    .addOption(
+      new Option("--remove-cluster <id>", "Remove all backups of this cluster, and no others").conflicts([
+        "keep",
+        "keepWithin",
+      ]),
+    )
+    .option("--yes", "With --remove-cluster: do not ask on a terminal")
+    .option("--dry-run", "Only say what would be removed");
+  addStoreOptions(prune)
     .examples("kontiki backup prune --from /backups/kontiki --keep 7 --keep-within 30d")
     .json()
     .action(async (given: Given<"runPrune">) => {
-      if ((given.keep ?? given.keepWithin) === undefined) throw new UsageError("missing --keep or --keep-within");
+      if ((given.keep ?? given.keepWithin ?? given.removeCluster) === undefined)
+        throw new UsageError("missing --keep or --keep-within");
       await (await implementation()).runPrune(given);
-    });
-
-  if (!program.commands.some((one) => one.name() === "restore")) restoreCommand(program);
-}
-
-function restoreCommand(program: Command): void {
-  const restore = fromStore(program.command("restore"))
-    .summary("Restore a backup, with the same offsets")
-    .description(
-      "Restore topics with the same offsets, and the offsets of their groups. An empty cluster also gets users, ACLs, quotas and settings. Run it again to continue.",
-    )
-    .option("--backup <id>", "The backup to use (default: the newest with these topics, or the first after --until)")
-    .option("--topic <name>", "Only this topic; may be repeated, or a list with commas", repeatable)
-    .option("--as <name>", "Restore the one topic under this name, without its groups")
-    .option(
-      "--until <time>",
-      "The state at that time: 2026-12-22T10:00 (this machine's zone), 2026-12-22T09:00Z, -2h",
-      parsed(moment),
-    )
-    .option(
-      "--with <parts>",
-      "Also groups, users, acls, quotas or settings, where they would be left out",
-      partsOf(PARTS.slice(1)),
-    )
-    .option("--without <parts>", "Leave out topics, groups, users, acls, quotas or settings", partsOf(PARTS))
-    .option("--replace", "Delete topics of the same name that have other records")
-    .option("--replicas <count>", "Replicas of the topics that are created (default: as in the backup)", replicaCount)
-    .option("--same-retention", "Do not raise a retention that would delete restored records")
-    .option("--throttle <size>", "Bytes per second, such as 50MiB (default: no limit)", parsed(byteCount))
-    .option("--dry-run", "Only say what would be restored");
-  addStoreOptions(restore)
-    .examples(
-      "kontiki restore --from /backups/kontiki",
-      "kontiki restore --from /backups/kontiki --topic orders --until 2026-12-22T10:00 --as orders-yesterday",
-    )
-    .clusterOptions()
-    .action(async (given: Given<"runRestore">) => {
-      const topics = topicsOf(given);
-      if (given.as !== undefined && topics?.length !== 1) throw new UsageError("--as needs exactly one --topic");
-      const both = given.with?.find((part) => given.without?.includes(part));
-      if (both !== undefined) throw new UsageError(`--with and --without both name ${both}`);
-      await (await implementation()).runRestore({ ...given, topics });
     });
 }

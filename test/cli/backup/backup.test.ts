@@ -1,7 +1,7 @@
 /** What a backup reads and sends while the log changes, and the commands for a store. */
 import { expect, test } from "vitest";
 import { Pace } from "../../../src/cli/backup/at-once.js";
-import { listBackups } from "../../../src/cli/backup/catalog.js";
+import { listBackups } from "../../../src/cli/backup/list.js";
 import { prune } from "../../../src/cli/backup/prune.js";
 import type { Store } from "../../../src/cli/backup/store/store.js";
 import { verify } from "../../../src/cli/backup/verify.js";

@@ -28,7 +28,7 @@ export const altered = (store: Store, calls: Partial<Store>): Store => ({
   stream: (key) => store.stream(key),
   list: (prefix) => store.list(prefix),
   remove: (key) => store.remove(key),
-  removeUnfinished: (beforeMs) => store.removeUnfinished(beforeMs),
+  removeUnfinished: (beforeMs, isOurs) => store.removeUnfinished(beforeMs, isOurs),
   close: () => store.close(),
   ...calls,
 });

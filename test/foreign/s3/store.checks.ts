@@ -144,7 +144,7 @@ describe("a bad network", () => {
     proxy.rule = every(MIB, "up", "cut", 20);
     for (const content of [SMALL, LARGE]) await expect(store.put("a", content)).rejects.toThrow("tried 10 times");
     expect(await direct.get("a")).toEqual(bytesOf(1));
-    expect(await direct.removeUnfinished(Infinity)).toBe(0);
+    expect(await direct.removeUnfinished(Infinity, () => true)).toBe(0);
   });
 
   test("an upload whose last response is lost has succeeded", async () => {
@@ -160,8 +160,11 @@ describe("a bad network", () => {
       const { proxy, store, direct } = await proxied();
       proxy.rule = () => (proxy.bytes.up > PART_BYTES + MIB ? "cut" : null);
       await expect(store.put("a", LARGE)).rejects.toThrow("tried 10 times");
-      expect(await direct.removeUnfinished(Date.now() - 3_600_000)).toBe(0);
-      expect([await direct.removeUnfinished(Infinity), await direct.removeUnfinished(Infinity)]).toEqual([1, 0]);
+      expect(await direct.removeUnfinished(Date.now() - 3_600_000, () => true)).toBe(0);
+      expect([
+        await direct.removeUnfinished(Infinity, () => true),
+        await direct.removeUnfinished(Infinity, () => true),
+      ]).toEqual([1, 0]);
     });
 
   test.for<Harm>(["cut", ...stall])("a download goes on where it was after a %s", async (harm) => {

@@ -12,6 +12,8 @@ import { CliError } from "../../errors.js";
 export interface Store {
   /** For messages: an absolute path, or `s3://bucket/prefix`. */
   readonly location: string;
+  /** Whether what is removed stays as an old version. Known after the first put. */
+  readonly keepsVersions?: boolean;
   /**
    * Creates or replaces an object, whole or not at all, and durably. If `content` throws, nothing is stored and its
    * error is passed on. The memory of a chunk may be reused once the next is asked for.
@@ -25,8 +27,11 @@ export interface Store {
   list(prefix: string): Promise<readonly StoredObject[]>;
   /** No error if there is no such object. */
   remove(key: string): Promise<void>;
-  /** Removes what killed writers left of their puts, if older than `beforeMs`. @returns how many */
-  removeUnfinished(beforeMs: number): Promise<number>;
+  /**
+   * Removes what killed writers left of their puts, if older than `beforeMs`.
+   * @param isOurs decides by the key, where the store cannot tell our puts from those of other programs. @returns how many
+   */
+  removeUnfinished(beforeMs: number, isOurs: (key: string) => boolean): Promise<number>;
   /** Closes idle connections. */
   close(): void;
 }
@@ -54,6 +59,9 @@ export class StoreError extends CliError {
     super(message);
   }
 }
+
+export const isArchived = (error: unknown): error is StoreError =>
+  error instanceof StoreError && error.code === "archived";
 
 export const GET_MAX_BYTES = 1024 ** 3;
 /** S3's limit, which includes the prefix of the location. */

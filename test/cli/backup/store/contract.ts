@@ -47,7 +47,7 @@ export function storeContract(open: () => Store): void {
     expect(await store.get("a/b", { start: 0, end: 0 })).toBeNull();
     await expect(store.stream("a/b")[Symbol.asyncIterator]().next()).rejects.toMatchObject({ code: "missing" });
     await store.remove("a/b");
-    expect(await store.removeUnfinished(Infinity)).toBe(0);
+    expect(await store.removeUnfinished(Infinity, () => true)).toBe(0);
   });
 
   test("objects come back as they were put, as bytes and as streams, of sizes around that of a part", async () => {
@@ -88,7 +88,7 @@ export function storeContract(open: () => Store): void {
     }
     expect(digest(await store.get("a"))).toBe(digest(bytesOf(10)));
     expect(await keysOf(store)).toEqual(["a"]);
-    expect(await store.removeUnfinished(Infinity)).toBe(0);
+    expect(await store.removeUnfinished(Infinity, () => true)).toBe(0);
   });
 
   test("a put in progress is invisible", async () => {
@@ -96,7 +96,11 @@ export function storeContract(open: () => Store): void {
     const seen: unknown[] = [];
     const watching = async function* () {
       yield* inChunks(bytesOf(2 * PART_BYTES + 1));
-      seen.push(await store.get("d/a"), await store.list(""), await store.removeUnfinished(Date.now() - 3_600_000));
+      seen.push(
+        await store.get("d/a"),
+        await store.list(""),
+        await store.removeUnfinished(Date.now() - 3_600_000, () => true),
+      );
     };
     await store.put("d/a", watching());
     expect(seen).toEqual([null, [], 0]);

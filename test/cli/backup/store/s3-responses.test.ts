@@ -173,7 +173,7 @@ test("unfinished uploads are found on every page, and only old ones are aborted"
       ? [200, `<ListMultipartUploadsResult>${inner}</ListMultipartUploadsResult>`]
       : [204, ""];
   });
-  expect(await open().removeUnfinished(Date.UTC(2021, 0))).toBe(2);
+  expect(await open().removeUnfinished(Date.UTC(2021, 0), () => true)).toBe(2);
   expect(asked.slice(2).map(({ line }) => line)).toEqual([
     "DELETE /shop/p/a?uploadId=1",
     "DELETE /shop/p/a?uploadId=3",

@@ -108,11 +108,11 @@ class BucketStore implements Store {
     });
   }
 
-  async removeUnfinished(beforeMs: number): Promise<number> {
+  async removeUnfinished(beforeMs: number, isOurs: (key: string) => boolean): Promise<number> {
     const old: { readonly key: string; readonly xml: string }[] = [];
     // One whose age the server does not tell may be in progress.
     for await (const upload of this.#items(UPLOADS, ""))
-      if ((Date.parse(textOf(upload.xml, "Initiated")) || wallMs()) < beforeMs) old.push(upload);
+      if (isOurs(upload.key) && (Date.parse(textOf(upload.xml, "Initiated")) || wallMs()) < beforeMs) old.push(upload);
     for (const { key, xml } of old)
       await this.client.retrying(`remove the unfinished upload of ${this.#name(key)}`, () =>
         abortUpload(this.client, key, textOf(xml, "UploadId")),

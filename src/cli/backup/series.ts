@@ -1,0 +1,50 @@
+/** Which backups follow one another, and which of them may go. Pure. All lists have the oldest first. */
+import { groupBy } from "../../base/group-by.js";
+import type { Header } from "./manifest.js";
+import { type Part, PARTS } from "./parts.js";
+
+/** A backup stays if either says so. */
+export interface Keep {
+  readonly keep?: number | undefined;
+  readonly keepWithin?: number | undefined;
+}
+
+/** Whether the cluster has refused that part, or some of it. */
+export const wasRefused = ({ refused = [] }: Header, part: Part): boolean => refused.some((one) => one.part === part);
+
+/** The parts that --without has named. */
+export const unwantedIn = (header: Header): readonly Part[] =>
+  header.without.filter((part) => !wasRefused(header, part));
+
+/** Backups of another cluster, or of other topics or parts, are another series. */
+export const seriesIn = (headers: readonly Header[]): readonly (readonly Header[])[] => [
+  ...groupBy(headers, (one) => JSON.stringify([one.clusterId, one.scope, unwantedIn(one)])).values(),
+];
+
+export const clusterOf = ({ clusterId }: Pick<Header, "clusterId">): string => clusterId ?? "unknown";
+export const byCluster = (headers: readonly Header[]) => groupBy(headers, clusterOf);
+
+/** The last backup with records, if the newest has none, and none of its topics: so it is when a cluster is set up again under its old id. */
+export function lastBeforeLoss(series: readonly Header[]): Header | undefined {
+  const [newest, full] = [series.at(-1), series.findLast(({ bytes }) => bytes > 0)];
+  const ids = new Set(newest?.topics.map(({ id }) => id));
+  return full === newest || full?.topics.some(({ id }) => ids.has(id)) === true ? undefined : full;
+}
+
+/** The newest of a series always stays, and so does the last that has what all later ones lack. */
+function indispensable(series: readonly Header[]): readonly (Header | undefined)[] {
+  return [
+    series.findLast(({ warnings }) => warnings.length === 0),
+    ...PARTS.map((part) => series.findLast((one) => !wasRefused(one, part))),
+    lastBeforeLoss(series),
+  ];
+}
+
+export function expired(headers: readonly Header[], { keep = 1, keepWithin = 0 }: Keep, nowMs: number) {
+  return seriesIn(headers)
+    .flatMap((series) => {
+      const staying = indispensable(series);
+      return series.slice(0, -Math.max(1, keep)).filter((one) => !staying.includes(one));
+    })
+    .filter(({ pointMs }) => keepWithin === 0 || nowMs - pointMs > keepWithin);
+}
