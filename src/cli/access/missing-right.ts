@@ -34,11 +34,18 @@ export const FIRST_RIGHTS = {
   AlterUserScramCredentials: "alter cluster",
 } as const satisfies { readonly [api in ApiName]?: `${AclOperation} ${"topic" | "group" | "cluster"}` };
 
+/** DescribeConfigs needs its right on whatever it describes. */
+const RIGHTS = {
+  ...FIRST_RIGHTS,
+  DescribeTopicConfigs: "describe-configs topic",
+  DescribeClusterConfigs: "describe-configs cluster",
+} as const;
+
 /** Follows an error message; empty where the error is no missing right. @param name  of the topic or group */
-export function missingRight(api: keyof typeof FIRST_RIGHTS, errorCode: number, name = ""): string {
-  const [operation, type = ""] = FIRST_RIGHTS[api].split(" ");
+export function missingRight(api: keyof typeof RIGHTS, errorCode: number, name = ""): string {
+  const [operation, type = ""] = RIGHTS[api].split(" ");
   if (errorName(errorCode) !== `${type.toUpperCase()}_AUTHORIZATION_FAILED`) return "";
-  return allowedBy(`--${type}${type === "cluster" ? "" : ` ${name}`} --operation ${operation}`);
+  return allowedBy(`--${type}${type === "cluster" ? "" : ` ${quoted(name)}`} --operation ${operation}`);
 }
 
 /** The part of a response that says why a request was refused. */
@@ -48,12 +55,7 @@ export interface Refusal {
 }
 
 /** @param api of the request, for the right that the user may lack. @param name of the topic or group */
-export function refusalOf(
-  what: string,
-  refusal: Refusal,
-  api: keyof typeof FIRST_RIGHTS | null = null,
-  name = "",
-): CliError {
+export function refusalOf(what: string, refusal: Refusal, api: keyof typeof RIGHTS | null = null, name = ""): CliError {
   return new CliError(textOf(what, refusal, api === null ? "" : missingRight(api, refusal.errorCode, name)));
 }
 
