@@ -7,6 +7,7 @@
  * taken. So it is after a truncation. What was stored by then stays.
  */
 import { toHex } from "../../base/bytes.js";
+import { counted } from "../../base/counted.js";
 import { initCodecs } from "../../records/codecs.js";
 import { withClusterClient } from "../client/cluster-client.js";
 import { CliError, type KafkaClient } from "../client/kafka-client.js";
@@ -16,13 +17,14 @@ import { someNames } from "../output/sizes.js";
 import { partitionKey, type TopicPartition } from "../topic-partition.js";
 import { VERSION } from "../../client/version.js";
 import { eachAtOnce, type Line, Pace } from "./at-once.js";
-import { readCatalog, readManifest, storedFiles, unreadableFiles } from "./catalog.js";
+import { isReadable, readCatalog, readManifest, unreadableFiles } from "./catalog.js";
 import { groupSettings, readCluster, topicSettings } from "./cluster-state.js";
 import { PATIENCE, positionOf, positions, TopicGone } from "./leaders.js";
 import { type Job, LogBackup } from "./log-backup.js";
 import {
   bytesOf,
   Damaged,
+  DATA,
   encodeManifest,
   FORMAT,
   idFor,
@@ -74,7 +76,7 @@ export async function backup(client: KafkaClient, store: Store, options: BackupO
     await initCodecs();
     return await whileRunning(store, client.reach, "backup", async (running) => {
       while (await running.sees("prune")) await pace.during(clock.sleep(PRUNE_POLL_MS), "waiting for a prune");
-      const files = options.full === true ? new Map<string, number>() : await storedFiles(store);
+      const files = await reusableFiles(store, options, line);
       const job = {
         side,
         store,
@@ -94,6 +96,17 @@ export async function backup(client: KafkaClient, store: Store, options: BackupO
   } finally {
     side.close();
   }
+}
+
+/** @returns the size of each, by key */
+async function reusableFiles(store: Store, { full }: BackupOptions, line: Line): Promise<Map<string, number>> {
+  const all = full === true ? [] : await store.list(DATA);
+  const readable = all.filter(isReadable);
+  if (readable.length < all.length)
+    line.warn(
+      `${counted(all.length - readable.length, "data file")} in ${store.location} archived, and not readable: this backup sends again what it needs of them. Exempt the prefix from the bucket's lifecycle rule`,
+    );
+  return new Map(readable.map(({ key, bytes }) => [key, bytes]));
 }
 
 /** Without the topic of their commits no group can be backed up, and its refusal can come at any step. */

@@ -27,7 +27,7 @@ export interface Catalog {
   readonly archived: readonly string[];
 }
 
-const isReadable = ({ archivedIn }: StoredObject): boolean => archivedIn === undefined;
+export const isReadable = ({ archivedIn }: StoredObject): boolean => archivedIn === undefined;
 
 export async function readCatalog(store: Store): Promise<Catalog> {
   const listed = await store.list(MANIFESTS);

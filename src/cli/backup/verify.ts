@@ -67,7 +67,7 @@ export async function verify(store: Store, ids: readonly string[], pace: Pace) {
   const lines = [
     ...[...problems].sort().slice(0, SHOWN_MAX),
     ...(problems.size > SHOWN_MAX ? [`and ${problems.size - SHOWN_MAX} more`] : []),
-    `damaged: ${named(damaged)}; ${commandFor(store, "create", "--full")} makes one that uses no stored file`,
+    `cannot be restored: ${named(damaged)}; ${commandFor(store, "create", "--full")} makes one that uses no stored file`,
   ];
   const which = ids.length === 1 ? `${named(ids)} is` : `all ${ids.length} backups are`;
   return {

@@ -53,7 +53,7 @@ export interface StoredObject {
 
 export class StoreError extends CliError {
   constructor(
-    readonly code: "missing" | "archived" | "bad-key" | "too-large" | "failed",
+    readonly code: "missing" | "archived" | "refused" | "bad-key" | "too-large" | "failed",
     message: string,
   ) {
     super(message);
@@ -62,6 +62,8 @@ export class StoreError extends CliError {
 
 export const isArchived = (error: unknown): error is StoreError =>
   error instanceof StoreError && error.code === "archived";
+
+export const isRefused = (error: unknown): boolean => error instanceof StoreError && error.code === "refused";
 
 export const GET_MAX_BYTES = 1024 ** 3;
 /** S3's limit, which includes the prefix of the location. */

@@ -92,7 +92,8 @@ test.each<[Reply, RegExp]>([
 ])("%j is final, and explained", async (reply, reason) => {
   const { open, asked } = await serve(() => reply);
   await expect(open().put("a", bytesOf(1))).rejects.toThrow(reason);
-  expect(asked).toHaveLength(1);
+  // After a refusal it looks whether the bucket has these bytes already.
+  expect(asked.map(({ line }) => line)).toEqual(["PUT /shop/p/a", ...(reply[0] === 403 ? ["GET /shop/p/a"] : [])]);
 });
 
 test("a secret that is part of an error's code does not change its meaning", async () => {
@@ -194,13 +195,43 @@ test("a web identity token is exchanged once, and read again before its keys exp
   await Promise.all([store.list(""), store.list("")]);
   fs.writeFileSync(file, "revoked-token");
   nowMs += 1_900_000;
-  await expect(store.list("")).rejects.toThrow("no keys for role arn:r: InvalidIdentityToken: … is refused");
+  await store.list(""); // the renewal fails, and the keys are still good
+  await store.list("");
   fs.writeFileSync(file, "second");
+  nowMs += 30_000;
   await store.list("");
   expect(asked.map(({ headers }) => headers["x-amz-security-token"] ?? "STS").join(" ")).toBe(
-    "STS for-first for-first STS STS for-second",
+    "STS for-first for-first STS for-first for-first STS for-second",
+  );
+  fs.writeFileSync(file, "revoked-token");
+  nowMs += 3_550_000;
+  await expect(store.list("")).rejects.toThrow(
+    "no keys for role arn:r: InvalidIdentityToken: … is refused (tried 10 times)",
   );
 });
+
+test("a token that STS could not check is sent again", async () => {
+  const keys = "<AccessKeyId>i</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>";
+  const replies: Reply[] = [
+    [400, error("InvalidIdentityToken", "no verification key")],
+    [200, `${keys}<Expiration>${new Date(Date.now() + 3_600_000).toISOString()}</Expiration>`],
+  ];
+  const { open } = await serve(() => replies.shift() ?? [200, page()]);
+  expect(await open({ AWS_WEB_IDENTITY_TOKEN_FILE: saved("a-token"), AWS_ROLE_ARN: "arn:r" }).list("")).toEqual([]);
+});
+
+test.each([
+  [405, error("MethodNotAllowed")],
+  [403, error("AccessDenied")],
+  [200, page()],
+])(
+  "a token that has gone to S3 is answered with %i, and the user is told the variable for STS",
+  async (status, body) => {
+    const { open } = await serve(() => [status, body]);
+    const store = open({ AWS_WEB_IDENTITY_TOKEN_FILE: saved("a-token"), AWS_ROLE_ARN: "arn:r" });
+    await expect(store.list("")).rejects.toThrow("set AWS_ENDPOINT_URL_STS");
+  },
+);
 
 test("over TLS the server's authority must be trusted, and its name must match", async () => {
   const authority = Authority.create();

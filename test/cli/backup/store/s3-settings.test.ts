@@ -34,6 +34,16 @@ test("the signature is that of the example in S3's reference", () => {
   );
 });
 
+test("a file that cannot be read counts as absent, unless a variable names it", () => {
+  // Root reads any file, so these are folders.
+  const closed = home({});
+  const [config = "", credentials] = ["config", "credentials"].map((name) => join(closed.HOME ?? "", ".aws", name));
+  for (const path of [config, credentials]) fs.mkdirSync(path ?? "");
+  expect(source({ ...closed, AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" }).kind).toBe("keys");
+  expect(() => source(closed)).toThrow(new RegExp(`^no credentials for S3.*; ${credentials} is a directory`));
+  expect(() => source({ ...closed, AWS_CONFIG_FILE: config })).toThrow(`AWS_CONFIG_FILE: ${config} is a directory`);
+});
+
 describe("the target", () => {
   test("has no default server", () =>
     expect(() => target("s3://shop", {}, { AWS_REGION: "eu-north-1" })).toThrow(
@@ -161,6 +171,11 @@ describe("credentials", () => {
       /uses role_arn.*export-credentials/,
     ],
     ["a token without a role", () => ({ ...ROLE, AWS_ROLE_ARN: "" }), /needs a role/],
+    [
+      "a token that would go to Amazon's S3",
+      () => ({ ...ROLE, AWS_ENDPOINT_URL_STS: "", AWS_ENDPOINT_URL: "https://s3.eu-north-1.amazonaws.com" }),
+      /missing AWS_ENDPOINT_URL_STS/,
+    ],
     ["a token without a server", () => ({ ...ROLE, AWS_ENDPOINT_URL_STS: "" }), /missing AWS_ENDPOINT_URL_STS/],
     ["a folder for a file", () => ({ AWS_SHARED_CREDENTIALS_FILE: work }), /is a directory/],
   ])("%s: the error says what to do", (_, environment, reason) => expect(() => source(environment())).toThrow(reason));

@@ -7,9 +7,21 @@
 import { HttpClient } from "../../../../host/http-client.js";
 import { wallMs } from "../../../../host/machine-clock.js";
 import { pause } from "../../../../host/process.js";
+import { answered } from "../../../client/faults.js";
 import { note } from "../../../output/note.js";
 import type { StoreOptions } from "../options.js";
-import { byKey, checkKey, getWhole, isKey, type Range, type Store, type StoredObject, StoreError } from "../store.js";
+import {
+  byKey,
+  checkKey,
+  getWhole,
+  isKey,
+  isRefused,
+  type Range,
+  type Store,
+  type StoredObject,
+  StoreError,
+} from "../store.js";
+import { Archive, type Listed } from "./archive.js";
 import { S3Client } from "./client.js";
 import { credentialSource } from "./credentials.js";
 import { download } from "./download.js";
@@ -38,7 +50,7 @@ export function openBucket(
   const source = credentialSource(environment, profile, options.s3Profile !== undefined);
   const http = new HttpClient(tuning.stallMs ?? STALL_MS, authoritiesOf(options, environment, profile));
   const client = new S3Client(target, source, { http, wallMs, sleep: pause, note, ...tuning });
-  return new BucketStore(client, tuning.partBytes ?? PART_BYTES);
+  return new BucketStore(client, new Archive(client, tuning.wallMs ?? wallMs), tuning.partBytes ?? PART_BYTES);
 }
 
 /** One of S3's paged lists. */
@@ -72,14 +84,29 @@ class BucketStore implements Store {
 
   constructor(
     private readonly client: S3Client,
+    private readonly archive: Archive,
     private readonly partBytes: number,
   ) {
     this.location = `s3://${client.target.bucket}/${client.target.prefix}`.slice(0, -1);
   }
 
+  get keepsVersions(): boolean {
+    return this.client.hasSeenVersions;
+  }
+
   async put(key: string, content: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
     const upload = new Upload(this.client, key, `write ${this.#name(key)}`);
-    await upload.run(content, this.partBytes);
+    try {
+      await upload.run(content, this.partBytes);
+    } catch (error) {
+      // A write-once bucket refuses what it has already: after a lost response, and with --full.
+      if (!isRefused(error) || Symbol.asyncIterator in content || !(await this.#has(key, content))) throw error;
+    }
+  }
+
+  async #has(key: string, content: Uint8Array): Promise<boolean> {
+    const stored = await answered(this.get(key));
+    return stored !== null && Buffer.compare(stored, content) === 0;
   }
 
   get(key: string, range?: Range): Promise<Uint8Array | null> {
@@ -92,10 +119,15 @@ class BucketStore implements Store {
 
   async list(prefix: string): Promise<readonly StoredObject[]> {
     if (prefix.includes("/")) checkKey(prefix.slice(0, prefix.lastIndexOf("/")));
-    const objects: StoredObject[] = [];
+    const objects: Listed[] = [];
     for await (const { key, xml } of this.#items(OBJECTS, prefix))
-      objects.push({ key, bytes: Number(textOf(xml, "Size")), modifiedMs: Date.parse(textOf(xml, "LastModified")) });
-    return objects.sort(byKey);
+      objects.push({
+        key,
+        bytes: Number(textOf(xml, "Size")),
+        modifiedMs: Date.parse(textOf(xml, "LastModified")),
+        storageClass: textOf(xml, "StorageClass"),
+      });
+    return (await this.archive.mark(this.location, objects)).sort(byKey);
   }
 
   async remove(key: string): Promise<void> {

@@ -17,6 +17,8 @@ export const ATTEMPTS = 10;
 const BACKOFF = { firstMs: 200, maxMs: 20_000 };
 /** For a server that has never responded: more likely a wrong endpoint than an outage. */
 const ATTEMPTS_UNREACHED = 3;
+/** Statuses with which servers refuse to replace or remove a locked object. */
+const REFUSALS = [403, 409, 412];
 const NO_BODY = new Uint8Array(0);
 
 export interface S3Request {
@@ -31,6 +33,8 @@ export interface S3Request {
 
 export class S3Client {
   readonly origin: string;
+  /** Whether a response has named a version of an object. */
+  hasSeenVersions = false;
   readonly #url: URL;
   readonly #credentials: { current(): Promise<Credentials> };
   #wasReached = false;
@@ -64,7 +68,8 @@ export class S3Client {
     if (failures >= most) {
       const mayBeTls = error.code === "ECONNRESET" && !this.#wasReached && this.#url.protocol === "http:";
       const tried = `${most > 1 ? ` (tried ${failures} times)` : ""}${mayBeTls ? "; if it uses TLS, write https://" : ""}`;
-      throw new StoreError("failed", `cannot ${what}: ${error.message}${tried}`);
+      const code = REFUSALS.includes(error.status) ? "refused" : "failed";
+      throw new StoreError(code, `cannot ${what}: ${error.message}${tried}`);
     }
     if (failures === ATTEMPTS_UNREACHED || error.code === "ESTALLED")
       this.surroundings.note(`cannot ${what} yet, trying again: ${error.message}`);
@@ -90,6 +95,7 @@ export class S3Client {
       body,
     });
     this.#wasReached = true;
+    this.hasSeenVersions ||= (response.header("x-amz-version-id") ?? "null") !== "null";
     if (response.status >= 200 && response.status < 300) return response;
     throw this.#fault(request, { ...response, xml: await readText(response, this.origin) }, credentials);
   }

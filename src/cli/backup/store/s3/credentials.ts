@@ -5,7 +5,7 @@
 import { UsageError } from "../../../errors.js";
 import { type Environment, type Profile, variable } from "./profile.js";
 import type { Credentials } from "./sign.js";
-import { configuredEndpoint } from "./target.js";
+import { configuredEndpoint, isAmazonS3 } from "./target.js";
 
 /** `from` names it in errors. */
 export type CredentialSource = { readonly from: string } & (
@@ -49,8 +49,8 @@ export function credentialSource(
   if (keys !== null) return keys;
   throw new UsageError(
     isProfileGiven
-      ? `${from} has no aws_access_key_id and aws_secret_access_key`
-      : `no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put them into [${profile.name}] of ~/.aws/credentials; for the role of an instance or container run ${EXPORT}`,
+      ? `${from} has no aws_access_key_id and aws_secret_access_key${profile.unread}`
+      : `no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put them into [${profile.name}] of ~/.aws/credentials; for the role of an instance or container run ${EXPORT}${profile.unread}`,
   );
 }
 
@@ -74,7 +74,8 @@ function webIdentityIn(from: string, lookup: Lookup, endpoint: () => URL | null)
   if (role === undefined)
     throw new UsageError(`${from}: a web identity token needs a role in AWS_ROLE_ARN or role_arn`);
   const sts = endpoint();
-  if (sts === null)
+  // AWS_ENDPOINT_URL is for all services, and is often set for S3 alone.
+  if (sts === null || isAmazonS3(sts))
     throw new UsageError(
       `${from}: missing AWS_ENDPOINT_URL_STS: the URL that exchanges the token for keys, which at Amazon is https://sts.REGION.amazonaws.com`,
     );

@@ -2,7 +2,7 @@
 import type { HttpResponse } from "../../../../host/http-client.js";
 import { type Range, StoreError } from "../store.js";
 import type { S3Client } from "./client.js";
-import { notS3, S3Fault } from "./errors.js";
+import { ARCHIVED, notS3, S3Fault } from "./errors.js";
 import { chunksOf } from "./transport.js";
 
 /** @param name of the object, for errors */
@@ -38,6 +38,7 @@ export async function* download(client: S3Client, key: string, name: string, ran
       const isAbsent = code === "NoSuchKey" || code === "InvalidRange";
       if (isAbsent && etag !== null) throw new StoreError("failed", `cannot read ${name}: ${CHANGED}`);
       if (code === "NoSuchKey") throw new StoreError("missing", `there is no ${name}`);
+      if (code === ARCHIVED) throw new StoreError("archived", `${name} is archived, and has to be retrieved first`);
       if (code === "InvalidRange" || (etag !== null && position >= end)) return;
       await client.pauseOrGiveUp(`read ${name}`, error, failures);
     }

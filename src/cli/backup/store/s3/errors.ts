@@ -10,6 +10,8 @@ export class S3Fault extends Error {
     readonly code: string,
     readonly retry: "yes" | "no" | "if-reached-before",
     message: string,
+    /** Of the response; 0 if there was none. */
+    readonly status = 0,
   ) {
     super(message);
   }
@@ -37,6 +39,8 @@ export interface Asked {
 /** The last three: the body was damaged on its way. */
 const TRANSIENT =
   /^(InternalError|SlowDown|ServiceUnavailable|RequestTimeout|OperationAborted|Throttling|IDPCommunicationError|IncompleteBody|BadDigest|XAmzContentSHA256Mismatch)$/;
+/** The object is in an archive, and has to be retrieved before it can be read. */
+export const ARCHIVED = "InvalidObjectState";
 const SKEW_MAX_MS = 10 * 60_000;
 const MESSAGE_MAX_LENGTH = 300;
 
@@ -49,14 +53,14 @@ export function responseFault({ status, xml, header }: ErrorResponse, asked: Ask
   const code = wordOf(textOf(xml, "Code"));
   const said =
     code === "" ? `HTTP status ${status}` : `${code}: ${shown(textOf(xml, "Message"))}`.replace(/[.: ]+$/, "");
-  const final = (message: string) => new S3Fault(code, "no", message);
+  const final = (message: string) => new S3Fault(code, "no", message, status);
 
   const isFull = status === 507 || /StorageFull|QuotaExceeded/.test(code);
   if (isFull) return final(`the store is full (${said}); remove old backups, or give it more room`);
   if (TRANSIENT.test(code) || status === 408 || status === 429 || (status >= 500 && status !== 501))
     return new S3Fault(code, "yes", said);
   if (code === "NoSuchBucket") return final(`${asked.origin} has no bucket ${asked.bucket}; create it first`);
-  if (code === "NoSuchKey") return final(said);
+  if (code === "NoSuchKey" || code === ARCHIVED) return final(said);
 
   const aheadMs = asked.wallMs - Date.parse(header("date") ?? "");
   const isSkewed = Math.abs(aheadMs) > SKEW_MAX_MS;

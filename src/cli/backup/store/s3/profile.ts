@@ -1,9 +1,9 @@
 /** What AWS's tools are configured with: variables, and a profile of the shared credentials and config files. */
+import { errorMessage } from "../../../../base/realm.js";
 import { decodeText } from "../../../../base/text-file.js";
 import { readInputFile } from "../../../../host/input-file.js";
 import { homePath } from "../../../../host/process.js";
 import { UsageError } from "../../../errors.js";
-import { readFileOf } from "../../../input.js";
 
 export type Environment = { readonly [name: string]: string | undefined };
 
@@ -11,6 +11,8 @@ export interface Profile {
   readonly name: string;
   /** Nested ones by their path: `s3.addressing_style`. */
   readonly values: ReadonlyMap<string, string>;
+  /** Follows a message about something that is missing: the files that could not be read, if any. */
+  readonly unread: string;
 }
 
 export const FILE_MAX_BYTES = 4 * 1024 * 1024;
@@ -30,20 +32,33 @@ export function readProfile(environment: Environment, given: string | undefined)
     config.sections.get(`profile ${name}`),
     credentials.sections.get(name),
   ].filter((section) => section !== undefined);
+  const unread = [config, credentials].map(({ wrong }) => (wrong === null ? "" : `; ${wrong}`)).join("");
   if (found.length === 0 && name !== "default")
-    throw new UsageError(`there is no [${name}] in ${credentials.path}, and no [profile ${name}] in ${config.path}`);
+    throw new UsageError(
+      `there is no [${name}] in ${credentials.path}, and no [profile ${name}] in ${config.path}${unread}`,
+    );
   const values = new Map(found.flatMap((section) => [...section]));
   for (const [key, value] of config.sections.get(`services ${values.get("services")}`) ?? []) values.set(key, value);
-  return { name, values };
+  return { name, values, unread };
 }
 
+/** A file that nobody has named counts as absent if it cannot be read, as in a service whose home folder is closed. */
 function sharedFile(environment: Environment, name: string, usual: string) {
   const named = variable(environment, name);
   const home = variable(environment, "HOME", "USERPROFILE");
   const path = named === undefined ? `${home ?? "~"}/.aws/${usual}` : homePath(named);
-  const found = home === undefined && named === undefined ? null : readInputFile(path, FILE_MAX_BYTES);
-  const isAbsent = found === null || ("wrong" in found && found.wrong.startsWith("there is no file"));
-  return { path, sections: parseIni(isAbsent ? "" : decodeText(readFileOf(name, path, FILE_MAX_BYTES)).text) };
+  const found = home === undefined && named === undefined ? new Uint8Array(0) : contentOf(path);
+  const wrong = "wrong" in found && !found.wrong.startsWith("there is no file") ? found.wrong : null;
+  if (wrong !== null && named !== undefined) throw new UsageError(`${name}: ${wrong}`);
+  return { path, wrong, sections: parseIni("wrong" in found ? "" : decodeText(found).text) };
+}
+
+function contentOf(path: string): ReturnType<typeof readInputFile> {
+  try {
+    return readInputFile(path, FILE_MAX_BYTES);
+  } catch (error) {
+    return { wrong: `cannot read ${path}: ${errorMessage(error)}` };
+  }
 }
 
 /** Lines that it does not understand are skipped, never shown: they may hold a secret. */

@@ -19,6 +19,8 @@ export interface Target {
 const AMAZON = /\.amazonaws\.com(\.cn)?$/;
 const AMAZON_REGION = /[.-]([a-z]{2}(?:-gov)?-[a-z]+-\d+)\./;
 
+export const isAmazonS3 = ({ hostname }: URL): boolean => AMAZON.test(hostname) && /(^|\.)s3[.-]/.test(hostname);
+
 /** There is no default server: a backup holds all records and users, and goes only where somebody has said. @throws UsageError */
 export function targetOf(location: string, options: StoreOptions, environment: Environment, profile: Profile): Target {
   const { bucket, prefix } = parseLocation(location);
@@ -34,7 +36,7 @@ export function targetOf(location: string, options: StoreOptions, environment: E
       : parseEndpoint("--s3-endpoint", options.s3Endpoint);
   if (endpoint === null)
     throw new UsageError(
-      `missing --s3-endpoint or AWS_ENDPOINT_URL: the URL of the S3 server, which at Amazon is https://s3.${named ?? "REGION"}.amazonaws.com`,
+      `missing --s3-endpoint or AWS_ENDPOINT_URL_S3: the URL of the S3 server, which at Amazon is https://s3.${named ?? "REGION"}.amazonaws.com${profile.unread}`,
     );
   const isAmazon = AMAZON.test(endpoint.hostname);
   const ofHost = isAmazon ? AMAZON_REGION.exec(endpoint.hostname)?.[1] : undefined;

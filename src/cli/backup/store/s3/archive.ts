@@ -1,0 +1,59 @@
+/** Finds the listed objects that cannot be read. The storage class alone does not tell: an object may have been retrieved, and some servers read all classes at once. */
+import { eachAtOnce } from "../../at-once.js";
+import type { StoredObject } from "../store.js";
+import type { S3Client } from "./client.js";
+import { ARCHIVED, S3Fault } from "./errors.js";
+
+const ARCHIVE_CLASSES = ["GLACIER", "DEEP_ARCHIVE"];
+const TIERING = "INTELLIGENT_TIERING";
+/** Amazon moves no object to an archive tier before 90 days; one less allows for clocks. */
+const TIERING_AFTER_MS = 89 * 86_400_000;
+
+export type Listed = StoredObject & { readonly storageClass: string };
+
+export class Archive {
+  /** By key and time of the object. A command lists the same files several times. */
+  readonly #known = new Map<string, boolean>();
+
+  constructor(
+    private readonly client: S3Client,
+    private readonly wallMs: () => number,
+  ) {}
+
+  /** Takes one request for each object that may be archived. */
+  async mark(location: string, listed: readonly Listed[]): Promise<StoredObject[]> {
+    const idOf = ({ key, modifiedMs }: Listed) => `${modifiedMs} ${key}`;
+    const suspects = new Set(listed.filter((one) => this.#isSuspect(one)));
+    const unknown = [...suspects].filter((one) => !this.#known.has(idOf(one)));
+    await eachAtOnce(unknown, async (one) => {
+      this.#known.set(idOf(one), await this.client.retrying(`read ${location}/${one.key}`, () => this.#ask(one)));
+    });
+    return listed.map((one) => {
+      const { storageClass, ...object } = one;
+      return suspects.has(one) && this.#known.get(idOf(one)) === true
+        ? { ...object, archivedIn: storageClass }
+        : object;
+    });
+  }
+
+  #isSuspect({ storageClass, modifiedMs }: Listed): boolean {
+    if (storageClass === TIERING) return this.wallMs() - modifiedMs > TIERING_AFTER_MS;
+    return ARCHIVE_CLASSES.includes(storageClass);
+  }
+
+  async #ask({ key, storageClass }: Listed): Promise<boolean> {
+    const request = { key, permission: "s3:GetObject" };
+    try {
+      // A GET would move an object of Intelligent-Tiering back to the most expensive tier.
+      if (storageClass === TIERING) {
+        const { header } = await this.client.headers({ ...request, method: "HEAD" });
+        return header("x-amz-archive-status") !== null;
+      }
+      await this.client.headers({ ...request, method: "GET", headers: { range: "bytes=0-0" } });
+      return false;
+    } catch (error) {
+      if (!(error instanceof S3Fault) || error.retry !== "no") throw error;
+      return error.code === ARCHIVED; // any other fault is for the reader of the object to report
+    }
+  }
+}
