@@ -14,6 +14,9 @@ interface Given extends ClusterOptions {
   readonly follow?: boolean;
   readonly final?: boolean;
   readonly skipMissing?: boolean;
+  readonly rewind?: boolean;
+  readonly dryRun?: boolean;
+  readonly sizeCheck: boolean;
   readonly throttle?: number;
 }
 
@@ -36,8 +39,13 @@ export function copyCommand(program: Command): void {
     .addOption(new Option("--no-groups", "Copy no offsets of groups").conflicts("group"))
     .option("--replicas <count>", "Replicas of the topics that are created (default: as in the source)", replicaCount)
     .option("--follow", "Go on with new records until Ctrl-C")
-    .option("--final", "Exit with 1 if the source has more records, an open transaction or active groups")
+    .option("--final", "Exit with 1 unless the target has all records, and no transaction or group is active")
     .option("--skip-missing", "Go on where records were deleted before they were copied")
+    .option("--rewind", "With --group: set its offsets back where they are further in the target")
+    .addOption(
+      new Option("--dry-run", "Only check the topics, and that the target has room").conflicts(["follow", "final"]),
+    )
+    .option("--no-size-check", "Begin although the source's logs are larger than the target's room")
     .option("--throttle <size>", "Bytes per second, such as 50MiB (default: no limit)", parsed(byteCount))
     .examples(
       "kontiki copy --from old:9092 --topic orders",
@@ -48,6 +56,7 @@ export function copyCommand(program: Command): void {
     .action(async (given: Given) => {
       const named = (given.topic ?? []).flatMap((list) => list.split(",").map((name) => name.trim())).filter(Boolean);
       if (named.length === 0 && given.allTopics !== true) throw new UsageError("missing --topic or --all-topics");
+      if (given.rewind === true && given.group === undefined) throw new UsageError("--rewind needs --group");
       const topics = given.allTopics === true ? null : named;
       const groups = given.groups ? (given.group ?? null) : [];
       const from = {

@@ -62,6 +62,13 @@ export async function surveyDisks(
   return { survey, silent: brokers.filter((_, i) => found[i] === null) };
 }
 
+/** Those of these topics that are on a disk which deletes them under pressure now. */
+export async function pressedTopics(side: Side, names: readonly string[]): Promise<readonly string[]> {
+  const { survey } = await surveyDisks(side, 0);
+  const pressed = new Set("disks" in survey ? survey.disks.flatMap(({ atRisk }) => atRisk ?? []) : []);
+  return names.filter((name) => pressed.has(name));
+}
+
 async function disksAt(client: KafkaClient, broker: number, bytes: number): Promise<Survey> {
   const unreported = { unknown: `broker ${broker} does not report the room on its disks` };
   if (!client.speaks(DescribeLogDirsRequest)) return unreported;

@@ -4,13 +4,16 @@ import { Semaphore } from "../../base/semaphore.js";
 import { errorName } from "../../protocol/errors.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../protocol/messages/08-offset-commit.js";
 import { OffsetFetchRequest, OffsetFetchResponse } from "../../protocol/messages/09-offset-fetch.js";
+import { DescribeGroupsRequest, DescribeGroupsResponse } from "../../protocol/messages/15-describe-groups.js";
 import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/messages/16-list-groups.js";
 import { errorOf, missingRight } from "../access/missing-right.js";
 import { CliError, type KafkaClient, Retriable } from "../client/kafka-client.js";
 import { withCoordinator } from "../groups/coordinator.js";
 import { isAbsent, type Membership, membershipOf } from "../groups/members.js";
 import { setStartOffsets, startOffsets } from "../groups/share-offsets.js";
+import { quoted } from "../output/sizes.js";
 import { partitionKey, type TopicPartition } from "../topic-partition.js";
+import type { Sides } from "./partition.js";
 import type { Side } from "./side.js";
 
 const GROUPS_AT_ONCE = 8;
@@ -33,8 +36,11 @@ export interface CopiedGroup {
   readonly group: string;
   /** Left out for the types that commit offsets. */
   readonly type?: "share";
-  /** moved: it has members in the target, or is further there. behind: the source has a later offset. active: it has members in the source. */
-  readonly state: "copied" | "moved" | "behind" | "active";
+  /**
+   * moved: it has members in the target, or is further there after it may have read there. ahead: it is further there, and nothing shows that it has.
+   * behind: the source has a later offset. active: it has members in the source.
+   */
+  readonly state: "copied" | "moved" | "ahead" | "behind" | "active";
   readonly offsets: readonly GroupOffset[];
 }
 
@@ -44,18 +50,40 @@ export function offsetFor(source: number, { target, end }: { readonly target: nu
   return target !== null && target >= wanted ? null : wanted;
 }
 
-/** @param names null: all that have offsets there. @param ends of the copied partitions, by `partitionKey` */
-export async function copyGroups(
-  sides: { readonly source: Side; readonly target: Side },
-  names: readonly string[] | null,
-  ends: ReadonlyMap<string, number>,
-): Promise<readonly CopiedGroup[]> {
+export interface CopiedGroups {
+  readonly groups: readonly CopiedGroup[];
+  /** Listed by the source, whose user may not describe them: they may or may not read the copied topics. */
+  readonly hidden: readonly string[];
+}
+
+interface Wanted {
+  /** Null: all that have offsets there. */
+  readonly names: readonly string[] | null;
+  /** Of the copied partitions, by `partitionKey`. */
+  readonly ends: ReadonlyMap<string, number>;
+  /** Offsets also go back. */
+  readonly rewind: boolean;
+}
+
+type Both = Pick<Sides, "source" | "target" | "warn">;
+
+/** With DESCRIBE on the cluster, ListGroups also names the groups of others. */
+const isHidden = (error: unknown) =>
+  error instanceof CliError && /^source: .*GROUP_AUTHORIZATION_FAILED/s.test(error.message);
+
+export async function copyGroups(sides: Both, wanted: Wanted): Promise<CopiedGroups> {
+  const { names } = wanted;
   const turns = new Semaphore(GROUPS_AT_ONCE);
   const all = [...new Set(names ?? (await listGroups(sides.source)))].sort();
-  const copied = await Promise.all(all.map((group) => turns.run(() => copyGroup(sides, group, ends))));
+  const orHidden = (error: unknown) => (names === null && isHidden(error) ? null : Promise.reject(error as Error));
+  const found = await Promise.all(all.map((group) => turns.run(() => copyGroup(sides, group, wanted).catch(orHidden))));
+  const copied = found.filter((one) => one !== null);
   const without = names === null ? undefined : copied.find(({ offsets }) => offsets.length === 0);
   if (without !== undefined) throw new CliError(`source: group ${without.group} has no offsets in the copied topics`);
-  return copied.filter(({ offsets }) => offsets.length > 0);
+  return {
+    groups: copied.filter(({ offsets }) => offsets.length > 0),
+    hidden: all.filter((_, i) => found[i] === null),
+  };
 }
 
 function listGroups(source: Side): Promise<readonly string[]> {
@@ -73,9 +101,9 @@ function listGroups(source: Side): Promise<readonly string[]> {
 }
 
 async function copyGroup(
-  { source, target }: { readonly source: Side; readonly target: Side },
+  { source, target, warn }: Both,
   group: string,
-  ends: ReadonlyMap<string, number>,
+  { ends, rewind }: Wanted,
 ): Promise<CopiedGroup> {
   const atCoordinator = <T>(side: Side, run: (coordinator: KafkaClient) => Promise<T>) =>
     side.run((client) => withCoordinator(client, group, run));
@@ -94,9 +122,11 @@ async function copyGroup(
       );
     const [isActive, isMoved] = [membership.members.length > 0, there.members.length > 0];
     const own = new Map((await read(coordinator, group)).map((one) => [partitionKey(one), one.offset]));
+    if (rewind && isMoved)
+      throw new CliError(`group ${group} has members here, so it is not set back: stop them first`);
     const changes = committed.flatMap((one) => {
       const key = partitionKey(one);
-      const offset = offsetFor(one.offset, { target: own.get(key) ?? null, end: ends.get(key) ?? 0 });
+      const offset = offsetFor(one.offset, { target: rewind ? null : (own.get(key) ?? null), end: ends.get(key) ?? 0 });
       return offset === null || isMoved ? [] : [{ ...one, offset }];
     });
     if (changes.length > 0) await write(coordinator, group, changes);
@@ -105,10 +135,25 @@ async function copyGroup(
       return { topic, partition, source: offset, target: own.get(partitionKey({ topic, partition })) ?? null };
     });
     const isBehind = offsets.some((one) => one.source > (one.target ?? -1));
-    const isAhead = isMoved || offsets.some((one) => one.source < (one.target ?? -1));
-    const state = isActive ? "active" : isBehind ? "behind" : isAhead ? "moved" : "copied";
+    const further = offsets.filter((one) => one.source < (one.target ?? -1));
+    const isBeyondCopy = further.some((one) => (one.target ?? -1) > (ends.get(partitionKey(one)) ?? 0));
+    const mayHaveRead =
+      isMoved || (further.length > 0 && (isBeyondCopy || (await hadMembers(coordinator, group, there))));
+    const [first] = further;
+    if (first !== undefined && !isMoved)
+      warn(
+        `group ${group} is further in the target: at ${first.target} in ${partitionKey(first)}, and at ${first.source} in the source. If it was set back in the source, run this again with --group ${quoted(group)} --rewind`,
+      );
+    const state = isActive ? "active" : isBehind ? "behind" : mayHaveRead ? "moved" : first ? "ahead" : "copied";
     return { group, ...(membership.type === "share" && { type: "share" }), state, offsets };
   });
+}
+
+/** A commit from outside makes a classic group without a protocol. A share group does not show it, so its own consumers are assumed. */
+async function hadMembers(coordinator: KafkaClient, group: string, { type }: Membership): Promise<boolean> {
+  if (type !== "classic") return true;
+  const { groups } = await coordinator.ask(DescribeGroupsRequest, DescribeGroupsResponse, { groups: [group] });
+  return groups.some(({ protocolType }) => protocolType !== "");
 }
 
 /** How a group of this type has its offsets read and written. */

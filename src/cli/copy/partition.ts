@@ -5,6 +5,7 @@ import { partitionKey } from "../topic-partition.js";
 import type { Extent, Place } from "./requests.js";
 import { resumeAt } from "./resume.js";
 import type { Side } from "./side.js";
+import { sizesAt } from "./sizes.js";
 import { TargetLog } from "./target-log.js";
 import type { CopiedTopic } from "./topics.js";
 
@@ -30,10 +31,15 @@ export class PartitionCopy {
   sourceEnd = 0;
   records = 0;
   bytes = 0;
-  /** Offsets that --skip-missing has passed over. */
+  /** Where the two logs begin. */
+  start = 0;
+  sourceStart = 0;
+  /** Offsets that the source had deleted, and --skip-missing has passed over. */
   missing = 0;
-  /** The target's own retention deletes offsets that the source still has, and --skip-missing does not accept that. */
-  isShortened = false;
+  /** Records that the source has and the target does not keep. expired: they are beyond the source's retention too. expiring: the target's is about to delete some. */
+  loss: "none" | "expired" | "deleted" | "expiring" = "none";
+  /** The bytes of an append that a disk had no room for. */
+  waitsFor = 0;
   /** Records and bytes of an append whose outcome is unknown, if it reaches this end. */
   unconfirmed: { readonly end: number; readonly records: number; readonly bytes: number } | null = null;
 
@@ -84,22 +90,42 @@ export class PartitionCopy {
       await log.raiseStart(step.from, this.from === null ? sides.warn : () => undefined);
     if (step.do === "skip" && (this.from === null || this.end < step.from)) {
       sides.warn(`${this.key}: ${step.why}`);
-      this.missing += step.from - step.lostFrom;
+      if (step.lostFrom < source.start) this.missing += step.from - step.lostFrom; // else the starts show it
     }
     this.confirm(step.from);
-    this.isShortened = !sides.skipMissing && (await this.#loses(log, source.start, target));
+    [this.start, this.sourceStart] = [target.start, source.start];
+    this.loss = await this.#loss(sides, log, target);
     if (this.from === null) [this.from, this.goal] = [step.from, stable];
     [this.sourceStable, this.sourceEnd, this.isLocated] = [stable, source.end, true];
   }
 
-  /** Whether the target's retention has deleted records that the source has, or will with its next run. */
-  async #loses(log: TargetLog, sourceStart: number, target: Extent): Promise<boolean> {
-    const { hasOtherRetention, shorterRetention } = this.of;
-    if (hasOtherRetention && target.start > sourceStart) return true;
-    if (this.bytes > shorterRetention.bytes) return true;
-    if (shorterRetention.ms === Infinity) return false;
+  async #loss(sides: Sides, log: TargetLog, target: Extent): Promise<PartitionCopy["loss"]> {
+    const { shorterRetention } = this.of;
+    if (target.start > this.sourceStart) return (await this.#hasExpired(sides, target)) ? "expired" : "deleted";
+    if (this.bytes > shorterRetention.bytes) return "expiring";
+    if (shorterRetention.ms === Infinity) return "none";
     const oldestMs = (await log.firstRecords(target))?.maxTimestamp ?? -1;
-    return oldestMs >= 0 && log.side.first.reach.clock.wallMs() - oldestMs > shorterRetention.ms;
+    return oldestMs >= 0 && log.side.first.reach.clock.wallMs() - oldestMs > shorterRetention.ms ? "expiring" : "none";
+  }
+
+  /** Retention deletes whole segments, and the two logs have different ones: with the same limits, either may be first. */
+  async #hasExpired({ source, target }: Sides, { start }: Extent): Promise<boolean> {
+    const { sourceRetention, shorterRetention } = this.of;
+    if (shorterRetention.ms < Infinity || shorterRetention.bytes < Infinity) return false;
+    if (sourceRetention.bytes < Infinity) {
+      const bytes = (await target.atLeader(this, (leader) => sizesAt(leader, this)))?.get(this.key) ?? -1;
+      if (bytes >= sourceRetention.bytes) return true;
+    }
+    if (sourceRetention.ms === Infinity) return false;
+    return source.atLeader(this, async (leader) => {
+      const firstSince = async (ms: number) =>
+        (await listOffsets(leader, this.topic, [this.partition], ms)).get(this.partition);
+      const [dated = -1, kept = 0] = [
+        await firstSince(0),
+        await firstSince(leader.reach.clock.wallMs() - sourceRetention.ms),
+      ];
+      return dated >= 0 && dated < start && (kept < 0 || kept >= start); // records without a time are never found
+    });
   }
 
   #sourceOffsets({ source }: Sides): Promise<Extent & { readonly stable: number }> {

@@ -10,9 +10,11 @@ import { Semaphore } from "../../base/semaphore.js";
 import type { Clock } from "../../world/clock.js";
 import { CliError, Retriable } from "../client/kafka-client.js";
 import { durationText } from "../output/sizes.js";
-import { pieceOf, type Piece } from "./batches.js";
+import { pieceOf, type Piece, skip } from "./batches.js";
+import { emptyTailEnd, noRecordsText } from "./empty-tail.js";
 import type { PartitionCopy, Sides } from "./partition.js";
-import { appendCopied, fetchCommitted, fetchError, type Fetched } from "./requests.js";
+import { appendCopied, fetchCommitted, fetchError, type Fetched, NoRoom } from "./requests.js";
+import { RoomGate, Stopped } from "./room-gate.js";
 import { checkUnchanged, type CopiedTopic } from "./topics.js";
 
 const ROUND_MS = 10_000;
@@ -34,7 +36,10 @@ type Sent = { readonly one: PartitionCopy; readonly piece: Piece };
 
 export class RecordsCopy {
   readonly #clock: Clock;
+  readonly #gate: RoomGate;
   #untilMs = 0;
+  /** A disk has held back an append in this round. */
+  #isWaiting = false;
   #fault: string | null = null;
   #notedFault: string | null = null;
   #failure: { readonly error: unknown } | null = null;
@@ -48,6 +53,7 @@ export class RecordsCopy {
     readonly options: RecordsOptions,
   ) {
     this.#clock = sides.target.first.reach.clock;
+    this.#gate = new RoomGate(sides.target, { warn: sides.warn, isStopped: options.isStopped });
   }
 
   /** Until each partition has reached its goal, or it is stopped. Then looks at both sides once more. @throws CliError */
@@ -55,6 +61,11 @@ export class RecordsCopy {
     const { follow, isStopped } = this.options;
     const isOpen = (one: PartitionCopy) => follow || !one.isLocated || one.end < one.goal;
     await this.#rounds(() => !isStopped() && this.partitions.some(isOpen), isOpen);
+    // A full disk may not take the offsets of groups either, and they would be retried for minutes.
+    if (isStopped() && this.partitions.some((one) => one.waitsFor > 0))
+      throw new Stopped(
+        "stopped while waiting for a disk, before the offsets of groups; the same command continues from here",
+      );
     for (const one of this.partitions) one.isLocated = false;
     await this.#rounds(
       () => this.partitions.some((one) => !one.isLocated),
@@ -77,7 +88,7 @@ export class RecordsCopy {
           `no progress for ${durationText(PATIENCE_MS)}: ${this.#fault ?? "the source sends no records"}; the same command continues from here`,
         );
       if (this.#fault === null) [soundMs, this.#notedFault] = [nowMs, null];
-      else if (nowMs - soundMs >= NOTE_MS && this.#notedFault !== this.#fault)
+      else if (!this.#isWaiting && nowMs - soundMs >= NOTE_MS && this.#notedFault !== this.#fault)
         this.sides.warn(`${(this.#notedFault = this.#fault)}: trying again`);
       if (this.#fault !== null) await this.#clock.sleep(Math.max(0, this.#untilMs - nowMs));
     }
@@ -85,7 +96,7 @@ export class RecordsCopy {
 
   async #round(isOpen: (one: PartitionCopy) => boolean): Promise<void> {
     const { source, target } = this.sides;
-    [this.#fault, this.#untilMs] = [null, Infinity];
+    [this.#fault, this.#untilMs, this.#isWaiting] = [null, Infinity, false];
     await this.#attempt([], async () => {
       const names = this.topics.map(({ name }) => name);
       await Promise.all([source.refresh(names, 0), target.refresh(names, 0)]);
@@ -96,7 +107,17 @@ export class RecordsCopy {
     const lost = this.partitions.filter((one) => !one.isLocated);
     await Promise.all(lost.map((one) => locating.run(() => this.#attempt([one], () => one.locate(this.sides)))));
     this.#untilMs = Math.min(this.#untilMs, this.#clock.nowMs() + ROUND_MS);
-    const lanes = groupBy(this.partitions, (one) => source.leaderOf(one));
+    const waiting = new Set<PartitionCopy>(); // these are not fetched again until there is room
+    for (const one of this.partitions.filter((some) => some.waitsFor > 0 && isOpen(some))) {
+      const refusal = await this.#attempt([], () => this.#gate.check(one, one.waitsFor));
+      if (refusal === null) continue;
+      waiting.add(one);
+      this.#fail([], refusal);
+    }
+    const lanes = groupBy(
+      this.partitions.filter((one) => !waiting.has(one)),
+      (one) => source.leaderOf(one),
+    );
     await Promise.all([...lanes].map(([leader, ones]) => this.#lane(leader, ones, isOpen)));
   }
 
@@ -110,6 +131,7 @@ export class RecordsCopy {
       if (next.size === 0 || this.#failure !== null || isStopped()) break;
       const fetched = await this.#fetch(leader, next);
       await appending;
+      if (fetched === "nothing") break;
       const sent = fetched.filter(({ one }) => one.isLocated);
       for (const { one, piece } of sent) {
         next.delete(one); // to the end of the next fetch: a full response leaves out the last ones
@@ -122,13 +144,24 @@ export class RecordsCopy {
     await appending;
   }
 
-  async #fetch(leader: number, next: ReadonlyMap<PartitionCopy, number>): Promise<readonly Sent[]> {
+  /** @returns nothing: the source has records and does not send them */
+  async #fetch(leader: number, next: ReadonlyMap<PartitionCopy, number>): Promise<readonly Sent[] | "nothing"> {
     const { throttle } = this.options;
     const wanted = [...next].map(([one, offset]) => ({ ...one.inSource, offset }));
-    const limits = { maxWaitMs: FETCH_WAIT_MS, ...(throttle !== null && { maxBytes: Math.min(throttle, 2 ** 20) }) };
+    const behind = [...next].filter(([one, from]) => from < one.sourceStable);
+    const maxWaitMs = behind.length > 0 ? 0 : FETCH_WAIT_MS;
+    const limits = { maxWaitMs, ...(throttle !== null && { maxBytes: Math.min(throttle, 2 ** 20) }) };
     const fetched = await this.#attempt([...next.keys()], () =>
       this.sides.source.atBroker(leader, (client) => fetchCommitted(client, wanted, limits)),
     );
+    const answers = [...(fetched?.values() ?? [])];
+    const [starved] = behind;
+    if (
+      starved !== undefined &&
+      answers.length > 0 &&
+      answers.every((one) => one.errorCode === 0 && (one.records?.length ?? 0) === 0)
+    )
+      return this.#passTail(leader, ...starved);
     return [...next].flatMap(([one, from]) => {
       const found = fetched?.get(one.key);
       try {
@@ -142,7 +175,37 @@ export class RecordsCopy {
     });
   }
 
-  async #append(leader: number, sent: readonly Sent[], lane: number): Promise<void> {
+  async #passTail(leader: number, one: PartitionCopy, from: number): Promise<readonly Sent[] | "nothing"> {
+    const { source, warn } = this.sides;
+    const to = await this.#attempt([one], () =>
+      source.atBroker(leader, async (client) => {
+        const end = await emptyTailEnd(client, one.inSource, from);
+        if (end === null) throw new Retriable(noRecordsText(one, from));
+        return end;
+      }),
+    );
+    if (to === null) return "nothing";
+    warn(`${one.key}: the source has no records at its last offsets, ${from} to ${to - 1}`);
+    return [{ one, piece: skip({ from, to }, one.of.origin) }];
+  }
+
+  async #append(leader: number, all: readonly Sent[], lane: number): Promise<void> {
+    const admitted: (Sent & { readonly done: () => void })[] = [];
+    for (const { one, piece } of all) {
+      const done = await this.#attempt([one], () => this.#gate.admit(one, piece.batches.length));
+      if (done instanceof NoRoom) this.#hold({ one, piece }, done);
+      else if (done !== null) admitted.push({ one, piece, done });
+    }
+    if (admitted.length > 0) await this.#send(leader, admitted, lane);
+    for (const { done } of admitted) done();
+  }
+
+  #hold({ one, piece }: Sent, refusal: NoRoom): void {
+    one.waitsFor = piece.batches.length;
+    this.#fail([one], refusal);
+  }
+
+  async #send(leader: number, sent: readonly Sent[], lane: number): Promise<void> {
     for (const { one, piece } of sent)
       one.unconfirmed = { end: piece.end, records: piece.records, bytes: piece.batches.length };
     const items = sent.map(({ one, piece }) => ({ ...one.inTarget, records: piece.batches }));
@@ -150,9 +213,11 @@ export class RecordsCopy {
       sent.map(({ one }) => one),
       () => this.sides.target.atBroker(leader, (client) => appendCopied(client, items), lane),
     );
-    for (const [i, { one }] of sent.entries()) {
+    for (const [i, { one, piece }] of sent.entries()) {
       const outcome = outcomes?.[i];
-      if (outcome instanceof CliError) this.#fail([one], outcome);
+      one.waitsFor = 0;
+      if (outcome instanceof NoRoom) this.#hold({ one, piece }, outcome);
+      else if (outcome instanceof CliError) this.#fail([one], outcome);
       else if (outcome !== undefined) one.confirm(outcome.end);
     }
   }
@@ -178,6 +243,8 @@ export class RecordsCopy {
 
   #fail(ones: readonly PartitionCopy[], error: unknown): void {
     for (const one of ones) one.isLocated = false;
+    if (error instanceof NoRoom) this.#gate.announce(error);
+    this.#isWaiting ||= error instanceof NoRoom;
     if (error instanceof Retriable) this.#fault ??= error.message.replaceAll(/\s*\n\s*/g, " ");
     else this.#failure ??= { error };
     this.#untilMs = Math.min(this.#untilMs, this.#clock.nowMs() + RETRY_MS);

@@ -1,11 +1,14 @@
 /** What a copy shows while it runs, and at its end. */
 import { counted, thousands } from "../../base/counted.js";
+import { groupBy } from "../../base/group-by.js";
 import { table } from "../../base/table.js";
+import type { RoomVerdict } from "../disks/room.js";
 import type { CommandResult } from "../output/result.js";
 import { durationText, sizeText, someNames } from "../output/sizes.js";
 import type { CopiedGroup } from "./groups.js";
 import type { PartitionCopy } from "./partition.js";
-import type { CopiedTopic } from "./topics.js";
+import type { Needs } from "./sizes.js";
+import type { CopiedTopic, TopicPlan } from "./topics.js";
 
 const sum = <T>(ones: readonly T[], of: (one: T) => number) => ones.reduce((total, one) => total + of(one), 0);
 const figure = (n: number) => ({ figure: thousands(n) });
@@ -28,12 +31,18 @@ export interface Outcome {
   readonly topics: readonly CopiedTopic[];
   readonly partitions: readonly PartitionCopy[];
   readonly groups: readonly CopiedGroup[];
+  readonly hiddenGroups: readonly string[];
+  /** Of --all-topics: the source has got them since the copy began. */
+  readonly newTopics: readonly string[];
+  /** Copied topics on a disk that is so full that it deletes them under pressure. */
+  readonly pressed: readonly string[];
+  readonly skipMissing: boolean;
   readonly spentMs: number;
 }
 
 /** @param mustBeComplete otherwise the exit code is 1 */
 export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResult {
-  const { groups, spentMs } = outcome;
+  const { groups, hiddenGroups, newTopics, skipMissing, spentMs } = outcome;
   const topics = outcome.topics.map((topic) => {
     const own = outcome.partitions.filter((one) => one.of === topic);
     return {
@@ -42,8 +51,15 @@ export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResu
       records: sum(own, (one) => one.records),
       bytes: sum(own, (one) => one.bytes),
       behind: sum(own, behindOf),
-      missing: sum(own, (one) => one.missing),
-      partitions: own.map(({ partition, from, end, sourceEnd }) => ({ partition, from, end, sourceEnd })),
+      missing: sum(own, (one) => one.missing + (skipMissing ? Math.max(0, one.start - one.sourceStart) : 0)),
+      partitions: own.map(({ partition, from, start, end, sourceStart, sourceEnd }) => ({
+        partition,
+        from,
+        start,
+        end,
+        sourceStart,
+        sourceEnd,
+      })),
     };
   });
   const open = leftToDo(outcome);
@@ -57,10 +73,18 @@ export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResu
     figure(one.behind),
   ]);
   const groupRows = groups.map(({ group, offsets, state }) => [group, offsets.length, state]);
+  const expired = outcome.partitions.filter(({ loss }) => loss === "expired").map(({ key }) => key);
+  const exceptions = [
+    ...(missing === 0 ? [] : [`${counted(missing, "offset")} skipped`]),
+    ...(expired.length === 0
+      ? []
+      : [`records beyond the source's retention are already gone from ${someNames(expired)}`]),
+    ...(hiddenGroups.length === 0 ? [] : [`${counted(hiddenGroups.length, "group")} could not be read`]),
+  ];
   const verdict =
     open.length > 0
       ? `not complete yet, run it again:\n${open.map((line) => `  ${line}`).join("\n")}`
-      : `the target has all that the source has${missing === 0 ? "" : `; ${counted(missing, "offset")} skipped`}`;
+      : ["the target has all that the source has", ...exceptions].join("; ");
   const parts = [
     table(["TOPIC", "PARTITIONS", "RECORDS", "SIZE", "BEHIND"], topicRows),
     ...(groups.length === 0 ? [] : [table(["GROUP", "OFFSETS", "STATE"], groupRows)]),
@@ -68,23 +92,79 @@ export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResu
   ];
   return {
     text: parts.join("\n\n"),
-    data: { complete: open.length === 0, records, durationMs: Math.round(spentMs), topics, groups },
+    data: {
+      complete: open.length === 0,
+      records,
+      durationMs: Math.round(spentMs),
+      topics,
+      groups,
+      hiddenGroups,
+      newTopics,
+      open,
+      expired,
+    },
     exitCode: mustBeComplete && open.length > 0 ? 1 : 0,
   };
 }
 
-function leftToDo({ partitions, groups }: Outcome): readonly string[] {
+function leftToDo({ topics, partitions, groups, newTopics, pressed, skipMissing }: Outcome): readonly string[] {
   const keys = (holds: (one: PartitionCopy) => boolean) => partitions.filter(holds).map(({ key }) => key);
   const named = (state: CopiedGroup["state"]) => groups.filter((one) => one.state === state).map((one) => one.group);
+  const losses = [
+    [
+      "the target's retention has deleted records that the source has, or is about to; raise it or make room, and copy into a new topic, or accept that with --skip-missing:",
+      keys(({ loss }) => loss === "deleted" || loss === "expiring"),
+    ],
+    [
+      "a disk of the target is so full that it deletes records under pressure; make room, or accept that with --skip-missing:",
+      pressed,
+    ],
+    [
+      "the target compacts what the source keeps; copy into a new topic, or accept that with --skip-missing:",
+      topics.filter((one) => one.isCompactedOnlyThere).map(({ name }) => name),
+    ],
+  ] as const;
   const lines = [
     ["the source has more records in", keys((one) => one.end < one.sourceStable)],
     ["an open transaction holds back records in", keys((one) => one.sourceStable < one.sourceEnd)],
-    [
-      "the target's retention has deleted records that the source has, or is about to; raise it and copy into a new topic, or accept that with --skip-missing:",
-      keys((one) => one.isShortened),
-    ],
+    ["the source has new topics:", newTopics],
+    ...(skipMissing ? [] : losses),
     ["consumers still read from the source in", named("active")],
     ["the source has later offsets for", named("behind")],
+    [
+      "these groups would skip records, since they are further in the target; set them back with --group and --rewind, or name only the others with --group:",
+      named("ahead"),
+    ],
   ] as const;
   return lines.filter(([, names]) => names.length > 0).map(([what, names]) => `${what} ${someNames(names)}`);
+}
+
+/** What --dry-run shows. */
+export function planResult(plans: readonly TopicPlan[], { incoming, behind }: Needs, room: RoomVerdict): CommandResult {
+  const byTopic = groupBy(incoming ?? [], ({ topic }) => topic);
+  const topics = plans.map(({ name, partitions, settings }) => ({
+    topic: name,
+    partitions,
+    exists: settings === null,
+    behind: behind.get(name) ?? null,
+    bytes: incoming && sum(byTopic.get(name) ?? [], (one) => one.bytes),
+  }));
+  const rows = topics.map((one) => [
+    one.topic,
+    one.partitions,
+    one.exists ? "exists" : "new",
+    one.behind === null ? { figure: "?" } : figure(one.behind),
+    { figure: one.bytes === null ? "?" : sizeText(one.bytes) },
+  ]);
+  const verdict = {
+    enough: "the target has room",
+    unknown: "the target's room is unknown",
+    short: "the copy would be refused",
+  }[room.is];
+  const why = room.is === "enough" ? null : room.text;
+  return {
+    text: `${table(["TOPIC", "PARTITIONS", "TARGET", "BEHIND", "SIZE"], rows)}\n\nnothing was changed; ${verdict}`,
+    data: { dryRun: true, topics, room: room.is, why },
+    exitCode: room.is === "short" ? 1 : 0,
+  };
 }

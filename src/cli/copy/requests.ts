@@ -6,6 +6,7 @@ import { AppendCopiedRequest, AppendCopiedResponse } from "../../protocol/intern
 import { FetchRequest, FetchResponse } from "../../protocol/messages/01-fetch.js";
 import { baseOffsetAt, splitBatches } from "../../records/batch.js";
 import { allowedBy, errorOf, missingRight, refusalOf } from "../access/missing-right.js";
+import { commandOn } from "../advice.js";
 import { CliError, type KafkaClient, Retriable } from "../client/kafka-client.js";
 import { partitionKey, type TopicPartition } from "../topic-partition.js";
 import { REQUEST_MS } from "./side.js";
@@ -14,6 +15,8 @@ import { REQUEST_MS } from "./side.js";
 const RESPONSE_MAX_BYTES = 8 * 1024 * 1024;
 const PARTITION_LEAST_BYTES = 1024 * 1024;
 const REPLICATION_MS = REQUEST_MS - 5_000;
+/** Before Kafka 3.8 a fetch's wait also limits a read from tiered storage. A fetch that asks for no bytes at least waits for nothing else. */
+export const SLOW_READ_MS = REQUEST_MS - 5_000;
 
 export interface Place extends TopicPartition {
   readonly topicId: Uuid;
@@ -21,7 +24,7 @@ export interface Place extends TopicPartition {
 
 export type Fetched = FetchResponse["responses"][number]["partitions"][number];
 
-/** Up to the last stable offset. @returns by `partitionKey`; a broker that throttles leaves partitions out */
+/** Up to the last stable offset. @param limits.maxWaitMs for new records; with 0 it waits for a slow read instead. @returns by `partitionKey`; a broker that throttles leaves partitions out */
 export async function fetchCommitted(
   client: KafkaClient,
   wanted: readonly (Place & { readonly offset: number })[],
@@ -34,8 +37,7 @@ export async function fetchCommitted(
     partitions: ones.map(({ partition, offset }) => ({ partition, fetchOffset: BigInt(offset), partitionMaxBytes })),
   }));
   const answer = await client.ask(FetchRequest, FetchResponse, {
-    maxWaitMs,
-    minBytes: 1,
+    ...waitOf(maxWaitMs),
     maxBytes,
     isolationLevel: 1,
     sessionEpoch: -1,
@@ -63,7 +65,7 @@ export async function fetchStored(
 ): Promise<Fetched> {
   const { offset, maxBytes, lastFetchedEpoch = -1 } = wanted;
   const partitions = [{ partition, fetchOffset: BigInt(offset), partitionMaxBytes: maxBytes, lastFetchedEpoch }];
-  const request = { maxWaitMs: 0, minBytes: 1, maxBytes, sessionEpoch: -1, topics: [{ topic, topicId, partitions }] };
+  const request = { ...waitOf(0), maxBytes, sessionEpoch: -1, topics: [{ topic, topicId, partitions }] };
   const answer = await client.ask(FetchRequest, FetchResponse, { ...request, isolationLevel: 0, rackId: "" });
   if (answer.errorCode !== 0) throw errorOf("cannot fetch", answer);
   if (answer.throttleTimeMs > 0) await client.reach.clock.sleep(answer.throttleTimeMs);
@@ -71,6 +73,9 @@ export async function fetchStored(
   if (found === undefined) throw new Retriable(`a quota withholds ${partitionKey({ topic, partition })}`);
   return found;
 }
+
+const waitOf = (maxWaitMs: number) =>
+  maxWaitMs > 0 ? { maxWaitMs, minBytes: 1 } : { maxWaitMs: SLOW_READ_MS, minBytes: 0 };
 
 /** Null without an error. Retention may have moved the log's start, so an offset out of range is worth another look. */
 export function fetchError(where: TopicPartition, { errorCode }: Fetched): CliError | null {
@@ -132,15 +137,16 @@ async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<r
     if (one === undefined) return new CliError(`target: the response lacks ${partitionKey(where)}`);
     if (one.errorCode === 0) return { start: Number(one.logStartOffset), end: Number(one.logEndOffset) };
     const name = errorName(one.errorCode);
-    const error = errorOf(`target: ${partitionKey(where)}`, one, adviceFor(name, where.topic));
+    const error = errorOf(`target: ${partitionKey(where)}`, one, adviceFor(name, where));
     if (name === "KAFKA_STORAGE_ERROR" && one.errorMessage) return new NoRoom(one.errorMessage, error.message); // a failed disk has no message
     return name === "OFFSET_OUT_OF_RANGE" ? new Retriable(error.message) : error;
   });
 }
 
-function adviceFor(error: string, topic: string): string {
+function adviceFor(error: string, { topic, records }: Sent): string {
   if (error === "TOPIC_AUTHORIZATION_FAILED") return allowedBy(`--topic ${topic} --operation write --operation alter`);
-  return error === "MESSAGE_TOO_LARGE" || error === "RECORD_LIST_TOO_LARGE"
-    ? `; raise it with "kontiki topics alter ${topic} --config", and run this again`
-    : "";
+  if ((error !== "MESSAGE_TOO_LARGE" && error !== "RECORD_LIST_TOO_LARGE") || records === null) return "";
+  const largest = splitBatches(records).spans.reduce((most, { bytes }) => Math.max(most, bytes), 0);
+  const setting = error === "MESSAGE_TOO_LARGE" ? "max.message.bytes" : "segment.bytes";
+  return `; raise it with "${commandOn("topics alter", topic, `--config ${setting}=${largest}`)}", and run this again`;
 }

@@ -63,23 +63,19 @@ export class RoomGate {
   /** Does not wait for room. @returns what has to be called once the append has ended, or why it must not begin */
   async admit(where: TopicPartition, bytes: number): Promise<(() => void) | NoRoom> {
     const key = partitionKey(where);
-    const shortOf = () => this.#byPartition.get(key)?.find(({ roomBytes }) => roomBytes < bytes);
-    const isSettled = this.#byPartition.has(key) && shortOf() === undefined;
-    if (
-      this.#clock.nowMs() - this.#lookedMs >= (isSettled ? LOOK_EVERY_MS : LOOK_AGAIN_MS) ||
-      shortOf()?.disk.atRisk === null
-    )
-      await (this.#looking ??= this.#look().finally(() => (this.#looking = null)));
-    const short = shortOf();
-    if (short !== undefined) {
-      const { disk, roomBytes } = short;
-      const now = { ...disk, freeBytes: disk.freeBytes - (roomOf(disk) - roomBytes) };
-      return new NoRoom(`${disk.broker} ${disk.folder}`, shortText(now, bytes));
-    }
+    await this.#refresh(key, bytes);
+    const refusal = this.#refusal(key, bytes);
+    if (refusal !== null) return refusal;
     for (const one of this.#byPartition.get(key) ?? []) one.roomBytes -= bytes;
     const passed = { key, bytes, isDone: false };
     this.#passed.add(passed);
     return () => void (passed.isDone = true);
+  }
+
+  /** Only asks. @returns null if there is room */
+  async check(where: TopicPartition, bytes: number): Promise<NoRoom | null> {
+    await this.#refresh(partitionKey(where), bytes);
+    return this.#refusal(partitionKey(where), bytes);
   }
 
   /** Says that the command waits, once for each disk. */
@@ -90,6 +86,25 @@ export class RoomGate {
 
   throwIfStopped(): void {
     if (this.user.isStopped()) throw new Stopped("stopped by a signal");
+  }
+
+  #shortOf(key: string, bytes: number): Watched | undefined {
+    return this.#byPartition.get(key)?.find(({ roomBytes }) => roomBytes < bytes);
+  }
+
+  #refusal(key: string, bytes: number): NoRoom | null {
+    const short = this.#shortOf(key, bytes);
+    if (short === undefined) return null;
+    const { disk, roomBytes } = short;
+    const now = { ...disk, freeBytes: disk.freeBytes - (roomOf(disk) - roomBytes) };
+    return new NoRoom(`${disk.broker} ${disk.folder}`, shortText(now, bytes));
+  }
+
+  async #refresh(key: string, bytes: number): Promise<void> {
+    const short = this.#shortOf(key, bytes);
+    const everyMs = this.#byPartition.has(key) && short === undefined ? LOOK_EVERY_MS : LOOK_AGAIN_MS;
+    if (this.#clock.nowMs() - this.#lookedMs >= everyMs || short?.disk.atRisk === null)
+      await (this.#looking ??= this.#look().finally(() => (this.#looking = null)));
   }
 
   async #look(): Promise<void> {

@@ -22,13 +22,30 @@ export const ABOUT_RECORDS: readonly string[] = [
 /** They name brokers of the source, or its tiered storage. */
 const OF_THE_SOURCE = /\.throttled\.replicas$|^remote\.|^local\.retention\./;
 
+/** Kafka before 4.0, or another implementation, takes less than this; it means much the same as the least value. */
+export const LEAST: ReadonlyMap<string, number> = new Map([
+  ["flush.messages", 1],
+  ["max.compaction.lag.ms", 1],
+  ["retention.ms", -1],
+  ["segment.bytes", 1024 * 1024],
+  ["segment.index.bytes", 4],
+  ["segment.ms", 1],
+]);
+
 type Values = ReadonlyMap<string, string | null>;
 
 /** @param defaults all settings of a new topic in the target */
 export function settingsFor(source: readonly SourceSetting[], defaults: Values) {
   const wanted = new Set([...source.filter((one) => one.isOwn), ...differences(source, defaults)]);
   const isKept = ({ name, value }: SourceSetting) => value !== null && defaults.has(name) && !OF_THE_SOURCE.test(name);
-  return { kept: [...wanted].filter(isKept), leftOut: [...wanted].filter((one) => !isKept(one)) };
+  const raised = [...wanted].filter(isKept).flatMap((one) => {
+    const least = LEAST.get(one.name) ?? -Infinity;
+    return Number(one.value) < least ? { ...one, value: String(least), was: one.value } : [];
+  });
+  const kept = [...wanted]
+    .filter(isKept)
+    .map((one): SourceSetting => raised.find(({ name }) => name === one.name) ?? one);
+  return { kept, raised, leftOut: [...wanted].filter((one) => !isKept(one)) };
 }
 
 /** Settings about records that have another value in the target. */

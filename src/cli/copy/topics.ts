@@ -2,33 +2,44 @@
 import type { Uuid } from "../../base/ids.js";
 import { counted } from "../../base/counted.js";
 import { errorName } from "../../protocol/errors.js";
-import { CreateTopicsRequest, CreateTopicsResponse } from "../../protocol/messages/19-create-topics.js";
 import { DescribeConfigsRequest, DescribeConfigsResponse } from "../../protocol/messages/32-describe-configs.js";
-import { allowedBy, errorOf, missingRight } from "../access/missing-right.js";
+import { errorOf, missingRight } from "../access/missing-right.js";
+import { commandOn } from "../advice.js";
 import { CliError, NO_UUID, Retriable } from "../client/kafka-client.js";
 import { didYouMeanTopic } from "../client/similar-names.js";
-import { TOPIC } from "../cluster/settings.js";
+import { type Settings, TOPIC } from "../cluster/settings.js";
+import { isDeletedEarly } from "../disks/room.js";
 import { originOf } from "./batches.js";
+import { createTopic, describeAdvice, shapeTopic } from "./create.js";
+import { isOfCoordinator } from "./disk-survey.js";
 import { appendCopied, AppendUnanswered } from "./requests.js";
-import { differences, type Retention, settingsFor, shorterRetention, type SourceSetting } from "./settings.js";
+import { differences, type Retention, retentionOf, shorterRetention, type SourceSetting } from "./settings.js";
 import type { Side } from "./side.js";
 
-const CREATE_MS = 25_000;
 /** The source of a setting that the topic has of its own. */
 const OWN = 1;
 
-export interface CopiedTopic {
+export interface TopicPlan {
   readonly name: string;
   readonly partitions: number;
+  readonly replicas: number;
+  /** What it is created with; null: the target has it. */
+  readonly settings: readonly SourceSetting[] | null;
+  /** The target deletes its records under pressure. */
+  readonly isAtRisk: boolean;
+  readonly sourceRetention: Retention;
+  /** The target's limits, where they are below the source's; else Infinity. */
+  readonly shorterRetention: Retention;
+  /** The target compacts it, and the source does not. */
+  readonly isCompactedOnlyThere: boolean;
+}
+
+export interface CopiedTopic extends TopicPlan {
   readonly sourceId: Uuid;
   readonly targetId: Uuid;
   /** What its batches are marked with. */
   readonly origin: number;
   readonly isCreated: boolean;
-  /** The target had it already, with another retention or cleanup policy. */
-  readonly hasOtherRetention: boolean;
-  /** The target's limits, where they are below the source's; else Infinity. */
-  readonly shorterRetention: Retention;
 }
 
 interface Both {
@@ -40,37 +51,56 @@ interface Both {
 /** Those of coordinators, and of other distributions' own services. */
 const isInternal = (name: string) => /^(__|_confluent)/.test(name);
 
-/** @param names null: all but the internal ones. @param replicas null: as in the source, and no fewer than the target's default */
-export async function prepareTopics(
+/** Changes nothing. @param names null: all but the internal ones. @param replicas null: as in the source, and no fewer than the target's default */
+export async function planTopics(
   both: Both,
   names: readonly string[] | null,
   replicas: number | null,
-): Promise<readonly CopiedTopic[]> {
+): Promise<readonly TopicPlan[]> {
   const { source, target } = both;
   const chosen = await chooseTopics(source, names);
   const existing = new Set((await target.describe(null)).map(({ name }) => name));
   if (source.clusterId !== null && source.clusterId === target.clusterId)
     throw new CliError(`--from and --bootstrap name the same cluster, ${source.clusterId}`);
   await checkTarget(target);
-  const otherRetention = new Map<string, Retention>();
+  const plans: TopicPlan[] = [];
   for (const topic of chosen) {
     const settings = await settingsOf(source, topic.name);
-    const isCreated = !existing.has(topic.name) && (await create(both, topic, settings, replicas));
-    const shorter = isCreated ? null : await compare(both, topic, settings);
-    if (shorter !== null) otherRetention.set(topic.name, shorter);
+    const shaped = existing.has(topic.name) ? null : await shapeTopic(both, { ...topic, settings }, replicas);
+    if (shaped === null && !existing.has(topic.name)) await target.run(() => target.refresh([topic.name]));
+    plans.push(
+      shaped === null
+        ? await planExisting(both, topic, settings)
+        : { ...topic, replicas: shaped.replicas, settings: shaped.settings, ...keeping(settings, shaped.inForce) },
+    );
   }
-  const all = chosen.map(({ name }) => name);
-  await target.run(() => target.refresh(all));
-  return chosen.map(({ name, partitions }) => {
-    const sourceId = source.topicId(name);
-    const origin = originOf(sourceId === NO_UUID ? `${source.clusterId} ${name}` : sourceId);
-    const found = {
-      isCreated: !existing.has(name),
-      hasOtherRetention: otherRetention.has(name),
-      shorterRetention: otherRetention.get(name) ?? { ms: Infinity, bytes: Infinity },
-    };
-    return { name, partitions, sourceId, targetId: target.topicId(name), origin, ...found };
+  return plans;
+}
+
+/** Creates those that the target lacks. */
+export async function prepareTopics(both: Both, plans: readonly TopicPlan[]): Promise<readonly CopiedTopic[]> {
+  const { source, target } = both;
+  const ready: TopicPlan[] = [];
+  for (const plan of plans) {
+    const { name, settings } = plan;
+    const isAsPlanned = settings === null || (await createTopic(target, { ...plan, settings }));
+    if (!isAsPlanned) await target.run(() => target.refresh([name]));
+    ready.push(isAsPlanned ? plan : await planExisting(both, plan, await settingsOf(source, name)));
+  }
+  await target.run(() => target.refresh(plans.map(({ name }) => name)));
+  return ready.map((plan, i) => {
+    const sourceId = source.topicId(plan.name);
+    const origin = originOf(sourceId === NO_UUID ? `${source.clusterId} ${plan.name}` : sourceId);
+    return { ...plan, sourceId, targetId: target.topicId(plan.name), origin, isCreated: plans[i]?.settings !== null };
   });
+}
+
+/** Those that --all-topics would choose now, and has not. */
+export async function newTopics(source: Side, known: readonly TopicPlan[]): Promise<readonly string[]> {
+  const names = new Set(known.map(({ name }) => name));
+  return (await source.describe(null)).flatMap(({ name }) =>
+    name === null || isInternal(name) || names.has(name) ? [] : name,
+  );
 }
 
 /** After a refresh of both sides. @throws CliError */
@@ -85,7 +115,7 @@ export function checkUnchanged({ source, target }: Both, topics: readonly Copied
 function otherCount(name: string, source: number, target: number): CliError {
   const advice =
     target < source
-      ? `run "kontiki topics alter ${name} --partitions ${source}", and this again`
+      ? `run "${commandOn("topics alter", name, `--partitions ${source}`)}", and this again`
       : "keys would go to other partitions";
   return new CliError(`${name} has ${counted(source, "partition")} in the source, ${target} in the target: ${advice}`);
 }
@@ -97,7 +127,7 @@ interface Chosen {
 }
 
 async function chooseTopics(source: Side, names: readonly string[] | null): Promise<readonly Chosen[]> {
-  const internal = names?.find((name) => /^__(consumer_offsets|transaction_state|share_group_state)$/.test(name));
+  const internal = names?.find(isOfCoordinator);
   if (internal !== undefined)
     throw new CliError(`${internal} is an internal topic: the offsets of groups come with the topics that they read`);
   const chosen: Chosen[] = [];
@@ -149,52 +179,26 @@ function settingsOf(side: Side, name: string): Promise<readonly SourceSetting[]>
   });
 }
 
-const describeAdvice = (errorCode: number, topic: string) =>
-  errorName(errorCode) === "TOPIC_AUTHORIZATION_FAILED"
-    ? allowedBy(`--topic ${topic} --operation describe-configs`)
-    : "";
-
-/** @returns null if both keep records alike */
-async function compare({ target, warn }: Both, { name, partitions }: Chosen, source: readonly SourceSetting[]) {
+async function planExisting(
+  { target, warn }: Both,
+  { name, partitions, replicas }: Chosen,
+  source: readonly SourceSetting[],
+): Promise<TopicPlan> {
   if (target.partitionCount(name) !== partitions) throw otherCount(name, partitions, target.partitionCount(name));
   const own = new Map((await settingsOf(target, name)).map((one) => [one.name, one.value]));
-  const differing = differences(source, own);
-  for (const one of differing)
+  for (const one of differences(source, own))
     warn(`${name} keeps its ${one.name}=${own.get(one.name)} in the target; the source has ${one.value}`);
-  const isOther = differing.some((one) => /^(retention\.|cleanup\.policy)/.test(one.name));
-  return isOther ? shorterRetention(new Map(source.map((one) => [one.name, one.value])), own) : null;
+  return { name, partitions, replicas, settings: null, ...keeping(source, own) };
 }
 
-/** @returns false if it exists */
-async function create(both: Both, topic: Chosen, source: readonly SourceSetting[], given: number | null) {
-  const { target, warn } = both;
-  const { name, partitions: numPartitions } = topic;
-  const ask = (replicationFactor: number, settings: readonly SourceSetting[] | "try") =>
-    target.run(async (client) => {
-      const configs = settings === "try" ? [] : settings.map((one) => ({ name: one.name, value: one.value }));
-      const { topics } = await client.ask(CreateTopicsRequest, CreateTopicsResponse, {
-        topics: [{ name, numPartitions, replicationFactor, configs }],
-        timeoutMs: CREATE_MS,
-        validateOnly: settings === "try",
-      });
-      const [result] = topics;
-      if (result === undefined) throw new Retriable(`no response for ${name}`);
-      const { errorCode, topicConfigErrorCode } = result;
-      if (errorName(errorCode) === "TOPIC_ALREADY_EXISTS") return null; // by an attempt whose response was lost
-      if (errorCode !== 0)
-        throw errorOf(`cannot create ${name}`, result, missingRight("CreateTopics", errorCode, name));
-      if (topicConfigErrorCode === 0) return result;
-      throw errorOf(name, { errorCode: topicConfigErrorCode }, describeAdvice(topicConfigErrorCode, name));
-    });
-  const usual = await ask(given ?? -1, "try");
-  if (usual !== null) {
-    const { kept, leftOut } = settingsFor(source, new Map(usual.configs?.map((one) => [one.name, one.value])));
-    if (leftOut.length > 0) warn(`${name} is created without ${leftOut.map((one) => one.name).join(", ")}`);
-    const replicas = given ?? Math.max(usual.replicationFactor, Math.min(topic.replicas, target.brokers.length));
-    if (given === null && replicas < topic.replicas)
-      warn(`${name} gets ${counted(replicas, "replica")}, not ${topic.replicas}: the target has no more brokers`);
-    if ((await ask(replicas, kept)) !== null) return true;
-  }
-  await target.run(() => target.refresh([name]));
-  return false;
+/** How the two sides keep its records. */
+function keeping(settings: readonly SourceSetting[], target: Settings) {
+  const source = new Map(settings.map((one) => [one.name, one.value]));
+  const compacts = (values: Settings) => values.get("cleanup.policy")?.includes("compact") === true;
+  return {
+    isAtRisk: isDeletedEarly(target),
+    sourceRetention: retentionOf(source),
+    shorterRetention: shorterRetention(source, target),
+    isCompactedOnlyThere: compacts(target) && !compacts(source),
+  };
 }

@@ -1,9 +1,13 @@
 /** Two test clusters, and `copy` from one to the other. */
-import { expect } from "vitest";
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { expect, onTestFinished, vi } from "vitest";
+import { KafkaClient } from "../../../src/cli/client/kafka-client.js";
 import { copy, type CopyOptions } from "../../../src/cli/copy/copy.js";
 import type { CopiedGroup } from "../../../src/cli/copy/groups.js";
 import { boundsOf } from "../../../src/cli/groups/bounds.js";
 import { DeleteRecordsRequest, DeleteRecordsResponse } from "../../../src/protocol/messages/21-delete-records.js";
+import type { Message } from "../../../src/protocol/schema.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { withClient } from "../../broker/client.js";
 
@@ -19,8 +23,8 @@ interface Data {
   readonly groups: readonly CopiedGroup[];
 }
 
-export async function copied({ source, target }: Pair, options: Partial<CopyOptions> = {}) {
-  const warnings: string[] = [];
+/** @param warnings gets them while it runs */
+export async function copied({ source, target }: Pair, options: Partial<CopyOptions> = {}, warnings: string[] = []) {
   const line = { everyMs: 60_000, note: () => undefined, warn: (text: string) => void warnings.push(text) };
   const all = { topics: ["orders"], groups: null, isStopped: () => false, ...options };
   const result = await withClient(source, (from) =>
@@ -49,3 +53,36 @@ export async function cutAt(kafka: TestCluster, offsets: readonly number[]): Pro
   await withClient(kafka, (client) => client.ask(DeleteRecordsRequest, DeleteRecordsResponse, request));
   expect((await bounds(kafka)).map(({ start }) => start)).toEqual(offsets);
 }
+
+const { ask } = KafkaClient.prototype;
+
+/** Makes a cluster look otherwise to our commands, for the rest of the test. @returns what adds a change of the responses to one API */
+export function disguise(kafka: TestCluster) {
+  type Change = (answer: unknown, question: unknown) => unknown;
+  const changes = new Map<number, Change>();
+  const spy = vi.spyOn(KafkaClient.prototype, "ask").mockImplementation(async function (this: KafkaClient, ...all) {
+    const answer = await ask.apply(this, all);
+    const isMeant = kafka.bootstrap.some((one) => one.endsWith(`:${this.address.port}`));
+    return (isMeant ? changes.get(all[0].key)?.(answer, all[2]) : undefined) ?? answer;
+  });
+  onTestFinished(() => spy.mockRestore());
+  return <Q, QIn, R, RIn>(
+    request: Message<Q, QIn>,
+    _: Message<R, RIn>,
+    change: (answer: R, question: QIn) => R | Promise<R>,
+  ) => void changes.set(request.key, change as Change);
+}
+
+/** Runs the first command that a message has in quotes. @returns what it prints */
+export async function follow(message: string, ...more: readonly string[]): Promise<string> {
+  const [, command = ""] = /"kontiki ([^"]+)"/.exec(message) ?? [];
+  expect(command).toContain("--bootstrap");
+  const words = command.split(" ").map((word) => word.replace(/^'(.*)'$/, "$1"));
+  return (await promisify(execFile)(process.execPath, ["dist/main.js", ...words, ...more])).stdout;
+}
+
+export const refusalOf = (work: Promise<unknown>): Promise<string> =>
+  work.then(
+    () => "no refusal",
+    (error: Error) => error.message,
+  );
