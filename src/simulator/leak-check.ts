@@ -29,8 +29,11 @@ const MORE_ON_ZOOKEEPER: { readonly [what in Counted]?: (nodes: number) => numbe
   streams: (nodes) => nodes,
 };
 
-/** @returns the first count above its limit */
-export function leakIn({ nodes, ensemble }: SimCluster, of: "connections" | "others"): string | null {
+/**
+ * @param of "others" leaves out connections and the timers of delayed removals, which both take longer to go; "removals" counts those timers too
+ * @returns the first count above its limit
+ */
+export function leakIn({ nodes, ensemble }: SimCluster, of: "others" | "removals" | "connections"): string | null {
   for (const node of nodes) {
     const { id, isUp, current, machine } = node;
     const left = leftOfMove(node);
@@ -46,7 +49,7 @@ export function leakIn({ nodes, ensemble }: SimCluster, of: "connections" | "oth
         const role = world.slice(world.lastIndexOf("/") + 1);
         const most =
           bound(nodes.length, partitions, role) +
-          (what === "timers" && role === "broker" ? waitingRemovals(node) : 0) +
+          (of === "others" && what === "timers" && role === "broker" ? waitingRemovals(node) : 0) +
           (ensemble.length > 0 ? (MORE_ON_ZOOKEEPER[what]?.(nodes.length) ?? 0) : 0);
         if (counts[what] > most) return `${world} has ${counts[what]} ${what}, an idle one has at most ${most}`;
       }

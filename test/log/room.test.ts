@@ -128,7 +128,7 @@ describe("a directory on a small disk", () => {
     await log.maintain({ nowMs: NOW, upTo: offset(30) });
     expect(log.durableStart).toBe(24);
     await synced(log);
-    expect(volume.freeBytes).toBeGreaterThan((650 - 30) * KIB); // less the batch that has waited
+    expect(volume.freeBytes).toBeGreaterThan((24 - 1) * 30 * KIB); // all deleted batches, less the one that has waited
   });
 
   test("segments that go before the start is saved leave no hole, whenever the power fails", async () => {

@@ -8,7 +8,10 @@ import type { RaftProbe } from "./raft-probe.js";
 
 /** A volume that lacked room has it again with this multiple of the reserve. */
 const ROOM_AGAIN = 9 / 8;
-/** A node counts batches against its room before they are written, so it may reach its reserve while the disk has so much more. */
+/**
+ * A node may count itself below its reserve while the disk has so much more: it counts batches before they are written, and learns of freed bytes only when it
+ * measures again, which is after this many bytes of appends (log/directory/room-watch.ts).
+ */
 const IN_FLIGHT_BYTES = 64 * 1024;
 /** Enough for the metadata log, and to write a ballast file again. */
 const METADATA_BYTES = 64 * 1024;
@@ -19,7 +22,9 @@ const STARTED_MS = 5_000;
 export interface VolumeRoom {
   /** It works, and has more free than its reserve. */
   hasRoom: boolean;
-  /** When that last changed, or was so close that the node may have seen it either way. */
+  /** The node may have counted itself below its reserve, and the disk has not had enough since for it to take records again. */
+  mayRefuse: boolean;
+  /** When `hasRoom` last changed, or the node may have seen it the other way. */
   sinceMs: number;
   /** When it was last near its reserve, or below it. */
   nearMs: number;
@@ -50,7 +55,13 @@ export class RoomProbe {
     this.isActive = run.plan.faults.some(({ kind }) => VOLUME_KINDS.has(kind));
     this.#nodes = run.cluster.nodes.map((node) => ({
       node,
-      volumes: node.volumes.map(() => ({ hasRoom: true, sinceMs: 0, nearMs: -Infinity, exhaustedMs: -Infinity })),
+      volumes: node.volumes.map(() => ({
+        hasRoom: true,
+        mayRefuse: false,
+        sinceMs: 0,
+        nearMs: -Infinity,
+        exhaustedMs: -Infinity,
+      })),
       process: null,
       startedMs: 0,
     }));
@@ -73,8 +84,8 @@ export class RoomProbe {
         if (freeBytes < METADATA_BYTES) room.exhaustedMs = nowMs;
         const leastBytes = room.hasRoom ? reserveBytes : reserveBytes * ROOM_AGAIN;
         const hasRoom = !volume.failed && freeBytes > Math.max(leastBytes, METADATA_BYTES);
-        const isInDoubt =
-          !volume.failed && freeBytes > reserveBytes && freeBytes <= reserveBytes * ROOM_AGAIN + IN_FLIGHT_BYTES;
+        room.mayRefuse = freeBytes <= reserveBytes * (room.mayRefuse ? ROOM_AGAIN : 1) + IN_FLIGHT_BYTES;
+        const isInDoubt = !volume.failed && freeBytes > reserveBytes && room.mayRefuse;
         if (hasRoom !== room.hasRoom || isInDoubt) room.sinceMs = nowMs;
         room.hasRoom = hasRoom;
       });

@@ -305,6 +305,7 @@ export class Admin implements Actor {
 
   /**
    * Values of a newer topic of that name prove nothing: the broker may be ahead of this client. Those of an older one must not be, once the broker has heard of this one.
+   * Until then it may serve the deleted topic to a fetch by name, as Kafka does: only a fetch by id tells them apart (KIP-516), and that is always judged.
    * @param isKnown it has acknowledged a write to this partition
    */
   #isOf(partition: Partition, values: readonly number[], { isKnown }: { readonly isKnown: boolean }): boolean {

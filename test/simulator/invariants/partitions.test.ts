@@ -964,12 +964,21 @@ describe("volumes", () => {
 
   test("writes-return: a node that has counted itself below its reserve may refuse just above it", async () => {
     const stage = filling(writesReturn);
+    leaveFree(stage, 1, 2 ** 30 + 10_000);
     leaveFree(stage, 1, 2 ** 30 * 1.05);
     await pass(stage, 5_000);
     refuse(stage);
     expect(stage.violations).toEqual([]);
     leaveFree(stage, 1, 2 ** 30 * 1.2);
     await pass(stage, 1_100);
+    refuse(stage);
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("writes-return: a node whose disk has never come close to its reserve may not refuse just above it", async () => {
+    const stage = filling(writesReturn);
+    leaveFree(stage, 1, 2 ** 30 * 1.05);
+    await pass(stage, 5_000);
     refuse(stage);
     expect(stage.violations).toEqual(one);
   });
