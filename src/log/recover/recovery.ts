@@ -16,7 +16,7 @@ import { LeaderEpochCache } from "../leader-epoch-cache.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { finishSwaps } from "./finish-swaps.js";
 import { LogScan, type Scanned } from "./log-scan.js";
-import { segmentName } from "../files/file-names.js";
+import { COMPACTED, segmentName, SYNC_FAILED } from "../files/file-names.js";
 import type { LogSettings, RecoveryReport } from "../types.js";
 import { Producers } from "../producers/producer-state.js";
 import { loadSnapshot } from "./rebuild.js";
@@ -264,6 +264,7 @@ class Recovery {
     const { disk, indexes } = this.services;
     const folder = this.#folder;
     const all = folder.changed || !this.options.clean || rewrite;
+    if (all) await this.#syncCompactedMark(rewrite || folder.markers.has(SYNC_FAILED));
     for (const segment of this.#segments.slice(scanned.first)) {
       if ((all && segment.written > 0) || segment.file.dirty)
         await syncRecovered(this.services, folder.path, segment.file, rewrite);
@@ -283,5 +284,18 @@ class Recovery {
     }
     await saveRecovered(folder, active, this.#aborted);
     await disk.syncDirectory(folder.path);
+  }
+
+  /** A kill or a failed sync may have left it in the page cache only. Without it, the start after a power loss takes the first gap for a torn tail. */
+  async #syncCompactedMark(rewrite: boolean): Promise<void> {
+    const folder = this.#folder;
+    const bytes = folder.files.get(COMPACTED) ?? 0;
+    if (bytes === 0) return;
+    const file = this.services.files.existing(folder.file(COMPACTED), bytes);
+    try {
+      await syncRecovered(this.services, folder.path, file, rewrite);
+    } finally {
+      file.retire();
+    }
   }
 }

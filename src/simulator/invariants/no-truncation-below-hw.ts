@@ -2,7 +2,7 @@ import { type Invariant } from "./invariant.js";
 
 /**
  * In a compacted log, recovery may cut batches that the replica had never synced, and so never acknowledged: a gap among them cannot be told from damage, since the mark
- * that allows gaps was not synced either.
+ * that allows gaps was not synced either. Whatever makes such batches durable, recovery too, syncs the mark first (test/log/compacted-mark.test.ts).
  */
 export const noTruncationBelowHw: Invariant = {
   name: "no-truncation-below-hw",

@@ -1,0 +1,42 @@
+/** A follower's process ends after it has written batches of a compacted log, and before the mark that allows their gaps is durable. */
+import { expect, test } from "vitest";
+import { epoch, nodeId, offset } from "../../src/base/ids.js";
+import { openLogDirectory } from "../../src/log/directory/log-directory.js";
+import { Simulation } from "../../src/sim-host/simulation.js";
+import { emptyBatch, NOW, openLog } from "./world.js";
+
+const WITH_GAP = Buffer.concat([emptyBatch({ base: 0 }), emptyBatch({ base: 5 })]);
+
+test.each(["a kill", "a failed sync"])(
+  "after %s, batches with gaps that become durable outlive a power loss",
+  async (end) => {
+    const sim = new Simulation({ seed: 1 });
+    const machine = sim.machine("n1", { disk: { syncMs: 100 } });
+    const start = async () => {
+      const world = machine.start().world({ role: "broker" });
+      const log = await openLog(await openLogDirectory(world, { path: "/data", nodeId: nodeId(1), clusterId: "c" }));
+      const fetch = () => {
+        if (log.end === 0)
+          log.appendAsFollower(WITH_GAP, { fetchEpoch: epoch(1), nowMs: NOW, highWatermark: offset(6) });
+        log.requestSync();
+      };
+      return { log, fetch };
+    };
+    const pass = (ms: number) => sim.run(sim.nowMs + ms);
+
+    const first = await sim.drive(start);
+    if (end === "a failed sync") machine.disk.fault({ syncs: "fail-once" });
+    sim.at(sim.nowMs, first.fetch);
+    await pass(end === "a kill" ? 1 : 2_000);
+    expect([first.log.writtenEnd, first.log.durableEnd]).toEqual([6, 0]);
+    machine.crash();
+
+    const second = await sim.drive(start);
+    sim.at(sim.nowMs, second.fetch);
+    await pass(2_000); // less than the time between checkpoints
+    expect(second.log.durableEnd).toBe(6);
+    machine.powerLoss("none");
+    machine.powerOn();
+    expect((await sim.drive(start)).log.durableEnd).toBe(6);
+  },
+);
