@@ -12,7 +12,7 @@ const { drawPlan } = load("./dist/simulator/plan-draw.js");
 const { runPlan } = load("./dist/simulator/run-plan.js");
 const { PARTS } = load("./dist/simulator/parts.js");
 
-const LIMITS = { maxEvents: 8_000_000, maxRealMs: 180_000 }; // of one run; hitting one is a violation
+const LIMITS = { maxEvents: 8_000_000, maxRealMs: Infinity }; // of one run; hitting one is a violation. players.mjs limits its time
 
 for await (const line of createInterface({ input: process.stdin })) {
   const { name, seed, file, text = false, options, clients = false, maxEvents = LIMITS.maxEvents } = JSON.parse(line);

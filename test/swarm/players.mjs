@@ -1,9 +1,10 @@
 // Processes that play runs, one at a time each. One that dies or says nothing for too long has found something as well: it is replaced, and its run fails.
 import { spawn } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 
-const SILENT_MAX_MS = 200_000;
+const SILENT_MAX_MS = 200_000; // of its own time on a processor: CI gives it only what others leave
 const RUNS_MAX = 150; // of one process: what a run leaves behind does not add up. A new one takes ten runs to be quick
 
 export class Players {
@@ -76,7 +77,13 @@ class Player {
 
   play(job) {
     this.runs++;
-    this.#timer = setTimeout(() => this.kill(), SILENT_MAX_MS);
+    const begunMs = cpuMsOf(this.#child.pid);
+    let seenMs = begunMs;
+    this.#timer = setInterval(() => {
+      const usedMs = cpuMsOf(this.#child.pid);
+      if (usedMs === seenMs || usedMs - begunMs >= SILENT_MAX_MS * 0.9) this.kill(); // it waits for ever, or it spins
+      seenMs = usedMs;
+    }, SILENT_MAX_MS);
     return new Promise((resolve) => {
       this.#answer = { resolve, job };
       this.#child.stdin.write(`${JSON.stringify(job)}\n`);
@@ -95,8 +102,18 @@ class Player {
     const answer = this.#answer;
     if (answer === null) return;
     this.#answer = null;
-    clearTimeout(this.#timer);
+    clearInterval(this.#timer);
     answer.resolve(said ?? died(answer.job, fault));
+  }
+}
+
+/** Always 0 where the system does not say, so that real time counts there. */
+function cpuMsOf(pid) {
+  try {
+    const [user, system] = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1).split(" ").slice(11, 13);
+    return (Number(user) + Number(system)) * 10;
+  } catch {
+    return 0;
   }
 }
 

@@ -1,12 +1,12 @@
 // The whole cluster in the simulator, as CI and the soak play it: kept plans, fresh seeds drawn from the state of the sources, some of them three times,
 // and mutants that must be caught. Ends with one line on each share, and with 1 if anything is amiss. Needs a build.
 //
-//   node test/swarm/run.mjs [--seeds 200] [--minutes 8] [--salt TEXT] [--plans 12|all] [--thrice 2] [--mutants 5|all] [--jobs N] [--keep FOLDER] [--go-on]
+//   node test/swarm/run.mjs [--seeds 200] [--minutes M] [--salt TEXT] [--plans 12|all] [--thrice 2] [--mutants 5|all] [--jobs N] [--keep FOLDER] [--go-on]
 //
 // --seeds N     so many must count (0: none is played)           --go-on       until the time is over instead, as the soak does
-// --minutes M   for everything; 0: as long as it takes           --salt TEXT   before each seed's number; the hash of the judged sources if left out
+// --minutes M   for everything; by default as long as it takes   --salt TEXT   before each seed's number; the hash of the judged sources if left out
 //
-// When the time is over before the last seed, what was played is judged, and the missing ones are named as skipped.
+// It is a failure if the time is over before the last seed.
 // --zookeeper K  each K-th seed is played on a cluster that ZooKeeper coordinates; 0: none is
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -25,14 +25,14 @@ const NOT_JUDGED = ["sim-host", "simulator", "host", "cli"]; // the judge, and w
 const NEWEST_PLANS = 6; // these always; of the others a share that goes round with the salt
 const load = createRequire(join(ROOT, "package.json"));
 const { drawPlan } = load("./dist/simulator/plan-draw.js");
-const { SWARM_KINDS } = load("./dist/simulator/faults/fault-injectors.js");
+const { FOLDER_KINDS, ROOM_KINDS, SWARM_KINDS } = load("./dist/simulator/faults/fault-injectors.js");
 const { POINTS } = load("./dist/simulator/coverage/points.js");
 const { listed, Tally } = load("./dist/simulator/tally.js");
 
 const { values: flags } = parseArgs({
   options: {
     seeds: { type: "string", default: "200" },
-    minutes: { type: "string", default: "8" },
+    minutes: { type: "string", default: "0" },
     salt: { type: "string" },
     plans: { type: "string", default: "12" },
     thrice: { type: "string", default: "2" },
@@ -43,9 +43,8 @@ const { values: flags } = parseArgs({
     "go-on": { type: "boolean", default: false },
   },
 });
-const FEWEST = 50; // seeds that must count, however slow the machine is
-const OVERTIME = flags["go-on"] ? 1 : 4; // times --minutes, for those and for the mutants: a slow machine is no failure
-const MUTANTS_UNTIL = flags["go-on"] ? 0.75 : 0.6; // of the time, at the latest: each that was drawn must be played, seeds may be left out
+const MUTANTS_UNTIL = 0.75; // of the time, at the latest
+const PLAYED_MOST = 2 * Number(flags.seeds) + 10; // so that it ends where hardly a seed counts
 const salt = flags.salt ?? treeHash();
 const begunMs = performance.now();
 const lastsMs = Number(flags.minutes) * 60_000 || Infinity;
@@ -62,15 +61,16 @@ const mutants = await playMutants({
   salt,
   count: flags.mutants,
   jobs: Number(flags.jobs),
-  endMs: begunMs + lastsMs * MUTANTS_UNTIL * OVERTIME,
+  endMs: begunMs + lastsMs * MUTANTS_UNTIL,
 });
 faults.push(...mutants.faults);
 const tally = new Tally();
 let cpuMs = 0;
-if (Number(flags.seeds) > 0 || flags["go-on"]) await playSeeds();
-const missing = flags["go-on"] ? 0 : Math.max(0, Number(flags.seeds) - tally.counting);
-const isCutShort = missing > 0 && performance.now() - begunMs > lastsMs;
-if (tally.seeds > 0 || isCutShort) faults.push(...tally.lacks(goals()));
+if (Number(flags.seeds) > 0 || flags["go-on"]) {
+  await playSeeds();
+  const kinds = [...SWARM_KINDS, ...ROOM_KINDS, ...FOLDER_KINDS];
+  faults.push(...tally.lacks({ seeds: flags["go-on"] ? 1 : Number(flags.seeds), kinds, points: POINTS }));
+}
 await players.close();
 report();
 
@@ -131,8 +131,8 @@ async function playThrice() {
 async function playSeeds() {
   let next = 1;
   let toldMs = performance.now();
-  const isLate = () => performance.now() - begunMs > (tally.counting < FEWEST ? OVERTIME : 1) * lastsMs;
-  const isOver = () => (!flags["go-on"] && tally.counting >= Number(flags.seeds)) || isLate();
+  const isEnough = () => tally.counting >= Number(flags.seeds) || next > PLAYED_MOST;
+  const isOver = () => (!flags["go-on"] && isEnough()) || performance.now() - begunMs > lastsMs;
   await Promise.all(
     Array.from({ length: players.count }, async () => {
       while (!isOver()) {
@@ -173,7 +173,6 @@ function report() {
   console.log(`faults that took effect: ${listed(tally.bites)}`);
   console.log(`reached: ${listed(tally.sometimes)}`);
   for (const line of faults) console.log(`FAILED: simulator: ${line}`);
-  if (isCutShort) console.log(`skipped: ${missing} of ${flags.seeds} seeds: the ${flags.minutes} minutes were over`);
   const hours = tally.virtualMs / 3_600_000;
   const pace = cpuMs === 0 ? "" : ` (${(hours / (cpuMs / 60_000)).toFixed(2)} a core-minute)`;
   console.log(
@@ -183,16 +182,9 @@ function report() {
   if (process.env.KONTIKI_CI_COUNTS !== undefined)
     appendFileSync(
       process.env.KONTIKI_CI_COUNTS,
-      `${tally.counting + plans.played + mutants.caught} ${faults.length} ${isCutShort ? missing : 0}\n`,
+      `${tally.counting + plans.played + mutants.caught} ${faults.length} 0\n`,
     );
   process.exitCode = faults.length === 0 ? 0 : 1;
-}
-
-/** Whether rare things were reached is asked of those alone that had the time for it. */
-function goals() {
-  if (flags["go-on"]) return { seeds: 1, kinds: SWARM_KINDS, points: POINTS };
-  if (isCutShort) return { seeds: Math.min(FEWEST, Number(flags.seeds)), kinds: [], points: [] };
-  return { seeds: Number(flags.seeds), kinds: SWARM_KINDS, points: POINTS };
 }
 
 function seconds() {
