@@ -18,9 +18,9 @@ export interface DrawnDisks {
   clients(topics: readonly TopicPlan[]): readonly ClientPlan[];
 }
 
-/** Shares of the seeds of a swarm. Several folders are drawn only for faults that are asked for by name. */
+/** Shares of the seeds of a swarm. */
 const FILLED = 0.1;
-const SEVERAL_FOLDERS = 0;
+const SEVERAL_FOLDERS = 0.15;
 const ALONE = 0.3;
 const BALLAST_BYTES = 32 * 1024;
 const LAYOUTS: readonly string[] = [`${DATA},/disk2`, "/disk1,/disk2", `${DATA},/disk2,/disk3`];
@@ -67,7 +67,7 @@ function durable(topic: TopicPlan): TopicPlan {
   return { ...topic, configs: { ...topic.configs, "kontiki.acks.durable": "true" } };
 }
 
-/** The first topic keeps all records. */
+/** The first topic, and some others, say nothing: by default a cluster has to keep all their records. */
 function drawPressure(seeded: SeededRandom, topics: readonly TopicPlan[]): readonly TopicPlan[] {
   return topics.map((topic, i) =>
     i === 0 || seeded.chance(0.25)

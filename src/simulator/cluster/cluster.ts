@@ -2,7 +2,6 @@
  * Nodes 1 to n on machines "n1" to "nn", with default settings and those of a plan, and the ZooKeeper ensemble if there is one. A process that ends is
  * restarted after a while, as by an init system.
  */
-import { UNDER_PRESSURE } from "../../metadata/setting-layers.js";
 import type { MachineHalt } from "../../sim-host/machine.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import type { Simulation } from "../../sim-host/simulation.js";
@@ -60,7 +59,6 @@ export class SimCluster {
         "default.replication.factor": replicas,
         "min.insync.replicas": plan.nodes >= 3 ? "2" : "1",
         "offsets.topic.replication.factor": replicas,
-        [UNDER_PRESSURE]: "keep", // the oracle has to know where records may be gone
         ...plan.settings,
       };
       return new SimNode(id, sim.machine(`n${id}`), new Map(Object.entries(settings)));
