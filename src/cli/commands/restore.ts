@@ -29,11 +29,13 @@ export function restoreCommand(program: Command): void {
       partsOf(PARTS.slice(1)),
     )
     .option("--without <parts>", "Leave out topics, groups, users, acls, quotas or settings", partsOf(PARTS))
-    .option("--replace", "Delete topics of the same name that have other records")
+    .option("--replace", "Delete topics of the same name that have other records; asks first on a terminal")
+    .option("--yes", "Do not ask before --replace deletes")
     .option("--replicas <count>", "Replicas of the topics that are created (default: as in the backup)", replicaCount)
     .option("--same-retention", "Do not raise a retention that would delete restored records")
+    .option("--no-size-check", "Begin although the backup seems larger than the free disk space")
     .option("--throttle <size>", "Bytes per second, such as 50MiB (default: no limit)", parsed(byteCount))
-    .option("--dry-run", "Only say what would be restored");
+    .option("--dry-run", "Only check, and say what would be restored and deleted");
   addStoreOptions(restore)
     .examples(
       "kontiki restore --from /backups/kontiki",

@@ -24,7 +24,7 @@ export interface ClusterPlan {
   carryOut(): Promise<unknown>;
 }
 
-/** @returns in the order in which they are carried out: ACLs are there before their users */
+/** @returns plans: in the order in which they are carried out: ACLs are there before their users */
 export async function planCluster(side: Side, stored: StoredCluster, parts: readonly ClusterPart[]) {
   const wants = (part: ClusterPart) => parts.includes(part) && Object.keys(stored[part] ?? {}).length > 0;
   const interest = { users: wants("users"), acls: wants("acls"), quotas: wants("quotas"), settings: wants("settings") };
@@ -82,7 +82,8 @@ export async function planCluster(side: Side, stored: StoredCluster, parts: read
         ),
     ),
   ];
-  return plans;
+  const added = wants("settings") ? Object.entries(stored.settings ?? {}) : [];
+  return { plans, addedSettings: new Map(added.filter(([name]) => !state.settings.has(name))) };
 }
 
 function importUsers(side: Side, credentials: NonNullable<StoredCluster["users"]>): Promise<void> {

@@ -4,14 +4,10 @@ import { CliError } from "../../errors.js";
 import { someNames } from "../../output/sizes.js";
 import { partitionKey } from "../../topic-partition.js";
 import { readCatalog, readManifest } from "../catalog.js";
-import { Damaged, type Manifest, type StoredTopic } from "../manifest.js";
+import { Damaged, type Manifest } from "../manifest.js";
 import type { Store } from "../store/store.js";
-import type { Cut } from "./committed.js";
-
-interface Restoring {
-  readonly stored: StoredTopic;
-  readonly cuts: readonly Cut[];
-}
+import type { TopicPlan } from "./plan.js";
+import { isThinned } from "./shortfall.js";
 
 /**
  * @param wanted.backup given by the user, who then gets it whatever it lacks
@@ -20,10 +16,12 @@ interface Restoring {
 export async function compareWithEarlier(
   store: Store,
   { header }: Manifest,
-  topics: readonly Restoring[],
+  topics: readonly TopicPlan[],
   wanted: { readonly untilMs: number; readonly backup?: string | undefined },
 ): Promise<readonly string[]> {
-  const before = (await readCatalog(store)).headers.filter(({ pointMs }) => pointMs <= wanted.untilMs);
+  const before = (await readCatalog(store)).headers.filter(
+    ({ pointMs, clusterId }) => pointMs <= wanted.untilMs && clusterId === header.clusterId,
+  );
   const lastWith = new Map(before.flatMap(({ id, topics }) => topics.map(({ name }) => [name, id] as const)));
   const notes: string[] = [];
   for (const [id, some] of groupBy(topics, ({ stored }) => lastWith.get(stored.name))) {
@@ -45,11 +43,15 @@ export async function compareWithEarlier(
   return notes;
 }
 
-function lossesSince(earlier: Manifest, topics: readonly Restoring[]) {
+function lossesSince(earlier: Manifest, topics: readonly TopicPlan[]) {
   const ids = new Set(earlier.topics.map(({ id }) => id));
   const starts = new Map(earlier.logs.map((log) => [partitionKey(log), log.start]));
-  return topics.flatMap(({ stored, cuts }) => {
+  const filled = new Set(earlier.logs.flatMap(({ topic, chunks }) => (chunks.length > 0 ? topic : [])));
+  return topics.flatMap((topic) => {
+    const { stored, cuts } = topic;
     if (!ids.has(stored.id)) return [{ isAll: true, text: `${stored.name} was deleted and made again` }];
+    if (topic.isEmptied && isThinned(topic) && filled.has(stored.name))
+      return [{ isAll: true, text: `compaction has removed the records of ${stored.name}` }];
     return cuts.flatMap(({ log, end }) => {
       const from = starts.get(partitionKey(log)) ?? 0;
       const text = `offsets ${from} to ${log.start - 1} of ${partitionKey(log)} were deleted`;

@@ -20,8 +20,8 @@ export async function resumeAt(target: TargetLog, { log, end }: Cut): Promise<Ex
   return isEmpty || (await target.isCopiedAt(found.end - 1, found)) ? found : null;
 }
 
-/** @returns the records that were appended, and where the log begins */
-export async function restoreLog(store: Store, target: TargetLog, cut: Cut, pace: Pace) {
+/** @returns the records that were appended */
+export async function restoreLog(store: Store, target: TargetLog, cut: Cut, pace: Pace): Promise<number> {
   const { side, place, origin } = target;
   const foreign = () => new CliError(`${target.key} has records that are not of this restore: stop its producers`);
   const locate = async () => (await resumeAt(target, cut)) ?? Promise.reject(foreign());
@@ -58,7 +58,7 @@ export async function restoreLog(store: Store, target: TargetLog, cut: Cut, pace
     await pace.add(chunk.bytes);
   }
   await skipTo(cut.end);
-  return { records, start: (await patiently(side, place, () => target.append(null))).start };
+  return records;
 }
 
 function* slices(batches: readonly Batch[]): Generator<readonly Batch[]> {

@@ -1,18 +1,18 @@
 /** Finds out all that a restore is going to do, and refuses it before anything has changed. */
-import { counted } from "../../../base/counted.js";
 import { groupBy } from "../../../base/group-by.js";
 import type { Uuid } from "../../../base/ids.js";
+import { UNDER_PRESSURE } from "../../../metadata/setting-layers.js";
 import { originOf } from "../../copy/batches.js";
 import type { Side } from "../../copy/side.js";
 import { TargetLog } from "../../copy/target-log.js";
 import { CliError } from "../../errors.js";
 import { timeText } from "../../options.js";
+import type { Ask } from "../../output/confirm.js";
 import { someNames } from "../../output/sizes.js";
 import { partitionKey } from "../../topic-partition.js";
 import { eachAtOnce } from "../at-once.js";
 import { patiently } from "../leaders.js";
 import {
-  isCompacted,
   isInternal,
   type Manifest,
   OFFSETS_TOPIC,
@@ -23,11 +23,14 @@ import {
 import { CLUSTER_PARTS, isWanted, type WantedParts } from "../parts.js";
 import { within } from "../point.js";
 import type { Store } from "../store/store.js";
+import type { Placed, Places } from "./advice.js";
 import { type ClusterPlan, planCluster } from "./cluster.js";
-import { type Cut, cutOf, mayLackKeys } from "./committed.js";
+import { type Cut, cutOf } from "./committed.js";
 import { compareWithEarlier } from "./earlier.js";
 import { activeGroups, groupsAt } from "./groups.js";
+import { refuseInTheWay } from "./in-the-way.js";
 import { resumeAt } from "./log-restore.js";
+import { isEmptiedBy, type LeftOut, leftOutBy, refuseShortfall, shortfallNotes } from "./shortfall.js";
 
 export interface RestoreOptions extends WantedParts {
   readonly backup?: string | undefined;
@@ -36,13 +39,27 @@ export interface RestoreOptions extends WantedParts {
   readonly sameRetention?: boolean | undefined;
   readonly throttle?: number | undefined;
   readonly dryRun?: boolean | undefined;
+  /** False: it begins although the size of the files does not fit. */
+  readonly sizeCheck?: boolean | undefined;
+  readonly places?: Places;
+  /** Before --replace deletes anything. */
+  readonly ask?: Ask;
+  readonly isStopped?: () => boolean;
+}
+
+export interface PlannedCut extends Cut {
+  /** All below it is restored already, or not in the backup. */
+  readonly from: number;
+  readonly leftOut: LeftOut;
 }
 
 export interface TopicPlan {
   readonly stored: StoredTopic;
   /** In the target. */
   readonly name: string;
-  readonly cuts: readonly Cut[];
+  readonly cuts: readonly PlannedCut[];
+  /** By --until it gets no record, though the backup has some. */
+  readonly isEmptied: boolean;
   /** What its batches are marked with: the same for the same records. */
   readonly origin: number;
   /** fill: it exists without records. resume: an earlier run has begun it. */
@@ -58,15 +75,12 @@ export interface Plan {
   readonly groups: readonly StoredGroup[];
   readonly groupSettings: readonly StoredGroupSettings[];
   readonly cluster: readonly ClusterPlan[];
+  /** The defaults of all brokers that the cluster gets. */
+  readonly addedSettings: ReadonlyMap<string, string>;
   readonly notes: readonly string[];
 }
 
-export async function planRestore(
-  side: Side,
-  store: Store,
-  manifest: Manifest,
-  options: RestoreOptions,
-): Promise<Plan> {
+export async function planRestore(side: Side, store: Store, manifest: Manifest, options: Placed): Promise<Plan> {
   const { header } = manifest;
   const untilMs = (options.untilMs ?? Infinity) < header.pointMs ? (options.untilMs as number) : Infinity;
   const notes = [...header.warnings];
@@ -75,6 +89,10 @@ export async function planRestore(
   const absentParts = CLUSTER_PARTS.filter((part) => manifest.cluster[part] === null && options.with?.includes(part));
   const lacking = new Set([...header.without.filter((part) => isWanted(part, options)), ...absentParts]);
   if (lacking.size > 0) notes.push(`the backup has no ${[...lacking].join(", ")}`);
+  if (header.scope !== null && options.topics === null)
+    notes.push(`the backup was made with --topic, and has only ${someNames(header.scope)}`);
+  if (!isWanted("topics", options) && isWanted("groups", options) && manifest.groups.length > 0)
+    notes.push("no offsets of groups are restored: they only come with their topics");
 
   if (isInternal(options.as)) throw new CliError(`${options.as} is an internal topic: choose another name`);
   const all = manifest.topics.filter(({ name }) => name !== OFFSETS_TOPIC);
@@ -82,22 +100,15 @@ export async function planRestore(
   if (absent !== undefined) throw new CliError(`backup ${header.id} has no topic ${absent}`);
   const chosen = isWanted("topics", options) ? all.filter(({ name }) => options.topics?.includes(name) !== false) : [];
   const there = (await side.describe(null)).filter((one) => !one.isInternal);
-  const topics = await planTopics(side, store, {
-    manifest,
-    untilMs,
-    chosen,
-    options,
-    there: new Set(there.map(({ name }) => name)),
-  });
-  if (untilMs < Infinity) notes.push(...(await compareWithEarlier(store, manifest, topics, { ...options, untilMs })));
-  if (untilMs < Infinity && options.backup === undefined) checkSomethingIsLeft(topics, untilMs);
-  const thin = topics
-    .filter(({ stored, cuts }) => isCompacted(stored) && cuts.some(mayLackKeys))
-    .map(({ name }) => name);
-  if (thin.length > 0)
-    notes.push(
-      `${someNames(thin)}: compacted before the backup, so a key that changed after --until may be missing or have an older value`,
-    );
+  const names = new Set(there.map(({ name }) => name));
+  const topics = await planTopics(side, store, { manifest, untilMs, chosen, options, there: names });
+  const context = { options, backup: header.id, there: names };
+  if (untilMs < Infinity) {
+    notes.push(...(await compareWithEarlier(store, manifest, topics, { ...options, untilMs })));
+    refuseShortfall(topics, untilMs, context);
+    notes.push(...shortfallNotes(topics, context));
+  }
+  refuseInTheWay(side, topics, context);
 
   const history =
     !isWanted("groups", options) || topics.length === 0
@@ -140,17 +151,15 @@ export async function planRestore(
     notes.push(
       `this cluster may be in use, so it gets no ${spared.join(", ")}; --with ${spared.join(",")} adds those that it lacks`,
     );
-  const cluster = await planCluster(side, manifest.cluster, parts);
-  return { manifest, untilMs, topics, groups, groupSettings, cluster, notes };
-}
-
-/** A mistyped year would otherwise make empty topics, in place of living ones with --replace. */
-function checkSomethingIsLeft(topics: readonly TopicPlan[], untilMs: number): void {
-  const cuts = topics.flatMap((topic) => topic.cuts).filter(({ log }) => log.end > log.start);
-  if (cuts.length > 0 && cuts.every(({ log, end }) => end <= log.start))
-    throw new CliError(
-      `nothing was restored: all records are later than --until ${timeText(untilMs)}; check the time, or name the backup with --backup to get empty topics`,
+  const { plans: cluster, addedSettings } = await planCluster(side, manifest.cluster, parts);
+  const deleting = [...addedSettings].filter(([name, value]) =>
+    name === UNDER_PRESSURE ? value === "delete" : isLiving && /^log\.(retention\.|cleanup\.policy)/.test(name),
+  );
+  if (deleting.length > 0)
+    notes.push(
+      `the cluster gets ${deleting.map((one) => one.join("=")).join(", ")} from the backup, which can delete records of any topic that has no value of its own`,
     );
+  return { manifest, untilMs, topics, groups, groupSettings, cluster, addedSettings, notes };
 }
 
 async function planTopics(
@@ -167,31 +176,24 @@ async function planTopics(
   const { manifest, untilMs, options } = given;
   const logs = groupBy(manifest.logs, (log) => log.topic);
   const plans: TopicPlan[] = [];
-  const inTheWay: string[] = [];
   for (const stored of given.chosen) {
     const name = options.as ?? stored.name;
     const origin = originOf(`${manifest.header.id} ${stored.id} ${untilMs}`);
     const existing = given.there.has(name) ? side.topicId(name) : null;
     const fits = existing !== null && side.partitionCount(name) === stored.partitions;
-    const cuts: Cut[] = [];
+    const all: (Cut & Pick<PlannedCut, "leftOut">)[] = [];
     const ends: (number | null)[] = [];
     await eachAtOnce(logs.get(stored.name) ?? [], async (log, lane) => {
-      const cut = (cuts[log.partition] = await cutOf(store, log, untilMs));
+      const cut = await cutOf(store, log, untilMs);
+      all[log.partition] = { ...cut, leftOut: await leftOutBy(store, cut) };
       if (!fits) return;
       const target = new TargetLog(side, { topic: name, partition: log.partition, topicId: existing }, origin, lane);
-      ends.push((await patiently(side, target.place, () => resumeAt(target, cut)))?.end ?? null);
+      ends[log.partition] = (await patiently(side, target.place, () => resumeAt(target, cut)))?.end ?? null;
     });
     const isInTheWay = existing !== null && (!fits || ends.includes(null));
-    if (isInTheWay)
-      inTheWay.push(
-        fits ? name : `${name} (${counted(side.partitionCount(name), "partition")}, not ${stored.partitions})`,
-      );
     const action = existing === null ? "create" : isInTheWay ? "replace" : ends.some(Boolean) ? "resume" : "fill";
-    plans.push({ stored, name, cuts, origin, action, existing });
+    const cuts = all.map((cut, i) => ({ ...cut, from: Math.max(cut.log.start, isInTheWay ? 0 : (ends[i] ?? 0)) }));
+    plans.push({ stored, name, cuts, isEmptied: await isEmptiedBy(store, cuts), origin, action, existing });
   }
-  if (inTheWay.length > 0 && options.replace !== true)
-    throw new CliError(
-      `nothing was restored: this cluster has other records or partitions in ${someNames(inTheWay)}\n  --topic NAME --as NEW restores a topic beside the living one, --replace deletes that first\n  an interrupted restore goes on with the --backup and --until that it began with`,
-    );
   return plans;
 }

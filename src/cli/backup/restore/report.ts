@@ -2,20 +2,19 @@
 import { counted, thousands } from "../../../base/counted.js";
 import { table } from "../../../base/table.js";
 import { timeText } from "../../options.js";
+import { lossTable, type TopicLoss } from "../../output/loss.js";
 import { sizeText, someNames } from "../../output/sizes.js";
 import { sum } from "../manifest.js";
 import { seconds } from "../report.js";
 import { chunksOf } from "./committed.js";
 import type { GroupState } from "./groups.js";
+import { deletedText } from "./in-the-way.js";
 import type { Plan } from "./plan.js";
 
 export interface Restored {
   /** That this run has appended, by topic. */
   readonly records: ReadonlyMap<string, number>;
-  /** Partitions whose first records were deleted meanwhile. */
-  readonly shortened: readonly string[];
-  /** Of settings of groups. */
-  readonly refusals: readonly string[];
+  readonly problems: readonly string[];
   readonly groups: readonly {
     readonly group: string;
     readonly offsets: number;
@@ -23,8 +22,19 @@ export interface Restored {
   }[];
 }
 
-/** @param done null: a dry run */
-export function restoreResult(plan: Plan, done: Restored | null, notes: readonly string[], spentMs: number) {
+export const stateText = ({ manifest: { header }, untilMs }: Plan): string =>
+  `as of ${timeText(Math.min(header.pointMs, untilMs))} from backup ${header.id}`;
+
+/** @param done null: a dry run. @param deleted by --replace */
+export function restoreResult(
+  plan: Plan,
+  done: Restored | null,
+  {
+    notes,
+    deleted,
+    spentMs,
+  }: { readonly notes: readonly string[]; readonly deleted: readonly TopicLoss[]; readonly spentMs: number },
+) {
   const { id, pointMs } = plan.manifest.header;
   const atMs = Math.min(pointMs, plan.untilMs);
   const topics = plan.topics.map(({ name, stored, action, cuts }) => ({
@@ -33,21 +43,23 @@ export function restoreResult(plan: Plan, done: Restored | null, notes: readonly
     action,
     records: done?.records.get(name) ?? null,
     bytes: sum(cuts.flatMap(chunksOf), (one) => one.bytes),
-    partitions: cuts.map(({ log: { partition, start }, end }) => ({ partition, start, end })),
+    partitions: cuts.map(({ log: { partition, start }, end, leftOut }) => ({
+      partition,
+      start,
+      end,
+      leftOut: leftOut.records,
+    })),
   }));
   const groups =
     done?.groups ?? plan.groups.map(({ group, offsets }) => ({ group, offsets: offsets.length, state: undefined }));
   const cluster = plan.cluster.map(({ part, added, kept }) => ({ part, added, kept }));
   const active = groups.filter(({ state }) => state === "active").map(({ group }) => group);
   const problems = [
-    ...(done?.refusals ?? []),
+    ...(done?.problems ?? []),
     ...(active.length === 0 ? [] : [`consumers have joined ${someNames(active)}: stop them, and run this again`]),
-    ...(done === null || done.shortened.length === 0
-      ? []
-      : [`restored records of ${someNames(done.shortened)} were deleted meanwhile`]),
   ];
   const records = sum(topics, (one) => one.records ?? 0);
-  const state = `as of ${timeText(atMs)} from backup ${id}`;
+  const state = stateText(plan);
   const tableOf = (head: readonly string[], rows: Parameters<typeof table>[1]) =>
     rows.length === 0 ? [] : [table(head, rows)];
   const parts = [
@@ -69,6 +81,11 @@ export function restoreResult(plan: Plan, done: Restored | null, notes: readonly
       ["CLUSTER", "ADDED", "THERE ALREADY"],
       cluster.map(({ part, added, kept }) => [part, added, kept]),
     ),
+    ...(deleted.length === 0
+      ? []
+      : [
+          `${done === null ? "would delete" : "deleted"} ${deletedText(deleted)}${deleted.length === 1 ? "" : `:\n${lossTable(deleted)}`}`,
+        ]),
     [
       done === null
         ? `would restore this ${state}; nothing was changed`
@@ -87,6 +104,7 @@ export function restoreResult(plan: Plan, done: Restored | null, notes: readonly
       records,
       durationMs: Math.round(spentMs),
       topics,
+      deleted,
       groups,
       cluster,
       notes,

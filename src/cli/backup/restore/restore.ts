@@ -1,178 +1,198 @@
 /**
  * `kontiki restore`: brings a backup into a running cluster, with the same offsets. Nothing is stored but the target's logs, so the same command goes on after an interruption.
  *
- *   choose.ts ──▶ plan.ts ──▶ topics without retention ──▶ log-restore.ts ──▶ their retention ──▶ groups.ts ──▶ cluster.ts
+ *   checks    choose.ts ──▶ plan.ts ──▶ files.ts ──▶ shape.ts ──▶ room.ts ──▶ the question of in-the-way.ts
+ *   changes   topics without retention ──▶ log-restore.ts ──▶ their retention ──▶ groups.ts ──▶ compare.ts ──▶ cluster.ts
  */
-import { counted } from "../../../base/counted.js";
+import type { Uuid } from "../../../base/ids.js";
+import { UNDER_PRESSURE } from "../../../metadata/setting-layers.js";
 import { initCodecs } from "../../../records/codecs.js";
 import { type KafkaClient, Retriable } from "../../client/kafka-client.js";
+import { RoomGate, Stopped } from "../../copy/room-gate.js";
 import { Side } from "../../copy/side.js";
 import { TargetLog } from "../../copy/target-log.js";
 import { checkTarget } from "../../copy/topics.js";
 import { CliError } from "../../errors.js";
 import { timeText } from "../../options.js";
-import { someNames } from "../../output/sizes.js";
 import { eachAtOnce, type Line, Pace } from "../at-once.js";
-import { readManifest, requireCatalog, storedFiles } from "../catalog.js";
-import { topicSettings } from "../cluster-state.js";
-import { chunkKey, sum } from "../manifest.js";
+import { readManifest } from "../catalog.js";
+import { sum } from "../manifest.js";
 import type { Store } from "../store/store.js";
-import { damageIn } from "../verify.js";
-import { chooseBackup } from "./choose.js";
+import { optionWords, type Placed } from "./advice.js";
+import { chooseFrom } from "./choose.js";
 import { chunksOf } from "./committed.js";
+import { type Compared, differences, extentOf } from "./compare.js";
+import { checkFiles, verifyFiles } from "./files.js";
 import { restoreGroups, restoreGroupSettings } from "./groups.js";
+import { checkRightsToReplace, countReplaced, deletedText, replacedIn, replaceQuestion } from "./in-the-way.js";
 import { restoreLog } from "./log-restore.js";
-import { type Plan, planRestore, type RestoreOptions, type TopicPlan } from "./plan.js";
-import { type Restored, restoreResult } from "./report.js";
-import { settingsOf, type TopicSettings } from "./settings.js";
-import { checkTopic, configure, createTopic, defaultsOf, deleteTopic } from "./topics.js";
+import { type Plan, type PlannedCut, planRestore, type RestoreOptions } from "./plan.js";
+import { Progress, throwIfStopped, untilStopped } from "./progress.js";
+import { restoreResult, stateText } from "./report.js";
+import { pressedTopics, pressureNote, requireRoom } from "./room.js";
+import { newTopic, shape, type Shaped } from "./shape.js";
+import { configure, createTopic, deleteTopic } from "./topics.js";
 
-export async function restore(client: KafkaClient, store: Store, options: RestoreOptions, line: Line) {
-  const side = new Side("cluster", client);
-  const pace = new Pace(client.reach.clock, line, options.throttle);
+interface Job {
+  readonly side: Side;
+  readonly store: Store;
+  readonly pace: Pace;
+  readonly options: Placed;
+}
+
+export async function restore(client: KafkaClient, store: Store, given: RestoreOptions, line: Line) {
+  const { clock } = client.reach;
+  const options = { places: { store: optionWords("--from", store.location), cluster: [] }, ...given };
+  const job = { side: new Side("cluster", client), store, pace: new Pace(clock, line, given.throttle), options };
   try {
-    await initCodecs();
-    const chosen = await choose(store, options);
-    for (const note of chosen.notes) line.warn(note);
-    const manifest = await readManifest(store, chosen.id);
-    await checkTarget(side);
-    const plan = await pace.during(planRestore(side, store, manifest, options), "looking at the cluster");
-    await checkFiles(store, plan, options.dryRun === true ? null : pace);
-    const check = () => pace.during(shape(side, plan, options, [...chosen.notes, ...plan.notes]), "checking topics");
-    const checked = await check();
-    if (options.dryRun === true) return restoreResult(plan, null, checked.notes, pace.spentMs);
+    const checked = await untilStopped(checkAll(job), clock, options).catch((error: unknown) => {
+      throw error instanceof Stopped ? new Stopped(`nothing was restored: ${error.message}`) : error;
+    });
+    const { plan, deleted } = checked;
+    if (options.dryRun === true) return restoreResult(plan, null, { ...checked, spentMs: job.pace.spentMs });
 
-    const settings = plan.cluster.find(({ part, added }) => part === "settings" && added > 0);
-    await settings?.carryOut(); // first: topics have their defaults from them
-    const { topics, notes } = settings === undefined ? checked : await check();
-    const parts = plan.cluster.length === 0 ? "" : ` --with ${plan.cluster.map(({ part }) => part).join(",")}`;
-    const until = plan.untilMs === Infinity ? "" : ` --until ${timeText(plan.untilMs)}`;
-    line.warn(
-      `restoring with --backup ${manifest.header.id}${until}${parts}; with that, an interrupted restore goes on`,
-    );
-    const records = await restoreTopics(side, store, topics, pace);
-    const resumed = new Set(plan.topics.filter(({ action }) => action === "resume").map(({ name }) => name));
-    const refusals = await restoreGroupSettings(side, plan.groupSettings);
-    const groups = await pace.during(restoreGroups(side, plan.groups, resumed), "committing the offsets of groups");
-    for (const one of plan.cluster) if (one.part !== "settings") await one.carryOut();
-    return restoreResult(plan, { ...records, groups, refusals }, notes, pace.spentMs);
+    const progress = new Progress(plan, options);
+    const done = await untilStopped(carryOut(job, checked, progress), clock, options).catch((error: unknown) => {
+      line.warn(progress.leftBehind());
+      throw error;
+    });
+    return restoreResult(plan, done, { notes: done.notes, deleted, spentMs: job.pace.spentMs });
   } finally {
-    side.close();
+    job.side.close();
   }
 }
 
-async function choose(store: Store, options: RestoreOptions) {
-  if (options.backup !== undefined) return { id: options.backup, notes: [] };
-  const { headers, damaged } = await requireCatalog(store);
-  if (damaged.length > 0)
-    throw new CliError(
-      `the manifest of ${someNames(damaged)} is damaged: choose one of "kontiki backup list" with --backup`,
-    );
-  const { chosen, notes } = chooseBackup(headers, options);
-  return { id: chosen.id, notes };
+/** Changes nothing. */
+async function checkAll(job: Job) {
+  const { side, store, pace, options } = job;
+  await initCodecs();
+  const chosen = await chooseFrom(store, options);
+  for (const note of chosen.notes) pace.line.warn(note);
+  const manifest = await readManifest(store, chosen.id);
+  await checkTarget(side);
+  const planned = await pace.during(planRestore(side, store, manifest, options), "looking at the cluster");
+  const plan = { ...planned, notes: [...chosen.notes, ...planned.notes] };
+  await pace.during(checkFiles(store, plan.topics), "looking at the files");
+  const { topics, notes } = await checkTopics(job, plan);
+  await checkRightsToReplace(side, topics);
+  const isDeleting = replacedIn(topics).length > 0 && options.dryRun !== true;
+  if (isDeleting) await verifyFiles(store, topics, pace);
+  const deleted = await countReplaced(side, topics);
+  if (isDeleting) {
+    pace.line.warn(`--replace deletes ${deletedText(deleted)}`);
+    if ((await options.ask?.(replaceQuestion(deleted, stateText(plan), notes))) === false)
+      throw new CliError("nothing was restored, and nothing was deleted");
+  }
+  throwIfStopped(options);
+  return { plan, topics, notes, deleted };
 }
 
-/** All have to be there, and those that replace a living topic are read first. */
-async function checkFiles(store: Store, { topics }: Plan, pace: Pace | null): Promise<void> {
-  const files = await storedFiles(store);
-  const logsOf = (some: readonly TopicPlan[]) =>
-    some.flatMap(({ cuts }) => cuts.map((cut) => ({ ...cut.log, chunks: chunksOf(cut) })));
-  const faults = logsOf(topics).flatMap((log) =>
-    log.chunks
-      .filter((one) => files.get(chunkKey(log, one)) !== one.bytes)
-      .map((one) => `${chunkKey(log, one)} is missing or cut`),
+async function checkTopics({ side, pace, options }: Job, plan: Plan) {
+  const { topics, notes } = await pace.during(shape(side, plan, options), "checking topics");
+  const aboutRoom = await pace.during(requireRoom(side, topics, options), "looking for room");
+  return { topics, notes: [...plan.notes, ...notes, ...aboutRoom] };
+}
+
+async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>, progress: Progress) {
+  const { side, pace, options } = job;
+  const { plan } = checked;
+  const parts = plan.cluster.length === 0 ? "" : ` --with ${plan.cluster.map(({ part }) => part).join(",")}`;
+  const until = plan.untilMs === Infinity ? "" : ` --until ${timeText(plan.untilMs)}`;
+  pace.line.warn(
+    `restoring with --backup ${plan.manifest.header.id}${until}${parts}; with that, an interrupted restore goes on`,
   );
-  const replacing = logsOf(topics.filter(({ action }) => action === "replace"));
-  if (faults.length === 0 && pace !== null)
-    faults.push(...(await damageIn(store, replacing, new Pace(pace.clock, pace.line))).faults.values());
-  if (faults.length > 0) throw new CliError(`nothing was restored: ${someNames(faults, 3)}`);
-}
+  const settings = plan.cluster.find(({ part, added }) => part === "settings" && added > 0);
+  await settings?.carryOut(); // first: topics have their defaults from them
+  const { topics, notes } = settings === undefined ? checked : await checkTopics(job, plan);
 
-type Shaped = TopicPlan & { readonly replicas: number; readonly settings: TopicSettings };
+  await pace.during(prepareTopics(side, topics, progress), "creating topics");
+  const work = topics.flatMap((topic) => topic.cuts.map((cut) => ({ topic, cut, topicId: side.topicId(topic.name) })));
+  const records = await appendRecords(job, work);
+  const pressed = await pressedTopics(side, topics);
+  const isKept = (topic: Shaped) => pressed.includes(topic) && options.sameRetention !== true;
+  await eachAtOnce(topics, async (topic) => {
+    const kept = isKept(topic) ? [[UNDER_PRESSURE, "keep"] as const] : [];
+    await configure(side, topic.name, new Map([...topic.settings.after, ...kept]));
+    progress.enter(topic.name, "complete");
+  });
 
-/** Decides replicas and settings, and has the cluster check them. */
-async function shape(side: Side, plan: Plan, options: RestoreOptions, known: readonly string[]) {
-  const notes = [...known];
-  const [first] = plan.topics;
-  if (first === undefined) return { topics: [], notes };
-  const filled = plan.topics.filter(({ action }) => action === "fill");
-  const existing = filled.length === 0 ? null : await topicSettings(side, filled);
-  const ownOf = (topic: string) => existing?.get(topic)?.flatMap(({ name, isOwn }) => (isOwn ? name : [])) ?? [];
-  const defaults = await defaultsOf(side, first.name);
-  const target = { defaults, nowMs: side.first.reach.clock.wallMs(), sameRetention: options.sameRetention === true };
-  const shaped: readonly Shaped[] = plan.topics.map((topic) => ({
-    ...topic,
-    replicas: options.replicas ?? Math.min(topic.stored.replicas, side.brokers.length),
-    settings: settingsOf(topic.stored, topic.cuts, target, ownOf(topic.name)),
-  }));
-  const isNew = ({ action }: TopicPlan) => action === "create" || action === "replace";
-  for (const one of shaped.filter(isNew)) await checkTopic(side, newTopic(one));
-  const fewer = shaped.filter((one) => isNew(one) && one.replicas < one.stored.replicas).map(({ name }) => name);
-  if (fewer.length > 0 && options.replicas === undefined)
-    notes.push(`${someNames(fewer)}: ${counted(side.brokers.length, "replica")} only, since no more brokers are up`);
-  for (const { name, settings } of shaped) {
-    if (settings.leftOut.length > 0) notes.push(`${name} is restored without ${settings.leftOut.join(", ")}`);
-    if (settings.removed.length > 0)
-      notes.push(`${name} loses its own ${settings.removed.join(", ")}, which it does not have in the backup`);
-    for (const { name: key, was, why } of settings.tooShort)
-      notes.push(
-        target.sameRetention
-          ? `${name} has ${why}, and its ${key}=${was} is going to delete some`
-          : `${name} has ${why}, so its ${key} is raised to ${settings.after.get(key)}; "kontiki topics alter ${name} --config ${key}=${was}" sets it back`,
-      );
-  }
-  return { topics: shaped, notes };
-}
-
-const newTopic = ({ name, stored, replicas, settings }: Shaped) => ({
-  name,
-  partitions: stored.partitions,
-  replicas,
-  settings: settings.during,
-});
-
-async function restoreTopics(
-  side: Side,
-  store: Store,
-  topics: readonly Shaped[],
-  pace: Pace,
-): Promise<Omit<Restored, "groups" | "refusals">> {
-  const create = async (topic: Shaped) => {
-    const { name, action, existing } = topic;
-    if (action === "fill" || action === "resume") return configure(side, name, topic.settings.during);
-    if (existing !== null) await deleteTopic(side, name, existing);
-    await createTopic(side, newTopic(topic));
+  const resumed = new Set(topics.filter(({ action }) => action === "resume").map(({ name }) => name));
+  const refusals = await restoreGroupSettings(side, plan.groupSettings);
+  const groups = await pace.during(restoreGroups(side, plan.groups, resumed), "committing the offsets of groups");
+  // Before the ACLs, which may take this user's rights away.
+  const found = await pace.during(compare(job, work, pressed), "comparing the cluster with the backup");
+  for (const one of plan.cluster) if (one.part !== "settings") await one.carryOut();
+  return {
+    records,
+    groups,
+    problems: [...refusals, ...found.problems],
+    notes: [...notes, ...(pressed.length === 0 ? [] : [pressureNote(pressed, options)]), ...found.notes],
   };
-  await pace.during(eachAtOnce(topics, create), "creating topics");
+}
+
+/** Topics are deleted last, so that a refusal of any other costs no record. */
+async function prepareTopics(side: Side, topics: readonly Shaped[], progress: Progress): Promise<void> {
+  const replaced = replacedIn(topics);
+  await eachAtOnce(
+    topics.filter(({ action }) => action !== "replace"),
+    async (topic) => {
+      progress.enter(topic.name, "incomplete");
+      if (topic.action === "create") await createTopic(side, newTopic(topic));
+      else await configure(side, topic.name, topic.settings.during);
+    },
+  );
+  await eachAtOnce(replaced, async (topic) => {
+    progress.enter(topic.name, "deleting");
+    if (topic.existing !== null) await deleteTopic(side, topic.name, topic.existing);
+    await createTopic(side, newTopic(topic));
+    progress.enter(topic.name, "incomplete");
+  });
   await side.run(async () => {
     await side.refresh(
       topics.map(({ name }) => name),
       0,
     );
-    const old = topics.find(({ name, action, existing }) => action === "replace" && side.topicId(name) === existing);
+    const old = replaced.find(({ name, existing }) => side.topicId(name) === existing);
     if (old !== undefined) throw new Retriable(`a broker still has the old ${old.name}`);
   });
   const other = topics.find(({ name, stored }) => side.partitionCount(name) !== stored.partitions);
-  if (other !== undefined)
-    throw new CliError(`a client has created ${other.name} meanwhile: stop it, and use --replace`);
-  const work = topics.flatMap((topic) => topic.cuts.map((cut) => ({ topic, cut, topicId: side.topicId(topic.name) })));
+  if (other !== undefined) throw new CliError(`a client has created ${other.name} meanwhile: stop it first`);
+}
+
+interface Work {
+  readonly topic: Shaped;
+  readonly cut: PlannedCut;
+  readonly topicId: Uuid;
+}
+
+const targetOf = (side: Side, { topic, cut, topicId }: Work, lane: number, gate?: RoomGate) =>
+  new TargetLog(side, { topic: topic.name, partition: cut.log.partition, topicId }, topic.origin, lane, gate);
+
+/** @returns how many, by topic */
+async function appendRecords({ side, store, pace, options }: Job, work: readonly Work[]) {
+  const gate = new RoomGate(side, { warn: pace.line.warn, isStopped: options.isStopped ?? (() => false) });
   const total = sum(work, ({ cut }) => sum(chunksOf(cut), (one) => one.bytes));
   const records = new Map<string, number>();
-  const shortened: string[] = [];
-  const appending = eachAtOnce(work, async ({ topic: { name, origin }, cut, topicId }, lane) => {
-    const target = new TargetLog(side, { topic: name, partition: cut.log.partition, topicId }, origin, lane);
-    const done = await restoreLog(store, target, cut, pace);
-    records.set(name, (records.get(name) ?? 0) + done.records);
-    if (done.start > cut.log.start) shortened.push(target.key);
+  const appending = eachAtOnce(work, async (one, lane) => {
+    const appended = await restoreLog(store, targetOf(side, one, lane, gate), one.cut, pace);
+    records.set(one.topic.name, (records.get(one.topic.name) ?? 0) + appended);
   });
-  await pace
-    .during(appending, "restoring", () => pace.bytes / total)
-    .catch((error: unknown) => {
-      pace.line.warn(
-        `${someNames(topics.map(({ name }) => name))}: incomplete, and without retention until a restore ends. Repeat it, or use --replace with another --backup`,
-      );
-      throw error;
-    });
-  await eachAtOnce(topics, ({ name, settings }) => configure(side, name, settings.after));
-  return { records, shortened };
+  await pace.during(appending, "restoring", () => pace.bytes / total);
+  return records;
+}
+
+async function compare({ side, options }: Job, work: readonly Work[], pressed: readonly Shaped[]) {
+  const compared: Compared[] = [];
+  await eachAtOnce([...work.entries()], async ([i, one], lane) => {
+    const { topic, cut } = one;
+    const target = targetOf(side, one, lane);
+    const isOverLimit = topic.settings.tooShort.length > 0 || pressed.includes(topic);
+    compared[i] = {
+      key: target.key,
+      wanted: { start: cut.log.start, end: cut.end },
+      found: await extentOf(target),
+      mayBeShortened: options.sameRetention === true && isOverLimit,
+    };
+  });
+  return differences(compared);
 }

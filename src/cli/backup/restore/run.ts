@@ -1,16 +1,39 @@
-/** Connects `kontiki restore` to the store, the cluster and the terminal. */
+/** Connects `kontiki restore` to the store, the cluster, the terminal and Ctrl-C. */
+import { environment, onStopSignal } from "../../../host/process.js";
+import { aimedAt } from "../../advice.js";
 import type { ClusterOptions } from "../../command-line.js";
 import { type Moment, timeText } from "../../options.js";
+import { confirmationOnTerminal } from "../../output/confirm.js";
 import { type From, online } from "../run.js";
+import { optionWords, type Places } from "./advice.js";
 import type { RestoreOptions } from "./plan.js";
 import { restore } from "./restore.js";
 
-export function runRestore(given: From & ClusterOptions & RestoreOptions & { until?: Moment }) {
+type Given = From & ClusterOptions & RestoreOptions & { readonly until?: Moment; readonly yes?: boolean };
+
+export function runRestore(given: Given) {
   return online(given.from, given, (client, store, line) => {
     const { until } = given;
     const untilMs = until && ("agoMs" in until ? Math.floor(client.reach.clock.wallMs() - until.agoMs) : until.sinceMs);
     if (until !== undefined && "isLocal" in until && until.isLocal)
       line.warn(`--until has no zone, so it is this machine's time: ${timeText(until.sinceMs)}`);
-    return restore(client, store, { ...given, untilMs }, line);
+    let isStopped = false;
+    onStopSignal(() => (isStopped = true));
+    const user = { places: placesOf(given), ask: confirmationOnTerminal(given.yes), isStopped: () => isStopped };
+    return restore(client, store, { ...given, untilMs, ...user }, line);
   });
+}
+
+function placesOf(given: Given): Places {
+  const store = [
+    ...optionWords("--from", given.from),
+    ...optionWords("--s3-endpoint", given.s3Endpoint),
+    ...optionWords("--s3-region", given.s3Region),
+    ...optionWords("--s3-addressing", given.s3Addressing),
+    ...optionWords("--s3-ca", given.s3Ca),
+    ...optionWords("--s3-profile", given.s3Profile),
+  ];
+  const isDefault = aimedAt(given.bootstrap, "") === "" && environment()["KONTIKI_BOOTSTRAP"] === undefined;
+  const bootstrap = optionWords("--bootstrap", isDefault ? undefined : given.bootstrap);
+  return { store, cluster: [...bootstrap, ...optionWords("--command-config", given.commandConfig)] };
 }

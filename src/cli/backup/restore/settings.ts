@@ -1,12 +1,13 @@
 /** Decides the settings of a restored topic: while its records arrive, and afterwards. Pure. */
+import { UNDER_PRESSURE } from "../../../metadata/setting-layers.js";
 import { retentionOf, settingsFor } from "../../copy/settings.js";
+import { isDeletedEarly } from "../../disks/room.js";
 import { durationText, sizeText } from "../../output/sizes.js";
 import { type StoredTopic, sum } from "../manifest.js";
 import { chunksOf, type Cut } from "./committed.js";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 86_400_000;
-const UNDER_PRESSURE = "kontiki.retention.under.pressure";
 
 /** Null: the target's default. */
 export type Values = ReadonlyMap<string, string | null>;
@@ -15,6 +16,8 @@ export interface TopicSettings {
   readonly during: Values;
   /** The changes at the end. */
   readonly after: Values;
+  /** After them: by retention under pressure. */
+  readonly isDeletedEarly: boolean;
   readonly leftOut: readonly string[];
   /** Own settings of the topic in the target that the backup does not have. */
   readonly removed: readonly string[];
@@ -64,5 +67,12 @@ export function settingsOf(
   });
   const removed = existing.filter((name) => !own.has(name));
   const during = new Map([...removed.map((name) => [name, null] as const), ...own, ...lifted]);
-  return { during, after, removed, leftOut: leftOut.map(({ name }) => name), tooShort };
+  return {
+    during,
+    after,
+    isDeletedEarly: isDeletedEarly(inForce),
+    removed,
+    leftOut: leftOut.map(({ name }) => name),
+    tooShort,
+  };
 }
