@@ -17,7 +17,7 @@ export interface Acknowledgements {
 /** All answers, and renewals that are due. @returns null: there is nothing to send */
 export function acknowledgementsOf(held: Iterable<Lock>, nowMs: number): Acknowledgements | null {
   const due: Lock[] = [];
-  for (const lock of held) if (lock.answer !== null || lock.renewAtMs <= nowMs) due.push(lock);
+  for (const lock of held) if (lock.dueAnswer !== null || lock.renewAtMs <= nowMs) due.push(lock);
   if (due.length === 0) return null;
   const locks = new Map<string, readonly Lock[]>();
   for (const [key, some] of groupBy(due, ({ place }) => keyOf(place))) {
@@ -32,21 +32,24 @@ export function acknowledgementsOf(held: Iterable<Lock>, nowMs: number): Acknowl
       acknowledgementBatches: batchesOf(some),
     })),
   }));
-  return { locks, renewed: new Set(all.filter(({ answer }) => answer === null)), topics };
+  return { locks, renewed: new Set(all.filter(({ dueAnswer }) => dueAnswer === null)), topics };
 }
 
 /** Neighbours with the same answer share a batch. @param locks ascending */
 function batchesOf(locks: readonly Lock[]): readonly Batch[] {
-  const runs: { first: number; last: number; type: number; reason: string | null }[] = [];
-  for (const { first, last, answer } of locks) {
+  const runs: { first: number; last: number; type: number; reason: string | null; delayMs: number }[] = [];
+  for (const { first, last, dueAnswer: answer } of locks) {
     const [type, reason, run] = [ACKNOWLEDGE[answer?.type ?? "renew"], answer?.reason ?? null, runs.at(-1)];
-    if (run?.last === first - 1 && run.type === type && run.reason === reason) run.last = last;
-    else runs.push({ first, last, type, reason });
+    const delayMs = answer?.delayMs ?? 0;
+    if (run?.last === first - 1 && run.type === type && run.reason === reason && run.delayMs === delayMs)
+      run.last = last;
+    else runs.push({ first, last, type, reason, delayMs });
   }
-  return runs.map(({ first, last, type, reason }) => ({
+  return runs.map(({ first, last, type, reason, delayMs }) => ({
     firstOffset: BigInt(first),
     lastOffset: BigInt(last),
     acknowledgeTypes: [type],
     reason,
+    delayMs,
   }));
 }

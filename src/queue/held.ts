@@ -36,14 +36,33 @@ export interface Grant {
 
 export class HeldLocks implements LockOwner {
   readonly locks = new Set<Lock>();
+  /** The broker delays releases itself. With any other, the job waits here under its lock. */
+  hasDelays = false;
   #lockMs = 0;
   #timer: Timer | null = null;
 
-  /** @param onAnswer also called when a renewal may be due */
+  /** @param wake called for an answer, and when a renewal may be due */
   constructor(
     private readonly context: Context,
-    readonly onAnswer: () => void,
+    private readonly wake: () => void,
   ) {}
+
+  onAnswer(lock: Lock): void {
+    const delayMs = lock.answer?.delayMs ?? 0;
+    if (delayMs > 0 && !this.hasDelays) {
+      lock.isWithheld = true;
+      this.context.world.clock.after(delayMs, () => {
+        lock.isWithheld = false;
+        this.wake();
+      });
+    }
+    this.wake();
+  }
+
+  /** Before the session ends, and all its locks with it. */
+  withholdNothing(): void {
+    for (const lock of this.locks) lock.isWithheld = false;
+  }
 
   onEnd(lock: Lock): void {
     this.locks.delete(lock);
@@ -65,7 +84,7 @@ export class HeldLocks implements LockOwner {
       this.locks.add(lock);
       this.#extend(lock, grant);
       if (delivery.kind === "record")
-        return { lock, job: new LockedJob(lock, delivery.record, delivery.deliveryCount) };
+        return { lock, job: new LockedJob(lock, delivery.record, delivery.deliveryCount, this.context.settings) };
       void lock.give({ type: delivery.kind === "gap" ? "gap" : "release" });
       if (delivery.kind === "unreadable") {
         const what = `offsets ${lock.first} to ${lock.last} of ${place.topic}-${place.partition}`;
@@ -137,7 +156,7 @@ export class HeldLocks implements LockOwner {
     const nowMs = clock.nowMs();
     this.#timer = this.locks.size === 0 ? null : clock.after(this.#lockMs * LOOK_EVERY, () => this.#look());
     for (const lock of [...this.locks]) expireIfDue(lock, nowMs);
-    this.onAnswer();
+    this.wake();
   }
 }
 
@@ -150,7 +169,7 @@ function confirm(lock: Lock, { askedMs }: Grant): void {
 
 /** About a lock with an answer the broker decides. */
 export function expireIfDue(lock: Lock, nowMs: number): void {
-  if (lock.answer === null && lock.expiresAtMs <= nowMs)
+  if (lock.dueAnswer === null && lock.expiresAtMs <= nowMs)
     lock.lose(
       "it was not renewed in time; if jobs block the event loop, or renewals are off, raise share.record.lock.duration.ms of the group",
     );

@@ -3,6 +3,7 @@ import { errorMessage, isError } from "../base/realm.js";
 import { asBuffer } from "../records/batch.js";
 import type { RecordView } from "../records/record.js";
 import type { Lock } from "./lock.js";
+import { checkedDelay, type LoopSettings, retryDelayMs } from "./options.js";
 import { QueueError } from "./queue-error.js";
 import type { Job } from "./types.js";
 
@@ -19,12 +20,15 @@ export class LockedJob implements Job {
   readonly value: Buffer | null;
   readonly headers: Job["headers"];
   readonly #lock: Lock;
+  readonly #settings: LoopSettings;
 
   constructor(
     lock: Lock,
     record: RecordView,
     readonly deliveryCount: number,
+    settings: LoopSettings,
   ) {
+    this.#settings = settings;
     this.#lock = lock;
     this.topic = lock.place.topic;
     this.partition = lock.place.partition;
@@ -55,11 +59,19 @@ export class LockedJob implements Job {
     return this.#lock.give({ type: "accept" });
   }
 
-  /** @param given JavaScript may pass a delay, which no broker knows */
+  /** @param given JavaScript may pass a delay, which must not be ignored */
   retry(given?: unknown): Promise<boolean> {
     if (given !== undefined && !isError(given))
-      throw new QueueError("misuse", "job.retry() takes no options: to delay the job, wait before the call");
+      throw new QueueError("misuse", "job.retry() takes no options: to delay the job, call job.retryLater(ms)");
     return this.#lock.give({ type: "release" });
+  }
+
+  retryLater(given?: number): void {
+    const delayMs =
+      given === undefined
+        ? retryDelayMs(this.#settings, this.deliveryCount)
+        : checkedDelay("the delay of job.retryLater()", given);
+    void this.#lock.give({ type: "release", delayMs });
   }
 
   reject(reason?: string | Error): Promise<boolean> {

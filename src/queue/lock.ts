@@ -16,16 +16,20 @@ export const ACKNOWLEDGE = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 
 export interface Answer {
   readonly type: Exclude<keyof typeof ACKNOWLEDGE, "renew">;
   readonly reason?: string;
+  /** Of a release: for so long no worker gets the job. */
+  readonly delayMs?: number;
 }
 
 export interface LockOwner {
   /** It has an answer to send. */
-  onAnswer(): void;
+  onAnswer(lock: Lock): void;
   onEnd(lock: Lock): void;
 }
 
 export class Lock {
   answer: Answer | null = null;
+  /** The answer is held back, and the lock renewed meanwhile: its broker cannot delay a release. */
+  isWithheld = false;
   /** By then the broker has given it up. */
   expiresAtMs = Infinity;
   renewAtMs = Infinity;
@@ -53,6 +57,11 @@ export class Lock {
     return this.answer === null && this.#end === null;
   }
 
+  /** Null: at most a renewal is to be sent. */
+  get dueAnswer(): Answer | null {
+    return this.isWithheld ? null : this.answer;
+  }
+
   get signal(): AbortSignal {
     this.#controller ??= new AbortController();
     if (this.#reason !== null) this.#controller.abort(this.#reason);
@@ -73,10 +82,10 @@ export class Lock {
   }
 
   /** Takes it from its worker, and gives it back to the group. */
-  revoke(code: QueueErrorCode, why: string): void {
+  revoke(code: QueueErrorCode, why: string, delayMs = 0): void {
     if (!this.isOpen) return;
     this.#reason = new QueueError(code, `${this.#name()} was given back: ${why}`);
-    this.#answer({ type: "release" });
+    this.#answer({ type: "release", delayMs });
     this.#controller?.abort(this.#reason);
   }
 
@@ -96,7 +105,7 @@ export class Lock {
 
   #answer(answer: Answer): void {
     this.answer = answer;
-    this.owner.onAnswer();
+    this.owner.onAnswer(this);
     this.onSettled?.();
   }
 

@@ -15,6 +15,7 @@ import type { Context, LoopWorld } from "./context.js";
 import { type Demand, demandOf, Pace } from "./demand.js";
 import { expireIfDue, type Fetched } from "./held.js";
 import type { Lock } from "./lock.js";
+import { retryDelayMs } from "./options.js";
 import { QueueError } from "./queue-error.js";
 import { Sessions } from "./sessions.js";
 import { prepare } from "./start.js";
@@ -133,6 +134,7 @@ export class Loop implements AsyncIterableIterator<Job> {
     if (this.#state !== "open") return;
     this.#state = "draining";
     for (const lock of [...this.#waiting.keys()]) lock.revoke("closed", "its loop has ended");
+    if (this.#running.size > 0) this.#sessions?.unsubscribe();
     this.#serve();
   };
 
@@ -195,7 +197,8 @@ export class Loop implements AsyncIterableIterator<Job> {
     const { jobTimeoutMs } = this.settings;
     const beganMs = clock.nowMs();
     const timeOut = () => {
-      lock.revoke("timed-out", `delivery ${job.deliveryCount} had no answer within jobTimeoutMs, ${jobTimeoutMs} ms`);
+      const why = `delivery ${job.deliveryCount} had no answer within jobTimeoutMs, ${jobTimeoutMs} ms`;
+      lock.revoke("timed-out", why, retryDelayMs(this.settings, job.deliveryCount));
       this.host.warn(lock.signal.reason as QueueError);
     };
     const timer = jobTimeoutMs === Infinity ? null : clock.after(jobTimeoutMs, timeOut);

@@ -24,6 +24,10 @@ export class Membership {
   #epoch = JOIN;
   #coordinator: BrokerClient | null = null;
   #isLeaving = false;
+  #topics: readonly string[];
+  /** Those that the coordinator has confirmed. */
+  #subscribed: readonly string[] | null = null;
+  #endPause: () => void = () => undefined;
 
   constructor(
     private readonly context: Context,
@@ -31,24 +35,37 @@ export class Membership {
     private readonly onAssignment: () => void,
   ) {
     this.id = context.world.random.uuid();
+    this.#topics = context.settings.topics;
   }
 
   async run(): Promise<void> {
     const { world, settings } = this.context;
     const [outage, unassigned] = [new Outage(this.context), new Outage(this.context)];
-    while (!this.#isLeaving) {
+    // A member without topics cannot join, and need not.
+    while (!this.#isLeaving && (this.#epoch !== JOIN || this.#topics.length > 0)) {
+      const topics = this.#topics;
       let pauseMs: number;
       try {
         pauseMs = await this.#heartbeat();
         outage.end();
         // The partitions of a new group are assigned a moment after it was joined: that is not worth a whole interval.
-        if (this.assignment.length >= settings.topics.length) unassigned.end();
+        if (this.assignment.length >= topics.length) unassigned.end();
         else pauseMs = Math.min(pauseMs, unassigned.failed(null));
       } catch (error) {
         pauseMs = outage.failed(connectionError(error, `the coordinator of group ${settings.group}`, settings));
       }
-      await world.clock.sleep(pauseMs);
+      if (topics !== this.#topics) continue;
+      await new Promise<void>((resolve) => {
+        const timer = world.clock.after(pauseMs, resolve);
+        this.#endPause = () => (timer.cancel(), resolve());
+      });
     }
+  }
+
+  /** It stays a member, so that the group's offsets cannot be reset under the jobs that it still has. */
+  unsubscribe(): void {
+    this.#topics = [];
+    this.#endPause();
   }
 
   /** If it fails, the member stays in the group until its session ends. */
@@ -70,16 +87,17 @@ export class Membership {
     const { settings } = this.context;
     const isNew = this.#coordinator?.isOpen !== true;
     const coordinator = await this.#connected();
-    if (this.#isLeaving) return 0;
+    const topics = this.#topics;
+    if (this.#isLeaving || (this.#epoch === JOIN && topics.length === 0)) return 0;
     const answer = await coordinator.request(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, {
       groupId: settings.group,
       memberId: this.id,
       memberEpoch: this.#epoch,
-      subscribedTopicNames: isNew || this.#epoch === JOIN ? settings.topics : null, // with them, the whole assignment comes
+      subscribedTopicNames: isNew || this.#epoch === JOIN || topics !== this.#subscribed ? topics : null, // with them, the whole assignment comes
     });
     const error = errorName(answer.errorCode);
     if (error === "NONE") {
-      this.#epoch = answer.memberEpoch;
+      [this.#epoch, this.#subscribed] = [answer.memberEpoch, topics];
       if (answer.assignment !== null) {
         this.assignment = answer.assignment.topicPartitions.filter(({ partitions }) => partitions.length > 0);
         this.onAssignment();

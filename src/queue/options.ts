@@ -1,5 +1,6 @@
 /** Checks what a program has given, which JavaScript does not do by types. */
 import { didYouMean } from "../base/similar-names.js";
+import { DELAY_MAX_MS } from "../protocol/messages/78-share-fetch.js";
 import type { SaslLogin } from "../security/sasl-client.js";
 import { readAddress } from "../world/address.js";
 import type { Remote } from "../world/network.js";
@@ -10,6 +11,8 @@ import type { QueueOptions, QueueSasl, QueueTls, TakeOptions } from "./types.js"
 const PORT = 9092;
 const INT32_MAX = 2 ** 31 - 1;
 const MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"] as const;
+/** Within the default five deliveries they outlast a minute's outage, even if a new leader or a stopping worker cuts one of them short. */
+const RETRY_DELAYS_MS = [1_000, 10_000, 50_000, 120_000];
 
 export interface QueueSettings {
   readonly bootstrap: readonly Remote[];
@@ -26,6 +29,8 @@ export interface LoopSettings {
   readonly concurrency: number;
   readonly prefetch: number;
   readonly jobTimeoutMs: number;
+  /** At least one. */
+  readonly retryDelaysMs: readonly number[];
 }
 
 const wrong = (text: string) => new QueueError("bad-option", text);
@@ -52,17 +57,28 @@ export function queueSettings(options: QueueOptions): QueueSettings {
 
 /** @throws QueueError */
 export function loopSettings(topics: string | readonly string[], options: TakeOptions): LoopSettings {
-  refuseOthers("a loop", options, "concurrency prefetch jobTimeoutMs signal");
+  refuseOthers("a loop", options, "concurrency prefetch jobTimeoutMs retryDelayMs signal");
   const names = [topics].flat();
   if (names.length === 0 || !names.every(isName)) throw wrong('the topic is missing, as in take("mails")');
   if (options.signal !== undefined && typeof options.signal?.addEventListener !== "function")
     throw wrong("signal must be an AbortSignal, such as the signal of an AbortController");
+  const delays = [options.retryDelayMs ?? RETRY_DELAYS_MS].flat();
+  if (delays.length === 0) throw wrong("retryDelayMs needs at least one number; 0 is for no wait");
   return {
     topics: [...new Set(names)],
     concurrency: whole("concurrency", options.concurrency ?? 1, 1, 100_000),
     prefetch: whole("prefetch", options.prefetch ?? 100, 0, 100_000),
     jobTimeoutMs: whole("jobTimeoutMs", options.jobTimeoutMs ?? Infinity, 1, Infinity),
+    retryDelaysMs: delays.map((one) => checkedDelay("retryDelayMs", one)),
   };
+}
+
+/** @throws QueueError */
+export const checkedDelay = (name: string, ms: number): number => whole(name, ms, 0, DELAY_MAX_MS);
+
+/** The wait after this delivery has failed. */
+export function retryDelayMs({ retryDelaysMs }: LoopSettings, deliveryCount: number): number {
+  return retryDelaysMs[Math.min(deliveryCount, retryDelaysMs.length) - 1] ?? 0;
 }
 
 /** Names in other Kafka clients. */

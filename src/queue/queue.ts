@@ -70,7 +70,7 @@ export class ShareQueue implements Queue {
       await handle(job);
       void job.done();
     } catch (cause) {
-      void job.retry();
+      job.retryLater();
       if (job.signal.aborted) return;
       const what = `offset ${job.offset} of ${job.topic}-${job.partition} has failed in delivery ${job.deliveryCount}`;
       this.#host.warn(new QueueError("job-failed", `${what}: ${errorMessage(cause)}`, { cause }));

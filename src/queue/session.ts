@@ -111,6 +111,7 @@ export class Session {
 
   /** Sends all answers, then ends the session. No `step` may follow. */
   async close(): Promise<void> {
+    this.held.withholdNothing();
     for (;;) {
       await this.#running;
       const sent = this.#due();
@@ -173,6 +174,7 @@ export class Session {
       maxRecords: wanted,
       batchSize: wanted,
       shareAcquireMode: RECORD_LIMIT,
+      asksDelays: true,
       topics: [...missing(assigned, subscribed)].map(([topicId, places]) => ({
         topicId,
         partitions: places.map(({ partition }) => ({ partitionIndex: partition, acknowledgementBatches: [] })),
@@ -184,6 +186,7 @@ export class Session {
     });
     this.#advance(answer);
     this.#subscribed = assigned;
+    this.held.hasDelays = answer.hasDelays;
     const grant = { askedMs, answeredMs: clock.nowMs(), lockMs: answer.acquisitionLockTimeoutMs };
     let pauseMs: number | null = null;
     this.#isDry = true;

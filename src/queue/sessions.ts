@@ -64,6 +64,11 @@ export class Sessions {
     });
   }
 
+  /** Leaves the partitions to other members. The sessions go on, and their locks with them. */
+  unsubscribe(): void {
+    this.#membership.unsubscribe();
+  }
+
   /** Sends all answers, and leaves the group. */
   async close(): Promise<void> {
     this.#isClosing = true;

@@ -56,20 +56,25 @@ export interface TakeOptions {
   readonly concurrency?: number | undefined;
   /** The most jobs that are fetched ahead. No more are than the worker can do in 0.1 s. Default: 100. */
   readonly prefetch?: number | undefined;
-  /** A job without an answer after this time is given back, and its signal aborts. Default: no limit. */
+  /** A job without an answer after this time is given back as by `retryLater`, and its signal aborts. Default: no limit. */
   readonly jobTimeoutMs?: number | undefined;
-  /** Ends the loop, without an error, once the jobs in progress are answered. */
+  /**
+   * How long a failed job waits for its next delivery: after its first, second and further ones. The last number repeats; 0 is no wait, and the most is an hour.
+   * Default: 1 s, 10 s, 50 s, 2 min.
+   */
+  readonly retryDelayMs?: number | readonly number[] | undefined;
+  /** Gives up the loop's partitions at once, and ends it, without an error, once the jobs in progress are answered. */
   readonly signal?: Signal | undefined;
 }
 
 export interface Queue {
   /**
-   * The jobs of these topics. Each needs an answer: `done`, `retry` or `reject`. Leaving the loop gives back those that have none.
+   * The jobs of these topics. Each needs an answer: `done`, `retry`, `retryLater` or `reject`. Leaving the loop gives back those that have none.
    *
    * @throws QueueError from the loop, for what a retry cannot mend
    */
   take(topics: string | readonly string[], options?: TakeOptions): AsyncIterableIterator<Job>;
-  /** Calls `handle` for each job. Unless it answers itself, the job is done when it returns, and retried when it throws. Resolves when the loop has ended. */
+  /** Calls `handle` for each job. Unless it answers itself, the job is done when it returns, and retried after `retryDelayMs` when it throws. Resolves when the loop has ended. */
   work(topics: string | readonly string[], handle: (job: Job) => unknown, options?: TakeOptions): Promise<void>;
   /** Ends all loops now: sends the answers that were given, and gives back all other jobs. */
   close(): Promise<void>;
@@ -103,6 +108,8 @@ export interface Job {
   done(): Promise<boolean>;
   /** It comes again at once, to any worker, unless its deliveries are used up. */
   retry(): Promise<boolean>;
+  /** The same after a wait, by default the loop's `retryDelayMs`. Other jobs go on meanwhile. @throws QueueError "bad-option" */
+  retryLater(delayMs?: number): void;
   /** It never comes again, and goes to the group's dead letters if there are any. Kontiki writes the reason into the letter. */
   reject(reason?: string | Error): Promise<boolean>;
 }

@@ -11,12 +11,13 @@ import { expiryOf, type Expiry } from "../world/expiry.js";
 import type { World } from "../world/world.js";
 import type { ShareCounts } from "./counts.js";
 import type { DeadLetters, DeadRecords } from "./dead-letters/dead-letters.js";
+import { Delays } from "./delays.js";
 import { FetchQueue } from "./fetch-queue.js";
 import { acknowledge, type Acknowledgement } from "./in-flight/acknowledge.js";
 import { dropBelow, nextOffset } from "./in-flight/acquire.js";
 import { checkInFlight, countOf, isDone, NOT_STARTED } from "./in-flight/ranges.js";
 import type { Holder, InFlight, Limits, Lock } from "./in-flight/ranges.js";
-import { expireLocks, giveUpExhausted, nextExpiryMs, onLettersWritten } from "./in-flight/release.js";
+import { endDelay, expireLocks, giveUpExhausted, nextExpiryMs, onLettersWritten } from "./in-flight/release.js";
 import { releaseMember, startLocks, takeLetters, undoAcquisition } from "./in-flight/release.js";
 import { fromStored } from "./in-flight/stored.js";
 import { loadState, toRefusal, type LoadParts } from "./load-state.js";
@@ -54,6 +55,7 @@ export class SharePartition {
   hasUndone = false;
   readonly #fetches = new FetchQueue();
   readonly #clock: Expiry["sessions"];
+  readonly #delays: Delays;
   readonly #unwatch: () => void;
   #writer: StateWriter | null = null;
   #nextOffset = Infinity;
@@ -74,6 +76,7 @@ export class SharePartition {
     this.leaderEpoch = replica.epoch;
     this.usedMs = world.clock.nowMs();
     this.#clock = expiryOf(world).sessions;
+    this.#delays = new Delays(world, (delay) => this.state !== null && this.#set(endDelay(this.state, delay)));
     this.#unwatch = parts.replicas.watch(key.topicId, key.partition, () => this.onReplicaMoved());
     world.own(this.#load(), "loading a share partition");
   }
@@ -90,7 +93,7 @@ export class SharePartition {
   /** Nothing is lost if it leaves memory. */
   get isIdle(): boolean {
     const isBusy = this.state?.ranges.some(({ lock, letter }) => lock !== null || letter !== null) === true;
-    return !isBusy && !this.isWriting && this.#fetches.isEmpty;
+    return !isBusy && !this.isWriting && this.#fetches.isEmpty && this.#delays.isEmpty;
   }
 
   /** The end of what the group may read. */
@@ -143,6 +146,7 @@ export class SharePartition {
     const renewUntilMs = rules.mayRenew ? this.nowMs + rules.recordLockDurationMs : null;
     const outcome = acknowledge(this.state, acknowledgements, { memberId, renewUntilMs }, rules);
     if (!outcome.ok) return outcome;
+    if (acknowledgements.some(({ delay }) => delay !== undefined)) this.#delays.start(outcome.state);
     this.change(outcome.state);
     return await this.committed();
   }
@@ -205,6 +209,7 @@ export class SharePartition {
     this.#nextOffset = Infinity;
     this.#unwatch();
     this.#expiry?.timer.cancel();
+    this.#delays.close();
     this.#writer?.close();
     this.parts.onClosed();
     for (const wake of this.#fetches.all) wake();

@@ -14,7 +14,9 @@ const grantAt = (ms: number) => ({ askedMs: ms, answeredMs: ms, lockMs: LOCK_MS 
 
 /** No timer fires, as in a thread that a job blocks. */
 function holding(count: number) {
-  const context = { world: { clock: { after: () => ({ cancel: () => undefined }) } } } as unknown as Context;
+  const timers = new Map<number, () => void>();
+  const after = (ms: number, run: () => void) => (timers.set(ms, run), { cancel: () => undefined });
+  const context = { world: { clock: { after } } } as unknown as Context;
   const held = new HeldLocks(context, () => undefined);
   const deliveries = Array.from({ length: count }, (_, offset) => {
     const record = { offset, timestamp: 0, key: null, value: null, headers: [] } as unknown as RecordView;
@@ -28,7 +30,9 @@ function holding(count: number) {
     const response = ShareAcknowledgeResponse.decode(ShareAcknowledgeResponse.toBytes({ responses }, 2), 2);
     return held.acknowledged(sent, response, grantAt(atMs));
   };
-  return { jobs, respond };
+  const batchesAt = (atMs: number) =>
+    acknowledgementsOf(held.locks, atMs)?.topics[0]?.partitions[0]?.acknowledgementBatches;
+  return { jobs, respond, held, timers, batchesAt };
 }
 
 test("an answer that leaves after its lock has ended is not confirmed: brokers accept any for a record that is finished", async () => {
@@ -46,4 +50,18 @@ test("offsets that a broker no longer knows cost their locks, not the loop", asy
   expect(respond(1, "INVALID_REQUEST")).toEqual([]);
   expect([respond(2, "NONE"), respond(3, "INVALID_REQUEST")]).toEqual([[], []]);
   expect([await outcomes, jobs[1]?.signal.reason]).toMatchObject([[true, false], { code: "lock-lost" }]);
+});
+
+test("where the broker cannot delay a release, the job waits under its lock until its time or the end of the loop", () => {
+  const { jobs, respond, held, timers, batchesAt } = holding(2);
+  jobs[0]?.retryLater(50_000);
+  jobs[1]?.retryLater(90_000);
+  expect(batchesAt(1)).toBeUndefined();
+  expect(batchesAt(LOCK_MS / 3)).toMatchObject([{ firstOffset: 0n, lastOffset: 1n, acknowledgeTypes: [4] }]);
+  respond(LOCK_MS / 3, "NONE");
+  timers.get(50_000)?.();
+  expect(batchesAt(LOCK_MS / 2)).toMatchObject([{ lastOffset: 0n, acknowledgeTypes: [2] }]);
+  respond(LOCK_MS / 2, "NONE");
+  held.withholdNothing();
+  expect(batchesAt(LOCK_MS / 2)).toMatchObject([{ firstOffset: 1n, acknowledgeTypes: [2] }]);
 });

@@ -127,6 +127,7 @@ test("types for each offset become runs; wrong batches are named", () => {
         lastOffset,
         acknowledgeTypes,
         reason: null,
+        delayMs: 0,
       })),
       false,
     );

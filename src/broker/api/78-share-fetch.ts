@@ -39,7 +39,8 @@ export const shareFetch = handler("ShareFetch", async (services, request, contex
     session.isClosed || request.isRenewAck ? null : await fetchSession(services, request, context, { session, check });
   const rows = rowsOf(outcome?.partitions ?? [], await acknowledging);
   const acquisitionLockTimeoutMs = share.rules(session.groupId).recordLockDurationMs;
-  const body = { acquisitionLockTimeoutMs, ...listPartitions(services, context, rows, describe) };
+  const listed = listPartitions(services, context, rows, describe);
+  const body = { acquisitionLockTimeoutMs, hasDelays: request.asksDelays, ...listed };
   return outcome === null ? { body } : { body, release: outcome.release };
 });
 

@@ -1,5 +1,6 @@
 /** The acknowledgements of ShareFetch and ShareAcknowledge: checked, and handed to their share partitions. */
 import type { Uuid } from "../../base/ids.js";
+import { DELAY_MAX_MS } from "../../protocol/messages/78-share-fetch.js";
 import type { ShareAcknowledgeRequest } from "../../protocol/messages/79-share-acknowledge.js";
 import { keyOf } from "../../replication/replica.js";
 import { ACKNOWLEDGE_TYPES, type Acknowledgement } from "../../share/in-flight/acknowledge.js";
@@ -50,7 +51,7 @@ export function acknowledgeAll(
 export function toRuns(batches: readonly Batch[], isRenewAck: boolean): readonly Acknowledgement[] | string {
   const runs: Acknowledgement[] = [];
   let previousLast = -1n;
-  for (const { firstOffset, lastOffset, acknowledgeTypes: types, reason: given } of batches) {
+  for (const { firstOffset, lastOffset, acknowledgeTypes: types, reason: given, delayMs } of batches) {
     if (firstOffset > lastOffset || firstOffset < previousLast) return "Acknowledged offsets have to ascend.";
     if (types.length !== 1 && BigInt(types.length) !== lastOffset - firstOffset + 1n)
       return "An acknowledgement batch needs one type, or one for each offset.";
@@ -63,7 +64,8 @@ export function toRuns(batches: readonly Batch[], isRenewAck: boolean): readonly
       if (type === undefined) return `Unknown acknowledge type ${types[from]}.`;
       if (type === "renew" && !isRenewAck) return "A request that renews locks needs IsRenewAck, from version 2 on.";
       if (runs.length === RUNS_MAX) return `More than ${RUNS_MAX} acknowledgements for one partition.`;
-      runs.push({ first: first + from, last: to === types.length ? last : first + to - 1, type, reason });
+      const delay = delayMs > 0 && { delay: { ms: Math.min(delayMs, DELAY_MAX_MS) } };
+      runs.push({ first: first + from, last: to === types.length ? last : first + to - 1, type, reason, ...delay });
     }
   }
   return runs;

@@ -4,15 +4,19 @@
  *   v1  the first stable version
  *   v2  a strict limit of records (KIP-1206); renewed locks (KIP-1222)
  *
- * Kontiki adds a tagged field, which other brokers skip: the reason of a rejection.
+ * Kontiki adds tagged fields, which other brokers skip: the reason of a rejection, and the delay of a release.
  */
 import { array, bool, defaults, ignorable, int16, int32, int64, int8, nullable, OWN_TAGS, records, request, response, since, string, struct, tagged, uuid, type Infer } from "../schema.js";
+
+/** A longer delay of a release counts as this. */
+export const DELAY_MAX_MS = 3_600_000;
 
 export const acknowledgementBatch = struct({
   firstOffset: int64(),
   lastOffset: int64(), // inclusive
   acknowledgeTypes: array(int8()), // one for all offsets, or one for each: 0 gap, 1 accept, 2 release, 3 reject, 4 renew
   reason: tagged(OWN_TAGS, defaults(null, nullable(string()))), // ours: why these records are rejected, for their dead letters
+  delayMs: tagged(OWN_TAGS + 1, int32()), // ours: for so long no member gets the records that are released
 });
 
 export const leaderIdAndEpoch = struct({
@@ -49,6 +53,7 @@ export const ShareFetchRequest = request({ key: 78, versions: [1, 2], flexibleSi
     topicId: uuid(),
     partitions: array(int32()),
   })),
+  asksDelays: tagged(OWN_TAGS, bool()), // ours: the response is to say whether releases can be delayed
 });
 export type ShareFetchRequest = Infer<typeof ShareFetchRequest>;
 
@@ -75,5 +80,6 @@ export const ShareFetchResponse = response({ key: 78, versions: [1, 2], flexible
     })),
   })),
   nodeEndpoints: array(nodeEndpoint),
+  hasDelays: tagged(OWN_TAGS, bool()), // ours, if asked: this broker obeys `delayMs`
 });
 export type ShareFetchResponse = Infer<typeof ShareFetchResponse>;

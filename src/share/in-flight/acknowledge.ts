@@ -1,7 +1,7 @@
 /** Acknowledgements of one member for one partition. All of them take effect, or none. The errors are those of Apache Kafka 4.3. */
 import { unreachable } from "../../base/assert.js";
 import { givenUp, inState, released, rewriteSpans } from "./ranges.js";
-import type { InFlight, Limits, Range, Span } from "./ranges.js";
+import type { Delay, InFlight, Limits, Range, Span } from "./ranges.js";
 
 /** By their number in the protocol. */
 export const ACKNOWLEDGE_TYPES = ["gap", "accept", "release", "reject", "renew"] as const;
@@ -11,6 +11,8 @@ export interface Acknowledgement extends Span {
   readonly type: AcknowledgeType;
   /** Of a rejection, for its dead letter. */
   readonly reason: string | null;
+  /** Of a release. */
+  readonly delay?: Delay;
 }
 
 export interface Acknowledger {
@@ -57,14 +59,16 @@ function notHeld({ state }: Range, offset: number): string {
   return `Offset ${offset} is ${state} already.`;
 }
 
-function applied(part: Range, { type, reason }: Acknowledgement, by: Acknowledger, limits: Limits): Range {
+function applied(part: Range, { type, reason, delay }: Acknowledgement, by: Acknowledger, limits: Limits): Range {
   switch (type) {
     case "gap":
       return inState(part, "archived");
     case "accept":
       return inState(part, "acknowledged");
-    case "release":
-      return released(part, limits);
+    case "release": {
+      const next = released(part, limits);
+      return next.state === "available" && delay !== undefined ? { ...next, delay } : next;
+    }
     case "reject":
       return givenUp(part, { cause: "rejected", reason }, limits);
     case "renew":

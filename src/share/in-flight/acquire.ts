@@ -6,7 +6,7 @@
  */
 import { groupBy } from "../../base/group-by.js";
 import { giveUpExhausted } from "./release.js";
-import { inFlight, inState, isAvailable, NOT_STARTED, rewriteSpans, sizeOf, undelivered } from "./ranges.js";
+import { inFlight, inState, isAvailable, isDone, NOT_STARTED, rewriteSpans, sizeOf, undelivered } from "./ranges.js";
 import type { Holder, InFlight, Limits, Range, Span } from "./ranges.js";
 
 export interface Demand {
@@ -47,7 +47,19 @@ export function readEnd(state: InFlight, demand: Demand, limits: Limits): number
   return roomOf(state, limits) > 0 ? state.end + left : state.end;
 }
 
-const roomOf = ({ start, end }: InFlight, limits: Limits): number => limits.partitionMaxRecordLocks - (end - start);
+/**
+ * As in Kafka, all offsets from the first that is not done count as in flight. But a record that was delayed counts only for itself, or its wait would stop the partition.
+ * What is done behind it still takes memory, so the limit holds for the number of ranges too.
+ */
+function roomOf({ end, ranges }: InFlight, limits: Limits): number {
+  let used = 0;
+  for (const range of ranges) {
+    if (isDone(range)) continue;
+    used += range.delay === null ? end - range.first : sizeOf(range);
+    if (range.delay === null) break;
+  }
+  return limits.partitionMaxRecordLocks - Math.max(used, ranges.length);
+}
 
 /** At the in-flight limit, records are still delivered again. */
 function budgetOf(state: InFlight, { maxRecords }: Demand, limits: Limits): number {

@@ -39,6 +39,11 @@ export interface Letter extends Pick<DeadRecords, "cause" | "reason"> {
   readonly isSending: boolean;
 }
 
+/** The wait of released records for their next delivery. Compared by identity. It is not stored: a new leader delivers them at once. */
+export interface Delay {
+  readonly ms: number;
+}
+
 export interface Batch extends Span {
   /** It comes from the stored state, where the acquisitions of many members have run together. */
   readonly isLoaded?: true;
@@ -53,6 +58,8 @@ export interface Range extends Span {
   readonly lock: Lock | null;
   /** Of archiving records. */
   readonly letter: Letter | null;
+  /** "over": they have waited before. Null: never. */
+  readonly delay: Delay | "over" | null;
 }
 
 export interface InFlight {
@@ -73,7 +80,8 @@ export interface Limits {
 
 export const sizeOf = ({ first, last }: Span): number => last - first + 1;
 export const isDone = ({ state }: Range): boolean => state === "acknowledged" || state === "archived";
-export const isAvailable = ({ state }: Range): boolean => state === "available";
+export const isDelayed = ({ delay }: Range): boolean => delay !== null && delay !== "over";
+export const isAvailable = (range: Range): boolean => range.state === "available" && !isDelayed(range);
 
 export function countOf(ranges: readonly Range[], counts: (range: Range) => boolean): number {
   return ranges.reduce((sum, range) => (counts(range) ? sum + sizeOf(range) : sum), 0);
@@ -89,6 +97,7 @@ export function undelivered(batch: Batch): Range {
     batch,
     lock: null,
     letter: null,
+    delay: null,
   };
 }
 
@@ -99,7 +108,7 @@ export function inState(range: Range, state: "available" | "acknowledged" | "arc
 /** Records that the group gives up on. */
 export function givenUp(range: Range, why: Omit<Letter, "isSending">, limits: Limits): Range {
   if (!limits.hasDeadLetters) return inState(range, "archived");
-  return { ...range, state: "archiving", lock: null, letter: { ...why, isSending: false } };
+  return { ...range, state: "archiving", lock: null, letter: { ...why, isSending: false }, delay: null };
 }
 
 /** Available, unless their deliveries are used up. */
@@ -124,7 +133,7 @@ function isAlike(a: Range, b: Range): boolean {
   if (a.state !== b.state || a.deliveryCount !== b.deliveryCount) return false;
   if (isDone(a)) return true;
   const hasSameLock = a.lock?.holder === b.lock?.holder && a.lock?.untilMs === b.lock?.untilMs;
-  return a.batch === b.batch && hasSameLock && isSameLetter(a.letter, b.letter);
+  return a.batch === b.batch && a.delay === b.delay && hasSameLock && isSameLetter(a.letter, b.letter);
 }
 
 function isSameLetter(a: Letter | null, b: Letter | null): boolean {
@@ -173,6 +182,7 @@ export function checkInFlight({ start, end, ranges }: InFlight): void {
     assert(range.first > start || !isDone(range), "the start offset is the first that is not done");
     assert((range.state === "acquired") === (range.lock !== null), "exactly the acquired records have a lock");
     assert((range.state === "archiving") === (range.letter !== null), "exactly the archiving records have a letter");
+    assert(range.state === "available" || !isDelayed(range), "only released records are delayed");
     next = range.last + 1;
   }
   assert(next === end, "in-flight ranges reach the end offset");

@@ -1,7 +1,7 @@
 /** What happens to in-flight records without an acknowledgement: locks begin and end, and dead letters are written. */
 import type { DeadRecords } from "../dead-letters/dead-letters.js";
 import { inState, isAvailable, NOT_STARTED, released, rewriteSpans, rewriteWhere } from "./ranges.js";
-import type { Holder, InFlight, Limits, Range } from "./ranges.js";
+import type { Delay, Holder, InFlight, Limits, Range } from "./ranges.js";
 
 const isUnsent = ({ lock }: Range, holder: Holder): boolean => lock?.holder === holder && lock.untilMs === NOT_STARTED;
 
@@ -29,6 +29,14 @@ export function expireLocks(state: InFlight, nowMs: number, limits: Limits): InF
     state,
     ({ lock }) => lock !== null && lock.untilMs <= nowMs,
     (range) => released(range, limits),
+  );
+}
+
+export function endDelay(state: InFlight, delay: Delay): InFlight {
+  return rewriteWhere(
+    state,
+    (range) => range.delay === delay,
+    (range) => ({ ...range, delay: "over" }),
   );
 }
 

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { acknowledge } from "../../../src/share/in-flight/acknowledge.js";
 import { acquire, heldBy, nextOffset, readEnd, type Demand } from "../../../src/share/in-flight/acquire.js";
 import type { InFlight, Limits } from "../../../src/share/in-flight/ranges.js";
-import { releaseMember, startLocks } from "../../../src/share/in-flight/release.js";
+import { endDelay, releaseMember, startLocks } from "../../../src/share/in-flight/release.js";
 import { fromStored, toStored } from "../../../src/share/in-flight/stored.js";
 
 const LIMITS: Limits = { deliveryCountLimit: 5, partitionMaxRecordLocks: 100, hasDeadLetters: false };
@@ -116,4 +116,25 @@ test("a refused acknowledgement says why", () => {
     "INVALID_REQUEST Offset 10 has not been acquired.",
     "INVALID_RECORD_STATE Locks cannot be renewed: the group has share.renew.acknowledge.enable=false.",
   ]);
+});
+
+test("a delayed record counts only for itself, also in its next delivery, but ranges stay within the limit", () => {
+  const partition = new Partition(1, 10_000);
+  const delay = { ms: 1 };
+  const answer = (at: number, type: "accept" | "gap" | "release") => {
+    const one = { first: at, last: at, type, reason: null, delay };
+    const outcome = acknowledge(partition.state, [one], { memberId: "m", renewUntilMs: null }, LIMITS);
+    if (outcome.ok) partition.state = outcome.state;
+  };
+  const work = (type: (at: number) => "accept" | "gap", upTo: number) => {
+    for (let at = partition.state.end; at < upTo && partition.fetch({ maxRecords: 1 }) !== ""; at++)
+      answer(at, type(at));
+    return partition.state.end;
+  };
+  partition.fetch({ maxRecords: 1 });
+  answer(0, "release");
+  expect(work(() => "accept", 500)).toBe(500);
+  partition.state = endDelay(partition.state, delay);
+  expect(partition.fetch({ maxRecords: 1 })).toBe("0-0×2");
+  expect(work((at) => (at % 2 === 0 ? "gap" : "accept"), 10_000)).toBe(598);
 });
