@@ -86,6 +86,7 @@ import { describeRebalances } from "./groups/describe-rebalances.js";
 import { describeActivity } from "./activity/describe-activity.js";
 import { describeMetrics } from "./metrics/describe-metrics.js";
 import { describeHeld } from "./share/describe-held.js";
+import { dismissGivenUp } from "./share/dismiss-given-up.js";
 import { traceSlow } from "./trace/trace-slow.js";
 
 const BY_NAME: { readonly [api in ApiName]: Handler } = {
@@ -175,6 +176,7 @@ const OWN: { readonly [api in OwnApiName]: Handler } = {
   ImportCredentials: importCredentials,
   DescribeMetrics: describeMetrics,
   DescribeHeld: describeHeld,
+  DismissGivenUp: dismissGivenUp,
   DescribeEvents: describeEvents,
   DescribeRebalances: describeRebalances,
   DescribeActivity: describeActivity,

@@ -125,6 +125,7 @@ import { DescribeRebalancesRequest, DescribeRebalancesResponse } from "./interna
 import { DescribeActivityRequest, DescribeActivityResponse } from "./internal/describe-activity.js";
 import { DescribeMetricsRequest, DescribeMetricsResponse } from "./internal/describe-metrics.js";
 import { DescribeHeldRequest, DescribeHeldResponse } from "./internal/describe-held.js";
+import { DismissGivenUpRequest, DismissGivenUpResponse } from "./internal/given-up.js";
 import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "./internal/replace-log-dir.js";
 import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "./internal/give-up-partition.js";
 import { TraceSlowRequest, TraceSlowResponse } from "./internal/trace-slow.js";
@@ -222,6 +223,7 @@ const OWN_APIS = [
   api("ImportCredentials", ImportCredentialsRequest, ImportCredentialsResponse),
   api("DescribeMetrics", DescribeMetricsRequest, DescribeMetricsResponse),
   api("DescribeHeld", DescribeHeldRequest, DescribeHeldResponse),
+  api("DismissGivenUp", DismissGivenUpRequest, DismissGivenUpResponse),
   api("DescribeEvents", DescribeEventsRequest, DescribeEventsResponse),
   api("DescribeRebalances", DescribeRebalancesRequest, DescribeRebalancesResponse),
   api("DescribeActivity", DescribeActivityRequest, DescribeActivityResponse),

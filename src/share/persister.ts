@@ -6,6 +6,7 @@
  * is retried, or arrives late, undoes nothing.
  */
 import type { Uuid } from "../base/ids.js";
+import type { GivenUp } from "../protocol/internal/given-up.js";
 
 export interface SharePartitionKey {
   readonly groupId: string;
@@ -35,6 +36,8 @@ export interface InitialState {
 export interface ShareState extends InitialState {
   /** Ascending, without overlaps, none below `startOffset`. A record in no batch is available and was never delivered. */
   readonly stateBatches: readonly StateBatch[];
+  /** Since it was initialized. Left out: none. */
+  readonly givenUp?: GivenUp | undefined;
 }
 
 export interface StateWrite {
@@ -47,6 +50,8 @@ export interface StateWrite {
   readonly deliveryCompleteCount: number;
   /** Only what has changed. For each record the further state wins: available, then archiving, then acknowledged or archived; among equals the higher count. */
   readonly stateBatches: readonly StateBatch[];
+  /** Of each number the higher one stays. */
+  readonly givenUp?: GivenUp | undefined;
 }
 
 /** Without state: start offset and count are -1, the epochs 0. */
@@ -55,6 +60,7 @@ export interface StateSummary {
   readonly leaderEpoch: number;
   readonly startOffset: number;
   readonly deliveryCompleteCount: number;
+  readonly givenUp?: GivenUp | undefined;
 }
 
 export type PersisterError =

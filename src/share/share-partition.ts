@@ -4,6 +4,7 @@
  */
 import { assert } from "../base/assert.js";
 import type { ShareGroupSettings } from "../metadata/effective-group-settings.js";
+import type { GivenUp } from "../protocol/internal/given-up.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { Replica } from "../replication/replica.js";
 import type { Timer } from "../world/clock.js";
@@ -13,6 +14,7 @@ import type { ShareCounts } from "./counts.js";
 import type { DeadLetters, DeadRecords } from "./dead-letters/dead-letters.js";
 import { Delays } from "./delays.js";
 import { FetchQueue } from "./fetch-queue.js";
+import { withGivenUp } from "./given-up.js";
 import { acknowledge, type Acknowledgement } from "./in-flight/acknowledge.js";
 import { dropBelow, nextOffset } from "./in-flight/acquire.js";
 import { checkInFlight, countOf, isDone, NOT_STARTED } from "./in-flight/ranges.js";
@@ -25,7 +27,7 @@ import type { SharePartitionKey } from "./persister.js";
 import { NOT_LEADER, refusal, type Refusal } from "./refusal.js";
 import { StateWriter, type Failed, type Write } from "./state-writer.js";
 
-export type GroupRules = ShareGroupSettings & Limits;
+export type GroupRules = ShareGroupSettings & Limits & { readonly hasDeadLetters: boolean };
 
 export interface PartitionParts extends LoadParts {
   readonly replicas: Pick<ReplicaManager, "listOffset" | "watch">;
@@ -58,6 +60,8 @@ export class SharePartition {
   readonly #delays: Delays;
   readonly #unwatch: () => void;
   #writer: StateWriter | null = null;
+  /** It is stored in the same write as the records that it counts, so that none is counted twice. */
+  #givenUp: GivenUp | undefined;
   #nextOffset = Infinity;
   /** The last write has failed. Nothing is acquired then, or each fetch would wait here with the records of its other partitions. */
   #isStalled = false;
@@ -174,8 +178,9 @@ export class SharePartition {
   change(next: InFlight): void {
     if (next === this.state || this.closed !== null) return;
     const { state, letters } = takeLetters(next);
+    if (letters.length > 0 && !this.parts.rules().hasDeadLetters) return this.#archive(state, letters, "dropped");
     this.#set(state);
-    this.#writer?.save(state);
+    this.#writer?.save(state, this.#givenUp);
     if (letters.length > 0) this.world.own(this.#sendLetters(letters), "writing dead letters");
   }
 
@@ -225,6 +230,7 @@ export class SharePartition {
     if ("error" in loaded) return this.close(loaded);
     const { stored, startOffset } = loaded;
     this.stateEpoch = stored.stateEpoch;
+    this.#givenUp = stored.givenUp;
     this.#validatedMs = this.world.clock.nowMs();
     parts.counts.onLoaded(this.#validatedMs - beganMs);
     this.#writer = new StateWriter(this.world, stored, this.#write);
@@ -277,7 +283,13 @@ export class SharePartition {
   async #sendLetters(letters: readonly DeadRecords[]): Promise<void> {
     while ((await this.committed()) !== null) if (this.closed !== null) return;
     const outcome = await this.parts.deadLetters.send(this.key, letters, this.#isWanted);
-    if (outcome !== "abandoned" && this.state !== null) this.change(onLettersWritten(this.state, letters));
+    if (outcome !== "abandoned" && this.state !== null)
+      this.#archive(this.state, letters, outcome === "written" ? "lettered" : "dropped");
+  }
+
+  #archive(state: InFlight, records: readonly DeadRecords[], kind: "lettered" | "dropped"): void {
+    this.#givenUp = withGivenUp(this.#givenUp, records, { kind, wallMs: this.world.clock.wallMs() });
+    this.change(onLettersWritten(state, records));
   }
 
   #set(state: InFlight): void {

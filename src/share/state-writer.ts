@@ -5,10 +5,11 @@
  * Memory is never rolled back. After a write that failed or whose outcome is unknown, the difference to the last committed state is written again.
  */
 import { backoffMs } from "../base/backoff.js";
+import type { GivenUp } from "../protocol/internal/given-up.js";
 import type { World } from "../world/world.js";
 import { countOf, isDone, type InFlight } from "./in-flight/ranges.js";
 import { changedBatches, toStored, type Stored } from "./in-flight/stored.js";
-import type { Persisted, StateWrite } from "./persister.js";
+import type { Persisted, ShareState, StateWrite } from "./persister.js";
 
 const RETRY = { firstMs: 20, maxMs: 100 };
 const INT32_MAX = 0x7fffffff;
@@ -24,6 +25,9 @@ export class StateWriter {
   #stored: Stored;
   /** The newest state, unless a write has taken it. */
   #unwritten: InFlight | null = null;
+  /** Of the newest state, and what this writer has last stored. */
+  #givenUp: GivenUp | undefined;
+  #storedGivenUp: GivenUp | undefined;
   #waitingForNext: Waiter[] = [];
   #waitingForThis: Waiter[] = [];
   #isWriting = false;
@@ -31,10 +35,11 @@ export class StateWriter {
 
   constructor(
     readonly world: World,
-    stored: Stored,
+    stored: Stored & Pick<ShareState, "givenUp">,
     readonly write: Write,
   ) {
     this.#stored = stored;
+    this.#storedGivenUp = stored.givenUp;
   }
 
   get isWriting(): boolean {
@@ -46,7 +51,8 @@ export class StateWriter {
     return this.#stored.startOffset;
   }
 
-  save(state: InFlight): void {
+  save(state: InFlight, givenUp: GivenUp | undefined): void {
+    this.#givenUp = givenUp;
     this.#unwritten = state;
     if (this.#isWriting) return;
     this.#isWriting = true;
@@ -86,10 +92,12 @@ export class StateWriter {
   async #writeChanges(state: InFlight, { isRetry }: { readonly isRetry: boolean }): Promise<Persisted> {
     const next = toStored(state);
     const stateBatches = changedBatches(this.#stored, next);
-    if (!isRetry && stateBatches.length === 0 && next.startOffset === this.#stored.startOffset) return COMMITTED;
+    const givenUp = this.#givenUp === this.#storedGivenUp ? undefined : this.#givenUp;
+    const isSame = stateBatches.length === 0 && next.startOffset === this.#stored.startOffset && givenUp === undefined;
+    if (isSame && !isRetry) return COMMITTED;
     const deliveryCompleteCount = Math.min(INT32_MAX, countOf(state.ranges, isDone));
-    const outcome = await this.write({ startOffset: next.startOffset, deliveryCompleteCount, stateBatches });
-    if (outcome.ok) this.#stored = next;
+    const outcome = await this.write({ startOffset: next.startOffset, deliveryCompleteCount, stateBatches, givenUp });
+    if (outcome.ok) [this.#stored, this.#storedGivenUp] = [next, givenUp ?? this.#storedGivenUp];
     return outcome;
   }
 }

@@ -39,6 +39,7 @@ export type Cause =
   | "lagging"
   // Of a share group.
   | "dead-letters-blocked"
+  | "records-given-up"
   | "records-failing"
   | "records-held";
 

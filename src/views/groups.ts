@@ -23,6 +23,8 @@ export interface GroupRow {
   readonly topicCount: number;
   /** Over the partitions whose leader answers; null if there is none. */
   readonly lag: number | null;
+  /** Of a share group, if there are any: records that it has given up on, and that were neither put back nor dismissed. */
+  readonly givenUp?: number;
 }
 
 /** The default is `lag`. */

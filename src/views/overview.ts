@@ -23,7 +23,7 @@ export interface Overview extends Live {
   readonly groups: number;
   /** Of all groups. */
   readonly lag: number;
-  /** The five that lag most. */
+  /** The five that lag most; records that a share group has given up on count like lag. */
   readonly lagging: readonly LaggingGroup[];
 }
 

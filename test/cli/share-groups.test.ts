@@ -51,7 +51,7 @@ test("describe shows what is held, by whom and how often it failed; reset and de
   await reset(kafka, group, { goal: { wanted: new Map([[`${topic}-0`, null]]) } });
   expect((await described(kafka, group)).data).toMatchObject({ partitions: [] });
   await withClient(kafka, (one) => deleteGroups(one, [group], { dryRun: false }));
-  await expect(described(kafka, group)).rejects.toThrow("does not exist");
+  expect((await described(kafka, group)).text).toContain("has only settings: no members and no offsets");
 
   await reset(kafka, group, { goal: { to: 4 }, share: true, topics: [{ topic, partitions: null }] });
   expect(await rest()).toEqual(["4/1"]);

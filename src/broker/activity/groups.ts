@@ -2,8 +2,11 @@
 import { groupBy } from "../../base/group-by.js";
 import { noSums, type Span } from "../../base/history.js";
 import type { Progress } from "../../groups/progress.js";
+import { openGivenUp } from "../../protocol/internal/given-up.js";
 import { doneUpTo } from "../../share/state/progress.js";
 import type { Walk } from "./walk.js";
+
+const INT32_MAX = 0x7fffffff;
 
 /** @param name null: all */
 export async function describeGroups(walk: Walk, name: string | null, span: Span) {
@@ -50,15 +53,18 @@ function shareOffsets(walk: Walk, only: string | null, span: Span) {
     .map(([name, some]) => {
       const offsets = new OffsetLists();
       let { sinceMs } = shareState.progress.of(name);
+      let givenUp = 0;
       for (const { state, loadedMs } of some) {
         const topic = walk.image.topicById(state.topicId)?.name;
         if (topic !== undefined && state.startOffset >= 0) offsets.add(topic, state.partition, doneUpTo(state));
+        if (topic !== undefined && state.givenUp && walk.shows(topic)) givenUp += openGivenUp(state.givenUp).count;
         sinceMs = Math.max(sinceMs, walk.nowMs - (world.clock.nowMs() - loadedMs));
       }
       const topics = offsets.shown(walk);
       const hasProgress = only !== null && topics.length === offsets.topics.size;
       const progress = { ...shareState.progress.of(name), sinceMs };
-      return { name, topics, ...(hasProgress && progressOf(progress, span, walk.nowMs)) };
+      const members = Math.min(givenUp, INT32_MAX); // see the declaration
+      return { name, members, topics, ...(hasProgress && progressOf(progress, span, walk.nowMs)) };
     });
 }
 

@@ -3,6 +3,7 @@
  *
  * Needs CLUSTER_ACTION on the cluster, or the session token of another broker.
  */
+import { givenUpToWire } from "../../protocol/internal/given-up.js";
 import { batchToWire } from "../../share/state/state-records.js";
 import { handler } from "../handler.js";
 import { serveShareState } from "./share-state.js";
@@ -10,10 +11,11 @@ import { serveShareState } from "./share-state.js";
 export const readShareGroupState = handler("ReadShareGroupState", (services, request, context) =>
   serveShareState(services, request, context, {
     request: ({ leaderEpoch }) => ({ kind: "read", leaderEpoch }),
-    result: ({ stateEpoch, startOffset, stateBatches }) => ({
+    result: ({ stateEpoch, startOffset, stateBatches, givenUp }) => ({
       stateEpoch,
       startOffset: BigInt(startOffset),
       stateBatches: stateBatches.map(batchToWire),
+      givenUp: givenUpToWire(givenUp),
     }),
   }),
 );

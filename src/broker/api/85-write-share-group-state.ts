@@ -5,13 +5,14 @@
  *
  * Needs CLUSTER_ACTION on the cluster, or the session token of another broker.
  */
+import { givenUpFromWire } from "../../protocol/internal/given-up.js";
 import { batchFromWire } from "../../share/state/state-records.js";
 import { handler } from "../handler.js";
 import { serveShareState } from "./share-state.js";
 
 export const writeShareGroupState = handler("WriteShareGroupState", (services, request, context) =>
   serveShareState(services, request, context, {
-    request: ({ stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches }) => ({
+    request: ({ stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches, givenUp }) => ({
       kind: "write",
       write: {
         stateEpoch,
@@ -19,6 +20,7 @@ export const writeShareGroupState = handler("WriteShareGroupState", (services, r
         startOffset: Number(startOffset),
         deliveryCompleteCount,
         stateBatches: stateBatches.map(batchFromWire),
+        givenUp: givenUpFromWire(givenUp),
       },
     }),
     result: () => ({}),

@@ -5,17 +5,19 @@
  *
  * Needs CLUSTER_ACTION on the cluster, or the session token of another broker.
  */
+import { givenUpToWire } from "../../protocol/internal/given-up.js";
 import { handler } from "../handler.js";
 import { serveShareState } from "./share-state.js";
 
 export const readShareGroupStateSummary = handler("ReadShareGroupStateSummary", (services, request, context) =>
   serveShareState(services, request, context, {
     request: () => ({ kind: "summary" }),
-    result: ({ stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount }) => ({
+    result: ({ stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, givenUp }) => ({
       stateEpoch,
       leaderEpoch,
       startOffset: BigInt(startOffset),
       deliveryCompleteCount,
+      givenUp: givenUpToWire(givenUp),
     }),
   }),
 );

@@ -3,11 +3,14 @@
  *
  *   v1  the lag (KIP-1226)
  *
+ * A tagged field of ours asks for the numbers of records that were given up.
+ *
  * Needs DESCRIBE on each group and topic. A client that asks for all topics of a group gets those that it may describe.
  */
 import { NO_UUID } from "../../base/ids.js";
 import type { ShareTopicOffsets } from "../../groups/share/offsets.js";
 import { errorFields } from "../../protocol/errors.js";
+import { givenUpToWire, NONE_GIVEN_UP } from "../../protocol/internal/given-up.js";
 import type { DescribeShareGroupOffsetsRequest } from "../../protocol/messages/90-describe-share-group-offsets.js";
 import { DENIED } from "../access.js";
 import { handler } from "../handler.js";
@@ -24,12 +27,17 @@ export const describeShareGroupOffsets = handler("DescribeShareGroupOffsets", as
   const groups = request.groups.map(async (group) => {
     if (seen.has(group.groupId)) return { groupId: group.groupId, ...errorFields(REPEATED) };
     seen.add(group.groupId);
-    return await describe(services, context, group);
+    return await describe(services, context, group, request);
   });
   return { body: { groups: await Promise.all(groups) } };
 });
 
-async function describe(services: BrokerServices, context: RequestContext, { groupId, topics }: AskedGroup) {
+async function describe(
+  services: BrokerServices,
+  context: RequestContext,
+  { groupId, topics }: AskedGroup,
+  { asksGivenUp }: DescribeShareGroupOffsetsRequest,
+) {
   if (!context.may("describe", "group", groupId)) return { groupId, ...errorFields(DENIED.group) };
   const denied = new Set(topics?.filter(({ topicName }) => !context.may("describe", "topic", topicName)));
   const asked = topics
@@ -46,18 +54,22 @@ async function describe(services: BrokerServices, context: RequestContext, { gro
     })),
   }));
   const shown = found.topics.filter(({ topic }) => topics !== null || context.could("describe", "topic", topic));
-  return { groupId, topics: [...shown.map(topicResponse), ...refused] };
+  return { groupId, topics: [...shown.map((one) => topicResponse(one, { asksGivenUp })), ...refused] };
 }
 
-function topicResponse({ topic, topicId, offsets }: ShareTopicOffsets) {
+function topicResponse(
+  { topic, topicId, offsets }: ShareTopicOffsets,
+  { asksGivenUp }: { readonly asksGivenUp: boolean },
+) {
   return {
     topicName: topic,
     topicId: topicId ?? NO_UUID,
-    partitions: offsets.map(({ partition, startOffset, leaderEpoch, lag, failure }) => ({
+    partitions: offsets.map(({ partition, startOffset, leaderEpoch, lag, givenUp = NONE_GIVEN_UP, failure }) => ({
       partitionIndex: partition,
       startOffset: BigInt(startOffset),
       leaderEpoch,
       lag: BigInt(lag),
+      givenUp: asksGivenUp ? givenUpToWire(givenUp) : [],
       ...(failure && errorFields(failure)),
     })),
   };

@@ -2,6 +2,7 @@
 import type { NodeId, Uuid } from "../../base/ids.js";
 import { messagesOf } from "../../protocol/apis.js";
 import { errorName } from "../../protocol/errors.js";
+import { givenUpFromWire, givenUpToWire } from "../../protocol/internal/given-up.js";
 import type { ReadShareGroupStateResponse } from "../../protocol/messages/84-read-share-group-state.js";
 import type { SharePartitionKey } from "../../share/persister.js";
 import { refusal, type StateOutcome } from "../../share/state/coordinator.js";
@@ -80,6 +81,7 @@ function fieldsOf({ key: { partition }, request }: StateItem) {
     startOffset: BigInt(startOffset),
     deliveryCompleteCount,
     stateBatches: stateBatches.map(batchToWire),
+    givenUp: givenUpToWire(request.kind === "write" ? request.write.givenUp : undefined),
   };
 }
 
@@ -96,6 +98,7 @@ function outcomeOf(result: Result | undefined): StateOutcome {
       startOffset: Number(startOffset),
       deliveryCompleteCount,
       stateBatches: stateBatches.map(batchFromWire),
+      givenUp: givenUpFromWire(result.givenUp),
     },
   };
 }

@@ -60,4 +60,15 @@ export function deadLettersCommands(program: Command): void {
         );
       },
     );
+
+  letters
+    .command("dismiss <group>")
+    .summary("Accept that a share group has given up on records")
+    .description(
+      "Stop counting the records that a share group has given up on so far, with or without dead letters, so that it is healthy again. Its members may go on. Nothing is deleted: letters can still be listed and put back.",
+    )
+    .examples("kontiki dead-letters dismiss mailers")
+    .onCluster("leaders", async (client, group: string) =>
+      (await import("../dead-letters/dismiss.js")).dismissGivenUp(client, group),
+    );
 }

@@ -1,5 +1,6 @@
 /** The dead letters of one share group, as they are when a command begins. Later ones are left for the next run, so records that fail again make no loop. */
 import { initCodecs } from "../../records/codecs.js";
+import { commandOn } from "../advice.js";
 import { CliError, type KafkaClient } from "../client/kafka-client.js";
 import { Side } from "../copy/side.js";
 import { ownSettings } from "../groups/settings.js";
@@ -70,7 +71,7 @@ async function configuredTopic(client: KafkaClient, group: string): Promise<stri
   throw (
     refused.get(group) ??
     new CliError(
-      `group ${group} has no dead letters, since its ${TOPIC_SETTING} is not set; "kontiki groups alter ${group} --config ${TOPIC_SETTING}=TOPIC" sets it, and --from TOPIC reads a topic that it had before`,
+      `group ${group} has no dead letters, since its ${TOPIC_SETTING} is not set; "${commandOn("groups alter", group, `--config ${TOPIC_SETTING}=TOPIC`)}" sets it, and --from TOPIC reads a topic that it had before`,
     )
   );
 }

@@ -1,11 +1,11 @@
 /** `kontiki dead-letters list`. */
 import { counted, thousands } from "../../base/counted.js";
 import { table } from "../../base/table.js";
+import { commandOn } from "../advice.js";
 import type { KafkaClient } from "../client/kafka-client.js";
 import { timeText } from "../options.js";
 import type { ProgressLine } from "../output/live-line.js";
 import type { CommandResult } from "../output/result.js";
-import { quoted } from "../output/sizes.js";
 import { textOrBase64 } from "../records/consume.js";
 import type { Letter } from "./letter.js";
 import { lettersIn, withLetterBox } from "./letter-box.js";
@@ -52,7 +52,9 @@ export function listLetters(
       shortened(reason ?? message ?? "-"),
     ]);
     const more = total > letters.length ? `, of which the oldest ${thousands(letters.length)} are shown (--max)` : "";
-    const advice = all ? "" : `; "kontiki dead-letters redrive ${quoted(group)}" puts them back`;
+    const advice = all
+      ? ""
+      : `; "${commandOn("dead-letters redrive", group, ...(from === undefined ? [] : ["--from", from]))}" puts them back`;
     return { text: `${table(head, rows)}\n\n${counted(total, "dead letter")} in ${topic}${more}${advice}`, data };
   });
 }

@@ -40,6 +40,10 @@ export interface Run {
   readonly plan: Plan;
   readonly originals: Originals;
   readonly tally: Tally;
+  /** The topics that get records. */
+  readonly targets: Set<string>;
+  /** By `partitionKey` of the source: records whose letters this run has dealt with. */
+  readonly passed: Map<string, number>;
   readonly to: string | undefined;
   /** Records to put back. */
   readonly max: number;
@@ -103,10 +107,12 @@ export class PutBack {
   }
 
   async #take(letter: Letter): Promise<void> {
-    const { plan, originals, tally } = this.run;
+    const { plan, originals, tally, passed } = this.run;
     if (!plan.sources.has(letter.source.topic)) return void tally.passedOver++;
     const identity = identityOf(letter);
     const isRepeated = this.#seen.has(identity) || this.#arrived.has(letter.record.offset);
+    const source = partitionKey(letter.source);
+    if (!this.#seen.has(identity)) passed.set(source, (passed.get(source) ?? 0) + 1);
     if (this.#seen.size >= SEEN_MAX) this.#seen.clear();
     this.#seen.add(identity);
     if (isRepeated) return void tally.repeated++;
@@ -137,6 +143,7 @@ export class PutBack {
     const timestamp = box.logs.side.first.reach.clock.wallMs(); // or retention might delete it at once
     const record = { key: copy(original.key), value: copy(original.value), headers, timestamp };
     const topic = to ?? source.topic;
+    this.run.targets.add(topic);
     const count = plan.targets.get(topic) ?? 1;
     const isByKey = topic !== source.topic || source.partition >= count;
     const partition = isByKey && record.key !== null ? partitionOfKey(record.key, count) : source.partition % count;

@@ -1,14 +1,19 @@
 /** `kontiki dead-letters redrive`: appends the records of a group's dead letters to their topics again, or to another one. */
 import { counted, thousands } from "../../base/counted.js";
+import { commandOn } from "../advice.js";
+import { answered } from "../client/faults.js";
 import { CliError, type KafkaClient } from "../client/kafka-client.js";
+import { withCoordinator } from "../groups/coordinator.js";
+import { sharePositions } from "../groups/share-offsets.js";
 import type { Ask } from "../output/confirm.js";
 import type { ProgressLine } from "../output/live-line.js";
 import type { CommandResult } from "../output/result.js";
 import { someNames } from "../output/sizes.js";
 import { partitionKey } from "../topic-partition.js";
+import { dismiss } from "./dismiss.js";
 import { withLetterBox } from "./letter-box.js";
 import { Originals } from "./originals.js";
-import { planRedrive, type Choice, type Plan } from "./plan.js";
+import { planRedrive, type Choice } from "./plan.js";
 import { PutBack, Tally } from "./put-back.js";
 
 export interface RedriveOptions extends Choice {
@@ -20,13 +25,15 @@ export interface RedriveOptions extends Choice {
 }
 
 /** Exits with 1 if a record is gone. */
-export function redrive(
+export async function redrive(
   client: KafkaClient,
   group: string,
   options: RedriveOptions,
   line: Pick<ProgressLine, "show" | "warn">,
 ): Promise<CommandResult> {
   const { from, to, max = Infinity, dryRun } = options;
+  // Before the letters are looked at, so that all that are counted here are among them.
+  const before = dryRun ? null : await answered(withCoordinator(client, group, (at) => sharePositions(at, group)));
   return withLetterBox(client, { group, from }, async (box) => {
     const plan = await planRedrive(box, options, line);
     const { warnings } = plan;
@@ -37,7 +44,19 @@ export function redrive(
     if (!dryRun && warnings.length > 0 && !(await options.ask(question))) throw new CliError("nothing was put back");
     const tally = new Tally();
     const onProgress = () => line.show(() => `${thousands(tally.letters)} of ${counted(total, "letter")}`);
-    const run = { box, plan, originals: new Originals(box.logs), tally, to, max, dryRun, onProgress };
+    const [written, passed] = [new Set<string>(), new Map<string, number>()];
+    const run = {
+      box,
+      plan,
+      originals: new Originals(box.logs),
+      tally,
+      targets: written,
+      passed,
+      to,
+      max,
+      dryRun,
+      onProgress,
+    };
     try {
       for (const range of box.ranges) if (total > 0 && tally.putBack < max) await new PutBack(run, range).all();
     } catch (error) {
@@ -45,9 +64,22 @@ export function redrive(
       throw error;
     }
     const left = Math.max(0, total - tally.letters);
-    const data = { group, topic: box.topic, dryRun, targets: [...plan.targets.keys()], ...tally, left, warnings };
+    const isAll = left === 0 && from === undefined;
+    try {
+      await dismiss(client, group, before ?? [], (where, { lettered }) => ({
+        lettered: isAll ? lettered : Math.min(lettered, passed.get(partitionKey(where)) ?? 0),
+        dropped: 0,
+      }));
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      line.warn(
+        `these records count as given up until "${commandOn("dead-letters dismiss", group)}": ${error.message}`,
+      );
+    }
+    const targets = [...plan.targets.keys()].filter((one) => written.has(one));
+    const data = { group, topic: box.topic, dryRun, targets, ...tally, left, warnings };
     const lines =
-      total === 0 ? [`no dead letters of group ${group} wait in ${box.topic}`] : summary(tally, plan, dryRun);
+      total === 0 ? [`no dead letters of group ${group} wait in ${box.topic}`] : summary(tally, targets, dryRun);
     if (left > 0) lines.push(`${counted(left, "letter")} left for the next run`);
     return { text: [...lines, ...(dryRun ? warned : [])].join("\n"), data, exitCode: tally.gone > 0 ? 1 : 0 };
   });
@@ -55,10 +87,10 @@ export function redrive(
 
 function summary(
   { putBack, fromCopy, repeated, passedOver, gone, goneRecords }: Tally,
-  plan: Plan,
+  targets: readonly string[],
   dryRun: boolean,
 ): string[] {
-  const into = plan.targets.size === 0 ? "" : ` into ${someNames([...plan.targets.keys()])}`;
+  const into = targets.length === 0 ? "" : ` into ${someNames(targets)}`;
   const lost = someNames(goneRecords.map((one) => `${partitionKey(one)}@${one.offset}`));
   const notes: readonly (readonly [number, string])[] = [
     [fromCopy, `${counted(fromCopy, "record")} from the letter's copy, without headers: no longer in the source topic`],

@@ -9,7 +9,7 @@ import { diagnoseMembers, lagLines, lagOf, totalLag } from "./diagnose-members.j
 import { damage, diagnosePartition, noQuorum, openTransaction, unreadable } from "./diagnose-partition.js";
 import { frequentRebalances, lastRebalance, rebalanceNow, stopsAll } from "./diagnose-rebalances.js";
 import { concerns } from "./diagnose-replica.js";
-import { diagnoseQueue } from "./diagnose-queue.js";
+import { diagnoseQueue, givenUp } from "./diagnose-queue.js";
 import { type GroupFacts, PATIENCE_MS, type Reading } from "./facts.js";
 import { ago, gravestFirst, pastEvent, records, remedy, someLines, sumOf } from "./words.js";
 
@@ -43,6 +43,7 @@ export function diagnoseGroup(facts: GroupFacts): readonly [Finding, ...Finding[
       : isIdle
         ? []
         : [...diagnoseMembers(facts, free), unassigned(facts, free)]),
+    givenUp(facts),
   ]);
   const isStuck = unserved.length > 0;
   const effect = `${group} ${isStuck ? "cannot read all its partitions" : "would stop if a broker failed"}`;

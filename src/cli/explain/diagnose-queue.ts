@@ -1,12 +1,14 @@
-/** What holds up a share group: dead letters that cannot be written, records that fail, records that are held for long. */
+/** What holds up a share group: dead letters that cannot be written, records that fail, records that are held for long. And what it has given up on. */
 import { thousands } from "../../base/counted.js";
-import type { Finding } from "../../views/explanation.js";
+import { openGivenUp } from "../../protocol/internal/given-up.js";
+import type { Finding, Remedy } from "../../views/explanation.js";
 import { commandOn } from "../advice.js";
+import { givenUpText, sumGivenUp } from "../groups/given-up.js";
 import { durationText } from "../output/sizes.js";
 import { partitionKey } from "../topic-partition.js";
 import { lagLines, overdueOf, totalLag } from "./diagnose-members.js";
 import { type GroupFacts, type InFlight, PATIENCE_MS, type Reading } from "./facts.js";
-import { records, remedy, someLines, sumOf } from "./words.js";
+import { ago, records, remedy, someLines, sumOf } from "./words.js";
 
 /** One failure is what retries are for. */
 const FAILURES_LEAST = 2;
@@ -17,6 +19,53 @@ export function diagnoseQueue(facts: GroupFacts, readings: readonly Reading[]): 
   const ranges = readings.flatMap((of) => of.inFlight?.ranges.map((one) => ({ ...one, of })) ?? []);
   const findings = [blockedLetters(facts, readings), failing(facts, ranges), held(facts, ranges)];
   return findings.some((one) => one !== null) ? findings : [lagging(facts, readings)];
+}
+
+/** A warning, since a group may reject records on purpose. It lasts until they are put back or dismissed. */
+export function givenUp({ group, cluster, readings }: GroupFacts): Finding | null {
+  const total = sumGivenUp(readings);
+  if (total.count === 0) return null;
+  const some = readings
+    .flatMap(({ givenUp: counts, ...where }) => (counts == null ? [] : [{ where, counts, open: openGivenUp(counts) }]))
+    .filter(({ open }) => open.count > 0)
+    .sort((a, b) => b.counts.lastMs - a.counts.lastMs);
+  const dropped = some.find(({ open }) => open.dropped > 0);
+  const lettered = [
+    remedy("see why they have failed", commandOn("dead-letters list", group)),
+    remedy("once that is mended, put them back", commandOn("dead-letters redrive", group)),
+  ];
+  return {
+    cause: "records-given-up",
+    severity: "warning",
+    summary: `${group} has given up on ${givenUpText(total)}`,
+    brief: `${records(total.count)} given up`,
+    evidence: someLines(
+      some.map(
+        ({ where, counts, open }) =>
+          `${partitionKey(where)}: ${givenUpText(open)}; the last ${ago(counts.lastMs, cluster.nowMs)}`,
+      ),
+    ),
+    remedies: [
+      ...(total.lettered > 0 ? lettered : []),
+      ...(dropped === undefined ? [] : droppedRemedies(group, dropped.where, dropped.counts.droppedOffset)),
+      remedy("or accept it, and count from 0 again", commandOn("dead-letters dismiss", group)),
+    ],
+  };
+}
+
+function droppedRemedies(group: string, where: Omit<Reading, "givenUp">, offset: number): readonly Remedy[] {
+  const { topic, partition, offsets } = where;
+  if (offset < (offsets?.start ?? 0)) return [];
+  return [
+    remedy(
+      "records without a letter stay in their topic until its retention; the logs of its consumers say why they failed. This is the last",
+      commandOn("consume", topic, `--partition ${partition} --from ${offset} --max 1`),
+    ),
+    remedy(
+      "to have them again, with all that was done since, stop its consumers and move the group back; --to also takes a time",
+      commandOn("groups reset", group, `--topic ${topic}:${partition} --to earliest --dry-run`),
+    ),
+  ];
 }
 
 const countOf = (ranges: readonly Range[]): number => sumOf(ranges, ({ first, last }) => last - first + 1);

@@ -1,4 +1,5 @@
 /** What is gathered before anything is concluded: plain data, in which null stands for unknown. */
+import type { GivenUp } from "../../protocol/internal/given-up.js";
 import type { ClusterEvent, EventSource } from "../../views/events.js";
 import type { Rebalances } from "../../views/rebalances.js";
 import type { ReportedState } from "../client/kafka-client.js";
@@ -83,6 +84,8 @@ export interface Reading extends PartitionFacts {
   /** False if no producer of transactions has written here, whose markers count as lag. */
   readonly mayHaveMarkers: boolean;
   readonly inFlight: InFlight | null;
+  /** Of a share group. */
+  readonly givenUp?: GivenUp | null;
 }
 
 /** Of a share group. */

@@ -11,7 +11,7 @@ import { retryFor } from "../client/retry.js";
 import { visibleTopics } from "../client/similar-names.js";
 import { committedOffsets, coordinatorOf } from "../groups/coordinator.js";
 import { isAbsent, type Member, memberName, membershipOf, ownersOf } from "../groups/members.js";
-import { sharePositions } from "../groups/share-offsets.js";
+import { type SharePosition, sharePositions } from "../groups/share-offsets.js";
 import { progress } from "../groups/show.js";
 import { gather } from "../gather.js";
 import { partitionKey, partitionOf } from "../topic-partition.js";
@@ -104,6 +104,7 @@ export async function groupFacts(survey: Survey, group: string, options: GroupOp
     return {
       ...(details.get(key) ?? one),
       ...progressOf(one),
+      givenUp: positions.get(key)?.givenUp ?? null,
       owner: owners.get(key)?.at(-1) ?? null,
       ...(ofLeaders.get(key) ?? {
         recentFrom: untimed.has(one) ? 0 : null,
@@ -122,7 +123,7 @@ async function fromCoordinator(survey: Survey, group: string) {
   const { nodeId } = await survey.ask("guide", (guide) => coordinatorOf(guide, group));
   return survey.ask(nodeId, async (at) => {
     const membership = await membershipOf(at, group);
-    const positions = new Map<string, { readonly offset: number | null; readonly lag?: number | null }>(
+    const positions = new Map<string, Pick<SharePosition, "offset"> & Partial<SharePosition>>(
       membership.type === "share"
         ? (await sharePositions(at, group)).map((one) => [partitionKey(one), one])
         : [...(await committedOffsets(at, group))].map(([key, offset]) => [

@@ -28,7 +28,12 @@ export async function alterGroup(
   for (const refusal of refused.values()) throw refusal;
   const refusal = await changeSettings(client, group, changes);
   if (refusal !== null) throw new CliError(refusal);
-  const own = [...new Map([...(settings.get(group) ?? []), ...changes])]
+  return settingsResult(group, new Map([...(settings.get(group) ?? []), ...changes]));
+}
+
+/** @param settings null: not set */
+export function settingsResult(group: string, settings: ReadonlyMap<string, string | null>) {
+  const own = [...settings]
     .flatMap(([name, value]) => (value === null ? [] : [[name, value] as const]))
     .sort(([a], [b]) => (a < b ? -1 : 1));
   const rows = own.map(([name, value]) => [name, amountText(name, value)]);

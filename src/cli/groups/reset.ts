@@ -7,6 +7,7 @@ import { OffsetCommitRequest, OffsetCommitResponse } from "../../protocol/messag
 import { OffsetDeleteRequest, OffsetDeleteResponse } from "../../protocol/messages/47-offset-delete.js";
 import type { Infer } from "../../protocol/schema.js";
 import { errorOf, missingRight, type Refusal } from "../access/missing-right.js";
+import { commandOn } from "../advice.js";
 import type { KafkaClient } from "../client/kafka-client.js";
 import { UnknownTopic } from "../client/topic-leaders.js";
 import { CliError } from "../errors.js";
@@ -66,7 +67,7 @@ export async function resetGroup(client: KafkaClient, group: string, options: Re
   if (!(await options.ask(`${shown}\n\n${creates}Group ${group} is going to continue at AFTER in ${many}.${again}`)))
     throw new CliError("nothing was changed");
   await (isShare ? restart(client, group, changes, forgotten) : commit(client, group, changes));
-  const undo = `"kontiki groups reset ${group} --undo FILE", with the table above or the output of --json in FILE, ${isShare ? "brings the start offsets back" : "undoes it"}`;
+  const undo = `"${commandOn("groups reset", group, "--undo FILE")}", with the table above or the output of --json in FILE, ${isShare ? "brings the start offsets back" : "undoes it"}`;
   return { text: `reset ${many} of ${group}; ${undo}`, data };
 }
 

@@ -1,6 +1,7 @@
 /** The start offsets of a share group, at its coordinator. All below a start offset is done; of the records from there on, some may be. */
 import { groupBy } from "../../base/group-by.js";
 import { errorName } from "../../protocol/errors.js";
+import { type GivenUp, givenUpFromWire } from "../../protocol/internal/given-up.js";
 import {
   DescribeShareGroupOffsetsRequest,
   DescribeShareGroupOffsetsResponse,
@@ -21,6 +22,8 @@ export interface SharePosition extends TopicPartition {
   /** Null: the group has not fetched from it yet. */
   readonly offset: number | null;
   readonly lag: number | null;
+  /** Null: this broker does not count them. */
+  readonly givenUp: GivenUp | null;
 }
 
 export type StartOffset = TopicPartition & { readonly offset: number };
@@ -30,6 +33,7 @@ const known = (value: bigint) => (value < 0n ? null : Number(value));
 export async function sharePositions(coordinator: KafkaClient, group: string): Promise<readonly SharePosition[]> {
   const { groups } = await coordinator.ask(DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, {
     groups: [{ groupId: group, topics: null }],
+    asksGivenUp: true,
   });
   const [found] = groups;
   if (found === undefined || errorName(found.errorCode) === "GROUP_ID_NOT_FOUND") return [];
@@ -39,7 +43,8 @@ export async function sharePositions(coordinator: KafkaClient, group: string): P
   return found.topics.flatMap(({ topicName: topic, partitions }) =>
     partitions.map((one) => {
       if (one.errorCode !== 0) throw refusal(one);
-      return { topic, partition: one.partitionIndex, offset: known(one.startOffset), lag: known(one.lag) };
+      const givenUp = givenUpFromWire(one.givenUp) ?? null;
+      return { topic, partition: one.partitionIndex, offset: known(one.startOffset), lag: known(one.lag), givenUp };
     }),
   );
 }

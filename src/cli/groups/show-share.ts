@@ -2,6 +2,8 @@
 import { counted } from "../../base/counted.js";
 import { type Cell, table } from "../../base/table.js";
 import { DescribeHeldRequest, DescribeHeldResponse } from "../../protocol/internal/describe-held.js";
+import { openGivenUp } from "../../protocol/internal/given-up.js";
+import { commandOn } from "../advice.js";
 import { answered } from "../client/faults.js";
 import { type KafkaClient, withConnections } from "../client/kafka-client.js";
 import { gather } from "../gather.js";
@@ -10,6 +12,7 @@ import { durationText, named, someNames } from "../output/sizes.js";
 import { byPartition, partitionKey, partitionOf } from "../topic-partition.js";
 import { knownBounds } from "./bounds.js";
 import { withCoordinator } from "./coordinator.js";
+import { givenUpText, type OpenGivenUp, sumGivenUp } from "./given-up.js";
 import { type Membership, memberName, ownersOf } from "./members.js";
 import { sharePositions } from "./share-offsets.js";
 
@@ -45,6 +48,7 @@ export async function describeShareGroup(
       lag: lag === null || log === undefined ? lag : Math.min(lag, log.end - log.start), // without deleted records
       held: count("held"),
       waiting: isUnloaded ? null : count("waiting", "archiving"),
+      givenUp: position?.givenUp == null ? null : openGivenUp(position.givenUp),
       deliveryLimit: held?.deliveryLimit ?? null,
       deadLetterObstacle: held?.deadLetterObstacle ?? null,
       members: (owners.get(key) ?? []).map(({ name }) => name),
@@ -53,12 +57,13 @@ export async function describeShareGroup(
   });
   const rows = partitions.map((one) => [
     ...[one.topic, one.partition, one.startOffset ?? "-", one.end ?? "-", one.lag ?? "-"],
-    ...[one.held ?? "-", one.waiting ?? "-", one.members.length],
+    ...[one.held ?? "-", one.waiting ?? "-", one.members.length, one.givenUp?.count ?? "-"],
   ]);
   const { state, members } = membership;
   const unread = partitions.filter(({ startOffset }) => startOffset === null).length;
   const unloaded = partitions.filter(({ held, waiting }) => held !== null && waiting === null).map(partitionKey);
   const notes = [
+    ...givenUpNotes(group, sumGivenUp(stored)),
     ...(unloaded.length === 0
       ? []
       : [`what has failed in ${someNames(unloaded)} is unknown until a member fetches there`]),
@@ -74,12 +79,21 @@ export async function describeShareGroup(
   ];
   const text = [
     `${group}  ${state ?? "members unknown"}  share group, ${counted(members.length, "member")}`,
-    table(["TOPIC", "PARTITION", "START OFFSET", "END", "LAG", "HELD", "WAITING", "MEMBERS"], rows),
+    table(["TOPIC", "PARTITION", "START OFFSET", "END", "LAG", "HELD", "WAITING", "MEMBERS", "GIVEN UP"], rows),
     ...rangesText(partitions),
     ...(notes.length === 0 ? [] : ["", ...notes.map((one) => `note: ${one}`)]),
   ].join("\n");
   const listed = members.map(({ id, name }) => ({ id, member: name }));
   return { text, data: { group, type: "share", state, members: listed, partitions } };
+}
+
+function givenUpNotes(group: string, open: OpenGivenUp): readonly string[] {
+  if (open.count === 0) return [];
+  const advice =
+    open.dropped === 0
+      ? `"${commandOn("dead-letters list", group)}" shows them`
+      : `"${commandOn("explain group", group)}" says what to do`;
+  return [`the group has given up on ${givenUpText(open)}; ${advice}`];
 }
 
 export function rangeOf(one: Held["ranges"][number]) {

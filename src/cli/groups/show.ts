@@ -4,16 +4,20 @@ import { table } from "../../base/table.js";
 import { didYouMean } from "../../base/similar-names.js";
 import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/messages/16-list-groups.js";
 import { errorOf } from "../access/missing-right.js";
+import { commandOn } from "../advice.js";
 import { silenceText } from "../client/advertised.js";
+import { answered } from "../client/faults.js";
 import { CliError, type KafkaClient } from "../client/kafka-client.js";
 import { visibleTopics } from "../client/similar-names.js";
 import { withAllBrokers } from "../client/retry.js";
 import { gather } from "../gather.js";
 import type { CommandResult } from "../output/result.js";
 import { byPartition, partitionKey, partitionOf, type TopicPartition } from "../topic-partition.js";
+import { settingsResult } from "./alter.js";
 import { type Bounds, knownBounds } from "./bounds.js";
 import { lookUpGroup } from "./coordinator.js";
 import { isAbsent, ownersOf } from "./members.js";
+import { type GroupSettings, ownSettings } from "./settings.js";
 import { describeShareGroup } from "./show-share.js";
 
 /** @param note names brokers that do not answer */
@@ -46,11 +50,31 @@ export const typeOf = (type: string): string => (type === "" ? "classic" : type.
 
 /** For a group that does not exist. */
 export async function unknownGroup(client: KafkaClient, group: string): Promise<CliError> {
+  if ((await settingsOf(client, group)).size > 0)
+    return new CliError(
+      `group ${group} does not exist apart from its settings: it has no members or offsets; "${commandOn("groups describe", group)}" shows the settings`,
+    );
   const known = (await allGroups(client)).groups.map((one) => one.group);
   const near = didYouMean(group, known);
   return new CliError(
     `group ${group} does not exist${near === "" ? ";" : near} "kontiki groups list" shows all groups`,
   );
+}
+
+/** None where they cannot be read. */
+async function settingsOf(client: KafkaClient, group: string): Promise<GroupSettings> {
+  return (await answered(ownSettings(client, [group])))?.settings.get(group) ?? new Map<string, string>();
+}
+
+/** Settings can be given before the first member joins, and outlast the group. */
+async function describeAbsent(client: KafkaClient, group: string): Promise<CommandResult> {
+  const settings = await settingsOf(client, group);
+  if (settings.size === 0) throw await unknownGroup(client, group);
+  const { text, data } = settingsResult(group, settings);
+  return {
+    text: `${group}  has only settings: no members and no offsets\n${text}`,
+    data: { ...data, type: null, state: null, partitions: [] },
+  };
 }
 
 export async function describeGroup(client: KafkaClient, group: string): Promise<CommandResult> {
@@ -59,7 +83,7 @@ export async function describeGroup(client: KafkaClient, group: string): Promise
   if (type === "share") return describeShareGroup(client, group, membership);
   const owners = ownersOf(membership);
   const places = new Map([...owners.keys(), ...committed.keys()].map((key) => [key, partitionOf(key)]));
-  if (places.size === 0 && isAbsent(membership)) throw await unknownGroup(client, group);
+  if (places.size === 0 && isAbsent(membership)) return describeAbsent(client, group);
   const bounds = await knownBounds(client, await visible(client, [...places.values()], committed));
   const partitions = [...places]
     .map(([key, place]) => ({
@@ -119,7 +143,7 @@ function outOfRangeNotes(group: string, partitions: readonly (TopicPartition & P
     "",
     `note: ${named.join(", ")}${more}. The group's consumers go on where their auto.offset.reset says:`,
     "earliest at the first record that is left, latest at the end without reading those, none with an error.",
-    `"kontiki groups reset ${group} --to earliest" decides it for them while they are stopped.`,
+    `"${commandOn("groups reset", group, "--to earliest")}" decides it for them while they are stopped.`,
   ];
 }
 

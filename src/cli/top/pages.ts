@@ -152,13 +152,15 @@ const GROUP_COLUMNS = {
   spare: ["TYPE", "TOPICS", "MEMBERS", "STATE"],
 };
 
-function groupRow({ name }: GroupRow, cells: readonly Cell[]): Row {
-  return { cells: [name, ...cells], opens: { kind: "group", name }, explains: { kind: "group", group: name } };
+function groupRow({ name, givenUp }: GroupRow, cells: readonly Cell[]): Row {
+  const tone = givenUp === undefined ? "plain" : "warning";
+  return { cells: [name, ...cells], tone, opens: { kind: "group", name }, explains: { kind: "group", group: name } };
 }
 
 function listedGroup(one: GroupRow): Row {
   const more = one.topicCount > one.topics.length ? ` and ${one.topicCount - one.topics.length} more` : "";
-  return groupRow(one, [figure(one.lag), one.state, one.members, one.type, one.topics.join(", ") + more || "-"]);
+  const state = one.givenUp === undefined ? one.state : `${one.state}, ${whole(one.givenUp)} given up`;
+  return groupRow(one, [figure(one.lag), state, one.members, one.type, one.topics.join(", ") + more || "-"]);
 }
 
 export function groupsPage(view: GroupsView): Page {
@@ -212,6 +214,7 @@ export function groupPage(view: GroupView, history: Rebalances | null): Page {
   };
   const facts = [group.state, `${group.type} protocol`, counted(group.members, "member")];
   if (share !== null) facts.push(`${whole(share.held)} held`, `${whole(share.failed)} failed`);
+  if (group.givenUp !== undefined) facts.push(`${whole(group.givenUp)} given up`);
   const awaited = (history?.members ?? []).flatMap(({ member, awaited: what }) =>
     what === null ? [] : [line(`the rebalance waits for ${member} to ${AWAITED_TEXTS[what]}`, "warning")],
   );

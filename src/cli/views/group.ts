@@ -77,6 +77,7 @@ export async function groupView(
         topics: topics.slice(0, NAMED_TOPICS),
         topicCount: topics.length,
         lag,
+        ...(share !== null && share.givenUp > 0 && { givenUp: share.givenUp }),
       },
       lagHistory: await lagHistory(visit, { name, rows, lag }, logs.value, query.span ?? "1h"),
       members: memberRows(membership.members, rows),

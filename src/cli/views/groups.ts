@@ -2,13 +2,13 @@
 import type { GroupRow, GroupSort, GroupsView } from "../../views/groups.js";
 import type { ListQuery } from "../../views/live.js";
 import type { KafkaClient } from "../client/kafka-client.js";
-import { groupLags } from "./activity/lags.js";
+import { groupLags, undoneOf } from "./activity/lags.js";
 import type { ViewMemory } from "./activity/memory.js";
 import { visiting } from "./activity/visit.js";
 import { largest, matcher, pageOf, ROW_COST_MS, type SortKey } from "./paging.js";
 
 export const GROUP_SORTS: { readonly [sort in GroupSort]: SortKey<GroupRow> } = {
-  lag: ({ lag }) => largest(lag),
+  lag: (row) => largest(undoneOf(row)),
   name: ({ name }) => name,
   members: ({ members }) => -members,
   state: ({ state }) => state,

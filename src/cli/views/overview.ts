@@ -10,7 +10,7 @@ import { diagnose, outsideProblem, settingFindings, unhealthyText } from "../clu
 import { activeController } from "../cluster/status-text.js";
 import { reviveAdvice } from "../revive.js";
 import { activityText, type QuorumInfo } from "../voters/members.js";
-import { groupLags } from "./activity/lags.js";
+import { groupLags, undoneOf } from "./activity/lags.js";
 import type { ViewMemory } from "./activity/memory.js";
 import { withReasons } from "./activity/reasons.js";
 import { survey, type Survey } from "./activity/survey.js";
@@ -54,7 +54,7 @@ export async function overview(
       revive,
     });
     const groups = await groupLags(visit);
-    const lagging = groups.filter(({ row }) => (row.lag ?? 0) > 0);
+    const lagging = groups.filter(({ row }) => (undoneOf(row) ?? 0) > 0);
     visit.spend(lagging.length * ROW_COST_MS);
     const count = (health: string) => troubles.reduce((sum, one) => sum + (one.health === health ? one.count : 0), 0);
     const coordination = coordinationOf(visit, seen, states);
@@ -75,9 +75,13 @@ export async function overview(
       traffic: trafficOf(visit, seen.answers, SPANS[span]),
       groups: groups.length,
       lag: lagging.reduce((sum, { row }) => sum + (row.lag ?? 0), 0),
-      lagging: await withReasons(visit, pageOf(lagging, ({ row }) => largest(row.lag), { limit: LAGGING_MAX }).rows, {
-        quick,
-      }),
+      lagging: await withReasons(
+        visit,
+        pageOf(lagging, ({ row }) => largest(undoneOf(row)), { limit: LAGGING_MAX }).rows,
+        {
+          quick,
+        },
+      ),
     };
   });
 }

@@ -1,6 +1,7 @@
 /** DescribeShareGroupOffsets: start offsets come from the share coordinators, the ends for the lag from the partitions' leaders. */
 import type { Uuid } from "../../base/ids.js";
 import type { MetadataImage } from "../../metadata/image.js";
+import type { GivenUp } from "../../protocol/internal/given-up.js";
 import type { Persisted, Persister, StateSummary } from "../../share/persister.js";
 import type { Refusal } from "../member.js";
 import type { TopicPartitions } from "../read-offsets.js";
@@ -23,6 +24,7 @@ export interface ShareOffset {
   readonly leaderEpoch: number;
   /** Records from the start offset on that are neither acknowledged nor archived; -1 if unknown. */
   readonly lag: number;
+  readonly givenUp?: GivenUp | undefined;
   readonly failure: Refusal | null;
 }
 
@@ -77,8 +79,9 @@ export async function readShareOffsets(
     topic,
     topicId,
     offsets: states.map(({ partition, summary, failure }) => {
-      const { startOffset, leaderEpoch } = summary;
-      return { partition, startOffset, leaderEpoch, lag: lagOf(summary, ends.get(`${topic}/${partition}`)), failure };
+      const { startOffset, leaderEpoch, givenUp } = summary;
+      const lag = lagOf(summary, ends.get(`${topic}/${partition}`));
+      return { partition, startOffset, leaderEpoch, lag, givenUp, failure };
     }),
   }));
 }

@@ -15,7 +15,7 @@ import { useView } from "../kit/use-view.js";
 import { Verdict } from "../kit/verdict.js";
 import { Gaps, groupName } from "../kit/words.js";
 import { Deliveries } from "./deliveries.js";
-import { State } from "./group-table.js";
+import { GivenUp, State } from "./group-table.js";
 import { Members } from "./members.js";
 import { Offsets } from "./offsets.js";
 import { RebalanceList } from "./rebalances.js";
@@ -90,10 +90,11 @@ const topicsOf = ({ group, partitions }: GroupView) => [
   ...new Set([...group.topics, ...partitions.rows.map(({ topic }) => topic)]),
 ];
 
-function Summary({ state, type, members, coordinator }: GroupRow) {
+function Summary({ state, type, members, coordinator, givenUp }: GroupRow) {
   return (
     <>
-      <State state={state} /> {type} group · {plural(members, "member")} · coordinated by broker {coordinator}
+      <State state={state} /> <GivenUp givenUp={givenUp} /> {type} group · {plural(members, "member")} · coordinated by
+      broker {coordinator}
     </>
   );
 }

@@ -9,7 +9,15 @@ import { Amount, GroupLink, groupName } from "../kit/words.js";
 
 const COLUMNS: readonly Column<GroupRow>[] = [
   { title: "Group", sort: "name", cell: ({ name }) => <GroupLink name={name} /> },
-  { title: "State", sort: "state", cell: ({ state }) => <State state={state} /> },
+  {
+    title: "State",
+    sort: "state",
+    cell: ({ state, givenUp }) => (
+      <>
+        <State state={state} /> <GivenUp givenUp={givenUp} />
+      </>
+    ),
+  },
   { title: "Type", wide: true, cell: ({ type }) => type },
   {
     title: "Topics",
@@ -37,8 +45,8 @@ export function GroupTable({ lagging = [], ...props }: GroupTableProps) {
   const why: Column<GroupRow> = {
     title: "Why",
     wide: true,
-    cell: ({ name, lag }) =>
-      (lag ?? 0) > 0 && <Why name={name} reason={lagging.find((one) => one.name === name)?.reason ?? null} />,
+    cell: ({ name, lag, givenUp = 0 }) =>
+      (lag ?? 0) + givenUp > 0 && <Why name={name} reason={lagging.find((one) => one.name === name)?.reason ?? null} />,
   };
   return <Table label="Groups" rowKey={({ name }) => name} columns={[...COLUMNS, why]} {...props} />;
 }
@@ -52,6 +60,10 @@ export function Why({ name, reason }: Pick<LaggingGroup, "name" | "reason">) {
       </a>
     </span>
   );
+}
+
+export function GivenUp({ givenUp }: { givenUp: number | undefined }) {
+  return givenUp === undefined ? null : <Badge tone="warn">{`${count(givenUp)} given up`}</Badge>;
 }
 
 /** `PreparingRebalance` as `preparing rebalance`. A stable group may still lag, so that state is not green. */

@@ -69,7 +69,7 @@ export const DescribeActivityResponse = response(DESCRIBE_ACTIVITY, {
     name: string(),
     type: string(), // "": only offsets of a share group, which another broker may coordinate
     state: string(),
-    members: int32(),
+    members: int32(), // with type "": records that were given up and not dismissed. Older builds send 0 there, and would not read a new field
     topics: array(struct({
       name: string(),
       partitions: array(int32()),

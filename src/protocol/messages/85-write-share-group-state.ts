@@ -3,6 +3,7 @@
  *
  *   v1  the number of completed records above the start offset, for the lag (KIP-1226)
  */
+import { givenUpField } from "../internal/given-up.js";
 import { array, defaults, ignorable, int16, int32, int64, nullable, request, response, since, string, struct, uuid, type Infer } from "../schema.js";
 import { stateBatch } from "./84-read-share-group-state.js";
 
@@ -17,6 +18,7 @@ export const WriteShareGroupStateRequest = request({ key: 85, versions: [0, 1], 
       startOffset: int64(), // -1: unchanged
       deliveryCompleteCount: ignorable(since(1, defaults(-1, int32()))),
       stateBatches: array(stateBatch),
+      givenUp: givenUpField, // ours
     })),
   })),
 });

@@ -3,7 +3,8 @@
  *
  *   v1  the lag (KIP-1226)
  */
-import { array, defaults, ignorable, int16, int32, int64, nullable, request, response, since, string, struct, uuid, type Infer } from "../schema.js";
+import { givenUpField } from "../internal/given-up.js";
+import { array, bool, defaults, ignorable, int16, int32, int64, nullable, OWN_TAGS, request, response, since, string, struct, tagged, uuid, type Infer } from "../schema.js";
 
 export const DescribeShareGroupOffsetsRequest = request({ key: 90, versions: [0, 1], flexibleSince: 0 }, {
   groups: array(struct({
@@ -13,6 +14,7 @@ export const DescribeShareGroupOffsetsRequest = request({ key: 90, versions: [0,
       partitions: array(int32()),
     }))),
   })),
+  asksGivenUp: tagged(OWN_TAGS, bool()), // ours
 });
 export type DescribeShareGroupOffsetsRequest = Infer<typeof DescribeShareGroupOffsetsRequest>;
 
@@ -30,6 +32,7 @@ export const DescribeShareGroupOffsetsResponse = response({ key: 90, versions: [
         lag: ignorable(since(1, defaults(-1n, int64()))), // -1: unknown
         errorCode: int16(),
         errorMessage: defaults(null, nullable(string())),
+        givenUp: givenUpField, // ours, if asked
       })),
     })),
     errorCode: int16(),

@@ -70,7 +70,7 @@ function applied(part: Range, { type, reason, delay }: Acknowledgement, by: Ackn
       return next.state === "available" && delay !== undefined ? { ...next, delay } : next;
     }
     case "reject":
-      return givenUp(part, { cause: "rejected", reason }, limits);
+      return givenUp(part, { cause: "rejected", reason });
     case "renew":
       return { ...part, lock: part.lock && { ...part.lock, untilMs: by.renewUntilMs ?? part.lock.untilMs } };
     default:

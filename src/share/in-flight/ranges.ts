@@ -7,7 +7,7 @@
  *                                              │
  *                                              └── rejected, or deliveries used up ──▶ archiving ── dead letter written ──▶ archived
  *
- * Without dead letters there is no archiving. Offsets without a record, and aborted records under read_committed, are archived at once.
+ * Without dead letters the driver ends archiving at once, before it is stored. Offsets without a record, and aborted records under read_committed, are archived at once.
  */
 import { assert } from "../../base/assert.js";
 import type { DeadRecords } from "../dead-letters/dead-letters.js";
@@ -75,7 +75,6 @@ export interface Limits {
   readonly deliveryCountLimit: number;
   /** How far `end` may be ahead of `start` before no new record is acquired. */
   readonly partitionMaxRecordLocks: number;
-  readonly hasDeadLetters: boolean;
 }
 
 export const sizeOf = ({ first, last }: Span): number => last - first + 1;
@@ -106,15 +105,14 @@ export function inState(range: Range, state: "available" | "acknowledged" | "arc
 }
 
 /** Records that the group gives up on. */
-export function givenUp(range: Range, why: Omit<Letter, "isSending">, limits: Limits): Range {
-  if (!limits.hasDeadLetters) return inState(range, "archived");
+export function givenUp(range: Range, why: Omit<Letter, "isSending">): Range {
   return { ...range, state: "archiving", lock: null, letter: { ...why, isSending: false }, delay: null };
 }
 
 /** Available, unless their deliveries are used up. */
 export function released(range: Range, limits: Limits): Range {
   if (range.deliveryCount < limits.deliveryCountLimit) return inState(range, "available");
-  return givenUp(range, { cause: "delivery-limit", reason: null }, limits);
+  return givenUp(range, { cause: "delivery-limit", reason: null });
 }
 
 /** Joins equal neighbours, and moves the start past what is done. @param ranges without holes, up to `end` */

@@ -116,7 +116,8 @@ function change(state: StoredState, update: StateUpdate, { updatesPerSnapshot }:
   if (state.updates >= updatesPerSnapshot) return { do: "snapshot", next: snapshotOf(next) };
   const { leaderEpoch, startOffset, deliveryCompleteCount } = next;
   const stateBatches = mergeBatches([], update.stateBatches, startOffset);
-  return { do: "update", next, update: { leaderEpoch, startOffset, deliveryCompleteCount, stateBatches } };
+  const { givenUp } = update;
+  return { do: "update", next, update: { leaderEpoch, startOffset, deliveryCompleteCount, stateBatches, givenUp } };
 }
 
 function isStartOffset(offset: number): boolean {

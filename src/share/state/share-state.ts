@@ -1,6 +1,7 @@
 /** What the coordinator keeps of one share partition, and how an update changes it. */
 import { uuid } from "../../base/ids.js";
 import type { MetadataImage } from "../../metadata/image.js";
+import { mergeGivenUp } from "../../protocol/internal/given-up.js";
 import type { SharePartitionKey, ShareState, StateSummary, StateWrite } from "../persister.js";
 import { mergeBatches } from "./state-batches.js";
 
@@ -35,6 +36,7 @@ export function applyUpdate(state: StoredState, update: StateUpdate): StoredStat
     startOffset,
     deliveryCompleteCount: completeCount(state, update),
     stateBatches: mergeBatches(state.stateBatches, update.stateBatches, startOffset),
+    givenUp: mergeGivenUp(state.givenUp, update.givenUp),
     snapshotEpoch: state.snapshotEpoch,
     createdMs: state.createdMs,
     updates: state.updates + 1,

@@ -1,4 +1,5 @@
 /** The records of `__share_group_state`, as Kafka 4.3 writes them. A snapshot has the whole state of a share partition, an update a change; a snapshot without a value deletes it. */
+import { givenUpFromWire, givenUpToWire } from "../../protocol/internal/given-up.js";
 import {
   decodeKey,
   decodeVersioned,
@@ -23,13 +24,14 @@ type WireBatch = ShareUpdateValue["stateBatches"][number];
 
 export function stateRecord(key: SharePartitionKey, change: Change, wallMs: number): CoordinatorRecord {
   if (change.do === "update") {
-    const { leaderEpoch, startOffset, deliveryCompleteCount, stateBatches } = change.update;
+    const { leaderEpoch, startOffset, deliveryCompleteCount, stateBatches, givenUp } = change.update;
     const value = encodeVersioned(ShareUpdateValue, 0, {
       snapshotEpoch: change.next.snapshotEpoch,
       leaderEpoch,
       startOffset: BigInt(startOffset),
       deliveryCompleteCount,
       stateBatches: stateBatches.map(batchToWire),
+      givenUp: givenUpToWire(givenUp),
     });
     return { key: encodeKey(ShareUpdateKey, SHARE_STATE_KEYS.update, key), value };
   }
@@ -45,6 +47,7 @@ export function stateRecord(key: SharePartitionKey, change: Change, wallMs: numb
       createTimestamp: BigInt(next.createdMs),
       writeTimestamp: BigInt(wallMs),
       stateBatches: next.stateBatches.map(batchToWire),
+      givenUp: givenUpToWire(next.givenUp),
     });
   return { key: encodeKey(ShareSnapshotKey, SHARE_STATE_KEYS.snapshot, key), value };
 }
@@ -61,6 +64,7 @@ export function decodeUpdate(value: Uint8Array): StateUpdate {
     startOffset: Number(read.startOffset),
     deliveryCompleteCount: read.deliveryCompleteCount,
     stateBatches: validBatches(read.stateBatches),
+    givenUp: givenUpFromWire(read.givenUp),
   };
 }
 
@@ -73,6 +77,7 @@ export function decodeSnapshot(value: Uint8Array): StoredState {
     startOffset,
     deliveryCompleteCount: read.deliveryCompleteCount,
     stateBatches: mergeBatches([], validBatches(read.stateBatches), startOffset),
+    givenUp: givenUpFromWire(read.givenUp),
     snapshotEpoch: read.snapshotEpoch,
     createdMs: Number(read.createTimestamp),
     updates: 0,

@@ -6,7 +6,7 @@ import type { InFlight, Limits } from "../../../src/share/in-flight/ranges.js";
 import { endDelay, releaseMember, startLocks } from "../../../src/share/in-flight/release.js";
 import { fromStored, toStored } from "../../../src/share/in-flight/stored.js";
 
-const LIMITS: Limits = { deliveryCountLimit: 5, partitionMaxRecordLocks: 100, hasDeadLetters: false };
+const LIMITS: Limits = { deliveryCountLimit: 5, partitionMaxRecordLocks: 100 };
 
 /** A log of batches of one size. */
 class Partition {

@@ -47,7 +47,6 @@ class Run {
     this.limits = {
       deliveryCountLimit: 2 + draw(5),
       partitionMaxRecordLocks: 5 + draw(40),
-      hasDeadLetters: draw(2) === 0,
     };
   }
 
@@ -206,7 +205,7 @@ class Run {
   }
 
   giveUp(record: ModelRecord): void {
-    this.end(record, this.limits.hasDeadLetters ? "archiving" : "archived");
+    this.end(record, "archiving");
   }
 
   release(record: ModelRecord): void {

@@ -3,6 +3,7 @@ import { DescribeHeldRequest, DescribeHeldResponse } from "../../../protocol/int
 import type { DeliveryRange, ShareDeliveries } from "../../../views/groups.js";
 import type { KafkaClient } from "../../client/kafka-client.js";
 import { gather } from "../../gather.js";
+import { sumGivenUp } from "../../groups/given-up.js";
 import { sharePositions } from "../../groups/share-offsets.js";
 import { rangeOf } from "../../groups/show-share.js";
 import { partitionKey } from "../../topic-partition.js";
@@ -30,7 +31,7 @@ export async function shareState(visit: Visit, coordinator: KafkaClient, groupId
   const loaded = new Set(held.map(partitionKey));
   if (own.length > 0 && stored.some((one) => (one.lag ?? 0) > 0 && !loaded.has(partitionKey(one))))
     visit.note("what has failed in a partition is unknown until a member fetches there");
-  return { starts, lags, deliveries: own.length === 0 ? null : deliveriesOf(held) };
+  return { starts, lags, givenUp: sumGivenUp(stored).count, deliveries: own.length === 0 ? null : deliveriesOf(held) };
 }
 
 function deliveriesOf(partitions: DescribeHeldResponse["partitions"]): ShareDeliveries {

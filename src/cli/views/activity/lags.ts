@@ -33,6 +33,10 @@ export async function groupLags(visit: Visit): Promise<readonly GroupLag[]> {
   return visit.kept(visit.memory.lags, "the lags are", await visit.key(), () => load(visit));
 }
 
+/** Records that the group has not done: those that wait, and those that it has given up on. */
+export const undoneOf = ({ lag, givenUp }: GroupRow): number | null =>
+  givenUp === undefined ? lag : (lag ?? 0) + givenUp;
+
 /** Null if none is known. */
 export function sumOfKnown(values: readonly (number | null)[]): number | null {
   return values.reduce<number | null>((sum, value) => (value === null ? sum : (sum ?? 0) + value), null);
@@ -57,6 +61,7 @@ async function load(visit: Visit): Promise<Loaded<readonly GroupLag[]>> {
       ([topic, some]) => ({ name: topic, lag: sumOfKnown(some.map((one) => lagOf(one, logs.value))) }),
     );
     const { coordinator, sent } = own;
+    const givenUp = parts.reduce((sum, one) => sum + (one.sent.type === "" ? one.sent.members : 0), 0); // see the declaration
     const row: GroupRow = {
       name,
       type: sent.type as GroupType, // or that of a newer broker, which is only shown
@@ -66,6 +71,7 @@ async function load(visit: Visit): Promise<Loaded<readonly GroupLag[]>> {
       topics: topics.slice(0, NAMED_TOPICS).map((one) => one.name),
       topicCount: topics.length,
       lag: sumOfKnown(topics.map(({ lag }) => lag)),
+      ...(givenUp > 0 && { givenUp }),
     };
     return [{ row, topics, partitions: offsets.reduce((sum, one) => sum + one.partitions.length, 0) }];
   });

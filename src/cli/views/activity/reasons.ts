@@ -1,4 +1,5 @@
 /** In a few words, why the groups that lag most do: what `kontiki explain` finds, as far as the overview can wait for it. */
+import { counted } from "../../../base/counted.js";
 import type { LaggingGroup } from "../../../views/overview.js";
 import { answered } from "../../client/faults.js";
 import { lagReasons } from "../../explain/explain.js";
@@ -19,10 +20,13 @@ export async function withReasons(
 ): Promise<readonly LaggingGroup[]> {
   const isLate = quick || visit.clock.nowMs() - visit.beganMs > LATE_MS;
   const reasons = groups.length === 0 || isLate ? visit.memory.reasons.last : await reasonsOf(visit, groups);
-  return groups.map(({ row }) => ({
-    ...row,
-    reason: reasons?.get(row.name)?.brief ?? (row.members === 0 ? "no members" : null),
-  }));
+  return groups.map(({ row }) => {
+    const found = reasons?.get(row.name);
+    if (row.givenUp === undefined) return { ...row, reason: found?.brief ?? (row.members === 0 ? "no members" : null) };
+    const other =
+      found === undefined || ["healthy", "records-given-up"].includes(found.cause) ? "" : `; ${found.brief}`;
+    return { ...row, reason: `${counted(row.givenUp, "record")} given up${other}` };
+  });
 }
 
 function reasonsOf(visit: Visit, groups: readonly GroupLag[]) {

@@ -1,0 +1,26 @@
+/** Runs the commands that a message names, as a user who copies them into a shell. */
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { aimedAt } from "../../src/cli/advice.js";
+
+const MAIN = join(__dirname, "../../dist/main.js");
+
+/** The first that begins with these words. */
+export function commandIn(message: string, words: string): string {
+  const found = new RegExp(`(?:"|^ +)(kontiki ${words}[^"\\n]*)`, "m").exec(message)?.[1];
+  if (found === undefined) throw new Error(`no "kontiki ${words}" in: ${message}`);
+  return found;
+}
+
+/** @returns what it prints, on either stream */
+export function follow(
+  { bootstrapServers }: { readonly bootstrapServers: string },
+  command: string,
+): Promise<{ readonly code: number; readonly text: string }> {
+  const script = `kontiki() { exec "$0" "${MAIN}" "$@" < /dev/null; }; ${aimedAt(bootstrapServers, command)}`;
+  return new Promise((resolve) =>
+    execFile("sh", ["-c", script, process.execPath], (error, stdout, stderr) =>
+      resolve({ code: Number(error?.code ?? 0), text: stdout + stderr }),
+    ),
+  );
+}
