@@ -12,7 +12,7 @@ const PORT = 9092;
 const INT32_MAX = 2 ** 31 - 1;
 const MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"] as const;
 /** Within the default five deliveries they outlast a minute's outage, even if a new leader or a stopping worker cuts one of them short. */
-const RETRY_DELAYS_MS = [1_000, 10_000, 50_000, 120_000];
+const RETRY_DELAYS_MS: readonly number[] = [1_000, 10_000, 50_000, 120_000];
 
 export interface QueueSettings {
   readonly bootstrap: readonly Remote[];
