@@ -224,7 +224,7 @@ export async function startBroker(
     interBrokerListener: config.interBrokerListener,
     tls: config.peerTls,
   });
-  let ready: (() => void)[] = [];
+  let ready = [() => replicas.pressure.warnOfStoredDefault()];
   coordination.onSession((state) => {
     world.logger.info({ state }, "session");
     if (state !== "active") return;

@@ -12,6 +12,7 @@ import type { LeaderEpochCache } from "./leader-epoch-cache.js";
 import { LogError, type LogSettings } from "./types.js";
 import type { Producers } from "./producers/producer-state.js";
 import { Tail } from "./read/read-plan.js";
+import { segmentLimitBytes } from "./compact/compaction-room.js";
 import type { DirectoryServices } from "./directory/directory-services.js";
 import type { RecoveredLog } from "./recover/recovery.js";
 import type { Segment } from "./segment.js";
@@ -90,7 +91,7 @@ export class LogState {
     const segment = this.active;
     if (segment.bytes === 0) return header.lastOffset - segment.base > 0x7fffffff;
     return (
-      segment.bytes + header.bytes > this.settings.segmentBytes ||
+      segment.bytes + header.bytes > segmentLimitBytes(this.settings, this.services.room) ||
       header.lastOffset - segment.base > 0x7fffffff ||
       !segment.indexHasRoom(this.settings.segmentIndexBytes) ||
       (segment.firstTimestampMs >= 0 && header.maxTimestamp - segment.firstTimestampMs > this.settings.segmentMs)

@@ -42,7 +42,7 @@ export interface BrokerDefaults {
 export const UNDER_PRESSURE = "kontiki.retention.under.pressure";
 
 /**
- * Where builds up to bcfcd22 have stored `delete` as the default of the clusters that they created. Those keep it, since they may count on it to stay writable. New
+ * Where the builds ebd229b1 to bcfcd22 have stored `delete` as the default of the clusters that they created. Those keep it, since they may count on it to stay writable. New
  * clusters have no such entry. No build shows it or lets it be set, since it is not a setting: any value of the setting itself overrides it.
  */
 export const UNDER_PRESSURE_DEFAULT = `${UNDER_PRESSURE}.default`;

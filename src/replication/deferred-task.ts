@@ -29,6 +29,13 @@ export class DeferredTask {
     else this.#rerun = true;
   }
 
+  /** Without the delay. While it runs, it is only asked again. */
+  hurry(): void {
+    if (this.#running !== null || this.#closed) return this.ask();
+    this.#timer?.cancel();
+    this.#begin();
+  }
+
   /** Resolves when it is not running. */
   async close(): Promise<void> {
     this.#closed = true;

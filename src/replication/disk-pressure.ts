@@ -1,23 +1,27 @@
 /**
- * Keeps the disks from filling up. When one comes near its reserve, ordinary retention runs at once. If that is not enough, the oldest segments of topics with
+ * Keeps the disks from filling up. When one comes near its reserve, ordinary retention and compaction run at once. If that is not enough, the oldest segments of topics with
  * `kontiki.retention.under.pressure=delete` are deleted: log/delete/under-pressure.ts chooses them. Leaders and followers do it alike, each for its own disk.
  */
 import { offset } from "../base/ids.js";
+import { FreedRoom } from "../log/delete/freed-room.js";
 import {
   segmentsToClose,
   segmentsToDelete,
   yieldsToPressure,
   ACTIVE_SHARE,
+  SHRINKABLE_SHARE,
   type Doomed,
   type PressedLog,
 } from "../log/delete/under-pressure.js";
 import type { Room } from "../log/directory/room.js";
 import type { LogDirectory } from "../log/partition-log.js";
-import { UNDER_PRESSURE } from "../metadata/setting-layers.js";
+import { brokerLayers, UNDER_PRESSURE } from "../metadata/setting-layers.js";
 import { isInternalTopic } from "../metadata/topic-name.js";
 import { topicSettingText } from "../metadata/topic-settings.js";
 import type { World } from "../world/world.js";
+import type { ReplicaCompaction } from "./compaction/replica-compaction.js";
 import { DeferredTask } from "./deferred-task.js";
+import { EarlyDeletions, type EarlyDeletion } from "./disks/early-deletions.js";
 import type { LocalReplicas } from "./local-replicas.js";
 import type { ReplicaManagerParts } from "./replica-manager.js";
 import type { ReplicaSignal } from "./replica-signal.js";
@@ -31,12 +35,11 @@ const REST_MAX_MS = 10_000;
 /** Active segments are looked at before a producer of this speed could fill their share of the disk. */
 const FAST_BYTES_PER_MS = 500_000;
 const CLOSE_CHECK_MAX_MS = 30_000;
-/** Some file systems report the room of a removed file seconds later. For so long it counts as free, or more would be deleted for it. */
-const SETTLE_MS = 10_000;
 
 export interface PressureParts extends Pick<ReplicaManagerParts, "coordination" | "defaults" | "directories"> {
   readonly replicas: Pick<LocalReplicas, "all" | "get" | "lanes">;
   readonly signal: ReplicaSignal;
+  readonly compaction: Pick<ReplicaCompaction, "hurry">;
 }
 
 /** What was deleted before its time in one folder of `log.dirs`. */
@@ -50,13 +53,38 @@ export class DiskPressure {
   readonly deleted = new Map<string, PressureCounts>();
   readonly #disks = new Map<Room, PressedDisk>();
 
-  constructor(world: World, parts: PressureParts) {
+  constructor(
+    readonly world: World,
+    readonly parts: PressureParts,
+  ) {
     parts.directories.onOnline((directory) => {
       const counts = this.deleted.get(directory.path) ?? { segments: 0, bytes: 0 };
       this.deleted.set(directory.path, counts);
       this.#disks.set(directory.room, new PressedDisk(world, parts, directory, counts));
     });
     parts.signal.onAny((replica) => this.#disks.get(replica.log.room)?.onMove());
+  }
+
+  /** Called at each start, once the metadata is up to date: the operator of such a cluster may never have heard of the setting. */
+  warnOfStoredDefault(): void {
+    const { coordination, defaults } = this.parts;
+    const layer = brokerLayers(coordination.image, defaults).find(({ value }) => value(UNDER_PRESSURE) != null);
+    if (layer?.source !== "default") return;
+    this.world.logger.warn(
+      { event: "deletes-by-default" },
+      `this cluster deletes the oldest records, read or not, when a disk is nearly full: "kontiki brokers alter --config ${UNDER_PRESSURE}=keep" makes producers wait instead`,
+    );
+  }
+
+  /** Within the last day, of topics that still exist. @param path of one folder */
+  deletedEarly(path: string): readonly (EarlyDeletion & { readonly topic: string })[] {
+    const { directories, coordination } = this.parts;
+    const room = directories.byPath(path)?.room;
+    const recent = room === undefined ? [] : (this.#disks.get(room)?.deletions.recent ?? []);
+    return recent.flatMap((one) => {
+      const topic = coordination.image.topicById(one.topicId)?.name;
+      return topic === undefined ? [] : { ...one, topic };
+    });
   }
 
   async close(): Promise<void> {
@@ -66,15 +94,19 @@ export class DiskPressure {
 
 type Yielding = PressedLog & { readonly replica: Replica };
 
+const closeAll = (logs: readonly Yielding[]) => Promise.all(logs.map(({ replica }) => replica.log.closeSegment()));
+
 class PressedDisk {
+  readonly deletions: EarlyDeletions;
   readonly #room: Room;
+  readonly #freed = new FreedRoom();
   readonly #closeLater: DeferredTask;
   readonly #relieveNow: DeferredTask;
   readonly #relieveLater: DeferredTask;
   #isRelieving = false;
   #roundMs = 0;
-  /** What the logs and the free room came to together before files were removed. */
-  #settling = { capacityBytes: 0, untilMs: -Infinity };
+  /** The largest size that the disk has had while room was short. On ZFS it shrinks with each deleted file whose room goes elsewhere, and the floor must not follow. */
+  #sizeBytes = 0;
   #hasWarned = false;
   #wasFull = false;
   #closed = false;
@@ -97,6 +129,9 @@ class PressedDisk {
     this.#closeLater = task("closing segments early", closeCheckMs, () => this.#closeSegments());
     this.#relieveNow = task("retention under pressure", () => 0, relieve);
     this.#relieveLater = task("retention under pressure", restMs, relieve);
+    this.deletions = new EarlyDeletions(world.clock, directory);
+    const load = async () => this.deletions.load();
+    world.own(directories.attend(directory, load()), "reading what was deleted early");
     room.onChange(() => this.#onLevel());
     this.#onLevel();
   }
@@ -130,7 +165,15 @@ class PressedDisk {
     const { reserveBytes, totalBytes } = this.#room;
     if (reserveBytes === 0) return;
     const deleting = this.#pressed(({ rules }) => rules.log.cleanupDelete); // also for a `retention.bytes` that is set once the disk is full
-    await Promise.all(segmentsToClose(deleting, totalBytes).map(({ replica }) => replica.log.closeSegment()));
+    await closeAll(segmentsToClose(deleting, totalBytes * ACTIVE_SHARE));
+  }
+
+  /** Internal topics go on below the reserve, and would use it up with records that are long outdated. */
+  async #shrink(): Promise<void> {
+    const logs = this.#pressed(({ rules, topic }) => rules.log.cleanupCompact || isInternalTopic(topic));
+    if (logs.length === 0 || this.#room.reserveBytes === 0) return;
+    await closeAll(segmentsToClose(logs, this.#room.reserveBytes * SHRINKABLE_SHARE));
+    this.parts.compaction.hurry();
   }
 
   async #relieve(): Promise<void> {
@@ -140,9 +183,8 @@ class PressedDisk {
     this.#isRelieving = true;
     const { clock } = this.world;
     await this.#measure();
-    if (clock.nowMs() >= this.#settling.untilMs)
-      this.#settling = { capacityBytes: this.#logBytes() + this.#room.freeBytes, untilMs: clock.nowMs() + SETTLE_MS };
     const beganMs = clock.nowMs();
+    await this.#shrink();
     for (const replica of this.#replicas())
       if (this.#isIdle(replica)) await replica.log.maintain({ nowMs: clock.wallMs(), upTo: replica.highWatermark });
     const roundMs = clock.nowMs() - beganMs;
@@ -156,15 +198,21 @@ class PressedDisk {
 
   /** @returns true if more room is wanted, and nothing more may be deleted */
   async #deleteOldest(): Promise<boolean> {
-    const { totalBytes } = this.#room;
     for (;;) {
       await this.#measure();
       const { level, freeBytes, nearBytes } = this.#room;
-      const wantedBytes = nearBytes - Math.max(freeBytes, this.#settling.capacityBytes - this.#logBytes());
+      const logBytes = this.#logBytes();
+      const wantedBytes = nearBytes - Math.max(freeBytes, this.#freed.capacityBytes - logBytes);
       if (level === "ample" || wantedBytes <= 0 || !this.parts.coordination.leased) return false;
-      const before = this.counts.segments;
-      for (const doomed of segmentsToDelete(this.#yielding(), { totalBytes, wantedBytes })) await this.#delete(doomed);
-      if (this.counts.segments === before) return true;
+      const { segmentsAllowed, isInVain } = this.#freed;
+      if (segmentsAllowed === 0) return isInVain;
+      const before = this.counts.bytes;
+      const chosen = segmentsToDelete(this.#yielding(), { totalBytes: this.#sizeBytes, wantedBytes });
+      for (const doomed of chosen.slice(0, segmentsAllowed)) await this.#delete(doomed);
+      const bytes = this.counts.bytes - before;
+      if (bytes === 0) return true;
+      this.#freed.onDeleted(this.world.clock.nowMs(), { capacityBytes: logBytes + freeBytes, bytes });
+      await this.deletions.save();
     }
   }
 
@@ -178,6 +226,7 @@ class PressedDisk {
     const { bytes, next: to, lastAppendMs } = segment;
     this.counts.segments++;
     this.counts.bytes += bytes;
+    this.deletions.add({ topicId: replica.topicId, partition: replica.partition, from, to, bytes });
     this.world.events.notePartition(log, { kind: "log-start-moved", from, to, cause: "disk-pressure" });
     const ageMs = Math.max(0, Math.round(this.world.clock.wallMs() - lastAppendMs));
     this.world.logger.warn(
@@ -198,7 +247,9 @@ class PressedDisk {
         reserveBytes,
         logBytes: this.#logBytes(),
       },
-      'disk is near its reserve, and nothing more may be deleted: "kontiki status" shows what takes the room',
+      this.#freed.isInVain
+        ? "disk is near its reserve, and deleting segments has freed no room: a snapshot keeps them, or another program takes it. Nothing more is deleted until room appears"
+        : 'disk is near its reserve, and nothing may be deleted: "kontiki status" shows what takes the room',
     );
   }
 
@@ -206,6 +257,9 @@ class PressedDisk {
   async #measure(): Promise<void> {
     await this.directory.finishRemovals();
     await this.#room.measure();
+    const { level, freeBytes, totalBytes } = this.#room;
+    if (level !== "ample") this.#sizeBytes = Math.max(this.#sizeBytes, totalBytes);
+    this.#freed.onMeasured(this.world.clock.nowMs(), this.#logBytes() + freeBytes);
   }
 
   #replicas(): readonly Replica[] {

@@ -112,7 +112,12 @@ export class ReplicaManager {
     this.#replicas = new LocalReplicas(world, parts, signal);
     this.compaction = new ReplicaCompaction(world, parts, () => this.held);
     signal.onAny((replica) => replica.rules.log.cleanupCompact && this.compaction.consider());
-    this.pressure = new DiskPressure(world, { ...parts, replicas: this.#replicas, signal });
+    this.pressure = new DiskPressure(world, {
+      ...parts,
+      replicas: this.#replicas,
+      signal,
+      compaction: this.compaction,
+    });
     this.#fetchers = new FetcherManager({
       ...parts,
       world,

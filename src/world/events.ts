@@ -22,7 +22,8 @@ export const EVENTS = {
   "disk-failed": "A log directory of this broker is offline. The broker goes on with the others.",
   "disk-replaced": "An empty disk has taken the place of a failed one, and its replicas are fetched again.",
   "deleted-under-pressure": "A segment was deleted before its time, because its disk is near the reserve.",
-  "disk-pressure-remains": "A disk is near its reserve, and retention under pressure may delete nothing more.",
+  "deletes-by-default": "The cluster deletes records under pressure because an earlier build stored that default.",
+  "disk-pressure-remains": "A disk is near its reserve, and nothing may be deleted, or deleting has freed no room.",
   "broker-silent":
     "A broker has missed heartbeats, and leadership of its partitions has moved to other brokers. If it stays silent, it is fenced soon.",
   "broker-resumed":

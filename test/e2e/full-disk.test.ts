@@ -5,6 +5,7 @@ import { COORDINATORS, until } from "./cluster.js";
 import { type Layout, MIB, SmallCluster, whyNoSmallDisks } from "./small-disks.js";
 
 const KEEP = { "kontiki.retention.under.pressure": "keep" };
+const DELETE = { "kontiki.retention.under.pressure": "delete" };
 const ALL = [1, 2, 3];
 /** The promise is a second; a machine that runs other tests gets more. */
 const RETURN_MS = 5_000;
@@ -32,7 +33,7 @@ const logStart = async (cluster: SmallCluster, topic: string) =>
 async function fillAllAtOnce(layout: Layout): Promise<void> {
   const cluster = await start(layout);
   const all = ALL.slice(0, layout.nodes);
-  const kept = await cluster.topic("kept", all, KEEP);
+  const kept = await cluster.topic("kept", all);
   const refusal = await kept.fill();
   expect(refusal.error).toBe("KAFKA_STORAGE_ERROR");
   expect(refusal.message).toMatch(/reserve|room/);
@@ -46,12 +47,12 @@ async function fillAllAtOnce(layout: Layout): Promise<void> {
   expect(sizes.text).toMatch(/^kept .* MiB .* MiB$/m);
   await kept.expectKept();
 
-  const logs = await cluster.topic("logs", all);
+  const logs = await cluster.topic("logs", all, DELETE);
   await cluster.admin((admin) => admin.deleteTopics({ topics: ["kept"] }));
   expectSoon(`${all.length} full, a topic deleted`, await logs.insist());
 
   const { refusals } = await logs.insist(cluster.disk(1).bytes * 1.25);
-  console.log(`more than a disk written with the defaults: refused ${refusals} times`);
+  console.log(`more than a disk written with deletion under pressure: refused ${refusals} times`);
   await cluster.healthy();
   for (const id of all) expect(cluster.events(id, "disk-has-room").length).toBeGreaterThan(0);
   expect(all.flatMap((id) => cluster.events(id, "deleted-under-pressure"))[0]).toContain('"log":"logs-0"');
@@ -62,7 +63,7 @@ async function fillAllAtOnce(layout: Layout): Promise<void> {
   cluster.expectAllRunning();
 }
 
-test("a disk filled by a producer: it waits, the rest goes on, and with the defaults the disk does not fill", () =>
+test("a disk filled by a producer: it waits, the rest goes on, and a topic that may be deleted from does not fill it", () =>
   fillAllAtOnce({ nodes: 1, bytes: 32 * MIB }));
 
 describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", { timeout: 600_000 }, () => {
@@ -112,7 +113,7 @@ describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", { timeout: 600
   test("all disks filled by another writer: nothing is deleted for it, and reads and elections go on", async () => {
     const cluster = await start({ nodes: 3 });
     const controller = await cluster.controller();
-    const logs = await cluster.topic("logs", [controller, ...ALL.filter((id) => id !== controller)]);
+    const logs = await cluster.topic("logs", [controller, ...ALL.filter((id) => id !== controller)], DELETE);
     await logs.insist(10 * MIB);
     await logs.expectKept();
     const giveBacks = await Promise.all(ALL.map((id) => cluster.disk(id).fill()));

@@ -43,6 +43,9 @@ test("a disk that something else has filled is not emptied for it", () => {
 test.each([
   [{}, true],
   [{ retentionMs: -1 }, false],
+  [{ retentionMs: 5 * 365 * 86_400_000 }, true],
+  [{ retentionMs: 10 * 365 * 86_400_000 }, false],
+  [{ retentionMs: Number("9223372036854775807") }, false],
   [{ retentionBytes: 0 }, false],
   [{ cleanupCompact: true }, false],
   [{ cleanupDelete: false }, false],
@@ -78,7 +81,7 @@ test("whatever the clocks did, each log loses a stable, closed prefix, and the f
 
 test("the largest active segments are closed, until the others fit their share", () => {
   const property = fc.property(anyLogs, fc.nat(8_000), (logs, totalBytes) => {
-    const closed = segmentsToClose(logs, totalBytes);
+    const closed = segmentsToClose(logs, totalBytes * ACTIVE_SHARE);
     const open = logs.filter((one) => !closed.includes(one)).map((one) => one.segments.at(-1));
     expect(bytesOf(open)).toBeLessThanOrEqual(totalBytes * ACTIVE_SHARE);
     const smallest = closed.at(-1)?.segments.at(-1);

@@ -1,5 +1,5 @@
 /** Brokers on disks of 4 MiB, with a reserve of 512 KiB and segments of 1 GiB. */
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import type { Uuid } from "../../src/base/ids.js";
 import { UNDER_PRESSURE } from "../../src/metadata/setting-layers.js";
 import { HandCluster } from "./brokers.js";
@@ -64,6 +64,7 @@ test.each<Settings>([
   {},
   { [UNDER_PRESSURE]: "keep" },
   { ...DELETE, "retention.ms": "-1" },
+  { ...DELETE, "retention.ms": "9223372036854775807" },
   { ...DELETE, "retention.bytes": String(2 * DISK_BYTES) },
 ])("a topic with %j loses nothing: its producer is refused", async (settings) => {
   await start([1]);
@@ -97,18 +98,22 @@ test("what has expired goes first, without waiting for the retention check", asy
   expect(deleted(1)).toEqual({ segments: 0, bytes: 0 });
 });
 
+const kept = () => (cluster.state(1).end - cluster.state(1).start) / DISKFUL;
+
+/** Each half second, as the disk's other user sees fit. */
+async function meddle(times: number, change: () => void): Promise<void> {
+  for (let i = 0; i < times; i++) {
+    change();
+    await cluster.broker(1).directory.room.measure();
+    await cluster.sim.sleep(500);
+  }
+}
+
 test("another program that takes all that is freed gets no more than down to a quarter of the disk", async () => {
   await start([1]);
   const id = await topic("t", DELETE);
   await write(id, 0.6 * DISKFUL);
-  const kept = () => (cluster.state(1).end - cluster.state(1).start) / DISKFUL;
-  const fill = async (times: number) => {
-    for (let i = 0; i < times; i++) {
-      volume(1).leaveFree(200_000);
-      await cluster.broker(1).directory.room.measure();
-      await cluster.sim.sleep(500);
-    }
-  };
+  const fill = (times: number) => meddle(times, () => volume(1).leaveFree(200_000));
   await fill(10); // so does a file system look that reports freed room late
   expect(kept()).toBeGreaterThan(0.3);
   await fill(200);
@@ -116,10 +121,31 @@ test("another program that takes all that is freed gets no more than down to a q
   expect(kept()).toBeLessThan(0.35);
 });
 
+test("the floor stays where it was while the disk shrinks with each deletion, as on ZFS", async () => {
+  await start([1]);
+  const id = await topic("t", { ...DELETE, "internal.segment.bytes": "100000" });
+  await write(id, 0.7 * DISKFUL);
+  await meddle(400, () => (volume(1).capacityBytes = volume(1).usedBytes + 50_000));
+  expect(kept()).toBeLessThan(0.5);
+  expect(kept()).toBeGreaterThanOrEqual(0.7 / 4);
+});
+
+test("where a snapshot keeps what is deleted, deleting stops, and goes on once the snapshot is gone", async () => {
+  await start([1]);
+  const id = await topic("t", { ...DELETE, "internal.segment.bytes": "100000" });
+  await write(id, 0.7 * DISKFUL);
+  const snapshot = vi.spyOn(volume(1), "freeBytes", "get").mockReturnValue(900_000);
+  await meddle(600, () => undefined);
+  expect(kept()).toBeLessThan(0.69);
+  expect(kept()).toBeGreaterThan(0.55);
+  snapshot.mockRestore();
+  expect(await write(id, DISKFUL)).toBe(0);
+});
+
 test("an open transaction, and a broker without its lease, hold deletion back", async () => {
   await start([1]);
-  const id = await topic("t", { ...DELETE, "retention.ms": String(Number.MAX_SAFE_INTEGER) });
-  expect((await send(cluster, 1, id, { sequence: 0 })).error).toBe("NONE");
+  const id = await topic("t", DELETE);
+  expect((await send(cluster, 1, id, { sequence: 0, timestamp: cluster.wallMs(1) })).error).toBe("NONE");
   expect(await write(id, DISKFUL)).toBeGreaterThan(0);
   expect(cluster.state(1).start).toBe(0);
   cluster.broker(1).coordination.leased = false;

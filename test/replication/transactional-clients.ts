@@ -17,11 +17,13 @@ export interface Sent {
   readonly sequence: number;
   readonly transactional?: boolean;
   readonly values?: readonly string[];
+  readonly timestamp?: number;
 }
 
-export function batchOf({ producerId = PRODUCER, epoch = 0, sequence, transactional = true, values = ["a"] }: Sent) {
+export function batchOf(sent: Sent) {
+  const { producerId = PRODUCER, epoch = 0, sequence, transactional = true, values = ["a"], timestamp = 1 } = sent;
   return buildBatch(
-    values.map((value) => ({ key: null, value: Buffer.from(value), timestamp: 1 })),
+    values.map((value) => ({ key: null, value: Buffer.from(value), timestamp })),
     { producer: { id: producerId, epoch, sequence }, transactional },
   );
 }

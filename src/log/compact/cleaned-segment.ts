@@ -5,12 +5,13 @@
 import { readBatchHeader } from "../../records/batch.js";
 import { DiskFault, isFull, type DiskFile } from "../../world/disk.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
-import type { Room } from "../directory/room.js";
+import type { RoomWatch } from "../directory/room-watch.js";
 import type { DerivedFiles } from "../files/derived-files.js";
 import { SEGMENT_KINDS, segmentName } from "../files/file-names.js";
 import { writeSmallFile } from "../files/small-files.js";
 import { abortedChecksum, encodeAborted, type AbortedTransaction } from "../producers/transactions.js";
 import { Segment } from "../segment.js";
+import { hasRoomToCompact } from "./compaction-room.js";
 import { PassEnded } from "./pass-outcome.js";
 
 const WRITE_BYTES = 256 * 1024;
@@ -18,9 +19,9 @@ const WRITE_BYTES = 256 * 1024;
 const UNSYNCED_MAX_BYTES = 16 * 1024 * 1024;
 const POSITION_MAX = 0x7fffffff;
 
-/** A pass may use half of the reserve, since it makes room, and how much it needs is known only afterwards. The rest is for internal topics. @throws PassEnded */
-export function checkRoom({ level, freeBytes, reserveBytes }: Room): void {
-  if (level === "none" || freeBytes < reserveBytes / 2)
+/** @param bytes of the new segment so far. @throws PassEnded */
+export function checkRoom(room: RoomWatch, bytes: number): void {
+  if (room.isFull || !hasRoomToCompact(room, bytes))
     throw new PassEnded("full", "not enough disk space for a new segment beside the old ones");
 }
 
@@ -63,8 +64,9 @@ export class CleanedSegment {
     for (let at = 0; at < batches.length; at += WRITE_BYTES) {
       const piece = batches.subarray(at, at + WRITE_BYTES);
       const { room } = this.services;
-      checkRoom(room);
-      this.#file.writeAt(end - batches.length + at, [piece]);
+      const position = end - batches.length + at;
+      checkRoom(room, position);
+      this.#file.writeAt(position, [piece]);
       room.take(piece.length);
       room.written(piece.length);
       await this.services.world.clock.yield();

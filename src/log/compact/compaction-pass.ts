@@ -11,6 +11,7 @@ import type { Segment } from "../segment.js";
 import { ChunkBuffers, ChunkReader, type Chunk } from "./chunk-reader.js";
 import { checkRoom, CleanedSegment } from "./cleaned-segment.js";
 import { COMPACT_JOB, writeFacts } from "./compact-job.js";
+import { segmentLimitBytes } from "./compaction-room.js";
 import type { Damage, Indexed, Rewritten } from "./compactor.js";
 import type { CompactionLimits, CompactionParts, CompactionTools } from "./log-compaction.js";
 import { PassEnded, type PassReport } from "./pass-outcome.js";
@@ -111,7 +112,7 @@ export class CompactionPass {
   }
 
   async #rewrite(): Promise<void> {
-    const { state, files, alone } = this.parts;
+    const { state, files, alone, services } = this.parts;
     const { nowMs, forgetBelow } = this.limits;
     const indexedTo = this.#report.indexedTo;
     const { deleteRetentionMs } = state.settings;
@@ -126,7 +127,8 @@ export class CompactionPass {
       await files.compacted.sync();
     });
     const touched = this.plan.segments.filter(({ base }) => base < indexedTo);
-    for (const group of groupSegments(touched, state.settings))
+    const segmentBytes = segmentLimitBytes(state.settings, services.room);
+    for (const group of groupSegments(touched, { ...state.settings, segmentBytes }))
       await this.#replace(group.map(({ segment }) => segment));
   }
 
@@ -135,7 +137,7 @@ export class CompactionPass {
     const { services, files, state } = this.parts;
     const before = old.reduce((sum, one) => sum + one.written, 0);
     await services.room.measure();
-    checkRoom(services.room);
+    checkRoom(services.room, 0);
     const cleaned = new CleanedSegment(services, files, old[0]?.base ?? 0, state.indexIntervalBytes);
     const open = { retire: () => cleaned.close() };
     state.leaving.add(open);

@@ -5,7 +5,7 @@
  *   X.log.cleaned ─▶ X.log.swap ┃ old segments are removed, indexes become X.*.swap ┃ X.log.swap ─▶ X.log ┃ X.*.swap ─▶ X.*        ┃ folder is synced
  *                               └ from here on the new one counts
  *
- * The old files are kept for `file.delete.delay.ms`, for reads in progress. Apache Kafka uses the same names in the same order.
+ * The old files are kept for `file.delete.delay.ms`, for reads in progress, unless room is short. Apache Kafka uses the same names in the same order.
  */
 import { assert } from "../../base/assert.js";
 import { INDEX_KINDS, segmentName } from "../files/file-names.js";
@@ -64,7 +64,8 @@ export async function swapIn(
       if (!state.abandoned) await disk.unlink(file.path); // else the folder may belong to another log by now
     }
   };
-  services.removeLater(remove, state.settings.fileDeleteDelayMs);
+  if (services.room.level === "ample") services.removeLater(remove, state.settings.fileDeleteDelayMs);
+  else await remove(); // the next new segment needs their room
 }
 
 function segmentOf(file: Segment["file"], old: readonly Segment[], { segment, base }: CleanedSegment): Segment {

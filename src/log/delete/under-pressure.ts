@@ -6,6 +6,11 @@ export const FLOOR_SHARE = 1 / 4;
 /** Of the disk, active segments may hold this much together: with segments of 1 GiB, a small disk would be full before any is closed. */
 export const ACTIVE_SHARE = 1 / 16;
 
+/** Of the reserve, the active segments of compacted and internal logs may hold this much together while room is short: only closed ones can shrink. */
+export const SHRINKABLE_SHARE = 1 / 16;
+/** Ten years. Tools write such a retention, up to the largest long, where they mean -1. */
+const FOR_EVER_MS = 3_650 * 86_400_000;
+
 export interface PressedSegment {
   readonly base: number;
   readonly next: number;
@@ -31,7 +36,8 @@ export interface Doomed<Log> {
 export function yieldsToPressure(
   settings: Pick<LogSettings, "cleanupDelete" | "cleanupCompact" | "retentionMs" | "retentionBytes">,
 ): boolean {
-  return settings.cleanupDelete && !settings.cleanupCompact && settings.retentionMs >= 0 && settings.retentionBytes < 0;
+  const expires = settings.retentionMs >= 0 && settings.retentionMs < FOR_EVER_MS;
+  return settings.cleanupDelete && !settings.cleanupCompact && expires && settings.retentionBytes < 0;
 }
 
 /** The closed segments that free `wantedBytes`, or as much as the floor allows: the oldest of all logs first, and those of one log in their order. */
@@ -61,10 +67,10 @@ function deletable<Log extends PressedLog>(log: Log): readonly (Doomed<Log> & { 
     .map((segment) => ({ log, segment, writtenMs: (writtenMs = Math.max(writtenMs, segment.lastAppendMs)) }));
 }
 
-/** The logs whose active segment is closed now, the largest first. Quiet logs keep theirs, and with it their records. */
-export function segmentsToClose<Log extends PressedLog>(logs: readonly Log[], totalBytes: number): readonly Log[] {
+/** The logs whose active segment is closed now, the largest first, until the others hold `allowedBytes` together. Quiet logs keep theirs, and with it their records. */
+export function segmentsToClose<Log extends PressedLog>(logs: readonly Log[], allowedBytes: number): readonly Log[] {
   const active = logs.map((log) => ({ log, bytes: log.segments.at(-1)?.bytes ?? 0 }));
-  let excessBytes = sum(active) - totalBytes * ACTIVE_SHARE;
+  let excessBytes = sum(active) - allowedBytes;
   if (excessBytes <= 0) return [];
   const closed: Log[] = [];
   for (const { log, bytes } of active.sort((a, b) => b.bytes - a.bytes)) {

@@ -3,7 +3,7 @@ import type { CompactionBacklog } from "../../log/compact/log-compaction.js";
 
 export interface Candidate {
   readonly dirt: CompactionBacklog;
-  /** min.cleanable.dirty.ratio */
+  /** min.cleanable.dirty.ratio, or 0 on a disk that is short of room. */
   readonly leastRatio: number;
 }
 

@@ -7,7 +7,6 @@
  */
 import type { CompactionLimits, CompactionBacklog } from "../../log/compact/log-compaction.js";
 import type { PassReport } from "../../log/compact/pass-outcome.js";
-import type { RoomLevel } from "../../log/directory/room.js";
 import { LogError } from "../../log/partition-log.js";
 import { expiryOf } from "../../world/expiry.js";
 import type { World } from "../../world/world.js";
@@ -23,6 +22,8 @@ const FEATURE_LEVEL = 2;
 const CONFIRM_MS = 5_000;
 /** The delay after a failed pass: each pass reads everything before the place where it fails. */
 const RETRY_MS = 10 * 60_000;
+/** Of the reserve: so much more room is worth another attempt. */
+const RETRY_SHARE = 1 / 16;
 /** The longest single sleep: a broker that shuts down waits for its end. */
 const SLEEP_MAX_MS = 100;
 
@@ -44,13 +45,20 @@ export interface CompactionState extends Omit<CompactionBacklog, "heldBy"> {
   readonly failed: string | null;
 }
 
+interface Failure {
+  readonly atMs: number;
+  readonly why: string;
+  /** With so much free room the next pass does not wait. */
+  readonly retryAtBytes: number;
+}
+
 export class ReplicaCompaction {
   /** The last finished pass. */
   last: LastPass | null = null;
   lastEndedMs: number;
   readonly #rate = new IoRate();
   readonly #later: DeferredTask;
-  readonly #failed = new Map<string, { readonly atMs: number; readonly why: string; readonly level: RoomLevel }>();
+  readonly #failed = new Map<string, Failure>();
   #closed = false;
 
   constructor(
@@ -71,6 +79,11 @@ export class ReplicaCompaction {
   /** Called when there may be something to compact, now or later. Cheap if a run is requested already. */
   consider(): void {
     this.#later.ask();
+  }
+
+  /** A disk is short of room: what can be compacted there does not wait for `log.cleaner.backoff.ms`. */
+  hurry(): void {
+    this.#later.hurry();
   }
 
   *states(replicas = this.held()): Iterable<CompactionState> {
@@ -117,10 +130,11 @@ export class ReplicaCompaction {
       const { key, rules, busy, role, log } = replica;
       if (!rules.log.cleanupCompact || busy || role.name === "offline" || seen.has(key)) continue;
       const failed = this.#failed.get(key);
-      const hasRoomNow = failed !== undefined && failed.level !== "ample" && log.room.level === "ample";
+      const hasRoomNow = log.room.freeBytes >= (failed?.retryAtBytes ?? Infinity);
       if (nowMs - (failed?.atMs ?? -Infinity) < RETRY_MS && !hasRoomNow) continue;
       const dirt = log.compaction.backlog(this.#limits(replica, 0));
-      if (dirt !== null) yield { replica, dirt, leastRatio: rules.log.minCleanableDirtyRatio };
+      const leastRatio = log.room.level === "ample" ? rules.log.minCleanableDirtyRatio : 0;
+      if (dirt !== null) yield { replica, dirt, leastRatio };
     }
   }
 
@@ -137,7 +151,7 @@ export class ReplicaCompaction {
       keysMaxBytes: this.parts.settings.number("log.cleaner.dedupe.buffer.size"),
       pace: (bytes) => this.#pace(bytes),
     });
-    const { level } = replica.log.room; // without the pass's own files
+    const { level, freeBytes, reserveBytes } = replica.log.room; // without the pass's own files
     const report = await this.parts.directories.attend(replica.log, pass);
     if (report === null) return false;
     const { topic, partition, key } = replica;
@@ -145,9 +159,11 @@ export class ReplicaCompaction {
     const tookMs = this.lastEndedMs - sinceMs;
     this.last = { ...report, topic, partition, tookMs, overdueMs: dirt.overdueMs };
     this.#logPass(replica, report, tookMs);
+    const lackedRoom = level !== "ample" && report.ended?.reason === "full";
+    const retryAtBytes = lackedRoom ? freeBytes + Math.max(1, reserveBytes * RETRY_SHARE) : Infinity;
     if (report.ended === null || report.ended.reason === "changed" || report.ended.reason === "stopped")
       this.#failed.delete(key);
-    else this.#failed.set(key, { atMs: this.lastEndedMs, why: report.ended.detail, level });
+    else this.#failed.set(key, { atMs: this.lastEndedMs, why: report.ended.detail, retryAtBytes });
     return report.ended === null && report.indexedTo > report.indexedFrom;
   }
 
