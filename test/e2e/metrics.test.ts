@@ -126,7 +126,7 @@ test("every metric that the chart's rules and its dashboard use is served", asyn
     [...rules, ...panels.flatMap(({ targets }) => targets.map(({ expr }) => expr))].flatMap(metricsIn),
   );
   const served = new Set((await all()).map(({ name }) => name));
-  expect(rules).toHaveLength(18);
+  expect(rules).toHaveLength(20);
   expect(used.size).toBeGreaterThan(20);
   // `up` is Prometheus' own, and this cluster has no share group.
   const absent = ["kafka_sharegroup_lag", "kontiki_dead_letters_blocked_partitions", "up"];

@@ -55,13 +55,30 @@ groups:
           summary: 'Unclean leader election: acknowledged records may be lost'
           runbook: 'The log of the active controller names the partitions. Compare important data with its source, and set unclean.leader.election.enable=false to prevent it.'
 
+      # What retention frees in steps must not look like a trend, so the long view has a window of hours. The offsets wait for enough samples after a start.
+      - alert: KontikiDiskFillsUp
+        expr: predict_linear(kontiki_log_dir_free_bytes{job="JOB"}[6h], 2 * 86400) < kontiki_log_dir_reserve_bytes{job="JOB"} and kontiki_log_dir_free_bytes{job="JOB"} offset 2h and kontiki_log_dir_full{job="JOB"} == 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'At the rate of the last hours, the volume {{ $labels.logdirectory }} of {{ $labels.pod }} is full within two days'
+          runbook: 'Producers are refused then, unless retention frees room first. Enlarge the volume, or lower retention.ms or retention.bytes of the largest topics, which kontiki topics list --size shows.'
+
+      - alert: KontikiDiskFillsUpFast
+        expr: predict_linear(kontiki_log_dir_free_bytes{job="JOB"}[30m], 4 * 3600) < kontiki_log_dir_reserve_bytes{job="JOB"} and kontiki_log_dir_free_bytes{job="JOB"} offset 5m and kontiki_log_dir_full{job="JOB"} == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'At the rate of the last minutes, the volume {{ $labels.logdirectory }} of {{ $labels.pod }} is full within four hours'
+          runbook: 'Producers are refused then. kontiki top shows which topics grow: slow their producers, lower their retention.ms or retention.bytes, or enlarge the volume.'
+
       - alert: KontikiDiskNearlyFull
         expr: kontiki_log_dir_free_bytes{job="JOB"} / (kontiki_log_dir_free_bytes{job="JOB"} + kontiki_log_dir_log_bytes{job="JOB"}) < 0.15
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.pod }} has {{ $value | humanizePercentage }} left'
-          runbook: 'Enlarge the volume, or lower retention.ms or retention.bytes of the largest topics, which kontiki topics list --size shows. Near its reserve old records are deleted early, or producers are refused.'
+          runbook: 'Enlarge the volume, or lower retention.ms or retention.bytes of the largest topics, which kontiki topics list --size shows. At its reserve producers are refused.'
 
       - alert: KontikiDiskFull
         expr: kontiki_log_dir_full{job="JOB"} > 0
@@ -76,7 +93,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.pod }} has deleted {{ $value | humanize1024 }}B of records before their time within an hour, to keep {{ $labels.logdirectory }} from filling up'
-          runbook: 'The event deleted-under-pressure in its log names the partitions. Enlarge the volume, or set retention.bytes. kontiki.retention.under.pressure=keep protects a topic.'
+          runbook: 'kontiki status names the topics. Enlarge the volume, or set retention.bytes. kontiki.retention.under.pressure=keep protects a topic.'
 
       - alert: KontikiDiskFailed
         expr: kafka_log_logmanager_logdirectoryoffline{job="JOB"} > 0
