@@ -47,6 +47,8 @@ export interface TopicQuery extends Omit<ListQuery<PartitionSort>, "search"> {
 /** `GET api/topic?name=&sort=&reverse=&offset=&limit=&unhealthy=&span=`. */
 export interface TopicView extends Live {
   readonly topic: TopicRow;
+  /** Sentences about records that were deleted before their time within the last day. */
+  readonly notes: readonly string[];
   readonly partitions: Paged<PartitionRow>;
   readonly traffic: Traffic | null;
   /** Those that are set anywhere come first. */

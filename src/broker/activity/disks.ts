@@ -16,7 +16,9 @@ const SILENT_MS = 200;
 
 export async function hasDiskNotes(walk: Walk): Promise<boolean> {
   const { replicas, world } = walk.services;
-  let hasNotes = replicas.compaction.hasFailures;
+  let hasNotes =
+    replicas.compaction.hasFailures ||
+    replicas.directories.online.some(({ path }) => replicas.pressure.deletedEarly(path).length > 0);
   if (world.disk.silentMs < SILENT_MS)
     await replicas.directories.each(async (directory) => {
       await directory.room.measure();

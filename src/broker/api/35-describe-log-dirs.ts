@@ -11,6 +11,7 @@ import { groupBy } from "../../base/group-by.js";
 import type { MetadataImage } from "../../metadata/image.js";
 import { errorCode } from "../../protocol/errors.js";
 import type { CompactionState } from "../../replication/compaction/replica-compaction.js";
+import type { EarlyDeletion } from "../../replication/disks/early-deletions.js";
 import { handler } from "../handler.js";
 import type { BrokerServices } from "../services.js";
 
@@ -18,7 +19,8 @@ type Named = { readonly topic: string; readonly partition: number };
 
 const keyOf = ({ topic, partition }: Named) => `${topic}/${partition}`;
 
-export const describeLogDirs = handler("DescribeLogDirs", async ({ replicas, coordination }, request, context) => {
+export const describeLogDirs = handler("DescribeLogDirs", async (services, request, context) => {
+  const { replicas, coordination, world } = services;
   if (!context.may("describe", "cluster")) return { body: { errorCode: errorCode("CLUSTER_AUTHORIZATION_FAILED") } };
   const named = request.topics?.flatMap(({ topic, partitions }) =>
     partitions.map((partition) => keyOf({ topic, partition })),
@@ -61,6 +63,10 @@ export const describeLogDirs = handler("DescribeLogDirs", async ({ replicas, coo
       isCordoned: replicas.directories.isCordoned(logDir),
       level: directory.level,
       reserveBytes: BigInt(directory.reserveBytes),
+      deletedEarly: replicas.pressure
+        .deletedEarly(logDir)
+        .filter(isWanted)
+        .map((one) => deletionFields(one, world.clock.wallMs())),
     };
   });
   return { body: { results } };
@@ -82,6 +88,15 @@ function namedReplicas(
 
 function logFields({ topic, partition, bytes, lag }: Named & { readonly bytes: number; readonly lag: number }) {
   return { topic, partitionIndex: partition, partitionSize: BigInt(bytes), offsetLag: BigInt(lag) };
+}
+
+function deletionFields(one: EarlyDeletion & Named, nowMs: number) {
+  const ageMs = (atMs: number) => BigInt(Math.max(0, Math.round(nowMs - atMs)));
+  return {
+    ...{ topic: one.topic, partition: one.partition, from: BigInt(one.from), to: BigInt(one.to) },
+    ...{ records: BigInt(one.records), bytes: BigInt(one.bytes) },
+    ...{ firstAgeMs: ageMs(one.firstMs), lastAgeMs: ageMs(one.lastMs) },
+  };
 }
 
 function compactionFields({ cleanBytes, dirtyBytes, heldBytes, heldBy, failed }: CompactionState) {

@@ -1,11 +1,11 @@
-/** The progress of a topic's compaction on its leaders. Each replica compacts its own copy. */
-import { groupBy } from "../../base/group-by.js";
+/** What the brokers' disks know of a topic: the progress of compaction on its leaders, each of which compacts its own copy, and what any replica has deleted early. */
 import { table } from "../../base/table.js";
 import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/messages/35-describe-log-dirs.js";
 import { answered } from "../client/faults.js";
 import { type KafkaClient, withConnections } from "../client/kafka-client.js";
 import { gather } from "../gather.js";
 import { sizeText } from "../output/sizes.js";
+import { type DeletedEarly, deletedEarlyIn } from "./deleted-early.js";
 
 export interface PartitionCompaction {
   readonly partition: number;
@@ -16,31 +16,41 @@ export interface PartitionCompaction {
   readonly failed: string | null;
 }
 
-/** Leaders that do not answer, or are not Kontiki, are left out. */
-export async function compactionOf(
+export interface TopicOnDisks {
+  readonly compaction: readonly PartitionCompaction[];
+  readonly deletedEarly: readonly DeletedEarly[];
+}
+
+/** Brokers that do not answer, or are not Kontiki, are left out. */
+export async function topicOnDisks(
   client: KafkaClient,
   topic: string,
   partitions: readonly { readonly partition: number; readonly leader: number }[],
-): Promise<readonly PartitionCompaction[]> {
+): Promise<TopicOnDisks> {
+  const topics = [{ topic, partitions: partitions.map((one) => one.partition) }];
+  const leaders = new Map(partitions.map(({ partition, leader }) => [partition, leader]));
   return withConnections(client, async ({ clients }) => {
-    const byLeader = groupBy(partitions, (one) => one.leader);
-    const found = await gather(byLeader, async ([id, led]) => {
-      const leader = clients.get(id);
-      const numbers = led.map((one) => one.partition);
-      return leader?.speaks(DescribeLogDirsRequest) ? ((await answered(progressOf(leader, topic, numbers))) ?? []) : [];
+    const disks = await gather(clients, async ([broker, one]) => {
+      if (!one.speaks(DescribeLogDirsRequest)) return [];
+      const answer = await answered(one.ask(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics }));
+      return answer?.results.map((directory) => ({ broker, directory })) ?? [];
     });
-    return [...found].sort((a, b) => a.partition - b.partition);
+    const compaction = disks.flatMap(({ broker, directory }) =>
+      progressIn(directory, topic).filter(({ partition }) => leaders.get(partition) === broker),
+    );
+    return {
+      compaction: compaction.sort((a, b) => a.partition - b.partition),
+      deletedEarly: disks.flatMap(({ broker, directory }) => deletedEarlyIn(broker, directory)),
+    };
   });
 }
 
-async function progressOf(
-  leader: KafkaClient,
+function progressIn(
+  { topics }: DescribeLogDirsResponse["results"][number],
   topic: string,
-  partitions: readonly number[],
-): Promise<readonly PartitionCompaction[]> {
-  const answer = await leader.ask(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics: [{ topic, partitions }] });
-  return answer.results
-    .flatMap((directory) => directory.topics.flatMap((one) => (one.name === topic ? one.partitions : [])))
+): readonly PartitionCompaction[] {
+  return topics
+    .flatMap((one) => (one.name === topic ? one.partitions : []))
     .flatMap(({ partitionIndex: partition, compaction }) =>
       compaction.map(({ cleanBytes, dirtyBytes, heldBytes, heldBy, failed }) => ({
         partition,

@@ -6,9 +6,11 @@ import { counted } from "../../base/counted.js";
 import type { DescribeLogDirsResponse } from "../../protocol/messages/35-describe-log-dirs.js";
 import type { ClusterConnections, KafkaClient, ReportedState } from "../client/kafka-client.js";
 import type { QuorumAnswer } from "../client/quorum.js";
+import { someNames } from "../output/sizes.js";
 import { describeMembers, laggingVoters, learnerNotes } from "../voters/members.js";
 import { brokerProblems, damagedReplicas, replicaKey } from "./broker-states.js";
 import { type BrokerInfo, brokerInfos } from "./brokers.js";
+import { deletedEarlyNotes, lossesByTopic, storedDefaultNotes } from "./deleted-early.js";
 import { diskNotes } from "./disk-notes.js";
 import { diskAdvice, diskProblems, diskStatuses, replicaTroubles } from "./disk-status.js";
 import { exposureNotes } from "./exposure-notes.js";
@@ -25,6 +27,7 @@ export function diskFindings(directories: ReadonlyMap<number, DescribeLogDirsRes
   const concernsReplicas = damaged.size > 0 || diskProblems(statuses).length > 0;
   return {
     statuses,
+    deletedEarly: statuses.flatMap(({ deletedEarly }) => deletedEarly),
     notes: diskNotes(directories),
     replicas: concernsReplicas ? { damaged, troubleOf: replicaTroubles(directories) } : null,
   };
@@ -103,6 +106,7 @@ export async function settingFindings(clients: ReadonlyMap<number, KafkaClient>,
   return {
     missing: await uncreatableTopics(clients, new Set(internal), brokers.length),
     exposure: await exposureNotes(clients),
+    storedDefault: await storedDefaultNotes(clients),
   };
 }
 
@@ -118,7 +122,7 @@ interface Reports {
 
 export function diagnose(assessment: Assessment, { answer, states, refused, settings, revive }: Reports) {
   const { layout, disks, infos, brokers, partitions } = assessment;
-  const { missing, exposure } = settings;
+  const { missing, exposure, storedDefault } = settings;
   const quorum = answer.kind === "led" ? describeMembers(answer.quorum) : null;
   const problems = [
     ...brokerStateProblems(brokers, refused),
@@ -135,12 +139,19 @@ export function diagnose(assessment: Assessment, { answer, states, refused, sett
         `${counted(moving, "partition")} of ${name} ${moving === 1 ? "is" : "are"} moving to other brokers`,
     ),
     ...learnerNotes(quorum?.members ?? []),
+    ...deletedEarlyNotes(disks.deletedEarly),
+    ...storedDefault,
     ...diskAdvice(disks.statuses),
     ...assessment.giveUp,
     ...disks.notes,
     ...exposure,
   ];
-  const but = missing.length === 0 ? "" : `, but ${missing.map((one) => one.stopped).join(" and ")}`;
+  const shortened = lossesByTopic(disks.deletedEarly).map(({ topic }) => topic);
+  const caveats = [
+    ...missing.map((one) => one.stopped),
+    ...(shortened.length === 0 ? [] : [`records of ${someNames(shortened, 3)} were deleted early for lack of room`]),
+  ];
+  const but = caveats.length === 0 ? "" : `, but ${caveats.join(" and ")}`;
   const healthy = `${counted(partitions, "partition")} of ${counted(layout.length, "topic")}, all healthy${but}`;
   return { quorum, problems, notes, sentence: problems.length === 0 ? healthy : unhealthyText(problems) };
 }

@@ -1,9 +1,12 @@
 /** What `kontiki status` says of disks that are short of room or have failed: what follows from it, what takes the room, and what mends it. */
+import { groupBy } from "../../base/group-by.js";
 import { table } from "../../base/table.js";
 import { errorName } from "../../protocol/errors.js";
 import type { DescribeLogDirsResponse } from "../../protocol/messages/35-describe-log-dirs.js";
+import { commandOn } from "../advice.js";
 import { quoted, sizeText } from "../output/sizes.js";
 import { replicaKey } from "./broker-states.js";
+import { type DeletedEarly, deletedEarlyIn } from "./deleted-early.js";
 import { sizesIn } from "./topic-sizes.js";
 
 type Directory = DescribeLogDirsResponse["results"][number];
@@ -22,7 +25,15 @@ export interface DiskStatus {
   readonly reserveBytes: number;
   readonly logBytes: number;
   /** The largest first. */
-  readonly topics: readonly { readonly name: string; readonly bytes: number }[];
+  readonly topics: readonly TopicOnDisk[];
+  readonly deletedEarly: readonly DeletedEarly[];
+}
+
+interface TopicOnDisk {
+  readonly name: string;
+  readonly bytes: number;
+  /** Only of a compacted topic: what keeps most of it from being compacted, if anything does. */
+  readonly compaction?: { readonly heldBy: string | null };
 }
 
 export type ReplicaTrouble = "no-room" | "failed-disk";
@@ -43,10 +54,22 @@ export function diskStatuses(disks: Disks): readonly DiskStatus[] {
         totalBytes: Number(directory.totalBytes),
         reserveBytes: Number(directory.reserveBytes),
         logBytes: topics.reduce((sum, { bytes }) => sum + bytes, 0),
-        topics: topics.sort((a, b) => b.bytes - a.bytes).slice(0, LARGEST),
+        topics: topics
+          .sort((a, b) => b.bytes - a.bytes)
+          .slice(0, LARGEST)
+          .map((topic) => ({ ...topic, ...compactionIn(directory, topic) })),
+        deletedEarly: deletedEarlyIn(broker, directory),
       };
     }),
   );
+}
+
+function compactionIn({ topics }: Directory, { name, bytes }: TopicOnDisk): Pick<TopicOnDisk, "compaction"> {
+  const logs = topics.flatMap((one) => (one.name === name ? one.partitions.flatMap((log) => log.compaction) : []));
+  if (logs.length === 0) return {};
+  const heldBytes = (some: typeof logs) => some.reduce((sum, one) => sum + Number(one.heldBytes), 0);
+  const [heldBy] = [...groupBy(logs, (one) => one.heldBy)].find(([, some]) => heldBytes(some) > bytes / 2) ?? [];
+  return { compaction: { heldBy: heldBy ?? null } };
 }
 
 function stateOf({ errorCode, level }: Directory): DiskStatus["state"] {
@@ -90,12 +113,25 @@ export function diskAdvice(disks: readonly DiskStatus[]): readonly string[] {
 
 function howToMakeRoom({ broker, folder, freeBytes, totalBytes, logBytes, topics }: DiskStatus): string {
   const otherBytes = totalBytes - freeBytes - logBytes;
-  const largest = topics.find(({ name, bytes }) => bytes > 0 && !name.startsWith("__"))?.name;
+  const largest = topics.find(({ name, bytes }) => bytes > 0 && !name.startsWith("__")) ?? topics[0];
   if (otherBytes > logBytes || largest === undefined)
     return `${sizeText(Math.max(0, otherBytes))} of disk ${folder} of broker ${broker} are not its logs: remove other files there, or enlarge the disk`;
-  if (largest.endsWith("-stray"))
-    return `to make room on broker ${broker}, delete the folder ${largest} in ${folder}, or enlarge the disk`;
-  return `to make room, enlarge the disk, or keep less of ${largest}: "kontiki topics alter ${largest} --config retention.ms=MILLISECONDS" or "retention.bytes=BYTES", which counts for each partition; "kontiki topics list --size" shows all topics`;
+  if (largest.name.endsWith("-stray"))
+    return `to make room on broker ${broker}, delete the folder ${largest.name} in ${folder}, or enlarge the disk`;
+  return `to make room, enlarge the disk, or ${howToShrink(largest)}; "kontiki topics list --size" shows all topics`;
+}
+
+/** Retention does nothing to a topic that is only compacted. */
+function howToShrink({ name, compaction }: TopicOnDisk): string {
+  const alter = (setting: string) => `"${commandOn("topics alter", name, "--config", setting)}"`;
+  if (compaction?.heldBy === "open transaction")
+    return `end the transaction that keeps ${name} from being compacted: "kontiki transactions list" shows it`;
+  if (name.startsWith("__")) return `delete groups that are no longer used: "kontiki groups list" shows them`;
+  if (compaction?.heldBy === "min.compaction.lag.ms")
+    return `let newer records of ${name} be compacted: ${alter("min.compaction.lag.ms=0")}`;
+  if (compaction !== undefined)
+    return `move or delete ${name}: it is compacted, so it keeps the newest record of each key, and a tombstone needs room too`;
+  return `keep less of ${name}: ${alter("retention.ms=MILLISECONDS")} or "retention.bytes=BYTES", which counts for each partition`;
 }
 
 /** Why a replica cannot take records, as far as its disk is the reason. */

@@ -7,6 +7,8 @@ import type { KafkaClient } from "../client/kafka-client.js";
 /** Types of resources, as the protocol numbers them. */
 export const [TOPIC, BROKER, GROUP] = [2, 4, 32] as const;
 
+export const UNDER_PRESSURE = "kontiki.retention.under.pressure";
+
 export type Settings = ReadonlyMap<string, string | null>;
 
 const [SET, DELETE] = [0, 1] as const;

@@ -1,5 +1,6 @@
 /** `kontiki status`: brokers, the quorum, and everything that is not healthy, with the reason. */
 import { table } from "../../base/table.js";
+import { allAimedAt } from "../advice.js";
 import { connectAll, type KafkaClient, type ReportedState } from "../client/kafka-client.js";
 import { askQuorum, waitForElection } from "../client/quorum.js";
 import { type CommandResult, UNHEALTHY } from "../output/result.js";
@@ -22,6 +23,8 @@ interface StatusOptions {
   readonly note?: (text: string) => void;
   /** The command that brings back a broker, where `kontiki dev` runs the cluster. */
   readonly revive?: string | null;
+  /** As it was typed, for the commands that notes advise. */
+  readonly bootstrap?: string;
 }
 
 export async function status(client: KafkaClient, options: StatusOptions = { all: false }): Promise<CommandResult> {
@@ -56,7 +59,8 @@ async function outsideCluster(client: KafkaClient, state: ReportedState): Promis
   return { result: { text: unhealthyText([problem]), data, exitCode: UNHEALTHY }, mayPass: true };
 }
 
-async function look(client: KafkaClient, { all, note = () => undefined, revive = null }: StatusOptions): Promise<Look> {
+async function look(client: KafkaClient, options: StatusOptions): Promise<Look> {
+  const { all, note = () => undefined, revive = null, bootstrap } = options;
   let isConnected = false;
   const [connections, answer] = await Promise.all([
     connectAll(client).finally(() => (isConnected = true)),
@@ -78,7 +82,9 @@ async function look(client: KafkaClient, { all, note = () => undefined, revive =
     const assessment = assess(layout, { connections, alive, disks: found, hasQuorum: answer.kind !== "leaderless" });
     const { brokers, partitions, unhealthy } = assessment;
     const settings = await settingFindings(clients, assessment);
-    const { quorum, problems, sentence, notes } = diagnose(assessment, { answer, states, refused, settings, revive });
+    const diagnosis = diagnose(assessment, { answer, states, refused, settings, revive });
+    const { quorum, problems, sentence } = diagnosis;
+    const notes = diagnosis.notes.map((one) => (bootstrap === undefined ? one : allAimedAt(bootstrap, one)));
     const disks = found.statuses;
     const rows = brokers.map((one) => [one.id, one.address ?? "-", one.rack ?? "-", one.state]);
     const text = [

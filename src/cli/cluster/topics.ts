@@ -9,7 +9,8 @@ import {
 } from "../../protocol/messages/44-incremental-alter-configs.js";
 import { counted } from "../../base/counted.js";
 import { configChanges, describeConfigs, TOPIC } from "./settings.js";
-import { compactionOf, compactionTable } from "./compaction.js";
+import { compactionTable, topicOnDisks } from "./compaction.js";
+import { deletedEarlyNotesFor, deletedEarlyTable } from "./deleted-early.js";
 import { topicSizes } from "./topic-sizes.js";
 import { didYouMeanTopic } from "../client/similar-names.js";
 import { CliError, NO_UUID, type KafkaClient } from "../client/kafka-client.js";
@@ -122,16 +123,19 @@ export async function describeTopic(client: KafkaClient, name: string): Promise<
     one.isr.join(","),
     one.offline.join(","),
   ]);
-  const isCompacted = configs.some((config) => config.name === "cleanup.policy" && config.value?.includes("compact"));
-  const compaction = isCompacted && (await client.may("describe")) ? await compactionOf(client, name, partitions) : [];
+  const { compaction, deletedEarly } = (await client.may("describe"))
+    ? await topicOnDisks(client, name, partitions)
+    : { compaction: [], deletedEarly: [] };
   const text = [
     `${name}  id ${topic.topicId}`,
     ...own.map((config) => `  ${config.name}=${config.value ?? ""}`),
     table(["PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "OFFLINE"], rows),
     ...(compaction.length === 0 ? [] : ["", compactionTable(compaction)]),
+    ...(deletedEarly.length === 0 ? [] : ["", deletedEarlyTable(deletedEarly)]),
+    ...deletedEarlyNotesFor(client, deletedEarly).map((note) => `note: ${note}`),
   ].join("\n");
   const shown = Object.fromEntries(own.map((config) => [config.name, config.value]));
-  return { text, data: { name, id: topic.topicId, configs: shown, partitions, compaction } };
+  return { text, data: { name, id: topic.topicId, configs: shown, partitions, compaction, deletedEarly } };
 }
 
 /** As `kontiki topics alter` takes them. */

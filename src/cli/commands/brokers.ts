@@ -1,8 +1,10 @@
 /** `kontiki brokers`. */
+import type { AlterOptions } from "../cluster/topics.js";
 import {
   type Command,
   numberFromZero,
   parsed,
+  repeatable,
   runOnCluster,
   throttleOption,
   type ClusterOptions,
@@ -12,15 +14,29 @@ import { withProgress } from "../output/live-line.js";
 import { note } from "../output/note.js";
 import type { BalanceOptions } from "../reassign/balance.js";
 import type { DrainOptions } from "../reassign/drain.js";
+import { settings } from "./topics.js";
 
 export function brokersCommands(program: Command): void {
-  const brokers = program.command("brokers").description("List, drain, balance and unregister brokers");
+  const brokers = program.command("brokers").description("List, configure, drain, balance and unregister brokers");
 
   brokers
     .command("list", { isDefault: true })
     .description("List brokers, with their state and number of replicas")
     .examples("kontiki brokers list")
     .onCluster("knowledge", async (client) => (await import("../cluster/brokers.js")).listBrokers(client, note));
+
+  brokers
+    .command("alter")
+    .summary("Change settings of all brokers while they run")
+    .description(
+      "Change settings of all brokers while they run. The cluster stores them, and they override the nodes' files.",
+    )
+    .option("--config <name=value>", "Setting to change; repeatable", settings)
+    .option("--remove-config <name>", "Setting to reset to its default; repeatable", repeatable)
+    .examples("kontiki brokers alter --config kontiki.retention.under.pressure=keep")
+    .onCluster("decision", async (client, options: AlterOptions) =>
+      (await import("../cluster/alter-brokers.js")).alterBrokers(client, options),
+    );
 
   brokers
     .command("drain")

@@ -14,6 +14,6 @@ export function statusCommand(program: Command): void {
     .examples("kontiki status", "kontiki status --bootstrap kafka-1:9092 --all --json")
     .onCluster("nothing", async (client, { all = false, bootstrap }: ClusterOptions & { all?: boolean }) => {
       const revive = await (await import("../revive.js")).reviveAdvice(bootstrap);
-      return (await import("../cluster/status.js")).status(client, { all, note, revive });
+      return (await import("../cluster/status.js")).status(client, { all, note, revive, bootstrap });
     });
 }

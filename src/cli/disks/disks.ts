@@ -3,6 +3,7 @@ import { errorName } from "../../protocol/errors.js";
 import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/messages/35-describe-log-dirs.js";
 import { refusalOf } from "../access/missing-right.js";
 import { CliError, type KafkaClient } from "../client/kafka-client.js";
+import { type DeletedEarly, deletedEarlyIn } from "../cluster/deleted-early.js";
 import type { TopicPartition } from "../topic-partition.js";
 
 export interface DiskReplica extends TopicPartition {
@@ -22,6 +23,7 @@ export interface BrokerDisk {
   readonly replicas: readonly (DiskReplica & { readonly moveFailure: string | null })[];
   /** Copies of replicas on the broker's other disks, which will replace them. */
   readonly arriving: readonly DiskReplica[];
+  readonly deletedEarly: readonly DeletedEarly[];
 }
 
 const STATES: { readonly [level: string]: BrokerDisk["state"] } = {
@@ -57,6 +59,7 @@ export async function disksOf(
       totalBytes: one.totalBytes < 0n ? null : Number(one.totalBytes),
       replicas: logs.flatMap((log) => (log.isFutureKey ? [] : { ...replicaOf(log), moveFailure: log.moveFailure })),
       arriving: logs.flatMap((log) => (log.isFutureKey ? replicaOf(log) : [])),
+      deletedEarly: deletedEarlyIn(broker, one),
     };
   });
 }

@@ -2,6 +2,7 @@
 import { table } from "../../base/table.js";
 import { silenceText } from "../client/advertised.js";
 import { type KafkaClient, withConnections } from "../client/kafka-client.js";
+import { deletedEarlyNotesFor } from "../cluster/deleted-early.js";
 import { gather } from "../gather.js";
 import type { CommandResult } from "../output/result.js";
 import { named, quoted, sizeText } from "../output/sizes.js";
@@ -17,11 +18,11 @@ export function listDisks(client: KafkaClient, note: (text: string) => void): Pr
     const down = reached.cluster.brokers.filter(({ isFenced }) => isFenced).map(({ brokerId }) => brokerId);
     if (down.length > 0) note(`${named("broker", down)} ${down.length === 1 ? "is" : "are"} down, and not listed`);
     const clients = [...reached.clients].sort(([a], [b]) => a - b);
-    return disksReport(await gather(clients, ([id, one]) => disksOf(one, id)));
+    return disksReport(client, await gather(clients, ([id, one]) => disksOf(one, id)));
   });
 }
 
-function disksReport(disks: readonly BrokerDisk[]): CommandResult {
+function disksReport(client: KafkaClient, disks: readonly BrokerDisk[]): CommandResult {
   const data = disks.map((disk) => ({
     broker: disk.broker,
     folder: disk.folder,
@@ -33,12 +34,15 @@ function disksReport(disks: readonly BrokerDisk[]): CommandResult {
     freeBytes: disk.freeBytes,
     totalBytes: disk.totalBytes,
     arriving: arrivals(disk, disks),
+    deletedEarly: disk.deletedEarly,
   }));
   const size = (bytes: number | null) => (bytes === null ? "-" : { figure: sizeText(bytes) });
   const rows = data.map((one) => [
     one.broker,
     one.folder,
-    one.cordoned ? `${one.state}, cordoned` : one.state,
+    [one.state, ...(one.cordoned ? ["cordoned"] : []), ...(one.deletedEarly.length > 0 ? ["deleted early"] : [])].join(
+      ", ",
+    ),
     one.replicas ?? "-",
     ...[one.replicaBytes, one.freeBytes, one.totalBytes].map(size),
   ]);
@@ -50,6 +54,10 @@ function disksReport(disks: readonly BrokerDisk[]): CommandResult {
   );
   const notes = [
     ...disks.flatMap(troubles),
+    ...deletedEarlyNotesFor(
+      client,
+      disks.flatMap(({ deletedEarly }) => deletedEarly),
+    ),
     ...moves.slice(0, MOVES_SHOWN),
     ...(moves.length > MOVES_SHOWN ? [`and ${moves.length - MOVES_SHOWN} more moves: --json has all`] : []),
   ];

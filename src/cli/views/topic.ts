@@ -6,6 +6,7 @@ import { refusalOf } from "../access/missing-right.js";
 import { isAuthorized } from "../client/authorized-operations.js";
 import type { KafkaClient } from "../client/kafka-client.js";
 import { UnknownTopic } from "../client/topic-leaders.js";
+import { deletedEarlyNotesFor } from "../cluster/deleted-early.js";
 import { healthOf } from "../cluster/health.js";
 import { describeConfigs, TOPIC } from "../cluster/settings.js";
 import { groupLags } from "./activity/lags.js";
@@ -63,9 +64,11 @@ export async function topicView(
       };
     });
     visit.spend(3 * COSTS.request + rows.length * COSTS.row);
+    const deletedEarly = seen.assessment.disks.deletedEarly.filter(({ topic }) => topic === name);
     const listed = query.unhealthy === true ? rows.filter(({ reason }) => reason !== null) : rows;
     return {
       topic: topicRow(layout, seen, logs?.totals()),
+      notes: deletedEarlyNotesFor(client, deletedEarly),
       partitions: pageOf(listed, PARTITION_SORTS[query.sort ?? "health"], query),
       traffic: trafficOf(visit, seen.answers, SPANS[span]),
       settings,

@@ -6,11 +6,11 @@ import { GroupTable } from "../groups/group-table.js";
 import { bytes, count, plural } from "../kit/format.js";
 import { useList } from "../kit/list.js";
 import { Loaded } from "../kit/loaded.js";
-import { Card, Empty, Page } from "../kit/parts.js";
+import { Card, Empty, Notice, Page } from "../kit/parts.js";
 import { href, topicHref, useParam } from "../kit/route.js";
 import { Tabs } from "../kit/tabs.js";
 import { useView } from "../kit/use-view.js";
-import { Gaps } from "../kit/words.js";
+import { Advice, Gaps } from "../kit/words.js";
 import { RecordsTab } from "../records/records-tab.js";
 import { Partitions } from "./partitions.js";
 import { Settings } from "./settings.js";
@@ -43,6 +43,11 @@ export function TopicPage({ name, tab }: { name: string; tab: string | undefined
           return (
             <>
               <Gaps of={data.gaps} />
+              {data.notes.map((note) => (
+                <Notice>
+                  <Advice text={note} />
+                </Notice>
+              ))}
               {data.topic.unhealthy > 0 ? [partitions, traffic] : [traffic, partitions]}
               <Readers {...data} />
             </>

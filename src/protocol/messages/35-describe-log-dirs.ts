@@ -7,7 +7,7 @@
  *   v4  the volume's size (KIP-827)
  *   v5  whether a directory takes no new partitions (KIP-1066)
  *
- * Kontiki adds tagged fields, which other clients skip: the state of a log's compaction, corrupt records, a failed move, and a disk's reserve and failure.
+ * Kontiki adds tagged fields, which other clients skip: the state of a log's compaction, corrupt records, a failed move, and a disk's reserve, failure and early deletions.
  */
 import { array, bool, defaults, ignorable, int16, int32, int64, nullable, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../schema.js";
 
@@ -48,6 +48,16 @@ export const DescribeLogDirsResponse = response({ key: 35, versions: [1, 5], fle
     level: since(2, tagged(OWN_TAGS, string())), // of room: ample, near, reserve or none; "": unknown
     reserveBytes: since(2, tagged(OWN_TAGS + 1, defaults(-1n, int64()))),
     failure: since(2, tagged(OWN_TAGS + 2, defaults(null, nullable(string())))), // why it is offline
+    deletedEarly: since(2, tagged(OWN_TAGS + 3, array(struct({ // partitions that have lost records under pressure within a day
+      topic: string(),
+      partition: int32(),
+      from: int64(),
+      to: int64(), // exclusive
+      records: int64(),
+      bytes: int64(),
+      firstAgeMs: int64(),
+      lastAgeMs: int64(),
+    })))),
   })),
 });
 export type DescribeLogDirsResponse = Infer<typeof DescribeLogDirsResponse>;
