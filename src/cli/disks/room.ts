@@ -11,8 +11,11 @@ import { partitionKey, type TopicPartition } from "../topic-partition.js";
 
 export const UNDER_PRESSURE = "kontiki.retention.under.pressure";
 
+/** Of the reserve. A broker leaves a level only with so much more, and indexes take room beside the records. */
+const MARGIN = 1 / 8;
+
 /** With less free than this, a broker may delete under pressure. A test compares it with the broker's own rule. */
-export const nearBytesOf = (reserveBytes: number): number => Math.ceil(reserveBytes * (2 + 1 / 8));
+export const nearBytesOf = (reserveBytes: number): number => Math.ceil(reserveBytes * (2 + MARGIN));
 
 export interface TargetDisk {
   readonly broker: number;
@@ -57,7 +60,7 @@ export function isDeletedEarly(settings: Settings): boolean {
 
 /** The bytes that may still be written to it; negative if it is beyond its limit. */
 export function roomOf({ freeBytes, reserveBytes, atRisk }: TargetDisk): number {
-  return freeBytes - (atRisk?.length === 0 ? reserveBytes : nearBytesOf(reserveBytes));
+  return freeBytes - (atRisk?.length === 0 ? Math.ceil(reserveBytes * (1 + MARGIN)) : nearBytesOf(reserveBytes));
 }
 
 /**

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { type Incoming, isDeletedEarly, nearBytesOf, roomFor, type TargetDisk } from "../../../src/cli/disks/room.js";
 import * as broker from "../../../src/log/directory/room.js";
 
-/** With 920 bytes above its reserve, and 830 above where it deletes under pressure. */
+/** With 910 bytes above its reserve and the margin, and 830 above where it deletes under pressure. */
 const disk = (more: Partial<TargetDisk> = {}): TargetDisk => ({
   ...{ broker: 1, folder: "/data", freeBytes: 1_000, reserveBytes: 80, isCordoned: false, atRisk: [] },
   replicas: new Map(),
@@ -22,7 +22,7 @@ const verdict = (disks: readonly TargetDisk[], ...incoming: Incoming[]) => roomF
 
 test("a disk is filled up to its reserve, or up to where it would delete records", () => {
   for (const replicas of [new Map<string, never>(), holds("orders", 0)]) {
-    expect([920, 921].map((bytes) => verdict([disk({ replicas })], orders(bytes)))).toEqual(["enough", "short"]);
+    expect([910, 911].map((bytes) => verdict([disk({ replicas })], orders(bytes)))).toEqual(["enough", "short"]);
     expect([830, 831].map((bytes) => verdict([disk({ replicas, atRisk: ["clicks"] })], orders(bytes)))).toEqual([
       "enough",
       "short",
@@ -44,7 +44,7 @@ test("a refusal names the disk and the topics that would lose records", () => {
 
 test("each replica needs a broker of its own, and a partition one disk", () => {
   const [large, small] = [disk({ freeBytes: 100_000 }), disk({ broker: 2 })];
-  expect([920, 921].map((bytes) => verdict([large, small], orders(bytes, { replicas: 2 })))).toEqual([
+  expect([910, 911].map((bytes) => verdict([large, small], orders(bytes, { replicas: 2 })))).toEqual([
     "enough",
     "short",
   ]);
@@ -58,7 +58,7 @@ test("each replica needs a broker of its own, and a partition one disk", () => {
 test("a partition that exists counts on its own disk, and one that is replaced frees its bytes", () => {
   const disks = [disk({ replicas: holds("orders", 500), atRisk: ["orders"] })];
   expect(verdict([...disks, disk({ broker: 2, freeBytes: 100_000 })], orders(900))).toBe("short");
-  expect([1_420, 1_421].map((bytes) => roomFor({ disks }, [orders(bytes)], ["orders"]).is)).toEqual([
+  expect([1_410, 1_411].map((bytes) => roomFor({ disks }, [orders(bytes)], ["orders"]).is)).toEqual([
     "enough",
     "short",
   ]);

@@ -50,7 +50,7 @@ async function stage(pressure: string) {
     ...answer,
     results: answer.results.map((one) => ({
       ...one,
-      usableBytes: one.usableBytes - (isShort ? one.totalBytes - one.reserveBytes - BigInt(3 * MIB) : 0n),
+      usableBytes: one.usableBytes - (isShort ? one.totalBytes - (one.reserveBytes * 9n) / 8n - BigInt(3 * MIB) : 0n),
     })),
   }));
   if (pressure === "delete") await reserve(both.target, 47);
