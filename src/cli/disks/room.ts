@@ -11,6 +11,8 @@ import { partitionKey, type TopicPartition } from "../topic-partition.js";
 
 export const UNDER_PRESSURE = "kontiki.retention.under.pressure";
 
+/** Brokers take a retention of ten years to mean for ever. */
+const FOR_EVER_MS = 3_650 * 86_400_000;
 /** Of the reserve. A broker leaves a level only with so much more, and indexes take room beside the records. */
 const MARGIN = 1 / 8;
 
@@ -50,10 +52,12 @@ export type RoomVerdict =
 
 /** @param settings all that are in force for a topic */
 export function isDeletedEarly(settings: Settings): boolean {
+  const retentionMs = Number(settings.get("retention.ms") ?? -1);
   return (
     settings.get(UNDER_PRESSURE) === "delete" &&
     settings.get("cleanup.policy") === "delete" &&
-    Number(settings.get("retention.ms") ?? -1) >= 0 &&
+    retentionMs >= 0 &&
+    retentionMs < FOR_EVER_MS &&
     Number(settings.get("retention.bytes") ?? -1) < 0
   );
 }

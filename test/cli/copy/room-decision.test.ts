@@ -1,6 +1,7 @@
 /** Whether records fit into a cluster. */
 import { expect, test } from "vitest";
 import { type Incoming, isDeletedEarly, nearBytesOf, roomFor, type TargetDisk } from "../../../src/cli/disks/room.js";
+import { yieldsToPressure } from "../../../src/log/delete/under-pressure.js";
 import * as broker from "../../../src/log/directory/room.js";
 
 /** With 910 bytes above its reserve and the margin, and 830 above where it deletes under pressure. */
@@ -97,4 +98,16 @@ test("only a topic that leaves it to the disk is deleted early", () => {
 
 test("deleting begins where the brokers begin it", () => {
   for (const reserveBytes of [0, 81, 2 ** 30]) expect(nearBytesOf(reserveBytes)).toBe(broker.nearBytesOf(reserveBytes));
+});
+
+test.each([0, 3_649, 3_650, 36_500])("a retention of %i days means what it means to the brokers", (days) => {
+  const retentionMs = days * 86_400_000;
+  const settings = {
+    "kontiki.retention.under.pressure": "delete",
+    "cleanup.policy": "delete",
+    "retention.ms": String(retentionMs),
+  };
+  expect(isDeletedEarly(new Map(Object.entries(settings)))).toBe(
+    yieldsToPressure({ cleanupDelete: true, cleanupCompact: false, retentionMs, retentionBytes: -1 }),
+  );
 });
