@@ -26,6 +26,8 @@ function faultCode(code: string): DiskFaultCode {
     case "EMFILE":
     case "ENFILE":
       return "crowded";
+    case "EXDEV":
+      return "immovable";
     default:
       return "failed";
   }

@@ -90,8 +90,8 @@ export interface DiskFile {
   close(): void;
 }
 
-/** "crowded": the process or the system has too many open files. The disk itself is fine. */
-export type DiskFaultCode = "missing" | "full" | "failed" | "closed" | "crowded";
+/** "crowded": the process or the system has too many open files. "immovable": it cannot be renamed (move-folder.ts). With both, the disk itself is fine. */
+export type DiskFaultCode = "missing" | "full" | "failed" | "closed" | "crowded" | "immovable";
 
 export class DiskFault extends Error {
   override readonly name = "DiskFault";

@@ -31,6 +31,7 @@ import { partitionOf, type Unrecovered } from "./unrecovered.js";
 import type { DirectoryServices } from "./directory-services.js";
 import { confirmTopicId, createPartitionFolder, listStrays, readTopicId } from "./partition-folder.js";
 import type { Reserve, Room } from "./room.js";
+import { leavingFor, setAside } from "./set-aside.js";
 import { SyncScheduler } from "../append/sync-scheduler.js";
 import { Semaphore } from "../../base/semaphore.js";
 
@@ -205,7 +206,8 @@ export class LogDirectory {
     if (id === topicId) return false;
     if (await disk.exists(folder)) {
       const entries = await disk.list(folder);
-      if (id === null && !entries.some((entry) => entry.name.includes(".log") && entry.bytes > 0)) {
+      if (leavingFor(disk, folder) !== null) await this.moveAside(key, "stray");
+      else if (id === null && !entries.some((entry) => entry.name.includes(".log") && entry.bytes > 0)) {
         await disk.removeTree(folder); // a crash interrupted its creation
       } else {
         this.#world.logger.warn(
@@ -254,11 +256,10 @@ export class LogDirectory {
     if (await this.disk.exists(`${this.path}/${key}`)) await ifRoom(() => this.moveAside(key, "stray"));
   }
 
-  /** @returns the folder's new name. @throws DiskFault "full": nothing has changed */
+  /** @returns the folder's new name. @throws DiskFault "full": it may be called again */
   async moveAside(key: string, suffix: "delete" | "stray"): Promise<string> {
     const unique = Buffer.from(uuidToBytes(this.#world.random.uuid())).toString("hex");
-    const aside = retiredFolderName(key, unique, suffix);
-    await this.disk.rename(`${this.path}/${key}`, `${this.path}/${aside}`);
+    const aside = await setAside(this.disk, this.path, key, retiredFolderName(key, unique, suffix));
     await this.#forget(key);
     return aside;
   }
@@ -299,6 +300,8 @@ export class LogDirectory {
       const name = partitionOf(entry.name);
       if (name === null) continue;
       const id = readTopicId(disk, `${this.path}/${entry.name}`);
+      const isLeaving = id === null && leavingFor(disk, `${this.path}/${entry.name}`) !== null;
+      if (isLeaving && (await ifRoom(() => this.moveAside(entry.name, "stray")))) continue; // as what it was meant to be
       found.push({ ...name, topicId: id === null ? null : uuid(id) });
       if (id === null) await this.#unrecovered.settled(entry.name);
       if (found.length % 64 === 0) await this.#world.clock.yield();

@@ -12,6 +12,7 @@
  */
 import { unlinkDurably } from "../../world/atomic-file.js";
 import { isFull } from "../../world/disk.js";
+import { tryRenameFolder } from "../../world/move-folder.js";
 import { CompactedMark } from "../compact/compacted-mark.js";
 import { segmentName } from "../files/file-names.js";
 import { markFolder, writeSmallFile } from "../files/small-files.js";
@@ -171,7 +172,8 @@ export class LogMove {
     const { log, source, target } = this;
     const { disk, checkpoints } = target.services;
     await target.wait(checkpoints.saveOwed());
-    await target.wait(disk.rename(this.#copy.folder, target.path(log.key)));
+    if (!(await target.wait(tryRenameFolder(disk, this.#copy.folder, target.path(log.key)))))
+      throw new MoveEnded(`the file system of ${target.directory.path} cannot rename folders: choose another disk`);
     this.#stage = "named";
     await target.wait(disk.syncDirectory(target.directory.path)); // entries without a folder would apply to the next log of this name
     const cleanedTo = source.services.checkpoints.cleanedTo(log.key);

@@ -1,6 +1,7 @@
 /** Names on the disk while a log moves between directories. */
 import { uuidToBytes, type Uuid } from "../../base/ids.js";
 import type { Disk } from "../../world/disk.js";
+import { setAside } from "../directory/set-aside.js";
 
 /** In the folder of the copy, and of the original: another folder of this log that has no marker is newer. Empty, so that they fit on a full disk. */
 export const MOVING_IN = "moving-in";
@@ -29,8 +30,7 @@ export async function makeFuture(disk: Disk, directory: string, name: string): P
 
 /** Keeps a partial copy whose original is gone. Durable when it resolves. @returns its name among the strays */
 export async function strayFuture(disk: Disk, directory: string, name: string, unique: Uuid): Promise<string> {
-  const stray = name.replace(/[0-9a-f]{32}-future$/, `${hex(unique)}-stray`);
-  await disk.rename(`${directory}/${name}`, `${directory}/${stray}`);
+  const stray = await setAside(disk, directory, name, name.replace(/[0-9a-f]{32}-future$/, `${hex(unique)}-stray`));
   await disk.syncDirectory(directory);
   return stray;
 }

@@ -12,6 +12,7 @@
  */
 import { assert, unreachable } from "../../base/assert.js";
 import { makeDirectoryDurably, unlinkDurably, writeFileAtomically } from "../../world/atomic-file.js";
+import { moveFiles, tryRenameFolder } from "../../world/move-folder.js";
 import type { World } from "../../world/world.js";
 import { Entries } from "../core/entries.js";
 import type { Effect } from "../core/messages.js";
@@ -167,7 +168,9 @@ export async function setFolderAside(world: World, folder: string): Promise<stri
   for (let n = 1; ; n++) {
     const aside = `${folder}.damaged-${n}`;
     if ((await disk.list(aside)).length > 0 || (await disk.exists(aside))) continue;
-    await disk.rename(folder, aside);
+    // Without the vote, the next start sets aside what a crash has left of the folder.
+    if (!(await tryRenameFolder(disk, folder, aside)))
+      await moveFiles(disk, { from: folder, to: aside, first: "vote" });
     await disk.syncDirectory(folder.slice(0, folder.lastIndexOf("/")));
     return aside;
   }
