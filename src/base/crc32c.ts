@@ -27,6 +27,27 @@ export function crc32cParts(parts: readonly Uint8Array[], seed = 0): number {
   return sum;
 }
 
+export interface WrongByte {
+  readonly position: number;
+  /** The bits to flip. */
+  readonly mask: number;
+}
+
+/**
+ * Each change of one byte that would explain a wrong checksum. Other damage yields one by chance, once in 16 million bytes: the caller needs a second witness.
+ * @param difference the stored checksum XOR the computed one
+ * @param length of the bytes that it covers
+ */
+export function wrongBytes(difference: number, length: number): readonly WrongByte[] {
+  const found: WrongByte[] = [];
+  let crc = difference;
+  for (let position = length - 1; position >= 0; position--) {
+    for (let bit = 0; bit < 8; bit++) crc = crc >>> 31 ? ((crc ^ 0x82f63b78) << 1) | 1 : crc << 1; // a step of makeTables, backwards
+    if (crc >>> 8 === 0) found.push({ position, mask: crc });
+  }
+  return found;
+}
+
 /** Slicing by eight. */
 export function crc32cTable(bytes: Uint8Array, seed = 0): number {
   const [t0, t1, t2, t3, t4, t5, t6, t7] = tables;

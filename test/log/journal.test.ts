@@ -1,14 +1,18 @@
 /** The journal of a log directory, on a simulated disk that forgets and tears what was not synced. */
 import { afterEach, describe, expect, test } from "vitest";
 import { nodeId, offset } from "../../src/base/ids.js";
+import { override } from "../../src/base/override.js";
 import { openLogDirectory, type LogDirectoryOptions } from "../../src/log/directory/log-directory.js";
-import { decodeJournal, HEAD_BYTES } from "../../src/log/journal/journal-format.js";
+import { decodeJournal, HEAD_BYTES, type FoundJournal } from "../../src/log/journal/journal-format.js";
 import type { LogSettings, PartitionLog } from "../../src/log/partition-log.js";
+import { sizeAt } from "../../src/records/batch.js";
+import type { Logger } from "../../src/world/logger.js";
 import { LiveSimulation } from "../sim-host/live-simulation.js";
-import { append, drawsFrom, NOW, openLog, readAll, recordsOf } from "./world.js";
+import { append, batch, drawsFrom, NOW, openLog, readAll, recordsOf } from "./world.js";
 
 const JOURNAL = "/data/kontiki-journal";
 const JOURNAL_BYTES = 64 * 1024;
+const segmentOf = (partition: number) => `/data/t-${partition}/${"0".repeat(20)}.log`;
 
 let sim: LiveSimulation;
 afterEach(() => sim.close());
@@ -29,7 +33,14 @@ function stage(seed = 1, settings: Partial<LogSettings> = {}, names?: "any") {
     return { world, directory, logs, journal: directory.services.journal };
   };
   const journalFile = () => Buffer.from(machine.disk.cached(JOURNAL) ?? []);
-  return { machine, boot, open, journalFile };
+  /** The same, with the warnings and errors that it logs. */
+  const start = async (count: number) => {
+    const lines: object[] = [];
+    const say = (fields: object, message: string) => void lines.push({ ...fields, message });
+    const logger: Logger = { debug() {}, info() {}, warn: say, error: say, with: () => logger };
+    return { ...(await open(count, {}, override(boot(), { logger }))), lines };
+  };
+  return { machine, boot, open, start, journalFile };
 }
 
 /** A batch for each log, and their syncs. */
@@ -258,34 +269,121 @@ describe("the file", () => {
     expect(directory.inspect().openFiles).toBeLessThanOrEqual(16);
   });
 
-  test("with a flipped bit never yields other bytes, and says so unless it is in the last frame", async () => {
+  test("with a wrong byte anywhere, also in its last frame, yields what was written and says where", async () => {
     const { open, journalFile } = stage();
-    const { logs } = await open(2);
-    await warmUp(logs);
-    const file = journalFile();
-    const lastFrame = decodeJournal(file).end;
-    await round(logs);
+    await warmUp((await open(2)).logs);
     const whole = decodeJournal(journalFile());
-    const text = ({ path, position, bytes }: (typeof whole.redos)[number]) =>
-      `${path} ${position} ${bytes.toString("hex")}`;
-    const known = new Set(whole.redos.map(text));
+    const text = ({ redos }: FoundJournal) =>
+      redos.map((one) => `${one.path} ${one.position} ${one.bytes.toString("hex")}`).join();
+    expect([whole.redos.length > 4, whole.corrected]).toEqual([true, []]);
     for (let at = 0; at < whole.end; at++) {
       const flipped = journalFile();
-      flipped.writeUInt8(flipped.readUInt8(at) ^ (1 << (at % 8)), at);
-      const { redos, isDamaged } = decodeJournal(flipped);
-      expect(redos.every((redo) => known.has(text(redo)))).toBe(true);
-      expect(isDamaged, `at ${at}`).toBe(at < lastFrame);
+      flipped.writeUInt8(flipped.readUInt8(at) ^ (at % 3 === 0 ? 0xff : 1 << (at % 8)), at);
+      const found = decodeJournal(flipped);
+      expect([text(found) === text(whole), found.corrected, found.isDamaged], `at ${at}`).toEqual([true, [at], false]);
     }
   });
 
-  test("that is damaged is kept, and every log reports a loss", async () => {
-    const { machine, open } = stage();
+  test("whose last frame is torn has neither that frame nor damage", async () => {
+    const { open, journalFile } = stage();
     const { logs } = await open(2);
     await warmUp(logs);
+    const before = decodeJournal(journalFile());
+    await round(logs, 2_000);
+    const { end } = decodeJournal(journalFile());
+    for (let at = before.end; at < end - 8; at += 7)
+      for (const old of [0, 0x5a]) {
+        const found = decodeJournal(journalFile().fill(old, at, Math.min(end, at + 512)));
+        expect([found.end, found.corrected, found.isDamaged], `at ${at}`).toEqual([before.end, [], false]);
+      }
+  });
+
+  test("with a flipped bit in its last frame loses nothing", async () => {
+    const { machine, open, journalFile, start } = stage();
+    const { logs } = await open(2);
+    await warmUp(logs);
+    const before = logs.map((log) => readAll(log));
+    const at = decodeJournal(journalFile()).end - 20;
     machine.powerLoss("none");
-    machine.disk.flipBit(JOURNAL, HEAD_BYTES + 50, 0);
+    machine.disk.flipBit(JOURNAL, at, 3);
+    const after = await start(2);
+    expect(after.logs.map((log) => readAll(log))).toEqual(before);
+    expect(after.lines).toMatchObject([
+      { message: expect.stringMatching(/^journal has wrong bytes/), positions: [at] },
+    ]);
+  });
+
+  test("that is damaged is replayed where it is intact and kept, and every log reports a loss", async () => {
+    const { machine, open, start } = stage();
+    const { logs } = await open(2);
+    await warmUp(logs);
+    const last = logs.map((log) => readAll(log, log.end - 1));
+    machine.powerLoss("none");
+    for (const at of [50, 60]) machine.disk.flipBit(JOURNAL, HEAD_BYTES + at, 0);
+    const { lines } = await start(0);
+    expect(lines).toMatchObject([{ message: expect.stringMatching(/^journal is damaged/) }]);
+    expect(last.map((bytes, i) => Buffer.from(machine.disk.durable(segmentOf(i)) ?? []).includes(bytes))).toEqual([
+      true,
+      true,
+    ]);
+    machine.crash();
     expect((await open(2)).logs.map((log) => log.recovery.lostBelowDurable)).toEqual([true, true]);
     expect(machine.disk.durable(`${JOURNAL}.damaged`)).not.toBeNull();
+  });
+});
+
+describe("a partition's folder that was replaced after a power loss", () => {
+  const others = (count: number, valueBytes: number) =>
+    Array.from({ length: count }, (_, i) => {
+      const bytes = Buffer.from(batch({ valueBytes, fill: "other" }));
+      bytes.writeBigInt64BE(BigInt(i));
+      return bytes;
+    });
+
+  /** @param replace makes the segment of t-0 from what the power loss has left of it, and from all that it had; null removes it */
+  async function replaced(replace: (left: Buffer, whole: Buffer) => Buffer | null) {
+    const { machine, open, start } = stage();
+    const { logs } = await open(2);
+    await warmUp(logs);
+    const before = logs.map((log) => readAll(log));
+    machine.powerLoss("none");
+    const left = Buffer.from(machine.disk.durable(segmentOf(0)) ?? []);
+    expect(left.length).toBeLessThan(before[0]?.length ?? 0);
+    const copy = replace(left, before[0] as Buffer);
+    if (copy === null) machine.disk.tree.unlink(segmentOf(0));
+    else machine.disk.replaceFile(segmentOf(0), copy);
+    const { lines } = await start(0);
+    const segment = machine.disk.cached(segmentOf(0));
+    machine.crash();
+    const after = await open(2);
+    expect(readAll(after.logs[1] as PartitionLog)).toEqual(before[1]);
+    return {
+      lines,
+      isUntouched: copy === null ? segment === null : copy.equals(segment ?? Buffer.alloc(0)),
+      lost: after.logs.map((log) => log.recovery.lostBelowDurable),
+      isJournalKept: machine.disk.durable(`${JOURNAL}.unreplayed`) !== null,
+    };
+  }
+
+  test.each<[string, Parameters<typeof replaced>[0], RegExp]>([
+    ["an older copy", (left) => left.subarray(0, sizeAt(left)), /it has \d+ bytes, and \d+ were synced/],
+    ["a replica that went on with other records", (left) => Buffer.concat([left, ...others(5, 100)]), /other records/],
+    ["a log with other batches from its start", () => Buffer.concat(others(20, 333)), /other records/],
+    ["a folder without that segment", () => null, /it is missing/],
+  ])("by %s is not written to, and its log reports a loss", async (_, replace, detail) => {
+    expect(await replaced(replace)).toMatchObject({
+      lines: [{ log: "t-0", detail: expect.stringMatching(detail), path: `${JOURNAL}.unreplayed` }],
+      isUntouched: true,
+      lost: [true, false],
+      isJournalKept: true,
+    });
+  });
+
+  test.each<[string, Parameters<typeof replaced>[0]]>([
+    ["a complete copy", (_, whole) => whole],
+    ["the same, with noise where the journal writes", (left, whole) => Buffer.from(whole).fill(0x5a, left.length + 30)],
+  ])("by %s is replayed", async (_, replace) => {
+    expect(await replaced(replace)).toMatchObject({ lines: [], lost: [false, false], isJournalKept: false });
   });
 });
 
@@ -293,6 +391,11 @@ describe("the file", () => {
 interface Expected {
   values: string[];
   durable: number;
+  /**
+   * A start may report a loss that is none. The journal gives no cause for that, and two things do without it too: a deletion that has not come as far as the checkpoints
+   * looks like a folder that has vanished; and a report stands until the next sync.
+   */
+  mayReportLoss: boolean;
 }
 
 test.each(Array.from({ length: 150 }, (_, seed) => seed))(
@@ -302,25 +405,40 @@ test.each(Array.from({ length: 150 }, (_, seed) => seed))(
     const settings = { segmentBytes: [20_000, 1 << 20][seed % 2] ?? 0, fileDeleteDelayMs: 0 };
     const { machine, boot, open } = stage(seed, settings);
     const options = { journalBytes: () => [4096, 16_384, JOURNAL_BYTES][seed % 3] ?? 0 };
-    const expected: Expected[] = Array.from({ length: 4 }, () => ({ values: [], durable: 0 }));
+    const expected: Expected[] = Array.from({ length: 4 }, () => ({ values: [], durable: 0, mayReportLoss: false }));
     const crash = () => (draw(4) === 0 ? "kill" : "power");
     let frames = 0;
+    let bootId = machine.disk.bootId;
+    let quarantined = new Set<string>();
 
     for (let life = 0; life < 4; life++) {
       const { world, directory, logs, journal } = await open(expected.length, options);
+      const paths = machine.disk.durablePaths();
+      expect(paths.filter((path) => path.startsWith(`${JOURNAL}.`))).toEqual([]);
+      // After a power loss, an intact batch behind a torn one cannot be told from damage: it is quarantined, and reported (recover/bad-batch.ts).
+      const copies = paths.filter((path) => path.includes(".damaged"));
+      const torn = machine.disk.bootId === bootId ? [] : copies.filter((path) => !quarantined.has(path));
+      [bootId, quarantined] = [machine.disk.bootId, new Set(copies)];
       logs.forEach((log, i) => {
         const values = recordsOf(readAll(log)).map(({ value }) => value);
         const known = expected[i] as Expected;
         expect(values.length).toBeGreaterThanOrEqual(known.durable);
         expect(values).toEqual(known.values.slice(0, values.length));
         expect(log.inspect().damaged).toEqual([]);
-        expected[i] = { values, durable: values.length };
+        const { lostBelowDurable } = log.recovery;
+        if (!known.mayReportLoss) expect(lostBelowDurable).toBe(torn.some((path) => path.includes(`/${log.key}/`)));
+        expected[i] = { values, durable: values.length, mayReportLoss: lostBelowDurable };
       });
 
       const work = async (i: number) => {
         let log = logs[i] as PartitionLog;
         const known = expected[i] as Expected;
-        const watch = () => log.onProgress(() => (known.durable = isCutting ? known.durable : log.durableEnd));
+        const watch = () =>
+          log.onProgress(() => {
+            if (isCutting) return;
+            if (log.durableEnd > known.durable) known.mayReportLoss = false;
+            known.durable = log.durableEnd;
+          });
         let isCutting = false;
         watch();
         for (let step = 0; !world.halted; step++) {
@@ -329,8 +447,12 @@ test.each(Array.from({ length: 150 }, (_, seed) => seed))(
             isCutting = true;
             const to = what === 0 ? 0 : draw(log.end + 1);
             known.durable = Math.min(known.durable, to);
-            if (what === 0) await directory.deleteLog(log);
-            else await log.truncateTo(offset(to));
+            if (what === 0) {
+              known.mayReportLoss = true;
+              await directory.deleteLog(log);
+              known.mayReportLoss = false;
+              quarantined = new Set([...quarantined].filter((path) => !path.includes(`/${log.key}/`)));
+            } else await log.truncateTo(offset(to));
             known.values.length = to;
             isCutting = false;
             if (what === 0) log = await openLog(directory, settings, { partition: i });

@@ -7,7 +7,8 @@
  *   entry   length of the folder's name (2) · that name · segment's base offset (8) · position (4) · length (4) · bytes
  */
 import { assert } from "../../base/assert.js";
-import { crc32c } from "../../base/crc32c.js";
+import { crc32c, wrongBytes } from "../../base/crc32c.js";
+import { isIntact as isBatchIntact, splitBatches } from "../../records/batch.js";
 import { parseFolderName, segmentName } from "../files/file-names.js";
 
 export const LAP_ID_BYTES = 16;
@@ -36,6 +37,8 @@ export interface Redo {
 export interface FoundJournal {
   /** In the order of their writing. */
   readonly redos: readonly Redo[];
+  /** Positions of wrong bytes that were put right: at most one in the header, and one in each frame. */
+  readonly corrected: readonly number[];
   /** Position after the last intact frame. */
   readonly end: number;
   /** The header, or a frame before the last, is unreadable. A power loss does not do that: each was synced before the next was written. */
@@ -74,25 +77,81 @@ function seal(bytes: Buffer, lap: Uint8Array, length: number): void {
 
 /** @param from the `end` of an earlier call, for the frames since */
 export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
-  const header = file.subarray(0, HEAD_BYTES);
-  if (header.length < HEAD_BYTES || file.every((byte) => byte === 0)) return { redos: [], end: from, isDamaged: false }; // its creation was interrupted
-  if (!isIntact(header)) return { redos: [], end: from, isDamaged: true };
+  const redos: Redo[] = [];
+  const corrected: number[] = [];
+  let isDamaged = false;
+  const orCorrected = (at: number, found: Buffer, guesses: () => readonly Buffer[]): Buffer | null => {
+    if (isIntact(found)) return found;
+    const [right, other] = guesses();
+    isDamaged ||= other !== undefined;
+    if (right === undefined || other !== undefined) return null;
+    corrected.push(at + right.findIndex((byte, i) => byte !== file[at + i]));
+    return right;
+  };
+  if (file.length < HEAD_BYTES || file.every((byte) => byte === 0))
+    return { redos, corrected, end: from, isDamaged: false }; // its creation was interrupted
+  const head = file.subarray(0, HEAD_BYTES);
+  const header = orCorrected(0, head, () => oneByteAway(head).filter((one) => one.readUInt32BE(LENGTH_AT) === VERSION));
+  if (header === null) return { redos, corrected, end: from, isDamaged: true };
   assert(header.readUInt32BE(LENGTH_AT) === VERSION, "the journal was written by a newer build: run that one");
   const lap = header.subarray(0, LAP_ID_BYTES);
-  const redos: Redo[] = [];
   let end = from;
-  let isDamaged = false;
-  for (let at = file.indexOf(lap, from); at >= 0 && at + HEAD_BYTES <= file.length;) {
-    const frame = file.subarray(at, at + HEAD_BYTES + file.readUInt32BE(at + LENGTH_AT));
-    const counts = isIntact(frame);
-    if (counts) {
+  for (let at = from; at >= 0 && at + HEAD_BYTES <= file.length;) {
+    const rest = file.subarray(at);
+    const isOfLap = lap.filter((byte, i) => byte !== rest[i]).length <= 1;
+    const frame = isOfLap ? orCorrected(at, frameAt(rest), () => guessFrames(rest)) : null;
+    if (frame !== null) {
       isDamaged ||= at > end;
       end = at + frame.length;
       readEntries(frame, redos);
     }
-    at = file.indexOf(lap, counts ? end : at + 1);
+    at = frame === null ? file.indexOf(lap, at + 1) : end;
   }
-  return { redos, end, isDamaged };
+  return { redos, corrected, end, isDamaged };
+}
+
+const frameAt = (rest: Buffer): Buffer => rest.subarray(0, HEAD_BYTES + rest.readUInt32BE(LENGTH_AT));
+
+/**
+ * What a frame may have been, if one byte of it is wrong. This tells a flipped bit in the last frame from a torn write, which lacks sectors: the checksums of the frame and
+ * of each batch in it agree with a guess only if it is what was written. A write that lacks just one byte is completed, which does no harm.
+ */
+function guessFrames(rest: Buffer): readonly Buffer[] {
+  const stated = rest.subarray(LENGTH_AT, HEAD_BYTES);
+  const guesses = [...oneByteAway(frameAt(rest))];
+  for (const { end } of entriesOf(rest)) {
+    const length = Buffer.alloc(stated.length);
+    length.writeUInt32BE(end - HEAD_BYTES);
+    if (length.filter((byte, i) => byte !== stated[i]).length !== 1) continue;
+    guesses.push(Buffer.concat([rest.subarray(0, LENGTH_AT), length, rest.subarray(HEAD_BYTES, end)]));
+  }
+  return guesses.filter((frame) => isIntact(frame) && isWellFormed(frame));
+}
+
+/** Copies of a header or frame that have the right checksum, each with one byte changed. */
+function oneByteAway(bytes: Buffer): readonly Buffer[] {
+  const difference = Buffer.alloc(LENGTH_AT - CRC_AT);
+  difference.writeInt32BE(bytes.readUInt32BE(CRC_AT) ^ checksumOf(bytes));
+  const changes = wrongBytes(difference.readUInt32BE(), bytes.length - difference.length).map(({ position, mask }) => ({
+    position: position < CRC_AT ? position : position + difference.length,
+    mask,
+  }));
+  const inChecksum = [...difference].flatMap((mask, i) => (mask === 0 ? [] : { position: CRC_AT + i, mask }));
+  return [...changes, ...(inChecksum.length === 1 ? inChecksum : [])].map(({ position, mask }) => {
+    const copy = Buffer.from(bytes);
+    copy.writeUInt8(copy.readUInt8(position) ^ mask, position);
+    return copy;
+  });
+}
+
+function isWellFormed(frame: Buffer): boolean {
+  const entries = [...entriesOf(frame)];
+  const isWhole = ({ bytes }: Redo) => {
+    const { spans, end } = splitBatches(bytes);
+    return end.reason === "end" && spans.every((span) => isBatchIntact(bytes, span.position, span.bytes));
+  };
+  const end = HEAD_BYTES + frame.readUInt32BE(LENGTH_AT);
+  return end === frame.length && entries.at(-1)?.end === end && entries.every(({ redo }) => isWhole(redo));
 }
 
 function isIntact(bytes: Buffer): boolean {
@@ -104,15 +163,24 @@ function checksumOf(bytes: Buffer): number {
 }
 
 function readEntries(frame: Buffer, into: Redo[]): void {
-  for (let at = HEAD_BYTES; at < frame.length;) {
+  let read = HEAD_BYTES;
+  for (const { redo, end } of entriesOf(frame)) {
+    into.push(redo);
+    read = end;
+  }
+  assert(read === frame.length, "each entry of the journal is whole, and names a partition");
+}
+
+/** Up to the first that is none. */
+function* entriesOf(frame: Buffer): Iterable<{ readonly redo: Redo; readonly end: number }> {
+  for (let at = HEAD_BYTES; at + 2 <= frame.length;) {
     const numbers = at + 2 + frame.readUInt16BE(at);
+    if (numbers + 16 > frame.length) return;
     const folder = frame.toString("latin1", at + 2, numbers);
-    assert(parseFolderName(folder) !== null, "an entry of the journal names a partition");
     at = numbers + 16 + frame.readUInt32BE(numbers + 12);
-    into.push({
-      path: `${folder}/${segmentName(Number(frame.readBigUInt64BE(numbers)), "log")}`,
-      position: frame.readUInt32BE(numbers + 8),
-      bytes: frame.subarray(numbers + 16, at),
-    });
+    if (at > frame.length || parseFolderName(folder) === null) return;
+    const path = `${folder}/${segmentName(Number(frame.readBigUInt64BE(numbers)), "log")}`;
+    const redo = { path, position: frame.readUInt32BE(numbers + 8), bytes: frame.subarray(numbers + 16, at) };
+    yield { redo, end: at };
   }
 }

@@ -3,72 +3,97 @@
  * had done its own syncs. A crash may interrupt any step, and the next start repeats all of them.
  */
 import { asBuffer } from "../../base/bytes.js";
-import { unlinkDurably } from "../../world/atomic-file.js";
+import { groupBy } from "../../base/group-by.js";
+import { parentFolder, unlinkDurably } from "../../world/atomic-file.js";
 import { DiskFault, type Disk, type DiskFile } from "../../world/disk.js";
 import type { World } from "../../world/world.js";
 import { logFolders } from "../directory/unrecovered.js";
 import { JOURNAL, LOST } from "../files/file-names.js";
 import { markFolder } from "../files/small-files.js";
+import { unusedName } from "../recover/quarantine.js";
 import { syncOrMark } from "../recover/sync-recovered.js";
-import { decodeJournal, type Redo } from "./journal-format.js";
+import { whyForeign, type SegmentWrite } from "./foreign-segment.js";
+import { decodeJournal, type FoundJournal, type Redo } from "./journal-format.js";
 
 const FILES_AT_ONCE = 8;
 
-interface Write {
-  readonly position: number;
-  readonly parts: Buffer[];
-  end: number;
-}
+/** By its path below the log directory. */
+type Segment = readonly [path: string, writes: readonly SegmentWrite[]];
 
 /** @throws DiskFault; after "full" it may be called again */
 export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger">, directory: string): Promise<void> {
   const path = `${directory}/${JOURNAL}`;
   const bytes = await disk.readFile(path);
   if (bytes === null) return disk.syncDirectory(directory); // the last process may have died before its removal was durable
-  const { redos, isDamaged } = decodeJournal(asBuffer(bytes));
-  const segments = [...writesOf(redos)];
-  for (let i = 0; i < segments.length; i += FILES_AT_ONCE)
-    await redoSegments(disk, directory, segments.slice(i, i + FILES_AT_ONCE));
-  if (!isDamaged) {
+  const { redos, isDamaged, corrected } = decodeJournal(asBuffer(bytes));
+  if (corrected.length > 0)
+    logger.warn({ path, positions: corrected }, "journal has wrong bytes: corrected by their checksums");
+  const all = [...groupBy(redos, (redo) => redo.path)].map(([segment, own]): Segment => [segment, joined(own)]);
+  const replaced = await findReplaced(disk, directory, all, { isDamaged });
+  const segments = all.filter(([segment]) => !replaced.has(parentFolder(segment)));
+  for (const some of inGroups(segments)) await redoSegments(disk, directory, some);
+  if (!isDamaged && replaced.size === 0) {
     logger.info({ path, segments: segments.length }, "journal replayed");
     return unlinkDurably(disk, path);
   }
-  // Nothing says whose bytes are missing.
-  for (const folder of await logFolders(disk, directory)) await markFolder(disk, `${directory}/${folder}`, LOST);
-  await disk.rename(path, `${path}.damaged`);
+  // Of a damaged journal, nothing says whose bytes are missing.
+  for (const folder of await logFolders(disk, directory))
+    if (isDamaged || replaced.has(folder)) await markFolder(disk, `${directory}/${folder}`, LOST);
+  const kept = await unusedName(disk, `${path}.${isDamaged ? "damaged" : "unreplayed"}`);
+  if (isDamaged)
+    logger.error(
+      { path: kept },
+      "journal is damaged: the logs of this folder may lack their newest records, and fetch them from other replicas",
+    );
+  for (const [log, detail] of replaced)
+    logger.error(
+      { path: kept, log, detail },
+      "log folder was replaced or removed since the journal was written: not replayed, so the log may lack its newest records, and fetches them from other replicas",
+    );
+  await disk.rename(path, kept);
   await disk.syncDirectory(directory);
-  logger.error(
-    { path: `${path}.damaged` },
-    "journal is damaged: the logs of this folder may lack their newest records, and fetch them from other replicas",
-  );
 }
 
-/** By segment, with adjacent ones joined. */
-function writesOf(redos: readonly Redo[]): ReadonlyMap<string, readonly Write[]> {
-  const segments = new Map<string, Write[]>();
-  for (const { path, position, bytes } of redos) {
-    const writes = segments.get(path) ?? [];
+/** Joins the adjacent writes of one segment. */
+function joined(redos: readonly Redo[]): readonly SegmentWrite[] {
+  const writes: { readonly position: number; readonly parts: Buffer[]; end: number }[] = [];
+  for (const { position, bytes } of redos) {
     let last = writes.at(-1);
     if (last?.end !== position) writes.push((last = { position, parts: [], end: position }));
     last.parts.push(bytes);
     last.end += bytes.length;
-    segments.set(path, writes);
   }
-  return segments;
+  return writes.map(({ position, parts }) => ({ position, bytes: Buffer.concat(parts) }));
 }
 
-async function redoSegments(
+function* inGroups(segments: readonly Segment[]): Iterable<readonly Segment[]> {
+  for (let i = 0; i < segments.length; i += FILES_AT_ONCE) yield segments.slice(i, i + FILES_AT_ONCE);
+}
+
+/** A segment's name is durable before it is in a journal, and it leaves the journal before it is removed. @returns what is wrong, by folder */
+async function findReplaced(
   disk: Disk,
   directory: string,
-  segments: readonly (readonly [string, readonly Write[]])[],
-): Promise<void> {
+  segments: readonly Segment[],
+  journal: Pick<FoundJournal, "isDamaged">,
+): Promise<ReadonlyMap<string, string>> {
+  const look = async ([segment, writes]: Segment) => {
+    const file = openUnlessMissing(disk, `${directory}/${segment}`);
+    const why = file === null ? "it is missing" : await whyForeign(file, writes, journal).finally(() => file.close());
+    return why === null ? [] : [[parentFolder(segment), `${segment}: ${why}`] as const];
+  };
+  const found: (readonly [string, string])[] = [];
+  for (const some of inGroups(segments)) found.push(...(await Promise.all(some.map(look))).flat());
+  return new Map(found);
+}
+
+async function redoSegments(disk: Disk, directory: string, segments: readonly Segment[]): Promise<void> {
   const files: DiskFile[] = [];
   try {
     for (const [segment, writes] of segments) {
-      const file = openUnlessMissing(disk, `${directory}/${segment}`);
-      if (file === null) continue; // removed by hand: recovery reports the loss
+      const file = disk.open(`${directory}/${segment}`);
       files.push(file);
-      for (const { position, parts } of writes) file.writeAt(position, parts);
+      for (const { position, bytes } of writes) file.writeAt(position, [bytes]);
     }
     await Promise.all(files.map((file) => syncOrMark(disk, directory, file)));
   } finally {
@@ -78,7 +103,7 @@ async function redoSegments(
 
 function openUnlessMissing(disk: Disk, path: string): DiskFile | null {
   try {
-    return disk.open(path);
+    return disk.open(path, { readOnly: true });
   } catch (error) {
     if (error instanceof DiskFault && error.code === "missing") return null;
     throw error;
