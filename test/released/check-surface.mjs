@@ -1,11 +1,14 @@
 #!/usr/bin/env node
-// Prints what programs and people can rely on, a line each: commands and options, exports, APIs with versions, metrics, routes, keys of --json output.
-//   check-surface.mjs [--against FILE]     with a released build's surface.txt: prints what is gone, and fails if anything is
+// Prints what programs and people can rely on, a line each: commands and options, the names of each entry point, APIs with versions, metrics, routes, keys of --json output.
+//   check-surface.mjs [--against FILE...]     with the surface.txt of released builds: prints what is gone, and fails if anything is
 import { execFileSync, spawn } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
+import { createInterface } from "node:readline";
 
 const port = 20192;
 const lines = new Set();
@@ -59,6 +62,55 @@ function apiVersions() {
   });
 }
 
+/** What each entry point gives to `require`, and what its declarations export, with the members of each type. */
+function entryPoints() {
+  const require = createRequire(resolve("package.json"));
+  const ts = require("typescript");
+  const entries = ["kontiki", "kontiki/testing", "kontiki/queue", "kontiki/testcontainers"];
+  const typesOf = (entry) => require.resolve(entry).replace(/\.js$/, ".d.ts");
+  const options = { module: ts.ModuleKind.NodeNext, lib: ["lib.es5.d.ts"], types: [] };
+  const program = ts.createProgram(entries.map(typesOf), options);
+  const checker = program.getTypeChecker();
+  const isOurs = ({ name, declarations = [] }) =>
+    /^[a-z]/i.test(name) && declarations.some((one) => one.getSourceFile().fileName.startsWith(resolve("dist")));
+  for (const entry of entries) {
+    // That one needs a package which is not installed here: test/foreign/testcontainers.sh loads it.
+    for (const name of entry === "kontiki/testcontainers" ? [] : Object.keys(require(entry)))
+      lines.add(`value ${entry} ${name}`);
+    const module = checker.getSymbolAtLocation(program.getSourceFile(typesOf(entry)));
+    for (const symbol of checker.getExportsOfModule(module)) {
+      lines.add(`name ${entry} ${symbol.name}`);
+      const type = checker.getDeclaredTypeOfSymbol(symbol);
+      for (const variant of type.isUnion() ? type.types : [type])
+        for (const member of variant.getProperties().filter(isOurs))
+          lines.add(`name ${entry} ${symbol.name}.${member.name}`);
+    }
+  }
+}
+
+/** The routes of `dev --control` with their fields, as `GET /` lists them. */
+async function controlRoutes() {
+  const dev = spawn("node", ["dist/main.js", "dev", "--control", "0", "--idle"], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  const gone = once(dev, "exit");
+  try {
+    for await (const line of createInterface(dev.stdout)) {
+      const url = /^control: (http:\S+)/.exec(line)?.[1];
+      if (url === undefined) continue;
+      const routes = await (await fetch(url, { headers: { connection: "close" } })).json();
+      for (const [route, does] of Object.entries(routes)) {
+        lines.add(`control ${route}`);
+        for (const field of /; takes (.*)$/.exec(does)?.[1].split(", ") ?? []) lines.add(`control ${route} ${field}`);
+      }
+      return;
+    }
+  } finally {
+    dev.kill("SIGTERM");
+    await gone;
+  }
+}
+
 const get = (path) => fetch(`http://127.0.0.1:${port + 2}${path}`, { headers: { connection: "close" } });
 const folder = mkdtempSync(join(tmpdir(), "surface-"));
 writeFileSync(
@@ -88,6 +140,8 @@ try {
   for (const route of ["/live", "/ready", "/metrics"]) if ((await get(route)).ok) lines.add(`route ${route}`);
   for (const [, name] of (await (await get("/metrics")).text()).matchAll(/^# TYPE (\S+)/gm))
     lines.add(`metric ${name}`);
+  await controlRoutes();
+  entryPoints();
   const types = readFileSync("dist/index.d.ts", "utf8");
   for (const [, names] of types.matchAll(/export \{([^}]*)\}/g))
     for (const name of names.split(",")) lines.add(`export ${name.trim()}`);
@@ -97,15 +151,14 @@ try {
   rmSync(folder, { recursive: true, force: true });
 }
 const now = [...lines].sort();
-const against = process.argv[process.argv.indexOf("--against") + 1];
 if (!process.argv.includes("--against")) console.log(now.join("\n"));
-else {
-  if (!existsSync(against)) throw new Error(`no file ${against}`);
-  const gone = readFileSync(against, "utf8")
-    .trim()
-    .split("\n")
-    .filter((line) => !lines.has(line));
-  for (const line of gone) console.log(`gone: ${line}`);
-  console.log(`${now.length} now; ${gone.length} of the released ones gone`);
-  process.exitCode = gone.length === 0 ? 0 : 1;
-}
+else
+  for (const against of process.argv.slice(process.argv.indexOf("--against") + 1)) {
+    const gone = readFileSync(against, "utf8")
+      .trim()
+      .split("\n")
+      .filter((line) => !lines.has(line));
+    for (const line of gone) console.log(`gone: ${line}`);
+    console.log(`${now.length} now; ${gone.length} of those in ${against} gone`);
+    if (gone.length > 0) process.exitCode = 1;
+  }

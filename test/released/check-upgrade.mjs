@@ -3,6 +3,7 @@
 // the same way, as people do when an upgrade disappoints. With --for-good it then comes here to stay: a client's first transaction raises the feature level, the topic of
 // committed offsets shrinks, and the released build is refused from then on. Every acknowledged record must be there at the end.
 // --share: it comes here to stay, too, and the first share consumer raises the level; as long as one node is older, that consumer is refused.
+// If the released build has a journal, one node is killed on each way while it has one, and the other build replays it.
 // --zookeeper: the cluster stands on a ZooKeeper server of this build, as clusters do that compare the two.
 //   check-upgrade.mjs COMMIT [--back] [--for-good] [--share] [--zookeeper] [--port N]      COMMIT: a released build; it is cloned from the current folder and built once, under ~/.cache
 import { execFileSync, execSync, spawn } from "node:child_process";
@@ -34,6 +35,8 @@ if (!existsSync(join(old, "dist/main.js"))) {
     { stdio: "inherit" },
   );
 }
+
+const hasJournal = existsSync(join(old, "dist/log/journal"));
 
 const SEGMENT_BYTES = 1 << 20;
 const JOBS = 10;
@@ -93,12 +96,12 @@ async function start(id, build) {
     await sleep(50);
   }
 }
-async function stop(id) {
+async function stop(id, signal = "SIGTERM") {
   const node = nodes.get(id),
     gone = new Promise((done) => node.once("exit", done));
   if (node.exitCode !== null || node.signalCode !== null)
     throw new Error(`node ${id} ended by itself: ${execFileSync("tail", ["-n", "3", join(folder, `${id}.log`)])}`);
-  node.kill("SIGTERM");
+  node.kill(signal);
   await gone;
 }
 const status = (build) => {
@@ -112,12 +115,21 @@ const status = (build) => {
   }
 };
 /** @param refusesShare check, before the last node is upgraded, that share groups are refused */
-async function roll(to, refusesShare = false) {
+async function roll(kafka, to, refusesShare = false) {
   for (const id of ids) {
     if (refusesShare && id === 3) await share.refusedBesideOlder(port);
-    await stop(id);
+    const crashes = hasJournal && id === 1;
+    if (crashes) await killWithJournal(kafka, id);
+    else await stop(id);
+    const logged = statSync(join(folder, `${id}.log`)).size;
     if (refusesShare && id === 3) await share.refusedWithoutOlder(port);
     await start(id, to);
+    const said = readFileSync(join(folder, `${id}.log`))
+      .subarray(logged)
+      .toString()
+      .split("\n");
+    if (crashes && !said.some((line) => line.includes("journal replayed") && /segments\W+[1-9]/.test(line)))
+      throw new Error(`the journal of the other build is not replayed: ${said.filter((line) => /journal/.test(line))}`);
     for (let i = 0; !status(to); i++) {
       if (i === 100) throw new Error(`not healthy again after node ${id}`);
       await sleep(200);
@@ -201,6 +213,28 @@ async function beginsJournal(kafka) {
   return hasOne();
 }
 
+/** While the node's journal has frames. */
+async function killWithJournal(kafka, id) {
+  const producer = kafka.producer();
+  await producer.connect();
+  const messages = [0, 1, 2].map((partition) => ({ partition, value: "in a journal" }));
+  const file = join(folder, String(id), "kontiki-journal");
+  const hasFrames = () => existsSync(file) && readFileSync(file).includes("in a journal");
+  for (const until = Date.now() + 60_000; !hasFrames(); await producer.send({ topic: "small", acks: -1, messages }))
+    if (Date.now() > until) throw new Error(`node ${id} begins no journal`);
+  await stop(id, "SIGKILL");
+  await producer.disconnect();
+}
+
+/** What a cluster has stored at its creation, whatever new clusters get. Builds before that setting have none, which is "keep". */
+async function underPressure(kafka) {
+  const admin = kafka.admin();
+  await admin.connect();
+  const resources = [{ type: 2, name: "rolled", configNames: ["kontiki.retention.under.pressure"] }];
+  const answer = await admin.describeConfigs({ resources }).finally(() => admin.disconnect());
+  return answer.resources[0].configEntries[0]?.configValue ?? "keep";
+}
+
 async function refuses(id, build) {
   await stop(id);
   const log = join(folder, `${id}.log`);
@@ -272,13 +306,20 @@ try {
     }
   })();
   await sleep(1000);
-  await roll(here, withShare); // a share consumer that was refused leaves the way back open
+  const stored = await underPressure(kafka);
+  if (commit.startsWith("bcfcd22") && stored !== "delete") throw new Error(`${commit} has stored ${stored}`);
+  const keepsStored = async (when) => {
+    const now = await underPressure(kafka);
+    if (now !== stored) throw new Error(`kontiki.retention.under.pressure was ${stored}, and is ${now} ${when}`);
+  };
+  await roll(kafka, here, withShare); // a share consumer that was refused leaves the way back open
+  await keepsStored("after the upgrade");
   await share.prepare(port);
-  if (!existsSync(join(old, "dist/log/journal")) && (await beginsJournal(kafka)))
-    throw new Error("there is a journal while the way back is open");
+  if (!hasJournal && (await beginsJournal(kafka))) throw new Error("there is a journal while the way back is open");
   if (options.includes("--back")) {
-    await roll(old);
-    if (stays) await roll(here);
+    await roll(kafka, old);
+    await keepsStored("after the way back");
+    if (stays) await roll(kafka, here);
   }
   if (forGood) {
     await transact(kafka);

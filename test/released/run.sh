@@ -3,7 +3,7 @@
 # and what programs could rely on. Three checks a release: its data opens whole, nothing of its surface is gone, and a running cluster goes
 # from it to this build, back, and here again for good while a client writes. A folder may hold the surface alone: what that build stores is then seen by the last check.
 #
-#   test/released/run.sh [commit...]    all of them when none is named, but for the upgrade from ebd229b1
+#   test/released/run.sh [commit...]    all of them when none is named, but for the upgrades in `by_name`, which never has the newest release
 #   KONTIKI_CI_COUNTS=FILE              takes a line "passed failed skipped" at the end, for .ci/run
 set -u
 cd "$(dirname "$0")/../.."
@@ -17,11 +17,15 @@ check() { # seconds, command...
   local most="$1"; shift
   if timeout -k 5 "$most" "$@"; then passed=$((passed + 1)); else failed=$((failed + 1)); echo "FAILED: ${*#"$here"/}"; fi
 }
+# Each upgrade builds its release first. These lie between releases whose upgrades run each time, and 2cf57af goes through all their feature levels.
+by_name=" df7b8f1 208ab39 ebd229b1 "
+surfaces=()
+for release in "${releases[@]}"; do surfaces+=("$here/$release/surface.txt"); done
+check 120 "$here/check-surface.mjs" --against "${surfaces[@]}"
 for release in "${releases[@]}"; do
   [ -d "$here/$release/expected" ] && check 900 "$here/check-data" "$here/$release"
-  check 120 "$here/check-surface.mjs" --against "$here/$release/surface.txt"
-  if [ "$release" = ebd229b1 ] && [ $# -eq 0 ]; then
-    continue # its upgrade takes too long for each run: name it
+  if [[ $by_name == *" $release "* && $# -eq 0 ]]; then
+    continue
   elif git cat-file -e "$release^{commit}" 2>/dev/null; then
     forgood=(); [ "$release" = 2cf57af ] && forgood=(--for-good --share) # the oldest data, and what becomes of it once nobody can go back
     [ "$release" = ebd229b1 ] && forgood=(--share) # the last build before share groups

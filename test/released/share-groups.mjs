@@ -39,7 +39,7 @@ async function withBroker(port, talk) {
 const askOnce = (port, api, body) => withBroker(port, (ask) => ask(api, body));
 
 /** Repeats `attempt` until `isWanted` says yes to its result. */
-async function until(what, attempt, isWanted) {
+export async function until(what, attempt, isWanted) {
   for (const endMs = Date.now() + 60_000; ; await sleep(100)) {
     const found = await attempt().catch((error) => ({ failure: error.message }));
     if (found.failure === undefined && isWanted(found)) return found;
@@ -48,8 +48,8 @@ async function until(what, attempt, isWanted) {
   }
 }
 
-async function askCoordinator(port, api, body) {
-  const [found] = (await askOnce(port, "FindCoordinator", { coordinatorKeys: [groupId] })).coordinators;
+export async function askCoordinator(port, api, body, group = groupId) {
+  const [found] = (await askOnce(port, "FindCoordinator", { coordinatorKeys: [group] })).coordinators;
   if (found.errorCode !== 0) throw new Error(`no coordinator: ${found.errorMessage}`);
   return askOnce(found.port, api, body);
 }
