@@ -50,12 +50,10 @@ export async function readCatalog(store: Store): Promise<Catalog> {
 }
 
 /** For a message, with its quotes. */
-export const commandFor = (
-  { location }: Pick<Store, "location">,
-  verb: string,
-  ...options: readonly string[]
-): string =>
-  `"${["kontiki backup", verb, verb === "create" ? "--to" : "--from", quoted(location), ...options].join(" ")}"`;
+export function commandFor(store: Store, verb: string, ...options: readonly string[]): string {
+  const place = [verb === "create" ? "--to" : "--from", quoted(store.location), ...(store.optionWords ?? [])];
+  return `"${["kontiki backup", verb, ...place, ...options].join(" ")}"`;
+}
 
 /** The same where there has to be a backup. */
 export async function requireCatalog(store: Store): Promise<Catalog> {
@@ -71,11 +69,6 @@ export async function readManifest(store: Store, id: string): Promise<Manifest> 
   if (bytes === null)
     throw new CliError(`${store.location} has no backup ${id}; ${commandFor(store, "list")} shows them`);
   return decodeManifest(id, bytes);
-}
-
-/** The size of each data file that can be read, by key. */
-export async function storedFiles(store: Store): Promise<Map<string, number>> {
-  return new Map((await store.list(DATA)).filter(isReadable).map(({ key, bytes }) => [key, bytes]));
 }
 
 /** Downloads none. @returns a sentence for each file of these logs that is missing, cut or archived */

@@ -7,6 +7,7 @@
  */
 import { errorName } from "../../protocol/errors.js";
 import { type KafkaClient, CliError, Retriable } from "../client/kafka-client.js";
+import { emptyTailEnd } from "../copy/empty-tail.js";
 import { fetchError, fetchStored, type Place } from "../copy/requests.js";
 import type { Side } from "../copy/side.js";
 import { partitionKey } from "../topic-partition.js";
@@ -154,6 +155,12 @@ export class LogBackup {
       while (this.position < goal.end.offset) {
         const batches = await this.#next(goal, lane);
         if (batches === "changed") return "changed";
+        if (batches === "empty-tail") {
+          const offsets = `${this.position} to ${goal.end.offset - 1}`;
+          pace.line.warn(`${partitionKey(this.place)}: the cluster has no records at its last offsets, ${offsets}`);
+          [this.position, this.hasGaps] = [goal.end.offset, true];
+          break;
+        }
         if (typeof batches === "number") {
           await storing;
           open = { batches: [], bytes: 0, hasGaps: false };
@@ -192,7 +199,7 @@ export class LogBackup {
   }
 
   /** @returns the batches from `position` on, or the log's start if that is beyond it */
-  #next(goal: Goal, lane: number): Promise<readonly Batch[] | number | "changed"> {
+  #next(goal: Goal, lane: number): Promise<readonly Batch[] | number | "changed" | "empty-tail"> {
     const { side, pace } = this.job;
     const wanted = { offset: this.position, maxBytes: Math.min(FETCH_BYTES, pace.throttle ?? Infinity) };
     return patiently(side, this.place, async () => {
@@ -201,6 +208,8 @@ export class LogBackup {
       const start = await this.#offset("start");
       if (start > this.position) return start;
       if ((await this.#offset("end")) < goal.end.offset) return "changed";
+      const end = await side.atLeader(this.place, (leader) => emptyTailEnd(leader, this.place, this.position), lane);
+      if (end !== null && end >= goal.end.offset) return "empty-tail";
       throw new Retriable(`${partitionKey(this.place)} does not serve offset ${this.position}`);
     });
   }

@@ -68,7 +68,13 @@ test("a write-once bucket takes --full, but nothing else under a stored name, an
   const [{ source, send }, bucket] = [await stage(), await memoryBucket({ isWriteOnce: true })];
   await send(["a"]);
   await backedUp(source, bucket.open());
-  expect(await typed("kontiki backup --to s3://shop --full --keep 1", source, bucket.variables)).toEqual({
+  expect(
+    await typed(
+      `kontiki backup --to s3://shop --s3-endpoint ${bucket.s3Endpoint} --full --keep 1`,
+      source,
+      bucket.keys,
+    ),
+  ).toEqual({
     code: 1,
     said: expect.stringMatching(/consistent at .*the backup is complete, but pruning failed: .*RetentionPolicyNotMet/s),
   });
@@ -85,7 +91,7 @@ test("archived files are named, and the next backup sends them again", async () 
   expect(await unreadableFiles(bucket.open(), logs)).toEqual([]);
   bucket.move("data/", "GLACIER");
   expect(await unreadableFiles(bucket.open(), logs)).toEqual([expect.stringContaining("is archived in GLACIER")]);
-  expect(await typed(commandIn((await listBackups(bucket.open())).text), source, bucket.variables)).toEqual({
+  expect(await typed(commandIn((await listBackups(bucket.open())).text), source, bucket.keys)).toEqual({
     code: 1,
     said: expect.stringContaining(`is archived, and has to be retrieved first\ncannot be restored: backup ${id}`),
   });

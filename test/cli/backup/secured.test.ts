@@ -1,42 +1,26 @@
 /** Users, ACLs, quotas and settings through a backup, and who may use its APIs. */
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { addAcls, listAcls } from "../../../src/cli/access/acls.js";
 import { alterQuotas, quotasOf } from "../../../src/cli/access/quotas.js";
 import { filtersOf, rulesOf } from "../../../src/cli/access/rules.js";
 import { backup } from "../../../src/cli/backup/backup.js";
 import { restore } from "../../../src/cli/backup/restore/restore.js";
 import { configure } from "../../../src/cli/backup/restore/topics.js";
-import { KafkaClient } from "../../../src/cli/client/kafka-client.js";
+import type { KafkaClient } from "../../../src/cli/client/kafka-client.js";
 import { commit } from "../../../src/cli/copy/groups.js";
 import { Side } from "../../../src/cli/copy/side.js";
 import { withCoordinator } from "../../../src/cli/groups/coordinator.js";
 import { errorName } from "../../../src/protocol/errors.js";
 import * as own from "../../../src/protocol/internal/backup.js";
-import type { TestCluster } from "../../../src/testing.js";
-import { clientWorld, portOf, withClient } from "../../broker/client.js";
+import { clientWorld, withClient } from "../../broker/client.js";
 import { client, cluster, producerOf, valuesOf } from "../../testing/stage.js";
-import { emptyCluster, folderStore, silentLine } from "./stage.js";
+import { emptyCluster, folderStore, logIn, silentLine } from "./stage.js";
 
 const settings = {
   "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
   "super.users": "User:admin",
 };
-const { network, clock, random } = clientWorld();
-
-async function logIn(kafka: TestCluster, user: string, password: string) {
-  const security = {
-    file: "client.properties",
-    tls: null,
-    sasl: { mechanism: "SCRAM-SHA-512", user, password },
-  } as const;
-  const one = await KafkaClient.connect(
-    { network, clock, random, security },
-    [{ host: "127.0.0.1", port: portOf(kafka) }],
-    10_000,
-  );
-  onTestFinished(() => one.close());
-  return one;
-}
+const { clock } = clientWorld();
 
 const exported = (one: KafkaClient) => one.askOwn(own.ExportCredentialsRequest, own.ExportCredentialsResponse, {});
 const imported = (one: KafkaClient, credential: string) =>

@@ -8,10 +8,11 @@ import type { RestoreOptions } from "../../../src/cli/backup/restore/plan.js";
 import { restore } from "../../../src/cli/backup/restore/restore.js";
 import { openStore } from "../../../src/cli/backup/store/open.js";
 import type { Store } from "../../../src/cli/backup/store/store.js";
+import { KafkaClient } from "../../../src/cli/client/kafka-client.js";
 import { commit } from "../../../src/cli/copy/groups.js";
 import { withCoordinator } from "../../../src/cli/groups/coordinator.js";
 import type { TestCluster, TestClusterOptions } from "../../../src/testing.js";
-import { withClient } from "../../broker/client.js";
+import { clientWorld, portOf, withClient } from "../../broker/client.js";
 import { client, cluster, producerOf } from "../../testing/stage.js";
 
 export function folderStore(): Promise<Store> {
@@ -68,4 +69,20 @@ export async function offsetsIn(kafka: TestCluster) {
     offsets.map(({ topic, partition, offset }) => [`${id} ${topic}-${partition}`, offset] as const),
   );
   return Object.fromEntries(all);
+}
+
+export async function logIn(kafka: TestCluster, user: string, password: string) {
+  const { network, clock, random } = clientWorld();
+  const security = {
+    file: "client.properties",
+    tls: null,
+    sasl: { mechanism: "SCRAM-SHA-512", user, password },
+  } as const;
+  const one = await KafkaClient.connect(
+    { network, clock, random, security },
+    [{ host: "127.0.0.1", port: portOf(kafka) }],
+    10_000,
+  );
+  onTestFinished(() => one.close());
+  return one;
 }

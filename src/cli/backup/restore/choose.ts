@@ -3,17 +3,19 @@ import { counted } from "../../../base/counted.js";
 import { didYouMean } from "../../../base/similar-names.js";
 import { CliError } from "../../errors.js";
 import { timeText } from "../../options.js";
-import { quoted, sizeText, someNames } from "../../output/sizes.js";
+import { sizeText, someNames } from "../../output/sizes.js";
 import { type Catalog, commandFor, readCatalog, requireCatalog } from "../catalog.js";
 import type { Header } from "../manifest.js";
-import { CLUSTER_PARTS, isWanted, type WantedParts } from "../parts.js";
+import { isWanted, PARTS, type WantedParts } from "../parts.js";
 import { byCluster, clusterOf, lastBeforeLoss, unwantedIn } from "../series.js";
 import type { Store } from "../store/store.js";
+import { optionWords, type Places, restoreAgain } from "./advice.js";
 
 export interface Wanted extends WantedParts {
   readonly untilMs?: number | undefined;
   /** Its id, if the user has chosen. */
   readonly backup?: string | undefined;
+  readonly places?: Places;
 }
 
 /** @throws CliError */
@@ -40,6 +42,7 @@ function chooseAmongAll(store: Store, { headers, damaged, archived }: Catalog, w
 /** What the cluster had refused to that backup, and how to get it from an earlier one. */
 function refusalsIn(store: Store, headers: readonly Header[], id: string, wanted: Wanted): readonly string[] {
   const chosen = headers.find((one) => one.id === id);
+  const { places = { store: optionWords("--from", store.location), cluster: [] } } = wanted;
   const earlier = headers.filter((one) => one.id < id && one.scope === null);
   return (chosen?.refused ?? [])
     .filter(({ part }) => isWanted(part, wanted))
@@ -48,9 +51,9 @@ function refusalsIn(store: Store, headers: readonly Header[], id: string, wanted
         ({ without, clusterId }) => clusterId === chosen?.clusterId && !without.includes(part),
       );
       if (part === "groups" || last === undefined) return `the backup was made ${text}`;
-      const others = ["topics", "groups", ...CLUSTER_PARTS.filter((one) => one !== part)].join(",");
-      const command = `kontiki restore --from ${quoted(store.location)} --backup ${last.id} --with ${part} --without ${others}`;
-      return `the cluster had refused its ${part} to this backup; "${command}" adds those of ${timeText(last.pointMs)}`;
+      const without = PARTS.filter((one) => one !== part);
+      const command = restoreAgain({ places, topics: null }, { backup: last.id, with: [part], without });
+      return `the cluster had refused its ${part} to this backup; ${command} adds those of ${timeText(last.pointMs)}`;
     });
 }
 

@@ -1,6 +1,7 @@
 /** The options of commands that open a store. Credentials are not among them: other users can read a command line. */
 import { type Command, Option, parsed } from "../../command-line.js";
 import { oneOf } from "../../options.js";
+import { quoted } from "../../output/sizes.js";
 
 export interface StoreOptions {
   readonly s3Endpoint?: string;
@@ -8,6 +9,12 @@ export interface StoreOptions {
   readonly s3Addressing?: "path" | "virtual";
   readonly s3Ca?: string;
   readonly s3Profile?: string;
+}
+
+/** As they were typed. */
+export function wordsOf({ s3Endpoint, s3Region, s3Addressing, s3Ca, s3Profile }: StoreOptions): readonly string[] {
+  const given = { endpoint: s3Endpoint, region: s3Region, addressing: s3Addressing, ca: s3Ca, profile: s3Profile };
+  return Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : [`--s3-${name}`, quoted(value)]));
 }
 
 export function addStoreOptions(command: Command): Command {

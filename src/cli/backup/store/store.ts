@@ -12,6 +12,8 @@ import { CliError } from "../../errors.js";
 export interface Store {
   /** For messages: an absolute path, or `s3://bucket/prefix`. */
   readonly location: string;
+  /** The options that it was opened with, quoted for a shell: for commands that messages name. */
+  readonly optionWords?: readonly string[];
   /** Whether what is removed stays as an old version. Known after the first put. */
   readonly keepsVersions?: boolean;
   /**

@@ -56,18 +56,16 @@ export async function memoryBucket({ isWriteOnce = false, isVersioned = false, w
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void server.close().closeAllConnections());
-  const variables = {
-    AWS_ACCESS_KEY_ID: "id",
-    AWS_SECRET_ACCESS_KEY: "secret",
-    AWS_ENDPOINT_URL_S3: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-  };
+  const keys = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" };
+  const s3Endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   return {
     objects,
     uploads,
     asked,
-    variables,
+    keys,
+    s3Endpoint,
     /** As each command does. */
-    open: () => openBucket("s3://shop", {}, variables, { wallMs }),
+    open: () => openBucket("s3://shop", { s3Endpoint }, keys, { wallMs }),
     /** As a lifecycle rule does. */
     move(prefix: string, storageClass: string, isArchived = true) {
       for (const [key, one] of objects) if (key.startsWith(prefix)) Object.assign(one, { storageClass, isArchived });

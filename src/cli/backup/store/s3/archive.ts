@@ -4,7 +4,7 @@ import type { StoredObject } from "../store.js";
 import type { S3Client } from "./client.js";
 import { ARCHIVED, S3Fault } from "./errors.js";
 
-const ARCHIVE_CLASSES = ["GLACIER", "DEEP_ARCHIVE"];
+const ARCHIVE_CLASSES: readonly string[] = ["GLACIER", "DEEP_ARCHIVE"];
 const TIERING = "INTELLIGENT_TIERING";
 /** Amazon moves no object to an archive tier before 90 days; one less allows for clocks. */
 const TIERING_AFTER_MS = 89 * 86_400_000;

@@ -9,7 +9,7 @@ import { wallMs } from "../../../../host/machine-clock.js";
 import { pause } from "../../../../host/process.js";
 import { answered } from "../../../client/faults.js";
 import { note } from "../../../output/note.js";
-import type { StoreOptions } from "../options.js";
+import { type StoreOptions, wordsOf } from "../options.js";
 import {
   byKey,
   checkKey,
@@ -50,7 +50,12 @@ export function openBucket(
   const source = credentialSource(environment, profile, options.s3Profile !== undefined);
   const http = new HttpClient(tuning.stallMs ?? STALL_MS, authoritiesOf(options, environment, profile));
   const client = new S3Client(target, source, { http, wallMs, sleep: pause, note, ...tuning });
-  return new BucketStore(client, new Archive(client, tuning.wallMs ?? wallMs), tuning.partBytes ?? PART_BYTES);
+  return new BucketStore(
+    client,
+    new Archive(client, tuning.wallMs ?? wallMs),
+    tuning.partBytes ?? PART_BYTES,
+    wordsOf(options),
+  );
 }
 
 /** One of S3's paged lists. */
@@ -86,6 +91,7 @@ class BucketStore implements Store {
     private readonly client: S3Client,
     private readonly archive: Archive,
     private readonly partBytes: number,
+    readonly optionWords: readonly string[],
   ) {
     this.location = `s3://${client.target.bucket}/${client.target.prefix}`.slice(0, -1);
   }

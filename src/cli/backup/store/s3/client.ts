@@ -18,7 +18,7 @@ const BACKOFF = { firstMs: 200, maxMs: 20_000 };
 /** For a server that has never responded: more likely a wrong endpoint than an outage. */
 const ATTEMPTS_UNREACHED = 3;
 /** Statuses with which servers refuse to replace or remove a locked object. */
-const REFUSALS = [403, 409, 412];
+const REFUSALS: readonly number[] = [403, 409, 412];
 const NO_BODY = new Uint8Array(0);
 
 export interface S3Request {
