@@ -5,3 +5,5 @@ if (process.env["JEST_WORKER_ID"] !== undefined && navigator?.userAgent?.include
   throw new Error(
     "kontiki does not run in Jest's jsdom environment: begin this test file with the comment /** @jest-environment node */",
   );
+
+export {}; // a module, so that `navigator` is not declared in the programs of users
