@@ -21,9 +21,11 @@ RUN arch=${TARGETARCH:-$(dpkg --print-architecture)} && dpkg --add-architecture 
 COPY . .
 COPY --from=page /source/dist/page dist/page
 RUN npx tsc -b tsconfig.build.json && node deploy/image.mjs /app && node deploy/image-root.mjs /root-files /packages
+# In the base image /bin is a link to /usr/bin, and a folder cannot be copied over a link.
+RUN mv /root-files/bin/* /root-files/usr/bin/ && rmdir /root-files/bin
 
 # The C library and certificates. Any user can read all files, and users of group 0, as on OpenShift, can write to /data.
-FROM gcr.io/distroless/cc-debian12
+FROM gcr.io/distroless/cc-debian13
 COPY --from=node /usr/local/bin/node /usr/bin/node
 COPY --from=build --chmod=755 /app /app
 COPY --from=build /root-files/ /

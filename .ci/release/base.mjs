@@ -1,4 +1,4 @@
-/** The image's lowest layer: the packages and files of distroless/cc-debian12, on which deploy/Dockerfile builds. */
+/** The image's lowest layer: the packages and files of distroless/cc-debian12, with Debian's own updates. deploy/Dockerfile builds on its successor. */
 import { file, folder, sorted } from "./entries.mjs";
 
 export const DEBIAN = { version: 12, codename: "bookworm" };

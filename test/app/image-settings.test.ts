@@ -171,6 +171,8 @@ test("the Dockerfile has the configuration that is tested and released, and no p
   const { Entrypoint, Cmd, Env, User } = CONFIG;
   const lines = [`ENTRYPOINT ${JSON.stringify(Entrypoint)}`, `CMD ${JSON.stringify(Cmd)}`, `ENV ${Env.join(" ")}`];
   for (const line of [...lines, `USER ${User}`, ...DEBIAN_PACKAGES]) expect(text("deploy/Dockerfile")).toContain(line);
+  // From Debian 13 on /bin is a link in the base image, and Docker refuses to copy a folder over it.
+  expect(text("deploy/Dockerfile")).toMatch(/rmdir \/root-files\/bin\n[^]*^FROM gcr.io\/distroless\/cc-debian13$/m);
   const sources = readdirSync(join(ROOT, "src/cli/commands")).map((file) => text(`src/cli/commands/${file}`));
   const commands = [...sources.join("").matchAll(/program\s*\.command\("([\w-]+)/g)].map(([, name]) => name);
   expect(commands).toContain("topics");
