@@ -26,7 +26,7 @@ export const CALLS_MAX = { all: 64, perUser: 16 };
 const LOGGED_LENGTH = 500;
 
 const NOT_CONFIDENTIAL =
-  "no login over plain HTTP: open the console by https://, or at localhost; behind a proxy with TLS, set kontiki.console.url";
+  "no login over plain HTTP: open the console by https://, or at localhost; behind a proxy with TLS, set kontiki.console.url, and let the header X-Forwarded-Proto begin with https";
 
 export class ConsoleApi implements Api {
   readonly sessions: Sessions;

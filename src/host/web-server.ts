@@ -38,10 +38,11 @@ const HEADERS_MAX_BYTES = 32 * 1024; // with the cookies of all other programs o
 const CONNECTIONS_MAX = 512;
 /** Connections that have yet to send a request. Beyond that the oldest is dropped, so that silent peers lock nobody out. */
 export const WAITING_MAX = { all: 256, perHost: 128 };
-const KEEP_ALIVE_MS = 10_000;
-/** From the connection or the last response to the end of the next request. */
-const RECEIVE_MAX_MS = 15_000;
-const SEND_MAX_MS = 60_000;
+/**
+ * receive: from the connection, or the headers of a later request, to the end of that request. idle: from a response to the next headers. It is longer
+ * than load balancers keep a connection (Google's: 600 s), since one that sends a request while this side closes answers 502.
+ */
+const PHASE_MAX_MS = { receive: 15_000, send: 60_000, idle: 620_000 };
 
 const USE_HTTPS = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nUse https://\n";
 
@@ -70,13 +71,15 @@ export async function serveWeb(
 
 class WebConnections {
   /** It does not listen itself, which would start Node's timer for slow requests. */
-  readonly #http = http.createServer({ maxHeaderSize: HEADERS_MAX_BYTES, keepAliveTimeout: KEEP_ALIVE_MS });
+  readonly #http = http.createServer({ maxHeaderSize: HEADERS_MAX_BYTES, keepAliveTimeout: PHASE_MAX_MS.idle });
   readonly #handshakes = new TlsHandshakes();
   readonly #waiting = new PendingPeers(WAITING_MAX.all, WAITING_MAX.perHost);
   /** Each with what ends its current time limit. */
   readonly #sockets = new Map<net.Socket, () => void>();
   /** Those whose request has no response yet. */
   readonly #asking = new WeakSet<net.Socket>();
+  /** Those that have had a request. */
+  readonly #used = new WeakSet<net.Socket>();
   #bodyBytes = 0;
   #unsentBytes = 0;
 
@@ -127,7 +130,7 @@ class WebConnections {
     this.#limit(socket, "receive");
   }
 
-  #limit(socket: net.Socket, phase: "receive" | "send" | null): void {
+  #limit(socket: net.Socket, phase: keyof typeof PHASE_MAX_MS | null): void {
     const before = this.#sockets.get(socket);
     if (before === undefined) return;
     before();
@@ -135,8 +138,8 @@ class WebConnections {
       this.#limit(socket, null);
       socket.destroy();
     };
-    const cancel = phase === null ? null : deadline(phase === "receive" ? RECEIVE_MAX_MS : SEND_MAX_MS, drop);
-    const leave = phase === "receive" ? this.#waiting.wait(socket.remoteAddress ?? "", drop) : null;
+    const cancel = phase === null ? null : deadline(PHASE_MAX_MS[phase], drop);
+    const leave = phase === "receive" || phase === "idle" ? this.#waiting.wait(socket.remoteAddress ?? "", drop) : null;
     this.#sockets.set(socket, () => (cancel?.(), leave?.()));
   }
 
@@ -145,11 +148,13 @@ class WebConnections {
     const { socket } = request;
     if (this.#asking.has(socket)) return void socket.destroy(); // no browser pipelines, and it would get around the limit of connections
     this.#asking.add(socket);
+    if (this.#used.has(socket)) this.#limit(socket, "receive");
+    this.#used.add(socket);
     let parts: Buffer[] | null = [];
     let bytes = 0;
     const release = () => ([this.#bodyBytes, bytes] = [this.#bodyBytes - bytes, 0]);
     const gone = new AbortController();
-    response.once("close", () => (response.writableEnded ? this.#limit(socket, "receive") : gone.abort()));
+    response.once("close", () => (response.writableEnded ? this.#limit(socket, "idle") : gone.abort()));
     request.on("data", (part: Buffer) => {
       if (parts === null) return;
       bytes += part.length;

@@ -196,6 +196,19 @@ test("over plain HTTP a password is taken only from this machine, or through a d
   expect(proxied.served.log[0]?.fields).toEqual({ user: "alice", client: "10.0.0.2" });
 });
 
+test("behind two proxies a login works if the first has TLS, and a refusal names the header", async () => {
+  const { served } = await open({ urls: [new URL("https://tools.example.com/")] });
+  const through = (scheme: string, more = {}) =>
+    new Browser(served.url, { headers: { host: "tools.example.com", "x-forwarded-proto": scheme, ...more } });
+  const secure = { "sec-fetch-site": "same-origin" };
+  for (const browser of [through("https,https"), through("https, http"), through("http", secure)]) {
+    expect((await browser.logIn("alice")).headers["set-cookie"]?.[0]).toMatch(/; Secure$/);
+    expect((await browser.get("/api/session")).json).toMatchObject({ user: "alice", loginRefusal: null });
+  }
+  for (const browser of [through("http"), through("http, https"), through("http", { ...secure, host: "localhost" })])
+    expect(await browser.logIn("alice")).toMatchObject(refused(403, "X-Forwarded-Proto"));
+});
+
 test("over HTTPS the cookie is Secure, a new certificate is used at once, and plain HTTP is told so", async () => {
   const authority = Authority.create();
   const materialOf = (name: string) => ({ own: authority.issue({ subject: `CN=${name}` }), authorities: null });

@@ -42,10 +42,13 @@ export function originRefusal(site: Site, { method, headers }: Request): string 
 /** Has the browser used HTTPS, to this listener or to a proxy that the operator has declared? */
 export function isHttps(site: Site, request: Request): boolean {
   if (site.hasTls) return true;
-  const { origin, host, "x-forwarded-proto": forwarded } = request.headers;
+  const { origin, host, "sec-fetch-site": fetchSite, "x-forwarded-proto": forwarded } = request.headers;
   const secure = site.urls.filter(({ protocol }) => protocol === "https:");
   if (origin !== undefined) return secure.some((url) => url.origin === origin);
-  if (forwarded !== undefined) return secure.length > 0 && forwarded === "https";
+  // A second proxy may replace X-Forwarded-Proto by what it has seen itself. Browsers send Sec-Fetch-Site only over HTTPS and to localhost.
+  if (fetchSite !== undefined && !isLocalName(hostName(request)) && secure.some((url) => url.host === host))
+    return true;
+  if (forwarded !== undefined) return secure.length > 0 && /^https\s*(,|$)/i.test(forwarded); // the first proxy has seen the browser
   return secure.some((url) => url.host === host || isProxied(request));
 }
 
