@@ -6,13 +6,15 @@ import type { BrokerSettings } from "./broker-settings-view.js";
 
 const DEADLINE_MS = 30_000;
 const PENDING_MAX = 1_000;
-/** How many logged refusals are remembered. */
+/** How many refusals are remembered. */
 const LOGGED_MAX = 1_000;
 
 export class AutoTopicCreation {
   readonly #pending = new Set<string>();
   /** Clients retry, so each refusal is logged once. */
   readonly #logged = new Set<string>();
+  /** Topics whose last attempt has failed. */
+  readonly #refused = new Set<string>();
 
   constructor(
     readonly world: World,
@@ -22,6 +24,11 @@ export class AutoTopicCreation {
 
   get isEnabled(): boolean {
     return this.settings.flag("auto.create.topics.enable");
+  }
+
+  /** Whether a client that asks again can expect the topic. */
+  isExpected(name: string): boolean {
+    return !this.#refused.has(name);
   }
 
   create(names: readonly string[]): void {
@@ -38,7 +45,10 @@ export class AutoTopicCreation {
     const topics = names.map((name) => ({ name, partitions: -1, replicationFactor: -1, assignments: [], configs: [] }));
     const reply = await this.coordination.admin({ kind: "create-topics", topics, validateOnly: false }, DEADLINE_MS);
     for (const result of reply.results) {
+      this.#refused.delete(result.name);
       if (result.error === "NONE" || result.error === "TOPIC_ALREADY_EXISTS") continue;
+      if (this.#refused.size >= LOGGED_MAX) this.#refused.clear();
+      this.#refused.add(result.name);
       this.#logRefusal(result);
     }
     for (const name of names) this.#pending.delete(name);

@@ -31,6 +31,7 @@ test("a refusal is told once, though clients go on asking; one that has to do wi
   expect(await ask("a", "b")).toEqual([
     { topic: "a", error: "INVALID_REPLICATION_FACTOR", detail: "1 broker is alive" },
   ]);
+  expect(["a", "c"].map((name) => topics.isExpected(name))).toEqual([false, true]);
   expect([await ask("a"), await ask("c")]).toEqual([[], []]);
   refusal = { error: "INVALID_REPLICATION_FACTOR", message: "2 brokers are alive" };
   expect(await ask("a")).toMatchObject([{ detail: "2 brokers are alive" }]);

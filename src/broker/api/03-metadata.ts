@@ -8,6 +8,8 @@
  *   v10 topic ids in the response; from v12 on also in the request, with a null name (KIP-516)
  *   v13 an error for the whole response (KIP-1102), which is not used here
  *
+ * A topic that is being auto-created has LEADER_NOT_AVAILABLE, as in Kafka with ZooKeeper: a kafkajs consumer retries after no other error.
+ *
  * Needs DESCRIBE on each topic, and to auto-create one CREATE on it or on the cluster. Without DESCRIBE a topic is left out of a list of all topics, and denied if the
  * request names it, whether it exists or not.
  */
@@ -101,9 +103,11 @@ function namedTopic(
   const isCreated = request.allowAutoTopicCreation && services.autoCreation.isEnabled;
   if (isCreated && !context.could("create", "cluster") && !context.may("create", "topic", name))
     return refuse("TOPIC_AUTHORIZATION_FAILED");
-  if (isCreated && isAutoCreated(name)) missing.push(name);
+  const isWanted = isCreated && isAutoCreated(name);
+  if (isWanted) missing.push(name);
+  const absent = isTopicName(name) ? "UNKNOWN_TOPIC_OR_PARTITION" : "INVALID_TOPIC_EXCEPTION";
   return {
-    ...refuse(isTopicName(name) ? "UNKNOWN_TOPIC_OR_PARTITION" : "INVALID_TOPIC_EXCEPTION"),
+    ...refuse(isWanted && services.autoCreation.isExpected(name) ? "LEADER_NOT_AVAILABLE" : absent),
     topicAuthorizedOperations: operationsOn(name, request, context),
   };
 }
