@@ -5,6 +5,7 @@ import {
   exit,
   onStopSignal,
   onUncaughtError,
+  overwriteLine,
   print,
   printError,
   readTextFile,
@@ -32,7 +33,6 @@ export interface Outputs {
 
 const INTERRUPTED = 130;
 /** Clears the progress line, which is printed again soon. */
-const OVER_THE_LINE = "\r\u001b[K";
 
 export async function runCompare(options: CompareOptions, outputs: Outputs): Promise<void> {
   const results = await measure(options, outputs);
@@ -78,7 +78,10 @@ async function measure(options: CompareOptions, outputs: Outputs): Promise<Resul
     onFound: (results) => {
       if (outputs.out !== undefined) writeTextFile(outputs.out, `${JSON.stringify(results)}\n`); // survives a crash of this machine
     },
-    onNote: (note) => printError(`${errorColumns() === null ? "" : OVER_THE_LINE}note: ${note}\n`),
+    onNote: (note) => {
+      if (errorColumns() !== null) overwriteLine("stderr", "");
+      printError(`note: ${note}\n`);
+    },
   });
   let isEnding = false;
   const end = async (code: number): Promise<void> => {

@@ -1,6 +1,8 @@
 /** Runs one command against a cluster and prints its result. */
+import { printable } from "../base/terminal-text.js";
+import { forPeople, rememberForeign } from "../host/foreign-text.js";
 import { openLog } from "../host/logger.js";
-import { environment, exit, onOutputClosed, printBytes, printError } from "../host/process.js";
+import { commandLine, environment, exit, onOutputClosed, printBytes, printError } from "../host/process.js";
 import { NO_RPC } from "../host/rpc-none.js";
 import { makeWorld, type HostWorld } from "../host/world.js";
 import { KafkaClient, type Reach } from "./client/kafka-client.js";
@@ -54,9 +56,11 @@ export async function inWorld<T>(
 
 /** The network, with the login and certificates of --command-config. */
 export function reachOf(world: HostWorld, { commandConfig, bootstrap }: ClusterOptions): Reach {
-  if (commandConfig === undefined) return world;
   const { network, clock, random } = world;
-  return { network, clock, random, security: readClientConfig(commandConfig, environment(), addresses(bootstrap)) };
+  const reach = { network, clock, random, onResponse: rememberForeign };
+  rememberForeign(commandLine()); // a script passes on the names that --json has given it
+  if (commandConfig === undefined) return reach;
+  return { ...reach, security: readClientConfig(commandConfig, environment(), addresses(bootstrap)) };
 }
 
 /** @param within `inWorld` for a command that has to go on when its output is closed */
@@ -104,9 +108,10 @@ export async function runUnconnected(
 
 export async function show(
   { json }: Pick<ClusterOptions, "json">,
-  { text, data, exitCode = 0 }: CommandResult,
+  { text, data, isFile = false, exitCode = 0 }: CommandResult,
 ): Promise<void> {
   const plain = (_: string, value: unknown) => (typeof value === "bigint" ? Number(value) : value);
-  await printBytes(Buffer.from(`${json ? JSON.stringify(data, plain, 2) : text}\n`));
+  const shown = json ? printable(JSON.stringify(data, plain, 2)) : isFile ? printable(text) : forPeople(text);
+  await printBytes(Buffer.from(`${shown}\n`));
   exit(exitCode); // a pending connection would delay the exit
 }

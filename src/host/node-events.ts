@@ -1,4 +1,5 @@
 /** Formats the logs of nodes for people: one line for each important event, and one for events of many partitions at once. */
+import { oneLine } from "../base/terminal-text.js";
 import type { EventName } from "../world/events.js";
 
 type Words = { readonly [event in EventName]?: string };
@@ -80,7 +81,8 @@ export class NodeEvents {
       ...about,
       ...Object.entries(fields)
         .filter(([name]) => !HIDDEN.has(name) && !(isAudit && name === "log"))
-        .map(([name, value]) => `${name}=${typeof value === "object" ? JSON.stringify(value) : String(value)}`),
+        .map(([name, value]) => `${name}=${typeof value === "object" ? JSON.stringify(value) : String(value)}`)
+        .map(oneLine), // values hold the names of clients
     ];
     this.print(
       `${`${String(fields["time"]).slice(11, 23)} ${speaker}: ${(words ?? message).padEnd(WIDTH)}  ${facts.join(" ")}`.trimEnd()}\n`,

@@ -4,6 +4,8 @@ import * as os from "node:os";
 import * as path from "node:path";
 import { inspect } from "node:util";
 import { errorCode, isError } from "../base/realm.js";
+import { oneLine, printable } from "../base/terminal-text.js";
+import { forPeople } from "./foreign-text.js";
 import type { LogSink } from "./logger.js";
 import { clearTimeout, setTimeout } from "./real-timers.js";
 
@@ -71,8 +73,9 @@ export function processorCount(): number {
   return os.availableParallelism();
 }
 
+/** Control characters other than line breaks and tabs are escaped. */
 export function print(text: string): void {
-  process.stdout.write(text);
+  process.stdout.write(printable(text));
 }
 
 /** Resolves when the bytes are written, so that a slow reader slows the writer down. */
@@ -90,8 +93,14 @@ export function onOutputClosed(callback: () => void): void {
   });
 }
 
+/** For people only, so a line break in a name is escaped too. */
 export function printError(text: string): void {
-  process.stderr.write(text);
+  process.stderr.write(forPeople(text));
+}
+
+/** Replaces the terminal's current line, and leaves the cursor in it. */
+export function overwriteLine(stream: "stdout" | "stderr", text: string): void {
+  process[stream].write(`\r\u001b[K${oneLine(text)}`);
 }
 
 /** The terminal's width; null if output goes to a file or a pipe. */

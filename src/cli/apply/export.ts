@@ -33,5 +33,5 @@ export async function exportCluster(client: KafkaClient, note: (text: string) =>
     note(`the settings of ${someNames([...groups.refused.keys()])} are left out: ${refusal.message}`);
   const { text, data, leftOut } = describeCluster({ ...state, groups: groups.settings });
   for (const one of leftOut) note(`left out: ${one}`);
-  return { text: text.trimEnd(), data };
+  return { text: text.trimEnd(), data, isFile: true };
 }

@@ -40,6 +40,8 @@ export interface Reach extends ClientReach {
   readonly clientId?: string;
   /** Left out: each client has a new connection, which ends with it. */
   readonly lease?: Lease;
+  /** Sees each response before the caller does. */
+  readonly onResponse?: (response: unknown) => void;
 }
 
 /** One connection to one broker, whose failures are sentences for the person at the command line. */
@@ -173,7 +175,9 @@ export class KafkaClient {
   async #explained<T>(attempt: () => Promise<T>): Promise<T> {
     if (this.#isReturned) throw new Retriable(`the connection to ${addressText(this.address)} is closed`);
     try {
-      return await attempt();
+      const response = await attempt();
+      this.reach.onResponse?.(response);
+      return response;
     } catch (error) {
       const where = addressText(this.address);
       if (error instanceof ConnectionLost && error.isRemote && this.#state?.isServing === false)
@@ -194,7 +198,7 @@ export class KafkaClient {
    * Whether this user may do that with the cluster; true where the broker does not report it. Checked before a command adds details of its own accord, or the broker would log a
    * denied request that the user never made.
    */
-  async may(operation: "describe" | "describe-configs" | "alter"): Promise<boolean> {
+  async may(operation: "describe" | "describe-configs" | "alter" | "alter-configs"): Promise<boolean> {
     if (this.#state?.isServing === false || !this.speaks(DescribeClusterRequest)) return true;
     this.#rights ??= this.ask(DescribeClusterRequest, DescribeClusterResponse, {
       includeClusterAuthorizedOperations: true,

@@ -1,4 +1,5 @@
 /** `kontiki groups`. */
+import { forPeople } from "../../host/foreign-text.js";
 import { printBytes } from "../../host/process.js";
 import { type Command, offering, Option, parsed, repeatable, repeated } from "../command-line.js";
 import { UsageError } from "../errors.js";
@@ -102,7 +103,7 @@ export function groupsCommands(program: Command): void {
       const goal = goalOf(group, options);
       const { topic: topics = [], share = false, dryRun = false, yes, json } = options;
       const show = async (text: string) => {
-        if (json !== true) await printBytes(Buffer.from(`${text}\n`));
+        if (json !== true) await printBytes(Buffer.from(`${forPeople(text)}\n`));
         return true;
       };
       return async (client) =>

@@ -1,5 +1,6 @@
 /** Progress of something that takes long: one line that is overwritten on a terminal, a new line now and then elsewhere. */
-import { errorColumns, print, printError, uptimeMs } from "../../host/process.js";
+import { oneLine } from "../../base/terminal-text.js";
+import { errorColumns, overwriteLine, printError, uptimeMs } from "../../host/process.js";
 import type { Clock } from "../../world/clock.js";
 import { note as printNote } from "./note.js";
 
@@ -14,7 +15,7 @@ export class LiveLine {
   /** @param columns of the terminal; null: there is none, and lines go to standard error, apart from the results */
   constructor(
     readonly columns: number | null,
-    readonly write: (text: string) => void = print,
+    readonly stream: "stdout" | "stderr" = "stdout",
   ) {
     this.#everyMs = columns === null ? PLAIN_EVERY_MS : TERMINAL_EVERY_MS;
     this.#nextMs = uptimeMs() + this.#everyMs; // a short command shows none
@@ -30,12 +31,12 @@ export class LiveLine {
 
   showNow(text: string): void {
     if (this.columns === null) return printError(`${text}\n`);
-    this.write(`\r\u001b[K${text.slice(0, this.columns - 1)}`);
+    overwriteLine(this.stream, oneLine(text).slice(0, this.columns - 1));
     this.#open = true;
   }
 
   end(): void {
-    if (this.#open) this.write("\r\u001b[K");
+    if (this.#open) overwriteLine(this.stream, "");
     this.#open = false;
   }
 }
@@ -67,7 +68,7 @@ export async function noteDuring<T>(
 }
 
 export async function withProgress<T>(run: (line: ProgressLine) => Promise<T>): Promise<T> {
-  const line = new LiveLine(errorColumns(), printError);
+  const line = new LiveLine(errorColumns(), "stderr");
   const warn = (text: string) => {
     line.end();
     printNote(text);

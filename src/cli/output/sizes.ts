@@ -25,8 +25,10 @@ export function someNames(names: readonly string[], most = 5): string {
   return names.slice(0, most).join(", ") + (names.length > most ? ` and ${names.length - most} more` : "");
 }
 
-/** A word of a command, as a shell takes it. */
+/** A word of a command, as a shell takes it. One with control characters is written as `$'a\x0ab'`, which can be copied from a terminal. */
 export function quoted(word: string): string {
+  const bytes = (sign: string) => Buffer.from(sign).toString("hex").replace(/../g, "\\x$&");
+  if (/\p{Cc}/u.test(word)) return `$'${word.replace(/[\p{Cc}'"\\]/gu, bytes)}'`;
   return /^[\w@+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
