@@ -1,6 +1,7 @@
 /** Reads a cluster's file. A mistake ends the reading of its entry only, so that one run reports all of them. */
-import { isInternalTopic, topicNameFault } from "../metadata/topic-name.js";
+import { foldedTopicName, isInternalTopic, topicNameFault } from "../metadata/topic-name.js";
 import { CLIENT_QUOTAS, CONNECTION_RATE, readOwner } from "../security/quotas/alteration.js";
+import { NAME_MAX_LENGTH } from "../security/sasl/exchange.js";
 import { SCRAM_MECHANISMS } from "../security/scram.js";
 import { aclKey, readAcls } from "./acls.js";
 import {
@@ -66,7 +67,7 @@ export function readClusterFile(bytes: Uint8Array): { file: ClusterFile; problem
     quotas: unique(quotas, ({ entity }) => `the quota of ${entityText(entity)}`),
     settings: unique(settings, ({ name }) => name),
   };
-  return { file, problems };
+  return { file, problems: [...problems, ...collisions(file.topics)] };
 }
 
 /** Names that begin with `x-` hold anchors, as in compose files. */
@@ -84,6 +85,18 @@ function refuseTwice<T extends { readonly line: number }>(all: readonly T[], nam
     lines.set(name, one.line);
   }
   return [];
+}
+
+/** A cluster takes the first of them, and refuses the others only once that one exists. */
+function collisions(topics: readonly WantedTopic[]): readonly Problem[] {
+  const firsts = new Map<string, WantedTopic>();
+  return topics.flatMap((topic) => {
+    const { line, name } = topic;
+    const first = firsts.get(foldedTopicName(name)) ?? topic;
+    firsts.set(foldedTopicName(name), first);
+    const message = `topic ${name} collides with ${first.name} in line ${first.line}: names must differ in more than . and _`;
+    return first.name === name ? [] : [{ line, message }];
+  });
 }
 
 function readTopic({ line, key: name, value }: Entry): WantedTopic {
@@ -119,6 +132,7 @@ function countOf(entry: Entry, most: number): number {
 
 function readUser({ line, key: name, value }: Entry): WantedUser {
   if (name === "") throw new Mistake(line, "the name is empty");
+  if (name.length > NAME_MAX_LENGTH) throw new Mistake(line, `a name has at most ${NAME_MAX_LENGTH} characters`);
   if (name.startsWith("User:")) throw new Mistake(line, "write the name without User:");
   const { password, passwordFrom, mechanisms } = fieldsOf(
     entriesOf(value, "{passwordFrom: {file: PATH}}"),

@@ -3,9 +3,9 @@ import { TIME_UNITS, timeMs } from "../base/time-units.js";
 
 const SIZE = /^(\d+(?:\.\d+)?)\s*(?:([kmgt])(i?))?(?:b|bytes?)?(?:\/s)?$/i;
 const TEXT_MAX = 60;
-/** Kafka's value for "no limit", and what Helm and JavaScript round it to. */
+/** Kafka's value for "no limit", and the float that Helm and JavaScript round it to, however they write that. */
 const LONG_MAX = "9223372036854775807";
-const ROUNDED_LONG_MAX = "9223372036854776000";
+const ROUNDED_LONG_MAX = 2 ** 63;
 
 /** Milliseconds of one unit of the setting; null where it is no time. */
 function unitMsOf(name: string): number | null {
@@ -18,9 +18,10 @@ const isSize = (name: string): boolean => /(^|[._])bytes?([._]|$)/.test(name);
 /** @returns its digits, or null */
 export function wholeNumber(given: string): string | null {
   const text = given.trim();
-  if (text === ROUNDED_LONG_MAX) return LONG_MAX;
+  if (text === String(ROUNDED_LONG_MAX)) return LONG_MAX;
   if (/^[+-]?\d+(_\d+)*$/.test(text) || /^\d{1,3}(,\d{3}){2,}$/.test(text)) return text.replace(/[_,+]/g, "");
-  return /^\d+(\.0|(\.\d+)?e\+?\d+)$/i.test(text) ? digits(Number(text)) : null; // 1.000 may be one or a thousand
+  if (!/^\d+(\.0|(\.\d+)?e\+?\d+)$/i.test(text)) return null; // 1.000 may be one or a thousand
+  return Number(text) === ROUNDED_LONG_MAX ? LONG_MAX : digits(Number(text));
 }
 
 /** The value of a setting or a quota in the unit of its name. @returns digits, or null */

@@ -28,14 +28,22 @@ export class Mistake extends Error {
 /** With aliases expanded. */
 const NODES_MAX = 1_000_000;
 const DEPTH_MAX = 20;
+/** Words, signs, comments and line ends. The parser takes some hundred bytes for each. */
+const TOKENS_MAX = 3 * NODES_MAX;
+const SIGNS_MAX = 1_000;
+/** Of a name or a value, in the protocol. */
+const TEXT_MAX_BYTES = 32_767;
+const TOO_MANY = `the file has more than ${NODES_MAX} values`;
+const TOO_DEEP = `nested more than ${DEPTH_MAX} levels deep`;
 const TAB_WIDTHS = [2, 4, 8] as const;
-const INDENTATION = /^[ \t\u00a0]*(?:-[ \t\u00a0]+)*/gm;
+const INDENTATION = /^[ \t\u00a0]*(?:-[ \t\u00a0]+){0,20}/gm;
 /** Text from a web page has no-break spaces. */
 const SPACE_AFTER_NAME = /^([ \t\u00a0-]*[\w.][\w.-]*:)\u00a0/gm;
 
 /** @throws Mistake */
 export function parseTree(bytes: Uint8Array): Tree {
   const text = decodeText(bytes).text.replace(/\r\n?/g, "\n").replace(SPACE_AFTER_NAME, "$1 ");
+  refuseTooMany(text);
   const first = indented(text, TAB_WIDTHS[0]);
   if (first === indented(text, TAB_WIDTHS[1])) return parse(first);
 
@@ -71,13 +79,44 @@ function indented(text: string, tabWidth: number): string {
 function parse(text: string): Tree {
   const lineCounter = new yaml.LineCounter();
   const lineAt = (position: number) => lineCounter.linePos(position).line;
-  const options = { schema: "failsafe", lineCounter, prettyErrors: false, uniqueKeys: false } as const;
-  const documents = [...yaml.parseAllDocuments(text, options)];
+  const composer = new yaml.Composer({ schema: "failsafe", uniqueKeys: false });
+  const documents = [...composer.compose(tokensOf(text, lineCounter), true)];
   const [wrong] = documents.flatMap(({ errors, warnings }) => [...errors, ...warnings]);
   if (wrong !== undefined) throw new Mistake(lineAt(wrong.pos[0]), syntaxText(wrong));
   const [tree, second] = documents.map((one) => treeOf(one, lineAt)).filter(({ kind }) => kind !== "empty");
   if (second !== undefined) throw new Mistake(second.line, "a second document begins here: a file holds one");
   return tree ?? { kind: "empty", line: 1 };
+}
+
+/** Before the parser builds its tree, which takes up to a thousand times the memory of the text. */
+function refuseTooMany(text: string): void {
+  let [line, depth, tokens, values, signs] = [1, 0, 0, 0, 0];
+  for (const lexeme of new yaml.Lexer().lex(text)) {
+    if (lexeme === " ") continue;
+    if (lexeme === "\n") line++;
+    if (lexeme === yaml.CST.SCALAR || /^["'*[{]/.test(lexeme)) [values, signs] = [values + 1, 0];
+    else if (/^[^\s#\]}]/.test(lexeme)) signs++;
+    if (lexeme !== yaml.CST.SCALAR) tokens += /^\s/.test(lexeme) && lexeme.includes("\t") ? lexeme.length : 1; // tabs are expanded
+    depth += /^[[{]$/.test(lexeme) ? 1 : /^[\]}]$/.test(lexeme) ? -1 : 0;
+    if (depth > DEPTH_MAX + 1) throw new Mistake(line, TOO_DEEP);
+    if (values > NODES_MAX) throw new Mistake(line, TOO_MANY);
+    if (signs > SIGNS_MAX) throw new Mistake(line, `more than ${SIGNS_MAX} signs without a value between them`);
+    if (tokens > TOKENS_MAX) throw new Mistake(line, `the file has more than ${TOKENS_MAX} words, signs and line ends`);
+  }
+}
+
+/** Ends where the text is nested too deeply, before the rest is parsed. */
+function* tokensOf(text: string, lines: yaml.LineCounter): Generator<yaml.CST.Token, void, void> {
+  const parser = new yaml.Parser(lines.addNewLine);
+  lines.addNewLine(0);
+  for (const lexeme of new yaml.Lexer().lex(text)) {
+    for (const token of parser.next(lexeme)) {
+      yield token;
+      if (token.type === "error") return; // only the first is reported
+    }
+    if (parser.stack.length > DEPTH_MAX + 2) throw new Mistake(lines.linePos(parser.offset).line, TOO_DEEP); // with the document, and the innermost value
+  }
+  yield* parser.end();
 }
 
 const QUOTE_IT = "put a value that begins with *, &, !, @, % or another sign in quotes";
@@ -97,8 +136,8 @@ function treeOf(document: yaml.Document.Parsed, lineAt: (position: number) => nu
   const convert = (node: unknown, near: number, depth: number): Tree => {
     if (!yaml.isNode(node)) return { kind: "empty", line: near };
     const line = lineAt(node.range?.[0] ?? 0);
-    if (depth > DEPTH_MAX) throw new Mistake(line, `nested more than ${DEPTH_MAX} levels deep`);
-    if (++count > NODES_MAX) throw new Mistake(line, `the file has more than ${NODES_MAX} values`);
+    if (depth > DEPTH_MAX) throw new Mistake(line, TOO_DEEP);
+    if (++count > NODES_MAX) throw new Mistake(line, TOO_MANY);
     if (yaml.isAlias(node)) {
       const anchored = anchors.get(node.source);
       if (anchored === undefined) throw new Mistake(line, `an alias without an anchor before it: ${QUOTE_IT}`);
@@ -127,6 +166,7 @@ function treeOf(document: yaml.Document.Parsed, lineAt: (position: number) => nu
 
 function scalarOf(node: yaml.Scalar, line: number): Tree {
   const text = String(node.value ?? "");
+  if (Buffer.byteLength(text) > TEXT_MAX_BYTES) throw new Mistake(line, `a text of more than ${TEXT_MAX_BYTES} bytes`);
   if (node.type !== "PLAIN") return { kind: "text", line, text };
   if (/^[“”„‘’]/.test(text)) throw new Mistake(line, 'typographic quotes: write straight ones, "like these"');
   return /^(~|null|Null|NULL|)$/.test(text) ? { kind: "empty", line } : { kind: "text", line, text };
