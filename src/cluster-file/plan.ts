@@ -1,6 +1,8 @@
 /** What has to change so that a cluster is as its file says. */
 import { counted } from "../base/counted.js";
+import { groupBy } from "../base/group-by.js";
 import { nearestOf } from "../base/similar-names.js";
+import { foldedTopicName } from "../metadata/topic-name.js";
 import type { Acl } from "../security/acl/acl.js";
 import { ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from "../security/scram.js";
 import { aclKey } from "./acls.js";
@@ -16,6 +18,7 @@ import {
   type WantedTopic,
   type WantedUser,
 } from "./cluster-file.js";
+import { bare } from "./fields.js";
 import { isSameValue, type Scope } from "./settings.js";
 
 /** Null: the default. */
@@ -36,7 +39,13 @@ export type Change = { readonly line: number | null; readonly name: string } & (
   | { readonly kind: "configure-topic" | "configure-group"; readonly config: readonly Difference<string>[] }
   | { readonly kind: "add-partitions"; readonly from: number; readonly to: number }
   | { readonly kind: "add-replicas"; readonly from: number; readonly to: number }
-  | { readonly kind: "delete-topic"; readonly partitions: number }
+  | {
+      readonly kind: "delete-topic";
+      readonly partitions: number;
+      /** Added by the caller, which can ask the leaders. */
+      readonly records?: number;
+      readonly uncountedPartitions?: number;
+    }
   | { readonly kind: "configure-cluster"; readonly config: readonly Difference<string>[] }
   | { readonly kind: "create-user" | "set-password"; readonly credentials: readonly NewCredential[] }
   | { readonly kind: "add-acl"; readonly acl: Acl }
@@ -136,14 +145,30 @@ function deletions(file: ClusterFile, { topics }: ClusterState): readonly Findin
   return [...topics]
     .filter(([name, { isInternal }]) => !isInternal && !name.startsWith("_") && !named.has(name))
     .map(([name, { replicas }]): Finding => {
-      // From both sides, since a short name is similar to fewer names than a long one.
-      const typed = [...created.keys()].find((one) => (nearestOf(one, [name]) ?? nearestOf(name, [one])) !== null);
+      const typed = [...created.keys()].find((one) => areSimilar(one, name));
       if (typed === undefined) return { kind: "delete-topic", line: null, name, partitions: replicas.length };
       return {
         line: created.get(typed) ?? null,
         message: `topic ${typed} would be created and ${name} deleted; did you mean ${name}? If both are intended, apply the file without --delete-topics first`,
       };
     });
+}
+
+/** From both sides, since a short name is similar to fewer names than a long one. */
+const areSimilar = (a: string, b: string): boolean => (nearestOf(a, [b]) ?? nearestOf(b, [a])) !== null;
+
+/** Also with other punctuation, or its letters or words in another order. A false match costs only an option, so this is wider than `areSimilar`. */
+export function mayBeMisspelled(typed: string, name: string): boolean {
+  const letters = (text: string) => [...bare(text)].sort().join("");
+  return areSimilar(bare(typed), bare(name)) || letters(typed) === letters(name);
+}
+
+/** New topics that differ in letter case alone, a request for each set: only the cluster knows whether its disks keep them apart. */
+export function sameButForCase(changes: readonly Change[]): readonly (readonly Change[])[] {
+  const created = changes.filter((one): one is ChangeOf<"create-topic"> => one.kind === "create-topic");
+  return [...groupBy(created, ({ name }) => foldedTopicName(name, true)).values()]
+    .filter((same) => same.length > 1)
+    .map((same) => same.map((one) => ({ ...one, partitions: 1, config: [] })));
 }
 
 function userFindings(user: WantedUser, { users }: ClusterState, { stalePasswords }: PlanOptions): readonly Finding[] {

@@ -148,7 +148,9 @@ describe("without logins", () => {
       ask: (text: string) => (asked.push(text), Promise.resolve(yes)),
     });
     expect(await apply("topics: [a]", answer(false))).toMatchObject(refused([null, /not confirmed/]));
-    expect(asked).toEqual(["Not in cluster.yaml, and going to be deleted with all records:\n  old"]);
+    expect(asked).toEqual([
+      "Not in cluster.yaml, and going to be deleted with all records:\nTOPIC  PARTITIONS  RECORDS\nold             2        0",
+    ]);
     expect(await exported()).not.toContain(" a:");
     await apply("topics: [a]");
     expect(await exported()).toContain("old:");

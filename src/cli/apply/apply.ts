@@ -8,9 +8,11 @@ import { type ClusterClient, withClusterClient } from "../client/cluster-client.
 import { answered } from "../client/faults.js";
 import type { KafkaClient } from "../client/kafka-client.js";
 import type { Ask } from "../output/confirm.js";
+import { lossTable } from "../output/loss.js";
 import { someNames } from "../output/sizes.js";
 import type { ReassignOptions } from "../reassign/reassign.js";
 import { carryOut, type Status, validate } from "./carry-out.js";
+import { misspellings, withRecordCounts } from "./deletions.js";
 import { type Interest, observe, type Observed } from "./observe.js";
 import { comparePasswords } from "./passwords.js";
 import { lossesOf } from "./records-at-risk.js";
@@ -45,7 +47,7 @@ export interface Report {
 /** @throws CliError only before the first change */
 export function applyFile(client: KafkaClient, loaded: LoadedFile, options: ApplyOptions): Promise<Report> {
   return withClusterClient(client, async (cluster): Promise<Report> => {
-    const { changes, problems, notes } = await checkedPlan(cluster, loaded, options);
+    const { changes, deleted, problems, notes } = await checkedPlan(cluster, loaded, options);
     const unapplied = (outcome: Report["outcome"], why = problems): Report => {
       const status = outcome === "refused" ? "skipped" : "planned";
       return { outcome, changes: changes.map((one) => ({ ...one, status })), problems: why, notes };
@@ -55,8 +57,7 @@ export function applyFile(client: KafkaClient, loaded: LoadedFile, options: Appl
     if (options.dryRun === true) return unapplied("planned");
 
     options.onPlan?.(changes, notes);
-    const deleted = changes.filter(({ kind }) => kind === "delete-topic").map(({ name }) => `  ${name}`);
-    const question = `Not in ${loaded.path}, and going to be deleted with all records:\n${deleted.join("\n")}`;
+    const question = `Not in ${loaded.path}, and going to be deleted with all records:\n${lossTable(deleted)}`;
     if (deleted.length > 0 && (await options.ask?.(question)) !== true)
       return unapplied("refused", [
         { line: null, message: `deleting ${counted(deleted.length, "topic")} was not confirmed` },
@@ -83,13 +84,15 @@ async function checkedPlan(cluster: ClusterClient, { file, passwords }: LoadedFi
     ? new Map([...passwords.keys()].map((user) => [user, "stale"]))
     : await comparePasswords(cluster.first, passwords, state.users);
   const usersWith = (verdict: string) => [...verdicts.keys()].filter((user) => verdicts.get(user) === verdict);
-  const { changes, refusals } = planChanges(file, state, { deleteTopics, stalePasswords: new Set(usersWith("stale")) });
-  const deleted = new Set(changes.filter(({ kind }) => kind === "delete-topic").map(({ name }) => name));
-  const risks = risksOf(file, state).filter(({ topic }) => !deleted.has(topic));
+  const plan = planChanges(file, state, { deleteTopics, stalePasswords: new Set(usersWith("stale")) });
+  const { changes, deleted } = await withRecordCounts(cluster, plan.changes);
+  const doomed = new Set(deleted.map(({ topic }) => topic));
+  const risks = risksOf(file, state).filter(({ topic }) => !doomed.has(topic));
   const losses = await lossesOf(cluster, risks);
   const unenforced = state.hasAuthorizer || plannedBrokers !== null ? [] : file.acls.slice(0, 1);
   const problems: readonly Problem[] = [
-    ...refusals,
+    ...plan.refusals,
+    ...(deleteRecords ? [] : await misspellings(cluster, file, deleted)),
     ...(deleteRecords ? [] : losses).map(({ line, message }) => ({
       line,
       message: `${message}; --delete-records allows it`,
@@ -98,13 +101,18 @@ async function checkedPlan(cluster: ClusterClient, { file, passwords }: LoadedFi
       line,
       message: "acls: this cluster has no authorizer; set authorizer.class.name on its nodes",
     })),
-    ...(await validate(cluster, changes, { up: state.brokers, planned: plannedBrokers })),
+    ...(await validate(cluster, changes, {
+      up: state.brokers,
+      planned: plannedBrokers,
+      topics: state.topics,
+      isThrottled: options.throttle != null,
+    })),
   ];
   const notes = [
     ...(deleteRecords ? losses.map(({ message }) => message) : []),
     ...notesOf(file, state, usersWith("unknown")),
   ];
-  return { changes, problems, notes };
+  return { changes, deleted, problems, notes };
 }
 
 function interestOf(file: ClusterFile): Interest {

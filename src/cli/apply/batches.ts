@@ -41,7 +41,7 @@ export function batchesOf(changes: readonly Change[], ownUser: string | null): r
 }
 
 /** Whether a default of retention begins to count for the topic. It does not for one that is only compacted. */
-function leansOnDefault({ name, from, to }: Difference<string>): boolean {
+export function leansOnDefault({ name, from, to }: Difference<string>): boolean {
   if (to === null) return RETENTION.some((one) => one === name);
   return name === "cleanup.policy" && from !== null && !from.includes("delete");
 }

@@ -1,15 +1,15 @@
 /** Has the cluster check a plan, and carries it out. Kafka has no transaction for metadata, so all that can be refused is refused before the first change. */
 import { counted } from "../../base/counted.js";
-import type { Problem } from "../../cluster-file/cluster-file.js";
-import type { Change } from "../../cluster-file/plan.js";
+import type { ClusterState, Problem } from "../../cluster-file/cluster-file.js";
+import { type Change, sameButForCase } from "../../cluster-file/plan.js";
 import { errorName } from "../../protocol/errors.js";
 import { type FIRST_RIGHTS, missingRight, type Refusal, refusalOf, allowedBy } from "../access/missing-right.js";
-import { isAuthorized } from "../client/authorized-operations.js";
 import type { ClusterClient } from "../client/cluster-client.js";
 import { CliError } from "../client/kafka-client.js";
 import { groupRight } from "../groups/settings.js";
 import { reassign, type ReassignOptions } from "../reassign/reassign.js";
 import { batchesOf } from "./batches.js";
+import { deletionProblems, throttleProblems, withNewDefaults } from "./foresee.js";
 import { movesFor, waitForPartitions } from "./more-replicas.js";
 import { send, type SendOptions, VALIDATED } from "./requests.js";
 import { subjectOf } from "./text.js";
@@ -29,14 +29,20 @@ const APIS: { readonly [kind in Change["kind"]]?: keyof typeof FIRST_RIGHTS } = 
 };
 const NEED_ALTER: readonly Change["kind"][] = ["add-acl", "create-user", "set-password", "add-replicas"];
 
-/**
- * @param brokers `up` now, and `planned` once the changes are made, if that is another number
- * @returns why the cluster would refuse changes
- */
+interface Circumstances {
+  /** Brokers now, and once the changes are made, if that is another number. */
+  readonly up: number;
+  readonly planned: number | null;
+  /** Needed where the cluster's defaults change. */
+  readonly topics?: ClusterState["topics"];
+  readonly isThrottled?: boolean;
+}
+
+/** @returns why the cluster would refuse changes */
 export async function validate(
   cluster: ClusterClient,
   changes: readonly Change[],
-  { up, planned }: { readonly up: number; readonly planned: number | null },
+  { up, planned, topics, isThrottled = false }: Circumstances,
 ): Promise<readonly Problem[]> {
   const problems: Problem[] = [];
   const refuse = (change: Change, why: string) =>
@@ -51,20 +57,21 @@ export async function validate(
     refuse(change, `${counted(replicas, "replica")} need as many brokers, and ${there}`);
     return [];
   });
-  const validated = fitting.filter(({ kind }) => VALIDATED.includes(kind));
-  for (const batch of batchesOf(validated, null)) {
+  const hasOwn = (topic: string, setting: string) => topics?.get(topic)?.config.get(setting)?.isOwn === true;
+  const validated = withNewDefaults(fitting, hasOwn).filter(({ kind }) => VALIDATED.includes(kind));
+  const refused = new Map<string, Problem>();
+  for (const batch of [...sameButForCase(validated), ...batchesOf(validated, null)]) {
     const answers = await sendPatiently(cluster, batch, { validateOnly: true, passwords: new Map() });
-    for (const [change, answer] of answers) if (answer.errorCode !== 0) problems.push(problemOf(change, answer));
+    for (const [change, answer] of answers)
+      if (answer.errorCode !== 0) refused.set(`${change.kind} ${change.name}`, problemOf(change, answer));
   }
+  for (const problem of refused.values()) problems.push(problem);
   const altering = fitting.find(({ kind }) => NEED_ALTER.includes(kind));
   if (altering !== undefined && !(await cluster.first.may("alter")))
     refuse(altering, `this user may not change users, ACLs and replicas${allowedBy("--cluster --operation alter")}`);
   else for (const [change, why] of (await movesFor(cluster, fitting)).stuck) refuse(change, why);
-  const deleted = fitting.filter(({ kind }) => kind === "delete-topic").map(({ name }) => name);
-  for (const one of deleted.length === 0 ? [] : (await cluster.first.metadata(deleted, "with-rights")).topics)
-    if (!isAuthorized(one.topicAuthorizedOperations, "delete"))
-      problems.push({ line: null, message: `topic ${one.name}: this user may not delete it` });
-  return problems;
+  const ofThrottle = isThrottled ? await throttleProblems(cluster.first, fitting) : [];
+  return [...problems, ...ofThrottle, ...(await deletionProblems(cluster.first, fitting))];
 }
 
 /** Stops after the first request with an error. */

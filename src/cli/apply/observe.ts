@@ -92,7 +92,13 @@ async function topicConfigs(client: KafkaClient, names: readonly string[]) {
   for (let i = 0; i < names.length; i += TOPICS_PER_REQUEST)
     for (const result of await describe(client, TOPIC, names.slice(i, i + TOPICS_PER_REQUEST))) {
       if (errorName(result.errorCode) === "UNKNOWN_TOPIC_OR_PARTITION") continue; // deleted meanwhile
-      if (result.errorCode !== 0) throw refusalOf(`cannot read the settings of topic ${result.resourceName}`, result);
+      if (result.errorCode !== 0)
+        throw refusalOf(
+          `cannot read the settings of topic ${result.resourceName}`,
+          result,
+          "DescribeTopicConfigs",
+          result.resourceName,
+        );
       const entries = result.configs.map(
         ({ name, value, configSource }) => [name, { value, isOwn: configSource === OWN }] as const,
       );
@@ -103,7 +109,8 @@ async function topicConfigs(client: KafkaClient, names: readonly string[]) {
 
 async function clusterSettings(client: KafkaClient): Promise<ClusterState["settings"]> {
   const [result = { errorCode: -1, configs: [] }] = await describe(client, BROKER, [""]);
-  if (result.errorCode !== 0) throw refusalOf("cannot read the settings of the cluster", result);
+  if (result.errorCode !== 0)
+    throw refusalOf("cannot read the settings of the cluster", result, "DescribeClusterConfigs");
   return new Map(result.configs.filter((one) => one.configSource === CLUSTER_WIDE).map((one) => [one.name, one.value]));
 }
 

@@ -6,6 +6,7 @@ import { aclKey } from "../../cluster-file/acls.js";
 import type { Change, Difference } from "../../cluster-file/plan.js";
 import { amountText } from "../../cluster-file/units.js";
 import { resourceWords } from "../access/acls.js";
+import { lossText } from "../output/loss.js";
 
 const VERBS: { readonly [kind in Change["kind"]]: string } = {
   "create-topic": "create",
@@ -59,8 +60,10 @@ function detailsOf(change: Change, same: readonly Change[]): string {
       return `partitions ${change.from} -> ${change.to}; keys will map to other partitions`;
     case "add-replicas":
       return `replicas ${change.from} -> ${change.to}`;
-    case "delete-topic":
-      return `${counted(change.partitions, "partition")}, with all records`;
+    case "delete-topic": {
+      const { partitions, records = 0, uncountedPartitions = partitions } = change;
+      return `${counted(partitions, "partition")}, with ${lossText([{ records, uncountedPartitions }])}`;
+    }
     case "create-user":
     case "set-password":
       return `password for ${change.credentials.map(({ mechanism }) => mechanism).join(" and ")}`;

@@ -3,6 +3,7 @@ import type { AlterOptions } from "../cluster/topics.js";
 import { type Command, count, parsed, repeatable, repeated, replicaCount, throttleOption } from "../command-line.js";
 import { UsageError } from "../errors.js";
 import { nodeIds, numberRanges } from "../options.js";
+import { confirmationOnTerminal } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
 import { giveUpCommand } from "./give-up.js";
 
@@ -66,10 +67,13 @@ export function topicsCommands(program: Command): void {
 
   topics
     .command("delete <name>")
-    .description("Delete a topic and all its records")
-    .examples("kontiki topics delete orders")
-    .onCluster("decision", async (client, name: string) =>
-      (await import("../cluster/topics.js")).deleteTopic(client, name),
+    .summary("Delete a topic and all its records")
+    .description("Delete a topic and all its records. On a terminal it shows how many, and asks first.")
+    .option("--dry-run", "Show how many records it has, and delete nothing")
+    .option("--yes", "Do not ask for confirmation")
+    .examples("kontiki topics delete orders --dry-run", "kontiki topics delete orders")
+    .onCluster("decision", async (client, name: string, given: CautionGiven) =>
+      (await import("../apply/one-topic.js")).deleteAfterAsking(client, name, cautionOf(given)),
     );
 
   topics
@@ -78,12 +82,14 @@ export function topicsCommands(program: Command): void {
     .option("--partitions <count>", "New total number of partitions; it can only grow", count)
     .option("--config <name=value>", "Setting to change; repeatable", settings)
     .option("--remove-config <name>", "Setting to reset to its default; repeatable", repeatable)
+    .option("--dry-run", "Show the changes and the records that they delete, and change nothing")
+    .option("--yes", "Do not ask before a retention or a cleanup policy deletes records")
     .examples(
       "kontiki topics alter orders --partitions 12",
       "kontiki topics alter prices --config cleanup.policy=compact",
     )
-    .onCluster("decision", async (client, name: string, options: AlterOptions) =>
-      (await import("../cluster/topics.js")).alterTopic(client, name, options),
+    .onCluster("decision", async (client, name: string, given: AlterOptions & CautionGiven) =>
+      (await import("../apply/one-topic.js")).alterAfterAsking(client, name, given, cautionOf(given)),
     );
 
   topics
@@ -130,6 +136,13 @@ export function topicsCommands(program: Command): void {
 
   giveUpCommand(topics);
 }
+
+interface CautionGiven {
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+}
+
+const cautionOf = ({ dryRun = false, yes }: CautionGiven) => ({ dryRun, ask: confirmationOnTerminal(yes) });
 
 interface CreateGiven {
   readonly partitions?: number;

@@ -59,8 +59,8 @@ export function decideCreateTopics(
       if (!command.validateOnly) {
         records.push(...made.records);
         now = next;
-        taken.set(fold(topic.name), topic.name);
       }
+      taken.set(fold(topic.name), topic.name);
       const configs = shownConfigs(next, topic.name, (inherited ??= inheritedConfigs(next, context)), context);
       return {
         error: "NONE",
