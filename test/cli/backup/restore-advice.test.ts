@@ -92,12 +92,16 @@ test("--replace deletes nothing for a user who could not end the restore", async
     "allow.everyone.if.no.acl.found": true,
   };
   const { source, store } = await afterMistake({ settings });
-  const operation = ["create", "read", "write", "alter", "delete", "describe-configs"] as const;
+  const operation = ["create", "read", "write", "alter", "delete"] as const;
   await withClient(source, (one) => addAcls(one, rulesOf({ allow: ["ANONYMOUS"], topic: ["payments"], operation })));
-  const message = await messageOf(restored(source, store, { replace: true }));
-  expect(await valuesOf(source, "payments")).toEqual(["old", "new"]);
-  await follow(message.replace("USER", "ANONYMOUS"), source);
-  expect((await restored(source, store, { replace: true })).data.complete).toBe(true);
+  const wanted = { topics: ["payments"], replace: true };
+  for (const right of ["describe-configs", "alter-configs"]) {
+    const message = await messageOf(restored(source, store, wanted));
+    expect(message).toContain(`--operation ${right}`);
+    expect(await valuesOf(source, "payments")).toEqual(["old", "new"]);
+    await follow(message.replace("USER", "ANONYMOUS"), source);
+  }
+  expect((await restored(source, store, wanted)).data.complete).toBe(true);
 });
 
 test("a dry run refuses files that are archived, whether the listing shows it or not", async () => {
@@ -150,6 +154,13 @@ test("--replace gives up no living topic for what a fast clock has left, until t
   ]);
   await follow(message, source, 1);
   expect(await valuesOf(source)).toEqual(["0"]);
+});
+
+test("a time before all records gives empty topics once the backup is named", async () => {
+  const { source, store, wanted } = await withTimes([-1]);
+  const message = await messageOf(restored(source, store, { ...wanted, as: "empty" }));
+  const backup = /--backup (\S+)/.exec(message)?.[1];
+  expect((await restored(source, store, { ...wanted, as: "empty", backup })).text).toContain("no record for empty");
 });
 
 test("records that are seconds out of order are a note, and those in order none", async () => {

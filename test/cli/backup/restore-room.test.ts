@@ -62,9 +62,10 @@ test.each([
     const [{ kafka }, store] = [await smallCluster(mode, { orders: {} }), await folderStore()];
     await fill(kafka, size);
     await backedUp(kafka, store);
-    const message = await messageOf(restored(kafka, store, { topics: ["orders"], as: "yesterday" }));
+    const places = { store: [], cluster: ["--bootstrap", kafka.bootstrap.join(",")] };
+    const message = await messageOf(restored(kafka, store, { topics: ["orders"], as: "yesterday", places }));
     expect(message).toContain(mode === "keep" ? "before it reaches its reserve" : "orders may lose records");
-    expect(await follow(message, kafka)).toMatch(/orders .*MiB/);
+    expect(await follow(message)).toMatch(/orders .*MiB/);
     expect(await valuesOf(kafka)).toHaveLength(4 * size);
     expect((await restored(kafka, store, { replace: true })).data).toMatchObject({ complete: true, records: 4 * size });
   },

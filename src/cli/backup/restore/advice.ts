@@ -48,3 +48,7 @@ export function beside(topic: string, taken: ReadonlySet<string | null>): Partia
 
 export const alterTopic = ({ cluster }: Places, topic: string, ...options: readonly string[]): string =>
   `"${commandOn("topics alter", topic, ...options, ...cluster)}"`;
+
+/** For the texts about room, which a copy shares. */
+export const listingAt = ({ cluster }: Places, text: string): string =>
+  text.replaceAll(/"(kontiki topics list [^"]*)"/g, (_, command: string) => `"${[command, ...cluster].join(" ")}"`);

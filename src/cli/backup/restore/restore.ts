@@ -5,20 +5,20 @@
  *   changes   topics without retention ──▶ log-restore.ts ──▶ their retention ──▶ groups.ts ──▶ compare.ts ──▶ cluster.ts
  */
 import type { Uuid } from "../../../base/ids.js";
-import { UNDER_PRESSURE } from "../../../metadata/setting-layers.js";
 import { initCodecs } from "../../../records/codecs.js";
 import { type KafkaClient, Retriable } from "../../client/kafka-client.js";
 import { RoomGate, Stopped } from "../../copy/room-gate.js";
 import { Side } from "../../copy/side.js";
 import { TargetLog } from "../../copy/target-log.js";
 import { checkTarget } from "../../copy/topics.js";
+import { UNDER_PRESSURE } from "../../disks/room.js";
 import { CliError } from "../../errors.js";
 import { timeText } from "../../options.js";
 import { eachAtOnce, type Line, Pace } from "../at-once.js";
 import { readManifest } from "../catalog.js";
 import { sum } from "../manifest.js";
 import type { Store } from "../store/store.js";
-import { optionWords, type Placed } from "./advice.js";
+import { listingAt, optionWords, type Placed } from "./advice.js";
 import { chooseFrom } from "./choose.js";
 import { chunksOf } from "./committed.js";
 import { type Compared, differences, extentOf } from "./compare.js";
@@ -170,7 +170,8 @@ const targetOf = (side: Side, { topic, cut, topicId }: Work, lane: number, gate?
 
 /** @returns how many, by topic */
 async function appendRecords({ side, store, pace, options }: Job, work: readonly Work[]) {
-  const gate = new RoomGate(side, { warn: pace.line.warn, isStopped: options.isStopped ?? (() => false) });
+  const warn = (text: string) => pace.line.warn(listingAt(options.places, text));
+  const gate = new RoomGate(side, { warn, isStopped: options.isStopped ?? (() => false) });
   const total = sum(work, ({ cut }) => sum(chunksOf(cut), (one) => one.bytes));
   const records = new Map<string, number>();
   const appending = eachAtOnce(work, async (one, lane) => {

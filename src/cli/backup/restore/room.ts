@@ -2,14 +2,13 @@
  * Room for a restore. It is refused if its records do not fit, or would push out others. Where they only come near the reserve, which makes retention under pressure delete
  * the restored records themselves, their topics keep that switched off.
  */
-import { UNDER_PRESSURE } from "../../../metadata/setting-layers.js";
 import { checkRoom, surveyDisks } from "../../copy/disk-survey.js";
 import type { Side } from "../../copy/side.js";
-import { type Incoming, nearBytesOf } from "../../disks/room.js";
+import { type Incoming, nearBytesOf, UNDER_PRESSURE } from "../../disks/room.js";
 import { CliError } from "../../errors.js";
 import { someNames } from "../../output/sizes.js";
 import { sum } from "../manifest.js";
-import { alterTopic, type Placed } from "./advice.js";
+import { alterTopic, listingAt, type Placed } from "./advice.js";
 import { replacedIn } from "./in-the-way.js";
 import type { PlannedCut } from "./plan.js";
 import type { Shaped } from "./shape.js";
@@ -38,7 +37,7 @@ export async function requireRoom(side: Side, topics: readonly Shaped[], options
   const verdict = await check(() => false);
   if (verdict.is === "short")
     throw new CliError(
-      `nothing was restored: ${verdict.text}\n  the size includes aborted records: with --no-size-check the restore begins, and waits when it reaches that limit`,
+      `nothing was restored: ${listingAt(options.places, verdict.text)}\n  the size includes aborted records: with --no-size-check the restore begins, and waits when it reaches that limit`,
     );
   if (verdict.is === "unknown") return [verdict.text];
   const atRisk = topics.filter(({ settings }) => settings.isDeletedEarly);
