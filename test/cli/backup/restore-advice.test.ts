@@ -93,11 +93,17 @@ test("--replace deletes nothing for a user who could not end the restore", async
   };
   const { source, store } = await afterMistake({ settings });
   const operation = ["create", "read", "write", "alter", "delete"] as const;
-  await withClient(source, (one) => addAcls(one, rulesOf({ allow: ["ANONYMOUS"], topic: ["payments"], operation })));
-  const wanted = { topics: ["payments"], replace: true };
-  for (const right of ["describe-configs", "alter-configs"]) {
+  await withClient(source, (one) =>
+    addAcls(one, rulesOf({ allow: ["ANONYMOUS"], topic: ["orders", "payments"], operation })),
+  );
+  const wanted = { replace: true };
+  for (const [topic, right] of [
+    ["orders", "describe-configs"],
+    ["payments", "alter-configs"],
+    ["orders", "alter-configs"],
+  ]) {
     const message = await messageOf(restored(source, store, wanted));
-    expect(message).toContain(`--operation ${right}`);
+    expect(message).toContain(`--topic ${topic} --operation ${right}`);
     expect(await valuesOf(source, "payments")).toEqual(["old", "new"]);
     await follow(message.replace("USER", "ANONYMOUS"), source);
   }

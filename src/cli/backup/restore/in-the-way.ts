@@ -1,6 +1,6 @@
 /** Topics of the cluster that have other records than the backup: the ways around them, and what --replace checks before it deletes them. */
 import { counted } from "../../../base/counted.js";
-import { allowedBy } from "../../access/missing-right.js";
+import { allowedBy, errorOf } from "../../access/missing-right.js";
 import { isAuthorized } from "../../client/authorized-operations.js";
 import { withClusterClient } from "../../client/cluster-client.js";
 import type { Side } from "../../copy/side.js";
@@ -10,8 +10,8 @@ import { quoted, someNames } from "../../output/sizes.js";
 import { beside, type Placed, restoreAgain } from "./advice.js";
 import type { TopicPlan } from "./plan.js";
 
-/** What a restore does to a topic after it has deleted it. The right to create it is checked with its settings. */
-const RIGHTS = ["delete", "write", "alter", "alter-configs"] as const;
+/** What a restore does to each topic. The right to create it is checked with its settings. */
+const RIGHTS = ["write", "alter", "alter-configs"] as const;
 
 export const replacedIn = <T extends TopicPlan>(topics: readonly T[]): readonly T[] =>
   topics.filter(({ action }) => action === "replace");
@@ -44,16 +44,24 @@ export function refuseInTheWay(
   throw new CliError([refusal, ...ways].join("\n  "));
 }
 
-/** A user who may delete a topic but not fill it would be left with nothing. @throws CliError */
-export async function checkRightsToReplace(side: Side, topics: readonly TopicPlan[]): Promise<void> {
-  const names = replacedIn(topics).map(({ name }) => name);
-  if (names.length === 0) return;
-  const described = await side.run((client) => client.metadata(names, "with-rights"));
-  for (const { name, topicAuthorizedOperations } of described.topics) {
-    const lacking = RIGHTS.filter((right) => !isAuthorized(topicAuthorizedOperations, right));
+/** A restore that fails for a right, on any topic, would leave those empty that it has deleted. @param topics that exist. @throws CliError */
+export async function checkRights(side: Side, topics: readonly TopicPlan[]): Promise<void> {
+  if (topics.length === 0) return;
+  const replaced = new Set(replacedIn(topics).map(({ name }) => name));
+  const names = topics.map(({ name }) => name);
+  const described = await side.run(async (client) => {
+    const found = (await client.metadata(names, "with-rights")).topics;
+    const unknown = found.find(({ errorCode }) => errorCode !== 0);
+    if (unknown !== undefined) throw errorOf(`topic ${unknown.name}`, unknown); // a broker may be behind
+    return found;
+  });
+  for (const one of described) {
+    const name = one.name ?? "";
+    const needed = replaced.has(name) ? (["delete", ...RIGHTS] as const) : RIGHTS;
+    const lacking = needed.filter((right) => !isAuthorized(one.topicAuthorizedOperations, right));
     if (lacking.length === 0) continue;
-    const advice = allowedBy(`--topic ${quoted(name ?? "")} ${lacking.map((one) => `--operation ${one}`).join(" ")}`);
-    throw new CliError(`nothing was restored: this user may not replace ${name}${advice}`);
+    const advice = allowedBy(`--topic ${quoted(name)} ${lacking.map((right) => `--operation ${right}`).join(" ")}`);
+    throw new CliError(`nothing was deleted: this user may not restore ${name}${advice}`);
   }
 }
 

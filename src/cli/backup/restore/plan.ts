@@ -1,10 +1,10 @@
 /** Finds out all that a restore is going to do, and refuses it before anything has changed. */
 import { groupBy } from "../../../base/group-by.js";
 import type { Uuid } from "../../../base/ids.js";
+import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { originOf } from "../../copy/batches.js";
 import type { Side } from "../../copy/side.js";
 import { TargetLog } from "../../copy/target-log.js";
-import { UNDER_PRESSURE } from "../../disks/room.js";
 import { CliError } from "../../errors.js";
 import { timeText } from "../../options.js";
 import type { Ask } from "../../output/confirm.js";

@@ -7,11 +7,11 @@
 import type { Uuid } from "../../../base/ids.js";
 import { initCodecs } from "../../../records/codecs.js";
 import { type KafkaClient, Retriable } from "../../client/kafka-client.js";
+import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { RoomGate, Stopped } from "../../copy/room-gate.js";
 import { Side } from "../../copy/side.js";
 import { TargetLog } from "../../copy/target-log.js";
 import { checkTarget } from "../../copy/topics.js";
-import { UNDER_PRESSURE } from "../../disks/room.js";
 import { CliError } from "../../errors.js";
 import { timeText } from "../../options.js";
 import { eachAtOnce, type Line, Pace } from "../at-once.js";
@@ -24,7 +24,7 @@ import { chunksOf } from "./committed.js";
 import { type Compared, differences, extentOf } from "./compare.js";
 import { checkFiles, verifyFiles } from "./files.js";
 import { restoreGroups, restoreGroupSettings } from "./groups.js";
-import { checkRightsToReplace, countReplaced, deletedText, replacedIn, replaceQuestion } from "./in-the-way.js";
+import { checkRights, countReplaced, deletedText, replacedIn, replaceQuestion } from "./in-the-way.js";
 import { restoreLog } from "./log-restore.js";
 import { type Plan, type PlannedCut, planRestore, type RestoreOptions } from "./plan.js";
 import { Progress, throwIfStopped, untilStopped } from "./progress.js";
@@ -74,7 +74,7 @@ async function checkAll(job: Job) {
   const plan = { ...planned, notes: [...chosen.notes, ...planned.notes] };
   await pace.during(checkFiles(store, plan.topics), "looking at the files");
   const { topics, notes } = await checkTopics(job, plan);
-  await checkRightsToReplace(side, topics);
+  await checkRights(side, replacedIn(topics));
   const isDeleting = replacedIn(topics).length > 0 && options.dryRun !== true;
   if (isDeleting) await verifyFiles(store, topics, pace);
   const deleted = await countReplaced(side, topics);
@@ -133,14 +133,13 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
 /** Topics are deleted last, so that a refusal of any other costs no record. */
 async function prepareTopics(side: Side, topics: readonly Shaped[], progress: Progress): Promise<void> {
   const replaced = replacedIn(topics);
-  await eachAtOnce(
-    topics.filter(({ action }) => action !== "replace"),
-    async (topic) => {
-      progress.enter(topic.name, "incomplete");
-      if (topic.action === "create") await createTopic(side, newTopic(topic));
-      else await configure(side, topic.name, topic.settings.during);
-    },
-  );
+  const others = topics.filter(({ action }) => action !== "replace");
+  await eachAtOnce(others, async (topic) => {
+    progress.enter(topic.name, "incomplete");
+    if (topic.action === "create") await createTopic(side, newTopic(topic));
+    else await configure(side, topic.name, topic.settings.during);
+  });
+  if (replaced.length > 0) await checkRights(side, others); // a broker only tells them for topics that exist
   await eachAtOnce(replaced, async (topic) => {
     progress.enter(topic.name, "deleting");
     if (topic.existing !== null) await deleteTopic(side, topic.name, topic.existing);

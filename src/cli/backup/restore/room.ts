@@ -2,9 +2,10 @@
  * Room for a restore. It is refused if its records do not fit, or would push out others. Where they only come near the reserve, which makes retention under pressure delete
  * the restored records themselves, their topics keep that switched off.
  */
+import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { checkRoom, surveyDisks } from "../../copy/disk-survey.js";
 import type { Side } from "../../copy/side.js";
-import { type Incoming, nearBytesOf, UNDER_PRESSURE } from "../../disks/room.js";
+import { type Incoming, nearBytesOf } from "../../disks/room.js";
 import { CliError } from "../../errors.js";
 import { someNames } from "../../output/sizes.js";
 import { sum } from "../manifest.js";

@@ -1,6 +1,7 @@
 /** Decides the settings of a restored topic: while its records arrive, and afterwards. Pure. */
+import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { retentionOf, settingsFor } from "../../copy/settings.js";
-import { isDeletedEarly, UNDER_PRESSURE } from "../../disks/room.js";
+import { isDeletedEarly } from "../../disks/room.js";
 import { durationText, sizeText } from "../../output/sizes.js";
 import { type StoredTopic, sum } from "../manifest.js";
 import { chunksOf, type Cut } from "./committed.js";

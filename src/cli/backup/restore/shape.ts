@@ -1,7 +1,7 @@
 /** Decides the replicas and settings of restored topics, and has the cluster check them. */
 import { counted } from "../../../base/counted.js";
+import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import type { Side } from "../../copy/side.js";
-import { UNDER_PRESSURE } from "../../disks/room.js";
 import { someNames } from "../../output/sizes.js";
 import { topicSettings } from "../cluster-state.js";
 import { alterTopic, type Placed } from "./advice.js";
