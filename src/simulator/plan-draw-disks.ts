@@ -62,7 +62,10 @@ function drawMover(seeded: SeededRandom, topics: readonly TopicPlan[], folders: 
   return { kind: "disk-mover", name: "d1", everyMs: logUniform(seeded, 300, 4_000), topics: names, folders };
 }
 
-/** Otherwise a power loss after a lost disk may take the last complete copy, which only `kontiki topics give-up` mends. */
+/**
+ * Otherwise a power loss of the other replicas leaves the last complete copy on the lost disk. The broker then rightly refuses to replace it until somebody runs
+ * `kontiki topics give-up`, which the simulated operator never does. test/simulator/kept-plans.test.ts plays both cases.
+ */
 function durable(topic: TopicPlan): TopicPlan {
   return { ...topic, configs: { ...topic.configs, "kontiki.acks.durable": "true" } };
 }

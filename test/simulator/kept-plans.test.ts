@@ -56,3 +56,16 @@ test.each([
 ])("%s", async (_, name) => {
   expect((await runPlan(kept(name), PARTS)).violations).toEqual([]);
 });
+
+test("a disk that is lost during a power loss of the others is replaced, unless it has the last complete copy", async () => {
+  const plan = kept("disk-lost-during-a-power-loss");
+  expect((await runPlan(plan, PARTS)).violations).toEqual([]);
+
+  const topics = plan.topics.map((topic) => ({
+    ...topic,
+    configs: { ...topic.configs, "kontiki.acks.durable": "false" },
+  }));
+  const { violations, lines } = await runPlan({ ...plan, topics }, PARTS, { text: true });
+  expect(violations).toMatchObject([{ rule: "healed-liveness" }]);
+  expect(lines.join("\n")).toMatch(/the operator is refused: .* has the last complete copy of kept-/);
+});

@@ -34,7 +34,10 @@ export class Operator {
     sim.say(machine.name, () => (isEmpty ? `the operator replaces ${path}` : `the operator restarts it for ${path}`));
     if (!isEmpty) return machine.crash();
     const { broker } = current.worlds;
-    const replace = async () => void (await current.broker?.services.replicas.replaceDirectory(path));
+    const replace = async () => {
+      const outcome = await current.broker?.services.replicas.replaceDirectory(path);
+      if (outcome?.ok === false) sim.say(machine.name, () => `the operator is refused: ${outcome.message}`);
+    };
     broker.life.after(0, () => broker.own(replace(), "replacing a disk"));
   }
 }
