@@ -7,7 +7,10 @@ import { openLogDirectory, type LogDirectory } from "../../src/log/directory/log
 import { futureName, strayFuture } from "../../src/log/move/move-names.js";
 import type { PartitionLog } from "../../src/log/partition-log.js";
 import { readVote, setFolderAside, VoteLost, writeFirstVote } from "../../src/raft/store/raft-store.js";
+import type { Machine } from "../../src/sim-host/machine.js";
+import type { SimWorld } from "../../src/sim-host/world.js";
 import { LiveSimulation } from "../sim-host/live-simulation.js";
+import * as twoDisks from "./move/two-disks.js";
 import { append, openLog, SETTINGS, TOPIC_ID } from "./world.js";
 
 const OTHER_ID = uuid("5-coZmVdSKiaOL20CqTqqA");
@@ -16,17 +19,20 @@ const EXDEV = Object.assign(new Error("EXDEV: cross-device link not permitted"),
 let sim: LiveSimulation;
 afterEach(() => sim.close());
 
+function immovable(machine: Machine, world: SimWorld, below: string): SimWorld {
+  const rename = (from: string, to: string) =>
+    from.startsWith(below) && machine.disk.tree.find(from)?.kind === "directory"
+      ? Promise.reject(diskFault(EXDEV, from))
+      : world.disk.rename(from, to);
+  return override(world, { disk: override(world.disk, { rename }) });
+}
+
 function stage(seed = 1) {
   sim = new LiveSimulation({ seed });
   const machine = sim.machine("n1");
   const boot = () => {
     machine.powerOn();
-    const world = machine.start().world({ role: "broker" });
-    const rename = (from: string, to: string) =>
-      machine.disk.tree.find(from)?.kind === "directory"
-        ? Promise.reject(diskFault(EXDEV, from))
-        : world.disk.rename(from, to);
-    return override(world, { disk: override(world.disk, { rename }) });
+    return immovable(machine, machine.start().world({ role: "broker" }), "/");
   };
   const open = (world = boot()) => openLogDirectory(world, { path: "/data", nodeId: nodeId(1), clusterId: "c" });
   /** The durable segments of all folders whose names match, by the names of the files. */
@@ -79,6 +85,20 @@ describe("a folder that cannot be renamed", () => {
     expect(segments(/-stray$/)).toEqual(before);
   });
 
+  test.each([
+    ["on the source of a move is removed in place", "/a/", "/b/logs"],
+    ["on the target of a move ends that move", "/b/", "/a/logs"],
+  ])("%s, and no disk fails", async (_, below, home) => {
+    sim = new LiveSimulation({ seed: 1 });
+    const machine = twoDisks.machineOf(sim);
+    const node = await twoDisks.start(immovable(machine, twoDisks.boot(machine), below));
+    append(node.log);
+    await node.moveTo("/b/logs");
+    await sim.until("the move has ended", () => !node.isMoving() && twoDisks.foldersOn(machine).length === 1);
+    expect([node.where(), twoDisks.foldersOn(machine), node.log.end]).toEqual([home, [`${home}/t-0`], 1]);
+    expect(node.directories.online).toHaveLength(3);
+  });
+
   test("with the copy of an interrupted move becomes a stray", async () => {
     const { machine, boot, folders } = stage();
     const future = futureName({ topic: "t", partition: 0, topicId: TOPIC_ID });
@@ -109,9 +129,12 @@ describe("a folder that cannot be renamed", () => {
         await sim.until("its end, or the crash", () => isDone || world.halted);
         machine.crash();
 
-        const found = await (await open()).found();
+        const next = await open();
+        const found = await next.found();
         const isWhole = found.some((one) => one.topicId === TOPIC_ID);
         seen.add(isWhole ? "whole" : "gone");
+        if (isWhole) await openLog(next);
+        expect(machine.disk.cached("/data/t-0/leaving.tmp")).toBeNull();
         const kept = isWhole ? segments(/^t-0$/) : segments(/-stray$/);
         expect(kept, `after ${calls} calls`).toEqual(isWhole || fate === "stray" ? before : []);
         if (!isWhole)

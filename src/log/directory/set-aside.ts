@@ -1,7 +1,7 @@
 /**
  * Frees the name of a log's folder, which becomes a `-stray` or a `-delete`. That is one rename, where the file system can do it. Elsewhere:
  *
- *   1  the folder gets the marker `leaving`, with its new name     it is a log as before: the marker does not count beside a topic id
+ *   1  the folder gets a marker with its new name                  it is a log as before: the marker does not count beside a topic id
  *   2  its topic id leaves                                         no build opens it any more, and a start goes on from here
  *   3  the other files follow; those of a deleted log are removed
  *   4  the folder is removed, with the marker
@@ -12,7 +12,8 @@ import { moveFiles, tryRenameFolder } from "../../world/move-folder.js";
 import { isDeleted, isStray, PARTITION_METADATA } from "../files/file-names.js";
 import { markFolder, readSmallFile } from "../files/small-files.js";
 
-const LEAVING = "leaving";
+/** By its suffix, recovery removes it from a log that goes on after step 1. */
+const LEAVING = "leaving.tmp";
 
 /**
  * The caller syncs the directory.
