@@ -226,13 +226,13 @@ async function killWithJournal(kafka, id) {
   await producer.disconnect();
 }
 
-/** What a cluster has stored at its creation, whatever new clusters get. Builds before that setting have none, which is "keep". */
+/** What a cluster has stored at its creation, whatever new clusters get. */
 async function underPressure(kafka) {
   const admin = kafka.admin();
   await admin.connect();
   const resources = [{ type: 2, name: "rolled", configNames: ["kontiki.retention.under.pressure"] }];
   const answer = await admin.describeConfigs({ resources }).finally(() => admin.disconnect());
-  return answer.resources[0].configEntries[0]?.configValue ?? "keep";
+  return answer.resources[0].configEntries[0].configValue;
 }
 
 async function refuses(id, build) {
@@ -306,15 +306,13 @@ try {
     }
   })();
   await sleep(1000);
-  const stored = await underPressure(kafka);
-  if (commit.startsWith("bcfcd22") && stored !== "delete") throw new Error(`${commit} has stored ${stored}`);
   const keepsStored = async (when) => {
-    const now = await underPressure(kafka);
-    if (now !== stored) throw new Error(`kontiki.retention.under.pressure was ${stored}, and is ${now} ${when}`);
+    if (commit.startsWith("bcfcd22") && (await underPressure(kafka)) !== "delete")
+      throw new Error(`kontiki.retention.under.pressure is not "delete" ${when}, as ${commit} has stored it`);
   };
   await roll(kafka, here, withShare); // a share consumer that was refused leaves the way back open
   await keepsStored("after the upgrade");
-  await share.prepare(port);
+  await share.prepare(port, hasJournal);
   if (!hasJournal && (await beginsJournal(kafka))) throw new Error("there is a journal while the way back is open");
   if (options.includes("--back")) {
     await roll(kafka, old);

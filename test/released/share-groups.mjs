@@ -69,8 +69,8 @@ const SETTINGS = [
   [16, "everybody", "metrics", "*"],
 ];
 
-/** With all nodes on this build: what an operator does before the first share consumer leaves the way back open. */
-export async function prepare(port) {
+/** With all nodes on this build: what an operator does before the first share consumer leaves the way back open. @param hasRisen the cluster began at the level of share groups */
+export async function prepare(port, hasRisen) {
   const resources = (resourceType, resourceName, name, value) => [
     { resourceType, resourceName, configs: [{ name, value }] },
   ];
@@ -88,7 +88,7 @@ export async function prepare(port) {
   await askCoordinator(port, "DescribeShareGroupOffsets", { groups: [{ groupId, topics: null }] });
   await askCoordinator(port, "AlterShareGroupOffsets", { groupId }); // of no partition
   await askCoordinator(port, "DeleteShareGroupOffsets", { groupId, topics: [{ topicName: topic }] });
-  if ((await shareVersion(port)) !== 0) throw new Error("share.version is on before any share consumer");
+  if (!hasRisen && (await shareVersion(port)) !== 0) throw new Error("share.version is on before any share consumer");
 }
 
 const isRefused =
