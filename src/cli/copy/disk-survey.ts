@@ -3,7 +3,7 @@ import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/
 import { allowedBy, errorOf } from "../access/missing-right.js";
 import { answered } from "../client/faults.js";
 import { type KafkaClient, Retriable } from "../client/kafka-client.js";
-import { describeSettings, TOPIC } from "../cluster/settings.js";
+import { describeSettings, TOPIC, UNDER_PRESSURE } from "../cluster/settings.js";
 import {
   type Incoming,
   isDeletedEarly,
@@ -12,7 +12,6 @@ import {
   type RoomVerdict,
   type Survey,
   type TargetDisk,
-  UNDER_PRESSURE,
 } from "../disks/room.js";
 import { partitionKey } from "../topic-partition.js";
 import type { Side } from "./side.js";

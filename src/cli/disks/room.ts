@@ -5,11 +5,9 @@
  */
 import { counted } from "../../base/counted.js";
 import { groupBy } from "../../base/group-by.js";
-import type { Settings } from "../cluster/settings.js";
+import { type Settings, UNDER_PRESSURE } from "../cluster/settings.js";
 import { sizeText, someNames } from "../output/sizes.js";
 import { partitionKey, type TopicPartition } from "../topic-partition.js";
-
-export const UNDER_PRESSURE = "kontiki.retention.under.pressure";
 
 /** Brokers take a retention of ten years to mean for ever. */
 const FOR_EVER_MS = 3_650 * 86_400_000;
