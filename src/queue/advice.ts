@@ -11,6 +11,15 @@ import { QueueError } from "./queue-error.js";
 export const NO_SHARE_GROUPS =
   "the cluster has no share groups with renewed locks: upgrade all its brokers, to a current Kontiki or to Apache Kafka 4.2 with share.version=1";
 
+/** As a shell takes it. */
+const quoted = (word: string): string => (/^[\w@+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+
+/** A command about one group or topic, in quotes. This library loads nothing of the command line, whose `commandOn` does the same. */
+export function commandText(command: string, name: string, ...options: readonly string[]): string {
+  const words = name.startsWith("-") ? [...options, "--", quoted(name)] : [quoted(name), ...options];
+  return `"kontiki ${command} ${words.join(" ")}"`;
+}
+
 /** Whether trying again may help. */
 export const isPassing = ({ code }: QueueError): boolean => code === "unreachable";
 
@@ -66,16 +75,16 @@ export const refusalText = ({ errorCode, errorMessage }: Refusal): string =>
 /** An error that is not known to be final counts as passing: a worker outlives its brokers' troubles. */
 export function brokerError(refusal: Refusal, { group, login }: QueueSettings, topics: readonly string[]): QueueError {
   const user = login !== null && "user" in login ? login.user : "USER";
-  const denied = (type: string, name: string) =>
+  const denied = (type: string, names: readonly string[]) =>
     new QueueError(
       "not-authorized",
-      `this user may not read ${type} ${name}; an administrator can allow it with "kontiki acls add --allow ${user} --${type} ${name} --operation read"`,
+      `this user may not read ${type} ${names.join(", ")}; an administrator can allow it with "kontiki acls add --allow ${quoted(user)} ${names.map((one) => `--${type} ${quoted(one)}`).join(" ")} --operation read"`,
     );
   switch (errorName(refusal.errorCode)) {
     case "GROUP_AUTHORIZATION_FAILED":
-      return denied("group", group);
+      return denied("group", [group]);
     case "TOPIC_AUTHORIZATION_FAILED":
-      return denied("topic", topics.join(" --topic "));
+      return denied("topic", topics);
     case "UNSUPPORTED_VERSION":
       return new QueueError("unsupported", `${NO_SHARE_GROUPS} (${refusalText(refusal)})`);
     case "GROUP_MAX_SIZE_REACHED":

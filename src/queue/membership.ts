@@ -7,7 +7,7 @@ import {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
 } from "../protocol/messages/76-share-group-heartbeat.js";
-import { brokerError, connectionError, refusalText } from "./advice.js";
+import { brokerError, commandText, connectionError, refusalText } from "./advice.js";
 import type { Brokers } from "./brokers.js";
 import { type Context, Outage } from "./context.js";
 import { QueueError } from "./queue-error.js";
@@ -107,7 +107,7 @@ export class Membership {
     if (this.#epoch === JOIN && (error === "GROUP_ID_NOT_FOUND" || error === "INCONSISTENT_GROUP_PROTOCOL"))
       throw new QueueError(
         "refused",
-        `${settings.group} is a group of another type: choose another name, since an application may keep its offsets there; "kontiki groups describe ${settings.group}" shows them (${refusalText(answer)})`,
+        `${settings.group} is a group of another type: choose another name, since an application may keep its offsets there; ${commandText("groups describe", settings.group)} shows them (${refusalText(answer)})`,
       );
     if (error === "UNKNOWN_MEMBER_ID" || error === "FENCED_MEMBER_EPOCH" || error === "GROUP_ID_NOT_FOUND")
       this.#epoch = JOIN;

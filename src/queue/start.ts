@@ -9,7 +9,15 @@ import {
 import { ShareFetchRequest } from "../protocol/messages/78-share-fetch.js";
 import { initCodecs } from "../records/codecs.js";
 import { addressText } from "../world/address.js";
-import { brokerError, connectionError, isPassing, NO_SHARE_GROUPS, type Refusal, refusalText } from "./advice.js";
+import {
+  brokerError,
+  commandText,
+  connectionError,
+  isPassing,
+  NO_SHARE_GROUPS,
+  type Refusal,
+  refusalText,
+} from "./advice.js";
 import type { Brokers } from "./brokers.js";
 import { type Context, Outage } from "./context.js";
 import { QueueError } from "./queue-error.js";
@@ -40,7 +48,7 @@ export async function prepare(context: Context, brokers: Brokers): Promise<void>
 }
 
 export const missingText = (topic: string): string =>
-  `topic ${topic} does not exist; "kontiki topics create ${topic}" creates it`;
+  `topic ${topic} does not exist; ${commandText("topics create", topic)} creates it`;
 
 async function findTopics({ world: { clock } }: Context, brokers: Brokers): Promise<void> {
   const version = await brokers.lookUp((client) => Promise.resolve(client.versions.newest(ShareFetchRequest)));
@@ -92,7 +100,7 @@ function check(refusal: Refusal | undefined, { settings }: Context): void {
   if (error === "GROUP_AUTHORIZATION_FAILED")
     throw new QueueError(
       "not-authorized",
-      `${what}, which needs describe-configs and alter-configs on it; or leave from out, and set it with "kontiki apply"`,
+      `${what}, which needs describe-configs and alter-configs on it; or leave from out, and let an administrator run ${commandText("groups alter", settings.group, `--config ${RESET}=${settings.from}`)}`,
     );
   if (error === "INVALID_CONFIG") throw new QueueError("refused", `${what}: ${refusalText(refusal)}`);
   throw brokerError(refusal, settings, settings.topics);

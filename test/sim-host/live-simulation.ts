@@ -21,6 +21,7 @@ interface Waiting {
 export class LiveSimulation extends Simulation {
   #waiting: Waiting[] = [];
   #closed = false;
+  readonly #holds: Promise<unknown>[] = [];
   readonly #over: Promise<void>;
 
   /** Does not guard the real world's globals, since test runners use them. */
@@ -64,6 +65,11 @@ export class LiveSimulation extends Simulation {
     return answer;
   }
 
+  /** Virtual time stands still until then: for real work, such as loading a module. */
+  holdUntil(work: Promise<unknown>): void {
+    this.#holds.push(work);
+  }
+
   /** Ends all processes and the simulation. @throws errors that were not caught in it */
   async close(): Promise<void> {
     this.#closed = true;
@@ -76,11 +82,12 @@ export class LiveSimulation extends Simulation {
       const due: Waiting[] = [];
       const stopWhen = () => {
         if (this.#waiting.length > 0) due.push(...this.#waiting.filter((one) => one.holds()));
-        return this.#closed || due.length > 0;
+        return this.#closed || due.length > 0 || this.#holds.length > 0;
       };
       await this.run(Infinity, { stopWhen });
       this.#waiting = this.#waiting.filter((one) => !due.includes(one));
       for (const one of due) one.settle();
+      while (this.#holds.length > 0) await this.#holds.shift();
     }
   }
 }

@@ -214,7 +214,7 @@ function behind({ cluster, partition, broker: { id }, own }: Replica): Trouble |
 function slow(id: number, how: "hangs" | "is slow", evidence: readonly string[]): Trouble {
   const remedies = [
     remedy(
-      `check the disk of broker ${id}, and what else uses it; this shows what its syncs take`,
+      `check the disk of broker ${id}, and what else uses it; this shows which requests still wait for a disk or a follower`,
       "kontiki trace slow",
     ),
   ];

@@ -1,7 +1,6 @@
 /** Faults of nodes, disks and links in a running cluster: `explain` names each, and no other. */
 import { expect, test } from "vitest";
 import { explainGroup, explainPartition } from "../../../src/cli/explain/explain.js";
-import { alterTopic } from "../../../src/cli/cluster/topics.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/messages/01-fetch.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../../src/protocol/messages/19-create-topics.js";
 import {
@@ -41,7 +40,9 @@ test("killed: a partition without leader, one that lacks a replica, and a group 
   stage.machine(3).links(["n1", "n2"], { state: "black-hole" });
   stage.cluster.node(3).start();
   await stage.sim.sleep(1_000);
-  expectCauses(await stage.partition("led"), "broker-starting");
+  const starting = await stage.partition("led");
+  expectCauses(starting, "broker-starting");
+  expect((await stage.follow(starting.remedies[0]?.command)).text).toContain("not healthy");
   stage.machine(3).links(["n1", "n2"], { state: "up" });
   await stage.until("it is in sync", () => stage.image.topic("led")?.partition(0)?.isr.length === 3);
   await stage.sim.sleep(1_000);
@@ -121,7 +122,9 @@ test("with ZooKeeper: an eligible replica, a leader that lacks replicas, and no 
 test("a broker that only this machine cannot reach is not called down", async () => {
   const stage = await Stage.with(TOPICS);
   stage.machine(3).links(["client"], { state: "black-hole" });
-  expectCauses(await stage.partition("led"), "broker-unreachable");
+  const found = await stage.partition("led");
+  expectCauses(found, "broker-unreachable");
+  expect((await stage.follow(found.remedies[0]?.command)).text).toMatch(/broker 3\b/);
 });
 
 test("a follower that is cut off from its leader alone, is elected all the same, and is moved", async () => {
@@ -205,7 +208,10 @@ test("slow disk: one that takes seconds, and one that hangs", async () => {
   const stage = await Stage.with(TOPICS);
   stage.machine(3).disk.fault({ slowness: 1_000 });
   await stage.produce("orders", [1], 3);
-  expectCauses(await stage.partition("orders"), "disk-slow");
+  const slow = await stage.partition("orders");
+  expectCauses(slow, "disk-slow");
+  const [traced] = await Promise.all([stage.follow(slow.remedies[0]?.command), stage.produce("orders", [1], 8)]);
+  expect(traced.text).toMatch(/FSYNC +FOLLOWER.*\n.* produce +orders-0/);
   stage.machine(3).disk.fault({ slowness: 1, stalled: true });
   await stage.write("orders", 1, { acks: 1 });
   await stage.sim.sleep(35_000);
@@ -223,7 +229,7 @@ test("too few replicas, and the command that it names mends it", async () => {
   const found = await stage.partition("orders");
   expectCauses(found, "too-few-replicas", "broker-killed");
   expect(found.remedies.at(-1)?.command).toBe("kontiki topics alter orders --config min.insync.replicas=2");
-  await stage.ask((client) => alterTopic(client, "orders", { config: [["min.insync.replicas", "2"]] }));
+  await stage.follow(found.remedies.at(-1)?.command);
   expect(await stage.write("orders", 1)).toBe("NONE");
 });
 

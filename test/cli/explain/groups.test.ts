@@ -4,7 +4,6 @@ import { lagReasons } from "../../../src/cli/explain/explain.js";
 import { explanationText } from "../../../src/cli/explain/text.js";
 import { FindCoordinatorRequest, FindCoordinatorResponse } from "../../../src/protocol/messages/10-find-coordinator.js";
 import { InitProducerIdRequest, InitProducerIdResponse } from "../../../src/protocol/messages/22-init-producer-id.js";
-import { EndTxnRequest, EndTxnResponse } from "../../../src/protocol/messages/26-end-txn.js";
 import { expectCauses, GROUP, Stage } from "./stage.js";
 
 const TWO = { orders: [[1], [2]] };
@@ -46,6 +45,8 @@ test("producers that are faster than all members, and catching up when they paus
   expect(found.remedies[0]?.command).toBe("kontiki topics alter orders --partitions 4");
   await stage.sim.sleep(11_000);
   expectCauses(await stage.group(), "catching-up");
+  await stage.follow(found.remedies[0]?.command);
+  await stage.until("there are more partitions", () => stage.image.topic("orders")?.partitionCount === 4);
 });
 
 test("producers that write old timestamps are seen all the same", async () => {
@@ -140,8 +141,7 @@ test("open transaction: whose, and since when; its marker is no lag", async () =
   expect(found.remedies[0]?.command).toBe("kontiki transactions abort 'import 7'");
 
   if (member !== undefined) member.pace = 0;
-  const end = { transactionalId, producerId, producerEpoch, committed: true };
-  await stage.withClient(coordinator, (at) => at.ask(EndTxnRequest, EndTxnResponse, end));
+  await stage.follow(`${found.remedies[0]?.command} --yes`);
   await stage.sim.sleep(1_000);
   member?.positions.set(0, 15);
   await stage.sim.sleep(12_000);
@@ -159,6 +159,8 @@ test("a transaction that no coordinator knows", async () => {
   const found = await stage.partition("orders");
   expectCauses(found, "open-transaction");
   expect(found.remedies[0]?.command).toBe("kontiki transactions abort --topic orders --partition 0 --start-offset 0");
+  await stage.follow(`${found.remedies[0]?.command} --yes`);
+  expectCauses(await stage.partition("orders"), "healthy");
 });
 
 test("offsets of a topic that no member reads, and a member that never commits", async () => {

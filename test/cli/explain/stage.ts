@@ -1,5 +1,6 @@
 /** Three nodes in simulated time, with clients that write and read at a given pace, and somebody who asks why. */
-import { expect, onTestFinished } from "vitest";
+import { execFileSync } from "node:child_process";
+import { expect, onTestFinished, vi } from "vitest";
 import { answered } from "../../../src/cli/client/faults.js";
 import { KafkaClient } from "../../../src/cli/client/kafka-client.js";
 import { listOffsets } from "../../../src/cli/client/list-offsets.js";
@@ -7,6 +8,9 @@ import { explainGroup, explainPartition } from "../../../src/cli/explain/explain
 import { rebalancesAt } from "../../../src/cli/explain/rebalances.js";
 import { explanationText } from "../../../src/cli/explain/text.js";
 import { withCoordinator } from "../../../src/cli/groups/coordinator.js";
+import type { CommandResult } from "../../../src/cli/output/result.js";
+import { makeProgram } from "../../../src/cli/program.js";
+import * as running from "../../../src/cli/run-command.js";
 import { errorName } from "../../../src/protocol/errors.js";
 import { ConsumerProtocolAssignment } from "../../../src/protocol/internal/consumer-protocol.js";
 import { decodeVersioned, encodeVersioned } from "../../../src/protocol/internal/prefix.js";
@@ -73,6 +77,26 @@ export class Stage extends LiveCluster {
     const bootstrap = ids.flatMap((id) => this.cluster.bootstrap[id - 1] ?? []);
     const client = await KafkaClient.connect(this.world, bootstrap, 30_000);
     return run(client).finally(() => client.close());
+  }
+
+  /** Runs a command that was given as advice, through the real command line and on this cluster. */
+  async follow(command: string | null | undefined): Promise<CommandResult> {
+    const [, ...words] = execFileSync("sh", ["-c", `printf '%s\\n' ${command}`], { encoding: "utf8" })
+      .trimEnd()
+      .split("\n");
+    let result: CommandResult = { text: "no result", data: null, exitCode: 1 };
+    const failed = (error: unknown): CommandResult => ({ text: String(error), data: null, exitCode: 1 });
+    const loading = <T>(work: Promise<T>) => (this.sim.holdUntil(vi.dynamicImportSettled()), work);
+    const spies = [
+      vi
+        .spyOn(running, "withCluster")
+        .mockImplementation((_options, _needs, run) => this.ask((client) => loading(run(client))).catch(failed)),
+      vi.spyOn(running, "show").mockImplementation((_options, shown) => Promise.resolve(void (result = shown))),
+    ];
+    await loading(makeProgram().parseAsync(words, { from: "user" })).finally(() =>
+      spies.forEach((one) => one.mockRestore()),
+    );
+    return result;
   }
 
   partition(topic: string, ids?: readonly number[]): Promise<Explanation> {
