@@ -3,9 +3,14 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { addAcls } from "../../src/cli/access/acls.js";
+import { rulesOf } from "../../src/cli/access/rules.js";
+import { KafkaClient } from "../../src/cli/client/kafka-client.js";
+import { dismissGivenUp } from "../../src/cli/dead-letters/dismiss.js";
 import { listLetters } from "../../src/cli/dead-letters/list.js";
-import type { QueueOptions } from "../../src/queue.js";
-import { withClient } from "../broker/client.js";
+import { addresses } from "../../src/cli/options.js";
+import type { Job, QueueOptions } from "../../src/queue.js";
+import { clientWorld, withClient } from "../broker/client.js";
 import { commandIn, follow } from "../cli/follow-advice.js";
 import { client, cluster, connected, producerOf } from "../testing/stage.js";
 import { QUICK, queueOf } from "./stage.js";
@@ -15,7 +20,7 @@ const GROUP = "Ada's mailers";
 test("missing rights and a missing topic", async () => {
   const kafka = await cluster({
     topics: { mails: {} },
-    users: { admin: "admin-password", ada: "ada-password" },
+    users: { admin: "admin-password", ada: "ada-password", bob: "bob-password" },
     settings: {
       ...QUICK,
       "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -43,7 +48,26 @@ test("missing rights and a missing topic", async () => {
   await mend("topics create");
   await mend("groups alter", "earliest");
   await mend("acls add --allow ada --group");
-  expect((await next()).value).toMatchObject({ topic: "mails", offset: 0 });
+  const job = (await next()).value as Job;
+  expect([job.topic, job.offset, await job.reject()]).toEqual(["mails", 0, true]);
+
+  // To see what was given up is not enough to dismiss it.
+  const world = clientWorld();
+  onTestFinished(() => world.halt("done"));
+  const connect = (user: string) => {
+    const { network, clock, random } = world;
+    const security = { file: "", tls: null, sasl: { mechanism: "PLAIN", user, password: `${user}-password` } } as const;
+    return KafkaClient.connect({ network, clock, random, security }, addresses(kafka.bootstrapServers), 10_000);
+  };
+  const [root, bob] = [await connect("admin"), await connect("bob")];
+  const allow = (operation: "describe" | "read", on: { topic?: string[]; group?: string[] }) =>
+    addAcls(root, rulesOf({ allow: ["bob"], operation: [operation], ...on }));
+  await allow("describe", { topic: ["mails", "texts"], group: [GROUP] });
+  await expect(dismissGivenUp(bob, GROUP)).rejects.toThrow(/--group .* --operation read/);
+  await allow("read", { group: [GROUP] });
+  await expect(dismissGivenUp(bob, GROUP)).rejects.toThrow("--topic mails --operation read");
+  await allow("read", { topic: ["mails"] });
+  expect((await dismissGivenUp(bob, GROUP)).text).toContain("dismissed 1 record");
 });
 
 test("a group of another type, and dead letters that are not set up", async () => {

@@ -1,6 +1,7 @@
 /** A page as the lines of a terminal, or as plain text. */
 import { thousands } from "../../base/counted.js";
 import { width } from "../../base/table.js";
+import { forPeople } from "../../host/foreign-text.js";
 import { cut, graphLines, tableLines, wrap } from "./fit.js";
 import { type Page, type Table, type Tone, totalOf } from "./page.js";
 import { isSearchable, type Selection, selectionOf, type Shown, type State } from "./state.js";
@@ -102,7 +103,11 @@ function headLines({ lines, graphs }: Page, columns: number): readonly Line[] {
 }
 
 function textLines(page: Page | null, columns: number): readonly Line[] {
-  return toned(page?.text?.split("\n").flatMap((line) => wrap(line, columns)) ?? [], "plain");
+  const lines = page?.text == null ? [] : forPeople(page.text).split("\n");
+  return toned(
+    lines.flatMap((line) => wrap(line, columns)),
+    "plain",
+  );
 }
 
 /** How many rows each table gets: one at a time in turn, the selected table's twice. Tables without room are left out. */
