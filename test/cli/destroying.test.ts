@@ -7,6 +7,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test,
 import { applyFile, type ApplyOptions } from "../../src/cli/apply/apply.js";
 import { alterAfterAsking, deleteAfterAsking } from "../../src/cli/apply/one-topic.js";
 import { send } from "../../src/cli/apply/requests.js";
+import { summaryOf } from "../../src/cli/apply/run.js";
 import { changesTable } from "../../src/cli/apply/text.js";
 import { KafkaClient } from "../../src/cli/client/kafka-client.js";
 import { addresses } from "../../src/cli/options.js";
@@ -120,6 +121,16 @@ describe("with records", () => {
       `settings: {log.cleaner.min.compaction.lag.ms: 2h}\ntopics: {a: , b: {config: {max.compaction.lag.ms: ${lag}}}}`;
     expect(await apply(text("1h"))).toMatchObject({ outcome: "refused", problems: [{ line: 2 }] });
     expect(await apply(text("3h"))).toMatchObject({ outcome: "applied" });
+  });
+
+  test("the commands that apply names for replicas work", async () => {
+    const text = (replicas: number) => `topics: {orders: {replicas: ${replicas}}}`;
+    const started = summaryOf("f", await apply(text(2), { wait: false }));
+    expect(await typed(commandIn(started), kafka)).toMatchObject({ code: 0 });
+    await expect.poll(async () => (await apply(text(2))).notes, { timeout: 30_000 }).toEqual([]);
+    const [refusal = ""] = await messages(text(1));
+    expect(await typed(commandIn(refusal).replace("IDS", "1"), kafka)).toMatchObject({ code: 0 });
+    await expect.poll(() => messages(text(1)), { timeout: 10_000 }).toEqual([]);
   });
 
   test("the cluster finds names that collide within a request that is only validated", async () => {

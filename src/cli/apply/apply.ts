@@ -4,6 +4,7 @@ import type { ClusterFile, Problem, WantedGroup, WantedSetting } from "../../clu
 import { changesDefaultRetention, risksOf } from "../../cluster-file/data-loss.js";
 import type { LoadedFile } from "../../cluster-file/load.js";
 import { type Change, planChanges } from "../../cluster-file/plan.js";
+import { commandOn } from "../advice.js";
 import { type ClusterClient, withClusterClient } from "../client/cluster-client.js";
 import { answered } from "../client/faults.js";
 import type { KafkaClient } from "../client/kafka-client.js";
@@ -140,7 +141,10 @@ function notesOf(file: ClusterFile, state: Observed, uncompared: readonly string
     ),
     ...file.groups.flatMap((group) => deadLetterNotes(group, file, state)),
     ...about(hidden, (names) => `${names} was not compared, since the cluster does not show its value`),
-    ...about(moving, (names) => `replicas of ${names} are still moving: "kontiki topics describe" shows them`),
+    ...about(
+      moving,
+      (names) => `replicas of ${names} are still moving: "${commandOn("topics describe", moving[0] ?? "")}" shows them`,
+    ),
   ];
 }
 

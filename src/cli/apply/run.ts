@@ -3,6 +3,7 @@ import { counted } from "../../base/counted.js";
 import { problemsText } from "../../cluster-file/cluster-file.js";
 import { FILE_MAX_BYTES, loadClusterFile, type LoadedFile } from "../../cluster-file/load.js";
 import { onOutputClosed, pause, print, uptimeMs } from "../../host/process.js";
+import { commandOn } from "../advice.js";
 import { CliError, type KafkaClient, Retriable } from "../client/kafka-client.js";
 import { type ClusterOptions, USAGE } from "../command-line.js";
 import { UsageError } from "../errors.js";
@@ -120,10 +121,11 @@ export function summaryOf(path: string, { outcome, changes }: Report): string {
       return changes.length === 0 ? `${path} is valid` : `${all} to make; ${NOTHING}`;
     case "refused":
       return NOTHING;
-    case "applied":
-      return changes.some(({ status }) => status === "moving")
-        ? `${all} made; replicas are moving: "kontiki topics describe" shows them`
-        : `${all} made`;
+    case "applied": {
+      const moving = changes.find(({ status }) => status === "moving");
+      if (moving === undefined) return `${all} made`;
+      return `${all} made; replicas are moving: "${commandOn("topics describe", moving.name)}" shows them`;
+    }
     case "failed": {
       const left = changes.filter(({ status }) => status !== "done" && status !== "moving");
       const statuses = new Map<object, string>(left.map((one) => [one, one.status]));
