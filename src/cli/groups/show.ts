@@ -2,10 +2,12 @@
 import { counted } from "../../base/counted.js";
 import { table } from "../../base/table.js";
 import { didYouMean } from "../../base/similar-names.js";
+import { DescribeGroupsRequest, DescribeGroupsResponse } from "../../protocol/messages/15-describe-groups.js";
 import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/messages/16-list-groups.js";
 import { errorOf } from "../access/missing-right.js";
 import { commandOn } from "../advice.js";
 import { silenceText } from "../client/advertised.js";
+import { isAuthorized, UNKNOWN_RIGHTS } from "../client/authorized-operations.js";
 import { answered } from "../client/faults.js";
 import { CliError, type KafkaClient } from "../client/kafka-client.js";
 import { visibleTopics } from "../client/similar-names.js";
@@ -15,7 +17,7 @@ import type { CommandResult } from "../output/result.js";
 import { byPartition, partitionKey, partitionOf, type TopicPartition } from "../topic-partition.js";
 import { settingsResult } from "./alter.js";
 import { type Bounds, knownBounds } from "./bounds.js";
-import { lookUpGroup } from "./coordinator.js";
+import { lookUpGroup, withCoordinator } from "./coordinator.js";
 import { isAbsent, ownersOf } from "./members.js";
 import { type GroupSettings, ownSettings } from "./settings.js";
 import { describeShareGroup } from "./show-share.js";
@@ -61,9 +63,18 @@ export async function unknownGroup(client: KafkaClient, group: string): Promise<
   );
 }
 
-/** None where they cannot be read. */
+/** The last version that tells a user's rights on a group that does not exist. */
+const RIGHTS_WITHOUT_GROUP = 5;
+
+/** None where they cannot be read. The right is checked first, or a misspelt name would be a refusal in the audit log. */
 async function settingsOf(client: KafkaClient, group: string): Promise<GroupSettings> {
-  return (await answered(ownSettings(client, [group])))?.settings.get(group) ?? new Map<string, string>();
+  const request = (version: number) => ({ groups: [group], includeAuthorizedOperations: version >= 3 });
+  const reading = withCoordinator(client, group, async (at) => {
+    const [found] = (await at.ask(DescribeGroupsRequest, DescribeGroupsResponse, request, RIGHTS_WITHOUT_GROUP)).groups;
+    if (!isAuthorized(found?.authorizedOperations ?? UNKNOWN_RIGHTS, "describe-configs")) return undefined;
+    return (await ownSettings(client, [group])).settings.get(group);
+  });
+  return (await answered(reading)) ?? new Map<string, string>();
 }
 
 /** Settings can be given before the first member joins, and outlast the group. */

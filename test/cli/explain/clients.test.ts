@@ -69,6 +69,7 @@ test("a user with one topic learns its cause without a denied request, and never
   };
   const [admin, alice] = [await connect("admin"), await connect("alice")];
   await addAcls(admin, rulesOf({ allow: ["alice"], operation: ["describe"], topic: ["orders"], group: ["billing"] }));
+  await expect(explainGroup(alice, "billing")).rejects.toThrow("does not exist");
   let memberEpoch = 0;
   const beat = () =>
     withCoordinator(admin, "billing", async (at) => {
