@@ -1,4 +1,5 @@
 /** The backups in a store. One counts once its manifest is there. */
+import { rememberForeign } from "../../host/foreign-text.js";
 import { CliError } from "../errors.js";
 import { quoted } from "../output/sizes.js";
 import { eachAtOnce } from "./at-once.js";
@@ -46,6 +47,7 @@ export async function readCatalog(store: Store): Promise<Catalog> {
       if (!(error instanceof Damaged)) throw error;
     }
   });
+  rememberForeign([...found.values()]);
   return { headers: ids.flatMap((id) => found.get(id) ?? []), damaged: ids.filter((id) => !found.has(id)), archived };
 }
 
@@ -68,7 +70,9 @@ export async function readManifest(store: Store, id: string): Promise<Manifest> 
   const bytes = idOf(manifestKey(id)) === null ? null : await store.get(manifestKey(id));
   if (bytes === null)
     throw new CliError(`${store.location} has no backup ${id}; ${commandFor(store, "list")} shows them`);
-  return decodeManifest(id, bytes);
+  const manifest = decodeManifest(id, bytes);
+  rememberForeign({ ...manifest, logs: [] }); // clients chose the names; the logs have none, and are large
+  return manifest;
 }
 
 /** Downloads none. @returns a sentence for each file of these logs that is missing, cut or archived */
