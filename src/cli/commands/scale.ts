@@ -12,6 +12,7 @@ import {
 import { UsageError } from "../errors.js";
 import { addresses, nodeIds } from "../options.js";
 import { printLine } from "../output/note.js";
+import type { WantedFolders } from "../scale/dropped-folders.js";
 
 interface Given extends ClusterOptions {
   readonly before?: boolean;
@@ -25,6 +26,7 @@ interface Given extends ClusterOptions {
   readonly revision?: string;
   readonly currentRevision?: string;
   readonly votersAt?: string;
+  readonly folders?: WantedFolders;
 }
 
 export function scaleCommand(program: Command): void {
@@ -66,8 +68,16 @@ export function scaleCommand(program: Command): void {
         "With --before: health address of voter {id}, such as kontiki-{id}:8080. If most voters are down, the change may continue and bring them back",
       ).env("KONTIKI_VOTERS_AT"),
     )
-    .option("--force", "With --before: continue even if the cluster is not healthy")
-    .overrides("--after", "--force", "--revision", "--current-revision", "--voters-at")
+    .addOption(
+      new Option(
+        "--folders <lists>",
+        "With --before: log.dirs of brokers after the change, such as 0-2=/a,/b;100-102=/a. The change is refused if another folder has the only replica of a partition",
+      )
+        .env("KONTIKI_FOLDERS")
+        .argParser(parsed(wantedFolders)),
+    )
+    .option("--force", "With --before: continue even if the cluster is not healthy, or partitions would begin empty")
+    .overrides("--after", "--force", "--revision", "--current-revision", "--voters-at", "--folders")
     .examples("kontiki scale --before --voters 0-2 --brokers 0-3", "kontiki scale --after --voters 0-2 --brokers 0-3")
     .clusterOptions()
     .action(async (given: Given) => {
@@ -95,4 +105,16 @@ export function scaleCommand(program: Command): void {
 
 function votersAt({ voters, votersAt }: Given): readonly Address[] {
   return votersAt === undefined ? [] : voters.flatMap((id) => addresses(votersAt.replaceAll("{id}", String(id))));
+}
+
+/** @throws UsageError */
+export function wantedFolders(text: string): WantedFolders {
+  return new Map(
+    text.split(";").flatMap((list) => {
+      const [, ids, folders] = /^([^=]+)=([^,]+(?:,[^,]+)*)$/.exec(list) ?? [];
+      if (ids === undefined || folders === undefined)
+        throw new UsageError("must be brokers with their folders, such as 0-2=/a,/b;100-102=/a");
+      return nodeIds(ids).map((id) => [id, folders.split(",")] as const);
+    }),
+  );
 }

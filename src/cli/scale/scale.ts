@@ -17,6 +17,7 @@ import { status } from "../cluster/status.js";
 import { NO_CLUSTER_YET } from "../../world/missing-nodes.js";
 import { named } from "../output/sizes.js";
 import type { CommandResult } from "../output/result.js";
+import { checkDroppedFolders, type WantedFolders } from "./dropped-folders.js";
 import { raiseInternalFactors } from "./replication-factor.js";
 
 export interface ScaleOptions extends TargetNodes {
@@ -30,6 +31,8 @@ export interface ScaleOptions extends TargetNodes {
   readonly isSameRevision?: boolean;
   /** Health endpoints of the voters after the change; none where they are unknown. */
   readonly votersAt?: readonly Address[];
+  /** Brokers whose folders after the change are unknown are left out. */
+  readonly folders?: WantedFolders;
   readonly note: (text: string) => void;
 }
 
@@ -95,6 +98,8 @@ async function before(cluster: ClusterClient, options: ScaleOptions, deadline: D
   const leaving = leavingBrokers(brokers, options);
   await uncordonListed(cluster, brokers, options);
   if (leaving.length > 0) await cluster.run((client) => drainBrokers(client, leaving, { throttle, note }));
+  // After the drain, which may put a replica into such a folder.
+  if (!options.force && options.folders !== undefined) await checkDroppedFolders(cluster, options.folders);
   const voters = await cluster.run(votersNow);
   const left = voters.filter((id) => options.voters.includes(id));
   const removed = voters.filter((id) => !left.includes(id));
