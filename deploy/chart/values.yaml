@@ -127,8 +127,9 @@ backup:
   enabled: false
   schedule: "17 2 * * *"
   timeZone: "" # such as Europe/Oslo; that of Kubernetes' control plane if empty
-  suspend: false # true: no backup starts, for instance until a new cluster is restored
+  suspend: false # true: no backup starts
   existingClaim: "" # a PersistentVolumeClaim that you create
+  folder: "" # on that volume, which is mounted at /backup; the release's full name if empty
   s3:
     url: "" # s3://bucket/prefix
     endpoint: "" # at Amazon https://s3.REGION.amazonaws.com
@@ -141,7 +142,8 @@ backup:
     stsEndpoint: "" # for the role; at Amazon https://sts.REGION.amazonaws.com
     audience: sts.amazonaws.com # of the service account's token
   topics: [] # all if empty
-  # After each good backup, those that neither of these keeps are removed. With 0 and "" none is.
+  without: [] # groups, users, acls, quotas, settings. Users are also left out, with a note, if listeners.internal has no login
+  # After each good backup, those of this cluster that neither of these keeps are removed. With 0 and "" none is.
   keep: 7 # the newest ones
   keepWithin: "" # such as 30d
   verify: false # true: each backup is read back whole
@@ -150,6 +152,7 @@ backup:
   resources:
     requests: {cpu: 100m, memory: 512Mi}
     limits: {memory: 1Gi}
+  extraArgs: [] # other options of `kontiki backup create`, such as --full
   extraEnv: []
 
 pdb:

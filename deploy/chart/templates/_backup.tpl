@@ -3,12 +3,15 @@
 {{- $backup := .Values.backup -}}
 {{- $arguments := list "backup" "create" "--to" (include "kontiki.backupLocation" .) -}}
 {{- range $backup.topics }}{{ $arguments = concat $arguments (list "--topic" .) }}{{ end -}}
+{{- with $backup.without }}{{ $arguments = concat $arguments (list "--without" (join "," .)) }}{{ end -}}
 {{- with $backup.keep }}{{ $arguments = concat $arguments (list "--keep" (int . | toString)) }}{{ end -}}
 {{- with $backup.keepWithin }}{{ $arguments = concat $arguments (list "--keep-within" .) }}{{ end -}}
 {{- with $backup.throttle }}{{ $arguments = concat $arguments (list "--throttle" .) }}{{ end -}}
 {{- if $backup.verify }}{{ $arguments = append $arguments "--verify" }}{{ end -}}
+{{- $arguments = concat $arguments ($backup.extraArgs | default list) -}}
 {{- $own := include "kontiki.backupAccess" . | fromYaml -}}
-{{- $pod := include "kontiki.commandPod" (dict "root" . "component" "backup" "arguments" $arguments "env" (concat $own.env ($backup.extraEnv | default list))) | fromYaml -}}
+{{- $env := concat $own.env (include "kontiki.backupDefaults" . | fromYamlArray) ($backup.extraEnv | default list) -}}
+{{- $pod := include "kontiki.commandPod" (dict "root" . "component" "backup" "arguments" $arguments "env" $env) | fromYaml -}}
 {{- $container := first $pod.containers -}}
 {{- $_ := set $pod "serviceAccountName" (printf "%s-backup" (include "kontiki.fullname" .)) -}}
 {{- if $backup.existingClaim }}{{ $_ := merge $pod.securityContext (include "kontiki.diskGroup" . | fromYaml) }}{{ end -}}
@@ -21,7 +24,16 @@
 {{- end -}}
 
 {{- define "kontiki.backupLocation" -}}
-{{- if .Values.backup.existingClaim }}/backup/{{ include "kontiki.fullname" . }}{{ else }}{{ .Values.backup.s3.url }}{{ end -}}
+{{- if .Values.backup.existingClaim }}/backup/{{ .Values.backup.folder | default (include "kontiki.fullname" .) }}{{ else }}{{ .Values.backup.s3.url }}{{ end -}}
+{{- end -}}
+
+{{/*
+Nobody watches a nightly backup, so it goes on in a cluster that was restored, which has a new id, and where the listener has no login, without which users cannot be read.
+These options are passed by environment variables, since older images refuse unknown options.
+*/}}
+{{- define "kontiki.backupDefaults" -}}
+- {name: KONTIKI_ALLOW_OTHER_CLUSTERS, value: "true"}
+- {name: KONTIKI_IF_ALLOWED, value: users}
 {{- end -}}
 
 {{/* Variables, and volumes with their mount paths. */}}
@@ -72,6 +84,9 @@ volumes:
 {{- fail "backup: set either backup.s3.url, such as s3://bucket/prefix, or backup.existingClaim, the name of a PersistentVolumeClaim" -}}
 {{- end -}}
 {{- if $s3.url -}}
+{{- if $backup.folder -}}
+{{- fail "backup.folder: it is a folder on backup.existingClaim; in S3 add the prefix to backup.s3.url" -}}
+{{- end -}}
 {{- if not $s3.endpoint -}}
 {{- fail "backup.s3.endpoint: set the URL of the S3 server, which at Amazon is https://s3.REGION.amazonaws.com" -}}
 {{- end -}}

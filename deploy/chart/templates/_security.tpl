@@ -24,6 +24,12 @@ security values this renders nothing.
 {{- if contains "SASL" (include "kontiki.clientProtocols" .) }}yes{{ end -}}
 {{- end -}}
 
+{{/* "yes" if commands in hooks and pods authenticate, with a password or a certificate. */}}
+{{- define "kontiki.clientLogsIn" -}}
+{{- $protocol := .Values.listeners.internal.protocol -}}
+{{- if or (contains "SASL" $protocol) (and (eq $protocol "SSL") (ne .Values.tls.clientAuth "none")) }}yes{{ end -}}
+{{- end -}}
+
 {{- define "kontiki.hasProviders" -}}
 {{- if or .Values.auth.adminSecret .Values.secrets }}yes{{ end -}}
 {{- end -}}
@@ -172,9 +178,12 @@ running, and not if Helm only renders templates.
 {{- end -}}
 {{- end -}}
 
-{{/* A pod that waits for a missing Secret logs nothing, and a hook would wait until Helm times out. Every namespace has the ConfigMap kube-root-ca.crt: if the lookup finds none, Helm only renders templates. */}}
+{{/*
+A pod that waits for a missing Secret logs nothing, and a hook would wait until Helm times out. Every namespace has the ConfigMap kube-root-ca.crt. If the lookup finds none,
+either Helm is about to create the namespace, or it only renders templates, and then it does not find kube-system either. That is asked last: not everybody may read namespaces.
+*/}}
 {{- define "kontiki.checkSecrets" -}}
-{{- if lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt" -}}
+{{- $hasNamespace := lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt" -}}
 {{- $wanted := list -}}
 {{- with .Values.tls -}}
 {{- $wanted = append $wanted (dict "value" "tls.existingSecret" "name" .existingSecret "keys" (concat (list "tls.crt" "tls.key") (ternary list (list "ca.crt") (ne .caSecret "")))) -}}
@@ -191,7 +200,11 @@ running, and not if Helm only renders templates.
 {{- $wanted = append $wanted (dict "value" "backup.s3.caSecret" "name" $s3.caSecret "keys" (list "ca.crt")) -}}
 {{- end -}}
 {{- range $wanted -}}
-{{- if .name -}}
+{{- if and .name (not $hasNamespace) -}}
+{{- if lookup "v1" "Namespace" "" "kube-system" -}}
+{{- fail (printf "%s: there is no Secret %s, since namespace %s does not exist yet. Create the namespace, and then the Secret:\n\n  kubectl create namespace %s\n" .value .name $.Release.Namespace $.Release.Namespace) -}}
+{{- end -}}
+{{- else if .name -}}
 {{- $secret := lookup "v1" "Secret" $.Release.Namespace .name -}}
 {{- if not $secret -}}
 {{- fail (printf "%s: there is no Secret %s in namespace %s; create it first" .value .name $.Release.Namespace) -}}
@@ -200,7 +213,6 @@ running, and not if Helm only renders templates.
 {{- range .keys -}}
 {{- if not (dig "data" . "" $secret) -}}
 {{- fail (printf "%s: Secret %s has no %s, or an empty one" $value.value $value.name .) -}}
-{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -8,6 +8,7 @@ import { join } from "node:path";
 const KINDS = {
   v1: {
     ConfigMap: "configmaps",
+    Namespace: "namespaces",
     Pod: "pods",
     Secret: "secrets",
     Service: "services",
@@ -33,7 +34,7 @@ const resources = ([groupVersion, kinds]) => [
     resources: Object.entries(kinds).map(([kind, name]) => ({
       name,
       singularName: kind.toLowerCase(),
-      namespaced: true,
+      namespaced: kind !== "Namespace",
       kind,
       verbs: ["get", "list"],
     })),
@@ -47,11 +48,11 @@ const ANSWERS = {
   ...Object.fromEntries(Object.entries(KINDS).map(resources)),
 };
 
-/** @param objects by kind ("statefulsets", "configmaps", "secrets") and name; @returns what Helm is given to find them, and how to end it */
+/** @param objects by kind ("statefulsets", "configmaps", "secrets", "namespaces") and name; @returns what Helm is given to find them, and how to end it */
 export async function apiServer(objects, gitVersion = "v1.34.0") {
   const server = createServer((request, response) => {
     const path = new URL(request.url, "http://api").pathname;
-    const [, kind, name] = /^\/apis?\/(?:apps\/)?v1\/namespaces\/shop\/([a-z]+)\/(.+)$/.exec(path) ?? [];
+    const [, kind, name] = /^\/apis?\/(?:apps\/)?v1\/(?:namespaces\/shop\/)?([a-z]+)\/(.+)$/.exec(path) ?? [];
     const answer = path === "/version" ? { ...ANSWERS[path], gitVersion } : (ANSWERS[path] ?? objects[kind]?.[name]);
     response.writeHead(answer === undefined ? 404 : 200, { "content-type": "application/json" });
     response.end(

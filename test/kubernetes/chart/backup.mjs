@@ -1,8 +1,9 @@
 /** The CronJob for backups: its command runs against a node with the chart's settings, with the variables and files that its pod would have. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:https";
+import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { authority } from "../certificates.mjs";
@@ -68,8 +69,8 @@ async function refusingS3() {
   return { server, asked, address: `127.0.0.1:${server.address().port}`, ca: certificate["ca.crt"] };
 }
 
-/** @param rendered objects by the name of their values file */
-export async function checkBackup({ check, folder, rendered }) {
+/** @param rendered objects by the name of their values file. @param objectsWith renders ci/single.yaml with `name=value` pairs */
+export async function checkBackup({ check, folder, rendered, objectsWith }) {
   const secured = rendered.get("ci/backup-volume.yaml");
   await check("backups are off by default, never overlap, and restart no node", () => {
     const others = (objects) => JSON.stringify(objects.filter(({ metadata }) => metadata.name !== "r-kontiki-backup"));
@@ -96,6 +97,42 @@ export async function checkBackup({ check, folder, rendered }) {
         "the record is restored": stdout === "a record\n",
       });
     }),
+  );
+
+  await check(
+    "with users and no login it backs up and prunes, also in the folder of a cluster that is lost",
+    async () => {
+      const values = ["backup.enabled=true", "backup.existingClaim=backups", "backup.keep=1", "backup.folder=of/shop"];
+      const objects = await objectsWith(...values);
+      const advised = await objectsWith(...values, "backup.without={users,acls}", "backup.extraArgs={--full}");
+      const root = mkdtempSync(join(tmpdir(), "kontiki-backups-"));
+      const stored = () => readdirSync(join(root, "backup/of/shop/backups"));
+      const nights = (more) =>
+        startNode(folder, objects, [], async (kontiki, work, bootstrap) => {
+          writeFileSync(join(work, "password"), "of the shop");
+          writeFileSync(join(work, "users.yaml"), "users: {shop: {passwordFrom: {file: password}}}");
+          await kontiki(["apply", "--file", join(work, "users.yaml")], []);
+          const pod = (some) => podAt(root, folder, jobOf(some), {}, { [BOOTSTRAP]: bootstrap })();
+          await pod(objects);
+          const { stdout, stderr } = await pod(objects);
+          return [...untrue({ "it says that users are missing": /users/.test(stdout + stderr) }), ...(await more(pod))];
+        });
+      try {
+        const first = await nights(() => []);
+        const [lost] = stored();
+        const second = await nights(async (pod) => {
+          const kept = stored();
+          const { stdout } = await pod(advised);
+          return untrue({
+            "one of each cluster is kept": kept.length === 2 && kept.includes(lost),
+            "values follow advice": /sent (.+) of \1 in/.test(stdout) && stored().length === 3,
+          });
+        });
+        return [...first, ...second];
+      } finally {
+        rmSync(root, { recursive: true });
+      }
+    },
   );
 
   await check(

@@ -38,6 +38,8 @@ export const SLIPS = [
   "broker.storage.additional[0].name=Disk_2",
   "backup.schedule=nightly",
   "backup.keepWithin=30",
+  "backup.folder=../elsewhere",
+  "backup.without={passwords}",
   "backup.s3.url=bucket/prefix",
   "backup.s3.endpoint=https://id:key@127.0.0.1",
 ];
@@ -46,6 +48,7 @@ const S3 = "backup.enabled=true,backup.s3.url=s3://shop,backup.s3.endpoint=http:
 
 /** What is asked for, and what the answer has to say. */
 export const WISHES = [
+  ["backup.enabled=true,backup.s3.url=s3://shop,backup.folder=new", /add the prefix to backup\.s3\.url/],
   ["acls[0].allow=shop", /set auth\.acl\.enabled=true/],
   ["backup.enabled=true", /set either backup\.s3\.url/],
   [`${S3},backup.existingClaim=a`, /set either backup\.s3\.url/],

@@ -1,6 +1,7 @@
 // The chart without a cluster: rendered by Helm 3 and 4, held against Kubernetes' own types and its strictest rules for pods, and its settings given to a real node.
 //
 //   npm run test:chart               one line a check
+//   npm run test:chart -- WORDS      only the checks whose names have these words, and the one that renders
 //   KONTIKI_CI_COUNTS=FILE           takes a line "passed failed skipped" at the end, for .ci/run
 import { appendFileSync, existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
@@ -25,7 +26,10 @@ const chart = join(repository, "deploy/chart");
 const began = performance.now();
 const counts = { passed: 0, failed: 0, skipped: 0 };
 
+const only = process.argv.slice(2);
+
 async function check(name, run) {
+  if (only.length > 0 && ![...only, "give the same bytes"].some((words) => name.includes(words))) return;
   let wrong;
   try {
     wrong = (await run()) ?? [];
@@ -437,6 +441,18 @@ await check("a Secret that is not there, or lacks a key, is named before anythin
   api.close();
   return found.flat();
 });
+await check("so it is in a namespace that Helm is about to create", async () => {
+  const api = await apiServer({ namespaces: { "kube-system": object("Namespace", "kube-system") } });
+  const said = (...pairs) =>
+    render(3, ...api.options, ...set(...pairs)).then(
+      () => "it is taken",
+      (error) => error.message,
+    );
+  const found = await Promise.all([said(), said("users.u.passwordFrom.secret=b"), said("tls.existingSecret=b")]);
+  api.close();
+  const wanted = [/it is taken/, /passwordFrom: there is no Secret b[^]*create namespace shop/, /tls.* no Secret b/];
+  return found.filter((text, i) => !wanted[i].test(text));
+});
 await check("a Secret is mounted whole, and nothing of it stands in any object", () =>
   all.flatMap((object) => [
     ...(object.kind === "Secret" ? [`${nameOf(object)} is made up`] : []),
@@ -499,6 +515,11 @@ await checkApplied({
 });
 await checkDisks({ check, chart, folder: app.folder, objectsOf, rendered });
 await checkConsole({ check, chart, folder: app.folder, objectsOf, rendered });
-await checkBackup({ check, folder: app.folder, rendered });
+await checkBackup({
+  check,
+  folder: app.folder,
+  rendered,
+  objectsWith: async (...pairs) => objectsOf(await render(4, ...USES["ci/single.yaml"], ...set(...pairs))),
+});
 app.remove();
 end();
