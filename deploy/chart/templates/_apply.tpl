@@ -25,3 +25,20 @@
 {{- range .Values.users }}{{ with .passwordFrom }}{{ $names = append $names .secret }}{{ end }}{{ end -}}
 {{- $names | uniq | toJson -}}
 {{- end -}}
+
+{{/* The arguments that both Jobs share, as JSON. */}}
+{{- define "kontiki.applyArguments" -}}
+{{- $brokers := add (ternary .Values.controller.replicas 0 .Values.controller.combined) .Values.broker.replicas -}}
+{{- $arguments := list "apply" "--file" "/etc/kontiki-apply/values" "--bootstrap" (include "kontiki.membersBootstrap" .) "--brokers" (toString $brokers) -}}
+{{- if (.Values.apply | default dict).deleteRecords }}{{ $arguments = append $arguments "--delete-records" }}{{ end -}}
+{{- /* Passwords are compared by logging in. */ -}}
+{{- if and .Values.users (not (contains "SASL" .Values.listeners.internal.protocol)) }}{{ $arguments = append $arguments "--set-passwords" }}{{ end -}}
+{{- toJson $arguments -}}
+{{- end -}}
+
+{{/* What kontiki.hook takes for the Job that makes the changes, except "root", as JSON. It is kept, and the notes name it, since Helm 3.17 does not print the log with its plan. */}}
+{{- define "kontiki.applyHook" -}}
+{{- $arguments := concat (include "kontiki.applyArguments" . | fromJsonArray) (list "--timeout" .Values.scaling.wait) -}}
+{{- with .Values.scaling.throttle }}{{ $arguments = concat $arguments (list "--throttle" .) }}{{ end -}}
+{{- dict "name" "apply" "on" "post-install,post-upgrade" "weight" 2 "keep" true "file" (include "kontiki.clusterFile" .) "arguments" $arguments | toJson -}}
+{{- end -}}

@@ -205,8 +205,9 @@ volumes:
   - name: apply
     downwardAPI: {items: [{path: values, fieldRef: {fieldPath: "metadata.annotations['kontiki/apply']"}}]}
   {{- end }}
+  {{- /* Where nothing is looked up, `verify` starts without a missing Secret, and names it. `apply` waits for one that is created at the same time. */}}
   {{- range $i, $name := $passwords }}
-  - {name: password-{{ $i }}, secret: {secretName: {{ quote $name }}}}
+  - {name: password-{{ $i }}, secret: {secretName: {{ quote $name }}{{ if eq $.component "verify" }}, optional: true{{ end }}}}
   {{- end }}
   {{- if $login }}
   - name: client # what is in the pod's own annotation: before an upgrade there is no newer ConfigMap yet

@@ -1,22 +1,25 @@
-{{/* A Job around an upgrade or a rollback. If it fails, Helm stops, and the Job's log is kept. Takes (dict "root" $ "name" NAME "on" HOOKS "weight" N "arguments" LIST "env" LIST), and "file" TEXT for `kontiki apply`. */}}
+{{/* A Job around an upgrade or a rollback. If it fails, Helm stops, and the Job's log is kept. Takes (dict "root" $ "name" NAME "on" HOOKS "weight" N "arguments" LIST "env" LIST), "file" TEXT for `kontiki apply`, and "keep" true to keep the log of a success too, for a day. */}}
 {{- define "kontiki.hook" -}}
-{{- $template := include "kontiki.hookTemplate" . -}}
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ include "kontiki.fullname" .root }}-{{ .name }}-{{ if .root.Release.IsInstall }}{{ sha256sum $template | trunc 8 }}{{ else }}see-its-logs{{ end }} # all that Helm 3.17 reports of a failed Job is its name
+  name: {{ include "kontiki.hookName" . }} # all that Helm 3.17 reports of a failed Job is its name
   labels: {{- include "kontiki.labels" .root | nindent 4 }}
   annotations:
     helm.sh/hook: {{ .on }}
     helm.sh/hook-weight: {{ .weight | quote }}
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-delete-policy: before-hook-creation{{ if not .keep }},hook-succeeded{{ end }}
     helm.sh/hook-output-log-policy: hook-succeeded,hook-failed
 spec:
   backoffLimit: 0
-  {{- if .root.Release.IsInstall }}
+  {{- if or .root.Release.IsInstall .keep }}
   ttlSecondsAfterFinished: 86400 # `helm template` renders an installation, which may be applied repeatedly. Jobs are immutable, so each gets its own name and is deleted after a while
   {{- end }}
-  template: {{- $template | nindent 4 }}
+  template: {{- include "kontiki.hookTemplate" . | nindent 4 }}
+{{- end -}}
+
+{{- define "kontiki.hookName" -}}
+{{ include "kontiki.fullname" .root }}-{{ .name }}-{{ if .root.Release.IsInstall }}{{ include "kontiki.hookTemplate" . | sha256sum | trunc 8 }}{{ else }}see-its-logs{{ end }}
 {{- end -}}
 
 {{- define "kontiki.hookTemplate" -}}

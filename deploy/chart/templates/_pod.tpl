@@ -78,6 +78,10 @@ spec:
         {{- if include "kontiki.clientProperties" $root }}
         - {name: KONTIKI_COMMAND_CONFIG, value: /etc/kontiki/client.properties}
         {{- end }}
+        {{- /* While the volumes change, a container that restarts in an old pod finds the new ConfigMap. So each pod names its own folders. */}}
+        {{- if not (include "kontiki.hasOtherLogDirs" $root) }}
+        - {name: KAFKA_LOG_DIRS, value: {{ include "kontiki.logDirs" . | quote }}}
+        {{- end }}
         {{- $heap := include "kontiki.heap" $pool }}
         {{- range $values.extraEnv }}
         {{- $variable := . }}

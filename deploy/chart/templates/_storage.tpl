@@ -34,6 +34,23 @@ to enlarge its volumes. If Helm only renders templates, lookups are empty, and t
 {{- range $i, $volume := include "kontiki.volumes" . | fromJsonArray }}{{ if $i }},{{ end }}{{ $volume.mountPath }}/node{{ end -}}
 {{- end -}}
 
+{{/* "yes" if extraEnv overrides log.dirs, or empty. */}}
+{{- define "kontiki.hasOtherLogDirs" -}}
+{{- range .Values.extraEnv }}{{ if has .name (list "KAFKA_LOG_DIRS" "KAFKA_CFG_LOG_DIRS") }}yes{{ end }}{{ end -}}
+{{- end -}}
+
+{{/* The folders of all brokers, as `kontiki scale --folders` takes them. */}}
+{{- define "kontiki.brokerFolders" -}}
+{{- $lists := list -}}
+{{- if .Values.controller.combined -}}
+{{- $lists = append $lists (printf "%s=%s" (include "kontiki.voterIds" .) (include "kontiki.logDirs" (dict "root" . "pool" "controller"))) -}}
+{{- end -}}
+{{- with .Values.broker.replicas -}}
+{{- $lists = append $lists (printf "100-%d=%s" (add 99 (int .)) (include "kontiki.logDirs" (dict "root" $ "pool" "broker"))) -}}
+{{- end -}}
+{{- join ";" $lists -}}
+{{- end -}}
+
 {{- define "kontiki.checkVolumes" -}}
 {{- if and .Values.controller.storage.additional (not .Values.controller.combined) -}}
 {{- fail "controller.storage.additional: with controller.combined=false controllers hold no partitions: use broker.storage.additional" -}}
@@ -51,7 +68,10 @@ to enlarge its volumes. If Helm only renders templates, lookups are empty, and t
 {{- $name := printf "%s-%s" (include "kontiki.fullname" $) $pool -}}
 {{- $lost := "" -}}
 {{- range $has }}{{ if not (has . $wanted) }}{{ $lost = " First move all partitions off the volumes that you remove." }}{{ end }}{{ end -}}
-{{- fail (printf "%s.storage.additional: StatefulSet %s has the volumes %s, and Kubernetes cannot change them to %s. Nothing has been changed.%s Delete the StatefulSet without its pods, upgrade again without --wait, then delete its pods one at a time, beginning with %s-0 (deploy/README.md, \"Several disks\"):\n\n  kubectl -n %s delete statefulset %s --cascade=orphan\n" $pool $name (join ", " $has) (join ", " $wanted) $lost $name $.Release.Namespace $name) -}}
+{{- /* Kubernetes rolls the pods that it adopts, unless they lack a volume: then it stops at the first of them. */ -}}
+{{- $then := "upgrade again, and delete no pod: Kubernetes replaces them itself, one at a time" -}}
+{{- range $wanted }}{{ if not (has . $has) }}{{ $then = printf "upgrade again without --wait, then delete its pods one at a time, beginning with %s-0" $name }}{{ end }}{{ end -}}
+{{- fail (printf "%s.storage.additional: StatefulSet %s has the volumes %s, and Kubernetes cannot change them to %s. Nothing has been changed.%s Delete the StatefulSet without its pods, %s (deploy/README.md, \"Several disks\"):\n\n  kubectl -n %s delete statefulset %s --cascade=orphan\n" $pool $name (join ", " $has) (join ", " $wanted) $lost $then $.Release.Namespace $name) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

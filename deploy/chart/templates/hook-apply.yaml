@@ -5,15 +5,8 @@
 {{- if and $.Values.acls (not $.Values.auth.acl.enabled) }}
 {{- fail "acls: they would have no effect: set auth.acl.enabled=true" }}
 {{- end }}
-{{- $brokers := add (ternary $.Values.controller.replicas 0 $.Values.controller.combined) $.Values.broker.replicas }}
-{{- $apply := list "apply" "--file" "/etc/kontiki-apply/values" "--bootstrap" (include "kontiki.membersBootstrap" $) "--brokers" (toString $brokers) }}
-{{- if ($.Values.apply | default dict).deleteRecords }}{{ $apply = append $apply "--delete-records" }}{{ end }}
-{{- /* Passwords are compared by logging in. */}}
-{{- if and $.Values.users (not (contains "SASL" $.Values.listeners.internal.protocol)) }}{{ $apply = append $apply "--set-passwords" }}{{ end }}
 {{- /* First of all hooks, since the next one moves data. Not around a rollback: older values cannot take partitions back. */}}
-{{ include "kontiki.hook" (dict "root" $ "name" "verify" "on" "pre-install,pre-upgrade" "weight" -1 "file" . "arguments" (append $apply "--preflight")) }}
+{{ include "kontiki.hook" (dict "root" $ "name" "verify" "on" "pre-install,pre-upgrade" "weight" -1 "file" . "arguments" (append (include "kontiki.applyArguments" $ | fromJsonArray) "--preflight")) }}
 ---
-{{- $apply = concat $apply (list "--timeout" $.Values.scaling.wait) }}
-{{- with $.Values.scaling.throttle }}{{ $apply = concat $apply (list "--throttle" .) }}{{ end }}
-{{ include "kontiki.hook" (dict "root" $ "name" "apply" "on" "post-install,post-upgrade" "weight" 2 "file" . "arguments" $apply) }}
+{{ include "kontiki.hook" (set (include "kontiki.applyHook" $ | fromJson) "root" $) }}
 {{- end }}

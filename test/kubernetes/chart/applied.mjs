@@ -19,6 +19,7 @@ function mounted(job, root, password) {
     for (const { path, fieldRef } of downwardAPI?.items ?? [])
       save(`${mountPath}/${path}`, job.spec.template.metadata.annotations[/'(.*)'/.exec(fieldRef.fieldPath)[1]]);
     if (secret?.secretName === "shop.passwords") save(`${mountPath}/shop`, password);
+    else if (name.startsWith("password") && secret.optional !== true) throw new Error("its pod would never start");
   }
   return containers[0].command.slice(1).map((word) => (word.startsWith("/etc/") ? root + word : word));
 }
@@ -36,6 +37,9 @@ export async function checkApplied({ check, folder, objectsWith }) {
       const holds = {
         "verify comes first": hookOf(jobOf(objects, "verify")) === "pre-install,pre-upgrade -1",
         "apply comes last": hookOf(jobOf(objects, "apply")) === "post-install,post-upgrade 2",
+        "the log of apply is kept for a day":
+          jobOf(objects, "apply").metadata.annotations["helm.sh/hook-delete-policy"] === "before-hook-creation" &&
+          jobOf(objects, "apply").spec.ttlSecondsAfterFinished === 86_400,
         "only Jobs differ": sets(objects) === sets(other),
       };
       return Object.keys(holds).filter((what) => !holds[what]);
@@ -62,6 +66,7 @@ export async function checkApplied({ check, folder, objectsWith }) {
         /would lose[^]*nothing|nothing[^]*would lose/,
       );
       await hook("verify", ["topics.orders.partitons=6"], 2, /topic orders: unknown name partitons/);
+      await hook("verify", ["users.shop.passwordFrom.secret=forgotten"], 2, /user shop: .*forgotten/);
       await hook("verify", ["topics.b.replicas=2", "broker.replicas=1"], 0, /create +topic b/);
       return wrong;
     }),

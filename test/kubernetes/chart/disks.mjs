@@ -44,10 +44,30 @@ export async function checkDisks({ check, chart, folder, objectsOf, rendered }) 
             /patch pvc data-b-r-kontiki-controller-0 .*20Gi/.test(notes) && !notes.includes("pvc data-large"),
           "one more is refused":
             /delete statefulset r-kontiki-controller --cascade=orphan/.test(added) && !/move all/.test(added),
-          "one less is refused": /First move all partitions/.test(await over(three, "template")),
+          "its pods are deleted by hand": /delete its pods one at a time/.test(added),
+          "one less is refused": /First move all partitions.*delete no pod/.test(await over(three, "template")),
         });
       },
     );
+
+  await check(
+    "each pod has its own list of folders, and the hook before an upgrade has those of all brokers",
+    async () => {
+      const variables = async (pairs, name) =>
+        objectsOf(await helm(4, "template", "r", chart, ...values, "--set", pairs))
+          .flatMap((object) => podOf(object)?.containers[0].env ?? [])
+          .flatMap((one) => (one.name === name ? one.value : []))
+          .join(" ");
+      const all = "/data/node,/data-b/node,/data-large/node";
+      const other = "extraEnv[0].name=KAFKA_LOG_DIRS,extraEnv[0].value=/other";
+      return untrue({
+        "the pods": (await variables("broker.replicas=2", "KAFKA_LOG_DIRS")) === `/data/node ${all}`,
+        "the hook": (await variables("broker.replicas=2", "KONTIKI_FOLDERS")) === `0-0=${all};100-101=/data/node`,
+        "extraEnv still overrides it":
+          (await variables(other, "KAFKA_LOG_DIRS")) === "/other" && (await variables(other, "KONTIKI_FOLDERS")) === "",
+      });
+    },
+  );
 
   await check("a node spreads partitions over its volumes, and has its metadata on the first", () =>
     startNode(folder, three, [], async (kontiki, work) => {
