@@ -154,7 +154,7 @@ export class Cluster {
   /** With its claims. */
   async remove() {
     await this.uninstall().catch(() => undefined);
-    await k("delete", "pvc,pod", "--all", "--wait=true", "--timeout=120s");
+    await k("delete", "job,pvc,pod", "--all", "--wait=true", "--timeout=120s");
   }
 
   async pods(pool = "") {

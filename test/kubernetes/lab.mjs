@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 
 export const ROOT = resolve(import.meta.dirname, "../..");
-const LAB = process.env.KUBE_LAB ?? resolve(ROOT, "../shared/kubernetes-lab/lab");
+export const LAB = process.env.KUBE_LAB ?? resolve(ROOT, "../shared/kubernetes-lab/lab");
 const CACHE = process.env.KUBE_LAB_CACHE ?? `${process.env.HOME}/.cache/kube-lab`;
 
 /** @returns why there is none here; null: it can be brought up */
@@ -50,11 +50,16 @@ export function startInLab(args, env) {
     env: { ...process.env, ...env },
     detached: true, // so that all of its processes can be ended at once
   });
+  const closed = new Promise((done) => child.on("close", done));
   let said = "";
   child.stdout.on("data", (bytes) => (said += bytes));
   return {
+    said: () => said,
     says: (text) => until(`${args[1]} says ${text}`, 20_000, () => said.includes(text), 100),
-    end: () => process.kill(-child.pid, "SIGTERM"),
+    end: () => {
+      if (child.exitCode === null) process.kill(-child.pid, "SIGTERM");
+      return closed;
+    },
   };
 }
 

@@ -6,10 +6,11 @@ import { lab, missingLab, ROOT } from "./lab.mjs";
 import { LAYOUTS, SCENARIOS as PLAIN } from "./scenarios.mjs";
 import { TEAMS } from "./scenarios-teams.mjs";
 import { NAMES } from "./scenarios-names.mjs";
+import { RUNBOOKS } from "./scenarios-runbooks.mjs";
 import { UPGRADES } from "./scenarios-upgrades.mjs";
 import { SECURE } from "./secure.mjs";
 
-const SCENARIOS = { ...PLAIN, ...UPGRADES, ...SECURE, ...TEAMS, ...NAMES };
+const SCENARIOS = { ...PLAIN, ...UPGRADES, ...SECURE, ...TEAMS, ...NAMES, ...RUNBOOKS };
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,

@@ -18,12 +18,12 @@ const broken = (cluster, count) =>
   });
 
 /** @returns what a command that has to fail said */
-const refusal = (work) =>
+export const refusal = (work) =>
   work.then(
     () => Promise.reject(new Error("it was taken")),
     (error) => error.message,
   );
-const says = (text, pattern) => {
+export const says = (text, pattern) => {
   if (!pattern.test(text)) throw new Error(`nothing of ${pattern} in:\n${text}`);
 };
 

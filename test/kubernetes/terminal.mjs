@@ -1,0 +1,71 @@
+/** A user's shell in a folder of its own, into which commands are pasted from the pages and from Helm's notes. Only the namespace differs. */
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { NAMESPACE } from "./cluster.mjs";
+import { LAB, ROOT, run, startInLab } from "./lab.mjs";
+
+/** The blocks of code in deploy/README.md between this heading and the next. */
+export function blocksOf(heading) {
+  const parts = readFileSync(`${ROOT}/deploy/README.md`, "utf8").split(/^```\w*\n([^]*?)^```$/m);
+  const blocks = [];
+  let current = "";
+  for (const [i, part] of parts.entries())
+    if (i % 2 === 0) current = [...part.matchAll(/^#+ (.*)$/gm)].at(-1)?.[1] ?? current;
+    else if (current === heading) blocks.push(part);
+  if (blocks.length === 0) throw new Error(`deploy/README.md has no code under "${heading}"`);
+  return blocks;
+}
+
+/** The text before the first line that has `words`, and the rest. */
+export function splitAt(block, words) {
+  const lines = block.split("\n");
+  const at = lines.findIndex((line) => line.includes(words));
+  if (at < 0) throw new Error(`no ${words} in:\n${block}`);
+  return [lines.slice(0, at).join("\n"), lines.slice(at).join("\n")];
+}
+
+/** The indented commands after the paragraph of Helm's notes that has `words`. */
+export function commandsAfter(notes, words) {
+  const paragraphs = notes.split("\n\n");
+  const at = paragraphs.findIndex((one) => one.includes(words));
+  if (at < 0 || !paragraphs[at + 1]?.startsWith("  ")) throw new Error(`no commands after "${words}" in:\n${notes}`);
+  return paragraphs[at + 1];
+}
+
+export class Terminal {
+  #folder = mkdtempSync(join(tmpdir(), "kontiki-terminal-"));
+  #helm;
+
+  /** @param helm "helm3" or "helm4" */
+  constructor(helm) {
+    this.#helm = helm;
+    symlinkSync(`${ROOT}/deploy`, join(this.#folder, "deploy"));
+  }
+
+  /** @param content text, or values */
+  save(name, content) {
+    writeFileSync(join(this.#folder, name), typeof content === "string" ? content : JSON.stringify(content));
+  }
+
+  #words(commands) {
+    const programs = `kubectl() { "${LAB}" kubectl "$@"; }; helm() { "${LAB}" ${this.#helm} "$@"; }`;
+    const script = commands.replace(/-n kontiki(?![\w-])/g, `-n ${NAMESPACE}`);
+    return ["-e", "-o", "pipefail", "-c", `cd "${this.#folder}"; ${programs}\n${script}`];
+  }
+
+  /** @returns standard output. @throws at the first command that fails */
+  run(commands, forMs = 900_000) {
+    // `timeout` also ends what the shell has started.
+    return run("timeout", [String(forMs / 1_000), "bash", ...this.#words(commands)], { forMs: forMs + 10_000 });
+  }
+
+  /** For commands that keep running. */
+  start(commands) {
+    return startInLab(["bash", ...this.#words(commands)]);
+  }
+
+  close() {
+    rmSync(this.#folder, { recursive: true });
+  }
+}
