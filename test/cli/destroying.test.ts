@@ -103,16 +103,16 @@ describe("with records", () => {
     expect(await kafka.records("orders")).toHaveLength(1_200);
   });
 
-  test("apply lists them, and keeps a topic whose misspelled name exists already", async () => {
+  test("apply lists them, and warns of a topic whose misspelled name exists already", async () => {
     await fill();
     const { changes } = await apply("topics: [prices]", { ...deleting, dryRun: true });
     expect(changesTable(changes)).toMatch(/DELETE +topic orders +3 partitions, with 1,200 records/);
     await apply("topics: [ordres]");
     for (const name of ["ordres", "sredro"])
-      expect(await messages(`topics: [${name}]`, deleting)).toEqual([
-        `topic orders would be deleted with 1,200 records, and ${name} has none; did you mean orders? If not, --delete-records allows it`,
+      expect((await apply(`topics: [${name}]`, { ...deleting, dryRun: true })).notes).toEqual([
+        `topic orders is deleted with 1,200 records, and ${name} has none; did you mean orders?`,
       ]);
-    expect(await apply("topics: [ordres]", { ...deleting, deleteRecords: true })).toMatchObject({ outcome: "applied" });
+    expect(await apply("topics: [ordres]", deleting)).toMatchObject({ outcome: "applied" });
     expect(await topics()).toEqual(["ordres"]);
   });
 

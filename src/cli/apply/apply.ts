@@ -93,7 +93,6 @@ async function checkedPlan(cluster: ClusterClient, { file, passwords }: LoadedFi
   const unenforced = state.hasAuthorizer || plannedBrokers !== null ? [] : file.acls.slice(0, 1);
   const problems: readonly Problem[] = [
     ...plan.refusals,
-    ...(deleteRecords ? [] : await misspellings(cluster, file, deleted)),
     ...(deleteRecords ? [] : losses).map(({ line, message }) => ({
       line,
       message: `${message}; --delete-records allows it`,
@@ -110,6 +109,7 @@ async function checkedPlan(cluster: ClusterClient, { file, passwords }: LoadedFi
     })),
   ];
   const notes = [
+    ...(await misspellings(cluster, file, deleted)),
     ...(deleteRecords ? losses.map(({ message }) => message) : []),
     ...notesOf(file, state, usersWith("unknown")),
   ];

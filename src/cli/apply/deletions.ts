@@ -1,5 +1,5 @@
 /** What `--delete-topics` destroys, and whether that looks intended. */
-import type { ClusterFile, Problem } from "../../cluster-file/cluster-file.js";
+import type { ClusterFile } from "../../cluster-file/cluster-file.js";
 import { type Change, mayBeMisspelled } from "../../cluster-file/plan.js";
 import type { ClusterClient } from "../client/cluster-client.js";
 import { countRecords, lossText, type TopicLoss } from "../output/loss.js";
@@ -26,7 +26,7 @@ export async function misspellings(
   cluster: ClusterClient,
   file: ClusterFile,
   deleted: readonly TopicLoss[],
-): Promise<readonly Problem[]> {
+): Promise<readonly string[]> {
   const suspects = deleted
     .filter((loss) => !isEmpty(loss))
     .map((loss) => ({ loss, similar: file.topics.filter(({ name }) => mayBeMisspelled(name, loss.topic)) }));
@@ -36,7 +36,6 @@ export async function misspellings(
   return suspects.flatMap(({ loss, similar }) => {
     const typed = similar.find(({ name }) => !inUse.has(name));
     if (typed === undefined) return [];
-    const message = `topic ${loss.topic} would be deleted with ${lossText([loss])}, and ${typed.name} has none; did you mean ${loss.topic}? If not, --delete-records allows it`;
-    return [{ line: typed.line, message }];
+    return `topic ${loss.topic} is deleted with ${lossText([loss])}, and ${typed.name} has none; did you mean ${loss.topic}?`;
   });
 }

@@ -22,10 +22,7 @@ export function applyCommands(program: Command): void {
     .option("--check", "As --dry-run, with exit code 1 if anything differs")
     .option("--delete-topics", "Delete topics that the file does not name, except those that begin with _; asks first")
     .option("--yes", "Do not ask for confirmation")
-    .option(
-      "--delete-records",
-      "Allow a retention or a cleanup policy that deletes records at once, and the deletion of a topic for an empty one of a similar name",
-    )
+    .option("--delete-records", "Allow a retention or a cleanup policy that deletes records at once")
     .option("--set-passwords", "Set all passwords, without comparing them")
     .addOption(throttleOption())
     .option("--no-wait", "Do not wait until new replicas are copied")

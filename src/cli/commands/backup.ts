@@ -63,9 +63,11 @@ export function backupCommands(program: Command): void {
     )
     .addOption(
       new Option(
-        "--allow-other-clusters",
+        "--allow-other-clusters [true|false]",
         "Accept a place with backups of other clusters, as after a restore; they stay as they are",
-      ).env("KONTIKI_ALLOW_OTHER_CLUSTERS"),
+      )
+        .env("KONTIKI_ALLOW_OTHER_CLUSTERS")
+        .argParser(parsed((text) => oneOf("true", "false")(text) === "true")),
     )
     .option("--full", "Read and send everything again")
     .option("--verify", "Read the backup back, and verify its checksums")

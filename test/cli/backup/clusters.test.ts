@@ -51,6 +51,7 @@ test("nightly backups go on after a restore, and leave those of the lost cluster
 test("a backup of the new cluster from before the restore is never taken for the lost one", async () => {
   const { store, first, lost, next } = await afterLoss();
   const nightly = `kontiki backup --to ${store.location} --keep 1`;
+  expect((await typed(nightly, next, { KONTIKI_ALLOW_OTHER_CLUSTERS: "false" })).code).toBe(1);
   expect((await typed(nightly, next, { KONTIKI_ALLOW_OTHER_CLUSTERS: "true" })).code).toBe(0);
   const empty = (await idsIn(store)).at(-1);
   expect(await chooseFrom(store, { topics: null })).toEqual({
