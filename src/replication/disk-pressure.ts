@@ -19,6 +19,7 @@ import { brokerLayers, UNDER_PRESSURE } from "../metadata/setting-layers.js";
 import { isInternalTopic } from "../metadata/topic-name.js";
 import { topicSettingText } from "../metadata/topic-settings.js";
 import type { World } from "../world/world.js";
+import { isUrgent } from "./compaction/choose-log.js";
 import type { ReplicaCompaction } from "./compaction/replica-compaction.js";
 import { DeferredTask } from "./deferred-task.js";
 import { EarlyDeletions, type EarlyDeletion } from "./disks/early-deletions.js";
@@ -138,8 +139,10 @@ class PressedDisk {
 
   #onLevel(): void {
     const { level, freeBytes, reserveBytes } = this.#room;
-    if (level === "ample") this.#hasWarned = false;
-    else this.#relieveNow.ask();
+    if (level === "ample") {
+      this.#hasWarned = false;
+      this.#freed.onAmple();
+    } else this.#relieveNow.ask();
     const isFull = level === "reserve" || level === "none";
     if (isFull === this.#wasFull) return;
     this.#wasFull = isFull;
@@ -168,11 +171,14 @@ class PressedDisk {
     await closeAll(segmentsToClose(deleting, totalBytes * ACTIVE_SHARE));
   }
 
-  /** Internal topics go on below the reserve, and would use it up with records that are long outdated. */
+  /** Only closed segments can be compacted or pruned. */
   async #shrink(): Promise<void> {
+    const { level, reserveBytes, totalBytes } = this.#room;
     const logs = this.#pressed(({ rules, topic }) => rules.log.cleanupCompact || isInternalTopic(topic));
-    if (logs.length === 0 || this.#room.reserveBytes === 0) return;
-    await closeAll(segmentsToClose(logs, this.#room.reserveBytes * SHRINKABLE_SHARE));
+    if (logs.length === 0 || reserveBytes === 0) return;
+    const urgent = logs.filter(({ replica }) => isUrgent(replica.topic, level));
+    await closeAll(segmentsToClose(urgent, reserveBytes * SHRINKABLE_SHARE));
+    await closeAll(segmentsToClose(logs, totalBytes * ACTIVE_SHARE));
     this.parts.compaction.hurry();
   }
 
@@ -200,15 +206,15 @@ class PressedDisk {
   async #deleteOldest(): Promise<boolean> {
     for (;;) {
       await this.#measure();
-      const { level, freeBytes, nearBytes } = this.#room;
+      const { level, freeBytes, nearBytes, reserveBytes } = this.#room;
       const logBytes = this.#logBytes();
       const wantedBytes = nearBytes - Math.max(freeBytes, this.#freed.capacityBytes - logBytes);
       if (level === "ample" || wantedBytes <= 0 || !this.parts.coordination.leased) return false;
-      const { segmentsAllowed, isInVain } = this.#freed;
-      if (segmentsAllowed === 0) return isInVain;
+      const allowedBytes = this.#freed.allowedBytes(reserveBytes);
+      if (allowedBytes === 0) return this.#freed.isInVain;
       const before = this.counts.bytes;
-      const chosen = segmentsToDelete(this.#yielding(), { totalBytes: this.#sizeBytes, wantedBytes });
-      for (const doomed of chosen.slice(0, segmentsAllowed)) await this.#delete(doomed);
+      const disk = { totalBytes: this.#sizeBytes, wantedBytes: Math.min(wantedBytes, allowedBytes) };
+      for (const doomed of segmentsToDelete(this.#yielding(), disk)) await this.#delete(doomed);
       const bytes = this.counts.bytes - before;
       if (bytes === 0) return true;
       this.#freed.onDeleted(this.world.clock.nowMs(), { capacityBytes: logBytes + freeBytes, bytes });
@@ -248,7 +254,7 @@ class PressedDisk {
         logBytes: this.#logBytes(),
       },
       this.#freed.isInVain
-        ? "disk is near its reserve, and deleting segments has freed no room: a snapshot keeps them, or another program takes it. Nothing more is deleted until room appears"
+        ? "disk is near its reserve, and deleting segments has freed no room: a snapshot may keep them. Nothing more is deleted until room appears"
         : 'disk is near its reserve, and nothing may be deleted: "kontiki status" shows what takes the room',
     );
   }

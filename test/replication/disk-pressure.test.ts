@@ -142,6 +142,21 @@ test("where a snapshot keeps what is deleted, deleting stops, and goes on once t
   expect(await write(id, DISKFUL)).toBe(0);
 });
 
+test("deleting that has stopped is tried anew after the disk has had ample room", async () => {
+  await start([1]);
+  const other = await topic("other", {});
+  await write(other, 0.2 * DISKFUL);
+  const id = await topic("t", { ...DELETE, "internal.segment.bytes": "100000" });
+  await write(id, 0.5 * DISKFUL);
+  const snapshot = vi.spyOn(volume(1), "freeBytes", "get").mockReturnValue(900_000);
+  await meddle(100, () => undefined);
+  snapshot.mockRestore();
+  volume(1).leaveFree(700_000); // the snapshot stays
+  alter("other", { "retention.ms": "1" });
+  await cluster.until(() => cluster.broker(1).directory.room.level === "ample", "ample");
+  expect(await write(id, DISKFUL)).toBe(0);
+});
+
 test("an open transaction, and a broker without its lease, hold deletion back", async () => {
   await start([1]);
   const id = await topic("t", DELETE);

@@ -14,7 +14,7 @@ const SEGMENT_SHARE = 1 / 8;
 const LAST_SHARE = 1 / 16;
 const ALLOWED_SHARE = 1 / 4 - LAST_SHARE;
 /** A tiny reserve on a large disk must not lead to more files than this. */
-const SEGMENTS_MAX = 65_536;
+const SEGMENTS_MAX = 2 ** 18;
 
 /** The size at which a log's segment is closed, and up to which compaction merges segments. */
 export function segmentLimitBytes(

@@ -1,12 +1,14 @@
 /**
- * Whether deleting segments frees room. It does so late on file systems that count in the background, and never while a snapshot keeps the files or another program takes
- * all that is freed. Pure: it is told the time, and the capacity, which is the bytes of the logs and the free room together. A deletion that frees its bytes leaves that as it was.
+ * Whether deleting segments frees room. It does so late on file systems that count in the background, and never while a snapshot keeps the files.
+ * Pure: it is told the time, and the capacity, which is the bytes of the logs and the free room together. A deletion that frees its bytes leaves that as it was.
  */
 
 /** Some file systems report the room of a removed file seconds later. For so long it counts as free, or more would be deleted for it. */
 const SETTLE_MS = 10_000;
 /** Of the deleted bytes, so much has to come back. Others write to the disk meanwhile. */
 const RETURNED_SHARE = 1 / 4;
+/** Of the reserve: enough to stand out against what others write. */
+const TRIAL_SHARE = 1 / 8;
 
 export class FreedRoom {
   #settling = { capacityBytes: 0, untilMs: -Infinity };
@@ -14,10 +16,15 @@ export class FreedRoom {
   #awaited: { readonly capacityBytes: number; readonly isDue: boolean } | null = null;
   #misses = 0;
 
-  /** One miss may be chance, so a single segment is tried after it. After two, nothing is deleted until room appears. */
-  get segmentsAllowed(): number {
+  /** How much may be deleted now. One miss may be chance, so a little more is tried after it. After two, nothing is until room appears. */
+  allowedBytes(reserveBytes: number): number {
     if (this.#misses === 0) return Infinity;
-    return this.#misses === 1 && this.#awaited?.isDue !== true ? 1 : 0;
+    return this.#misses === 1 && this.#awaited?.isDue !== true ? reserveBytes * TRIAL_SHARE : 0;
+  }
+
+  /** The disk has ample room again, however that came about: the next shortage is judged anew. */
+  onAmple(): void {
+    if (this.#misses > 0) [this.#awaited, this.#misses] = [null, 0];
   }
 
   get isInVain(): boolean {

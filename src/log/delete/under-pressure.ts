@@ -6,7 +6,7 @@ export const FLOOR_SHARE = 1 / 4;
 /** Of the disk, active segments may hold this much together: with segments of 1 GiB, a small disk would be full before any is closed. */
 export const ACTIVE_SHARE = 1 / 16;
 
-/** Of the reserve, the active segments of compacted and internal logs may hold this much together while room is short: only closed ones can shrink. */
+/** Of the reserve, the active segments of logs whose compaction is urgent may hold this much together. */
 export const SHRINKABLE_SHARE = 1 / 16;
 /** Ten years. Tools write such a retention, up to the largest long, where they mean -1. */
 const FOR_EVER_MS = 3_650 * 86_400_000;

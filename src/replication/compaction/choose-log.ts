@@ -1,10 +1,26 @@
 /** Chooses the log that is compacted next. */
 import type { CompactionBacklog } from "../../log/compact/log-compaction.js";
+import type { RoomLevel } from "../../log/directory/room.js";
+import { isInternalTopic } from "../../metadata/topic-name.js";
+
+/** A disk may stay near its reserve for months, and each pass reads a whole log: that has to pay. */
+const NEAR_RATIO = 0.1;
 
 export interface Candidate {
   readonly dirt: CompactionBacklog;
-  /** min.cleanable.dirty.ratio, or 0 on a disk that is short of room. */
+  /** By `leastRatioOf`. */
   readonly leastRatio: number;
+}
+
+/** Internal topics go on below the reserve, and would use it up. Others are urgent once their producers wait. */
+export function isUrgent(topic: string, level: RoomLevel): boolean {
+  return level !== "ample" && (level !== "near" || isInternalTopic(topic));
+}
+
+/** @param configured min.cleanable.dirty.ratio */
+export function leastRatioOf(topic: string, level: RoomLevel, configured: number): number {
+  if (isUrgent(topic, level)) return 0;
+  return level === "near" ? Math.min(configured, NEAR_RATIO) : configured;
 }
 
 /** The dirty share of the bytes that can be compacted, from 0 to 1. */

@@ -14,7 +14,7 @@ import { DeferredTask } from "../deferred-task.js";
 import { onCorruption } from "../leader/corruption.js";
 import type { ReplicaManagerParts } from "../replica-manager.js";
 import type { Replica } from "../replica.js";
-import { chooseLog } from "./choose-log.js";
+import { chooseLog, leastRatioOf } from "./choose-log.js";
 import { IoRate } from "./io-rate.js";
 
 /** The first feature level at which every node can read a log with gaps. */
@@ -133,7 +133,7 @@ export class ReplicaCompaction {
       const hasRoomNow = log.room.freeBytes >= (failed?.retryAtBytes ?? Infinity);
       if (nowMs - (failed?.atMs ?? -Infinity) < RETRY_MS && !hasRoomNow) continue;
       const dirt = log.compaction.backlog(this.#limits(replica, 0));
-      const leastRatio = log.room.level === "ample" ? rules.log.minCleanableDirtyRatio : 0;
+      const leastRatio = leastRatioOf(replica.topic, log.room.level, rules.log.minCleanableDirtyRatio);
       if (dirt !== null) yield { replica, dirt, leastRatio };
     }
   }
