@@ -35,14 +35,24 @@ export function nextOffset(state: InFlight, limits: Limits): number {
   return state.ranges.find(isAvailable)?.first ?? (roomOf(state, limits) > 0 ? state.end : Infinity);
 }
 
-/** The batches that begin below this offset are enough for the demand. */
+/**
+ * The batches that begin below this offset are enough for the demand. Behind a delayed record any number of records may be done, so a read skips no more than the
+ * in-flight limit: what lies further on is left to the next fetch.
+ */
 export function readEnd(state: InFlight, demand: Demand, limits: Limits): number {
   let left = budgetOf(state, demand, limits);
+  let next: number | null = null;
+  let skipped = 0;
   for (const range of state.ranges) {
-    if (!isAvailable(range)) continue;
+    if (!isAvailable(range)) {
+      if (next !== null) skipped += sizeOf(range);
+      if (next !== null && skipped > limits.partitionMaxRecordLocks) return next;
+      continue;
+    }
     const comesWhole = !demand.isStrict && range.deliveryCount > 0 && range.batch.isLoaded !== true;
     if (sizeOf(range) >= left) return comesWhole ? range.batch.last + 1 : range.first + left;
     left -= sizeOf(range);
+    next = range.last + 1;
   }
   return roomOf(state, limits) > 0 ? state.end + left : state.end;
 }

@@ -4,7 +4,9 @@ import { acknowledge } from "../../../src/share/in-flight/acknowledge.js";
 import { acquire, heldBy, nextOffset, readEnd, type Demand } from "../../../src/share/in-flight/acquire.js";
 import type { InFlight, Limits } from "../../../src/share/in-flight/ranges.js";
 import { endDelay, releaseMember, startLocks } from "../../../src/share/in-flight/release.js";
-import { fromStored, toStored } from "../../../src/share/in-flight/stored.js";
+import { changedBatches, fromStored, toStored } from "../../../src/share/in-flight/stored.js";
+import type { StateBatch } from "../../../src/share/persister.js";
+import { mergeBatches } from "../../../src/share/state/state-batches.js";
 
 const LIMITS: Limits = { deliveryCountLimit: 5, partitionMaxRecordLocks: 100 };
 
@@ -137,4 +139,60 @@ test("a delayed record counts only for itself, also in its next delivery, but ra
   partition.state = endDelay(partition.state, delay);
   expect(partition.fetch({ maxRecords: 1 })).toBe("0-0×2");
   expect(work((at) => (at % 2 === 0 ? "gap" : "accept"), 10_000)).toBe(598);
+});
+
+const DELAY = { ms: 1 };
+
+/** Works through the log until its end or the in-flight limit. The records that fail are released with `DELAY`. */
+function workThrough(partition: Partition, fails: (offset: number) => boolean, onChange = (): void => undefined): void {
+  for (let from = 0; partition.fetch() !== ""; from = partition.state.end) {
+    const all = Array.from({ length: partition.state.end - from }, (_, i) => {
+      const one = { first: from + i, last: from + i, reason: null };
+      return fails(one.first)
+        ? { ...one, type: "release" as const, delay: DELAY }
+        : { ...one, type: "accept" as const };
+    });
+    onChange();
+    const outcome = acknowledge(partition.state, all, { memberId: "m", renewUntilMs: null }, LIMITS);
+    if (!outcome.ok) throw new Error(outcome.message);
+    partition.state = outcome.state;
+    onChange();
+  }
+}
+
+test.each([
+  { due: [0], upTo: 1 },
+  { due: [0, 50, 5_000], upTo: 51 },
+  { due: [0, 90, 180, 270, 9_990], upTo: 91 },
+  { due: [9_950], upTo: 10_019 },
+])("a read for the retries $due skips no more records than the in-flight limit", ({ due, upTo }) => {
+  const partition = new Partition(10, 10_000);
+  workThrough(partition, (offset) => due.includes(offset));
+  const state = endDelay(partition.state, DELAY);
+  for (const one of [state, fromStored(toStored(state), LIMITS)])
+    expect(readEnd(one, { maxRecords: 20, batchSize: 20, isStrict: true }, LIMITS)).toBe(upTo);
+});
+
+test("retries that lie far apart come in a fetch each, and then new records", () => {
+  const done = new Partition(10, 10_000);
+  workThrough(done, (offset) => offset % 5_000 === 0);
+  const partition = new Partition(10, 10_010);
+  partition.state = endDelay(done.state, DELAY);
+  expect([partition.fetch(), partition.fetch(), partition.fetch()]).toEqual(["0-0×2", "5000-5000×2", "10000-10009×1"]);
+});
+
+test.each([1, 2, 7, 300, 50_000])("if one record in %i waits, memory and the stored state stay bounded", (every) => {
+  const partition = new Partition(10, 50_000);
+  let written = toStored(partition.state);
+  let stored: readonly StateBatch[] = [];
+  let most = 0;
+  const store = () => {
+    const next = toStored(partition.state);
+    stored = mergeBatches(stored, changedBatches(written, next), next.startOffset);
+    written = next;
+    most = Math.max(most, stored.length, partition.state.ranges.length);
+  };
+  workThrough(partition, (offset) => offset % every === 0, store);
+  expect(partition.state.end).toBeGreaterThanOrEqual(Math.min(50_000, 45 * every));
+  expect(most).toBeLessThanOrEqual(LIMITS.partitionMaxRecordLocks + partition.size);
 });
