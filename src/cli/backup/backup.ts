@@ -33,6 +33,7 @@ import {
   type Manifest,
   manifestKey,
   OFFSETS_TOPIC,
+  recordBytesOf,
   type Refused,
   settingOf,
   type StoredLog,
@@ -241,6 +242,7 @@ class Backup {
       refused: [...wholly, ...partly],
       topics: parts.topics.filter(({ name }) => name !== OFFSETS_TOPIC).map(({ name, id }) => ({ name, id })),
       bytes: sum(parts.logs, bytesOf),
+      recordBytes: recordBytesOf(parts.logs),
       warnings,
     };
     return { header, ...parts };

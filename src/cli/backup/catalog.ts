@@ -14,7 +14,9 @@ import {
   type Manifest,
   manifestKey,
   MANIFESTS,
+  type Measured,
   NEWLINE,
+  recordBytesOf,
   type StoredLog,
 } from "./manifest.js";
 import type { Store, StoredObject } from "./store/store.js";
@@ -73,6 +75,21 @@ export async function readManifest(store: Store, id: string): Promise<Manifest> 
   const manifest = decodeManifest(id, bytes);
   rememberForeign({ ...manifest, logs: [] }); // clients chose the names; the logs have none, and are large
   return manifest;
+}
+
+/** Reads the manifests of earlier builds, whose headers lack it. Of a damaged one all bytes count. */
+export async function withRecordBytes(store: Store, headers: readonly Header[]): Promise<readonly Measured[]> {
+  const measure = async ({ id, bytes, recordBytes }: Header) => {
+    try {
+      return recordBytes ?? recordBytesOf((await readManifest(store, id)).logs);
+    } catch (error) {
+      if (!(error instanceof Damaged)) throw error;
+      return bytes;
+    }
+  };
+  const measured: Measured[] = [];
+  for (const one of headers) measured.push({ ...one, recordBytes: await measure(one) }); // one by one: they can be large
+  return measured;
 }
 
 /** Downloads none. @returns a sentence for each file of these logs that is missing, cut or archived */

@@ -40,9 +40,14 @@ export interface Header {
   readonly refused?: readonly Refused[];
   readonly topics: readonly { readonly name: string; readonly id: Uuid }[];
   readonly bytes: number;
+  /** Without the offsets topic, to which even an idle consumer writes. Absent in backups of earlier builds. */
+  readonly recordBytes?: number;
   /** What falls short. */
   readonly warnings: readonly string[];
 }
+
+/** A header of which it is known whether its backup has records. */
+export type Measured = Header & { readonly recordBytes: number };
 
 /** What the cluster would not give. Unlike a warning, it does not keep a backup from pruning. */
 export interface Refused {
@@ -146,6 +151,8 @@ export const isDataFile = (key: string): boolean => /^data\/[^/]+\/\d+\/\d{20}\.
 
 export const sum = <T>(ones: readonly T[], of: (one: T) => number) => ones.reduce((total, one) => total + of(one), 0);
 export const bytesOf = ({ chunks }: Pick<StoredLog, "chunks">): number => sum(chunks, (one) => one.bytes);
+export const recordBytesOf = (logs: readonly StoredLog[]): number =>
+  sum(logs, (log) => (log.topic === OFFSETS_TOPIC ? 0 : bytesOf(log)));
 
 export const settingOf = ({ settings }: Pick<StoredTopic, "settings">, name: string): string =>
   settings.find((one) => one.name === name)?.value ?? "";

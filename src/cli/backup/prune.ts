@@ -7,10 +7,10 @@ import { timeText } from "../options.js";
 import type { Ask } from "../output/confirm.js";
 import { sizeText, someNames } from "../output/sizes.js";
 import { eachAtOnce } from "./at-once.js";
-import { readManifest, requireCatalog } from "./catalog.js";
-import { chunkKey, Damaged, DATA, type Header, idOf, isDataFile, manifestKey, sum } from "./manifest.js";
+import { readManifest, requireCatalog, withRecordBytes } from "./catalog.js";
+import { chunkKey, Damaged, DATA, type Header, idOf, isDataFile, manifestKey, type Measured, sum } from "./manifest.js";
 import { whileRunning } from "./running.js";
-import { byCluster, clusterOf, expired, type Keep } from "./series.js";
+import { byCluster, clusterOf, expired, hasRecords, type Keep, ofCluster } from "./series.js";
 import type { Store } from "./store/store.js";
 
 const UNFINISHED_MS = 86_400_000;
@@ -23,6 +23,8 @@ export interface PruneOptions extends Keep {
   readonly spare?: string;
   /** All backups of this cluster are removed, and no other. */
   readonly removeCluster?: string | undefined;
+  /** Also if that cluster has the newest records. */
+  readonly yes?: boolean | undefined;
 }
 
 export async function prune(store: Store, world: Pick<World, "clock" | "random">, options: PruneOptions) {
@@ -35,11 +37,12 @@ export async function prune(store: Store, world: Pick<World, "clock" | "random">
       if (options.removeCluster !== undefined) throw new CliError(text);
       return { text, data: { skipped: true, backups: [], files: 0, bytes: 0, versioned } };
     }
-    const { headers, damaged, archived } = await requireCatalog(store);
+    const { damaged, archived, ...catalog } = await requireCatalog(store);
     if (archived.length > 0)
       throw new CliError(
         `nothing was removed: archived manifests may need any file; retrieve or delete ${someNames(archived.map(manifestKey))} in ${store.location}`,
       );
+    const headers = await withRecordBytes(store, catalog.headers);
     const old = removable(headers, options, world.clock.wallMs());
     const left = headers.filter((one) => !old.includes(one));
     const files = await unusedFiles(store, [...damaged, ...left.map(({ id }) => id)]);
@@ -68,32 +71,38 @@ export async function prune(store: Store, world: Pick<World, "clock" | "random">
 }
 
 /** Asks before the prune begins, since backups wait for one that runs. @throws CliError unless the answer is yes */
-export async function confirmRemoval(store: Store, cluster: string, ask: Ask): Promise<void> {
-  const all = allOfCluster((await requireCatalog(store)).headers, cluster);
+export async function confirmRemoval(
+  store: Store,
+  cluster: string,
+  ask: Ask,
+  { yes }: Pick<PruneOptions, "yes"> = {},
+): Promise<void> {
+  const all = allOfCluster(await withRecordBytes(store, (await requireCatalog(store)).headers), cluster, { yes });
   const { pointMs, topics, bytes } = all.at(-1) as Header; // there is one
   const newest = `${timeText(pointMs)}, with ${counted(topics.length, "topic")} and ${sizeText(bytes)}`;
   if (!(await ask(`This removes ${counted(all.length, "backup")} of cluster ${cluster}. The newest is of ${newest}.`)))
     throw new CliError("nothing was removed");
 }
 
-function removable(headers: readonly Header[], options: PruneOptions, nowMs: number): readonly Header[] {
-  if (options.removeCluster !== undefined) return allOfCluster(headers, options.removeCluster);
+function removable(headers: readonly Measured[], options: PruneOptions, nowMs: number): readonly Header[] {
+  if (options.removeCluster !== undefined) return allOfCluster(headers, options.removeCluster, options);
   const spared = headers.find(({ id }) => id === options.spare);
   const own = headers.filter(({ clusterId }) => options.spare === undefined || clusterId === spared?.clusterId);
   return expired(own, options, nowMs).filter((one) => one !== spared);
 }
 
-/** @throws CliError if there is none, or if the others would be no backup at all */
-function allOfCluster(headers: readonly Header[], cluster: string): readonly Header[] {
-  const clusters = byCluster(headers);
-  const all = clusters.get(cluster);
-  if (all === undefined)
-    throw new CliError(`there is no backup of cluster ${cluster}, only of ${someNames([...clusters.keys()])}`);
+/** @throws CliError if there is none, if the others would be no backup at all, or if it seems to be the living cluster */
+function allOfCluster(headers: readonly Measured[], cluster: string, { yes }: Pick<PruneOptions, "yes">) {
+  const all = ofCluster(headers, cluster);
   const others = headers.filter((one) => clusterOf(one) !== cluster);
-  const hasRecords = (some: readonly Header[]) => some.some(({ bytes }) => bytes > 0);
-  if (others.length === 0 || (hasRecords(all) && !hasRecords(others)))
+  const [own, other] = [all.findLast(hasRecords), others.findLast(hasRecords)];
+  if (others.length === 0 || (own !== undefined && other === undefined))
     throw new CliError(
       `nothing was removed: no other cluster has a backup with records here; restore, and back up the new cluster first`,
+    );
+  if (own !== undefined && other !== undefined && other.pointMs <= own.pointMs && yes !== true)
+    throw new CliError(
+      `nothing was removed: cluster ${cluster} has the newest backup with records, of ${timeText(own.pointMs)}, so it may be the one in use; the next is of cluster ${clusterOf(other)}, ${timeText(other.pointMs)}. Check the id, or add --yes`,
     );
   return all;
 }

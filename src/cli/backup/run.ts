@@ -60,10 +60,10 @@ function failedPrune(error: unknown) {
 
 export const runList = (given: From) => offline(given, listBackups);
 
-export const runPrune = (given: From & PruneOptions & { yes?: boolean }) =>
+export const runPrune = (given: From & PruneOptions) =>
   offline(given, async (store, world) => {
     if (given.removeCluster !== undefined && given.dryRun !== true)
-      await confirmRemoval(store, given.removeCluster, confirmationOnTerminal(given.yes));
+      await confirmRemoval(store, given.removeCluster, confirmationOnTerminal(given.yes), given);
     return prune(store, world, given);
   });
 

@@ -109,7 +109,7 @@ export function backupCommands(program: Command): void {
         "keepWithin",
       ]),
     )
-    .option("--yes", "With --remove-cluster: do not ask on a terminal")
+    .option("--yes", "With --remove-cluster: do not ask, and accept the cluster with the newest records")
     .option("--dry-run", "Only say what would be removed");
   addStoreOptions(prune)
     .examples("kontiki backup prune --from /backups/kontiki --keep 7 --keep-within 30d")

@@ -16,6 +16,7 @@ export function restoreCommand(program: Command): void {
       "Restore topics with the same offsets, and the offsets of their groups. An empty cluster also gets users, ACLs, quotas and settings. Run it again to continue.",
     )
     .option("--backup <id>", "The backup to use (default: the newest with these topics, or the first after --until)")
+    .option("--cluster <id>", "Choose only among the backups of this cluster, where there are those of several")
     .option("--topic <name>", "Only this topic; may be repeated, or a list with commas", repeatable)
     .option("--as <name>", "Restore the one topic under this name, without its groups")
     .option(

@@ -65,11 +65,11 @@ test("a backup of the new cluster from before the restore is never taken for the
   const early = (await backedUp(next, store, NIGHTLY)).data;
   const target = await emptyCluster();
   for (const topics of [null, ["orders"]]) {
-    const offered = (await messageOf(restored(target, store, { topics }))).matchAll(/--backup (\S+)/g);
-    expect([...offered].map(([, id]) => id)).toEqual([lost.id, early.id]);
+    const offered = (await messageOf(restored(target, store, { topics }))).matchAll(/--cluster (\S+)/g);
+    expect([...offered].map(([, id]) => id)).toEqual([lost.clusterId, early.clusterId]);
   }
   expect((await prune(store, world, { keep: 1 })).data.backups).toEqual([first.id, empty]);
-  await restored(target, store, { backup: lost.id });
+  await restored(target, store, { cluster: `${lost.clusterId}` });
   expect(await valuesOf(target)).toEqual(["a", "b"]);
 });
 

@@ -2,6 +2,7 @@
 import { commandOn } from "../../advice.js";
 import { quoted } from "../../output/sizes.js";
 import { timeText } from "../../options.js";
+import type { Store } from "../store/store.js";
 import type { RestoreOptions } from "./plan.js";
 
 /** The options, as words, that name the store and the cluster. */
@@ -16,11 +17,18 @@ export type Placed = RestoreOptions & { readonly places: Places };
 export const optionWords = (flag: string, value: string | number | undefined): readonly string[] =>
   value === undefined || value === "" ? [] : [flag, quoted(String(value))];
 
+/** The options that name a store. */
+export const storeWords = (store: Pick<Store, "location" | "optionWords">): readonly string[] => [
+  ...optionWords("--from", store.location),
+  ...(store.optionWords ?? []),
+];
+
 /** The user's own command with these changes, in double quotes. It never has --yes. */
 export function restoreAgain(given: Placed, changes: Partial<RestoreOptions>): string {
   const options = { ...given, ...changes };
   const words = [
     ...given.places.store,
+    ...optionWords("--cluster", options.cluster),
     ...optionWords("--backup", options.backup),
     ...(options.topics ?? []).flatMap((name) => optionWords("--topic", name)),
     ...optionWords("--as", options.as),

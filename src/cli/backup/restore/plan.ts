@@ -34,6 +34,8 @@ import { isEmptiedBy, type LeftOut, leftOutBy, refuseShortfall, shortfallNotes }
 
 export interface RestoreOptions extends WantedParts {
   readonly backup?: string | undefined;
+  /** The id of the cluster whose backups count. Unlike `backup`, it accepts no shortfall. */
+  readonly cluster?: string | undefined;
   readonly untilMs?: number | undefined;
   readonly replicas?: number | undefined;
   readonly sameRetention?: boolean | undefined;

@@ -18,8 +18,8 @@ import { eachAtOnce, type Line, Pace } from "../at-once.js";
 import { readManifest } from "../catalog.js";
 import { sum } from "../manifest.js";
 import type { Store } from "../store/store.js";
-import { listingAt, optionWords, type Placed } from "./advice.js";
-import { chooseFrom } from "./choose.js";
+import { listingAt, type Placed, storeWords } from "./advice.js";
+import { chooseFrom, refusalsIn, requireCluster } from "./choose.js";
 import { chunksOf } from "./committed.js";
 import { type Compared, differences, extentOf } from "./compare.js";
 import { checkFiles, verifyFiles } from "./files.js";
@@ -42,7 +42,7 @@ interface Job {
 
 export async function restore(client: KafkaClient, store: Store, given: RestoreOptions, line: Line) {
   const { clock } = client.reach;
-  const options = { places: { store: optionWords("--from", store.location), cluster: [] }, ...given };
+  const options = { places: { store: storeWords(store), cluster: [] }, ...given };
   const job = { side: new Side("cluster", client), store, pace: new Pace(clock, line, given.throttle), options };
   try {
     const checked = await untilStopped(checkAll(job), clock, options).catch((error: unknown) => {
@@ -69,9 +69,12 @@ async function checkAll(job: Job) {
   const chosen = await chooseFrom(store, options);
   for (const note of chosen.notes) pace.line.warn(note);
   const manifest = await readManifest(store, chosen.id);
+  requireCluster(manifest.header, options);
+  const refusals = await refusalsIn(store, manifest.header, options);
+  for (const note of refusals) pace.line.warn(note);
   await checkTarget(side);
   const planned = await pace.during(planRestore(side, store, manifest, options), "looking at the cluster");
-  const plan = { ...planned, notes: [...chosen.notes, ...planned.notes] };
+  const plan = { ...planned, notes: [...chosen.notes, ...refusals, ...planned.notes] };
   await pace.during(checkFiles(store, plan.topics), "looking at the files");
   const { topics, notes } = await checkTopics(job, plan);
   await checkRights(side, replacedIn(topics));

@@ -5,7 +5,8 @@ import type { ClusterOptions } from "../../command-line.js";
 import { type Moment, timeText } from "../../options.js";
 import { confirmationOnTerminal } from "../../output/confirm.js";
 import { type From, online } from "../run.js";
-import { optionWords, type Places } from "./advice.js";
+import type { Store } from "../store/store.js";
+import { optionWords, type Places, storeWords } from "./advice.js";
 import type { RestoreOptions } from "./plan.js";
 import { restore } from "./restore.js";
 
@@ -19,21 +20,13 @@ export function runRestore(given: Given) {
       line.warn(`--until has no zone, so it is this machine's time: ${timeText(until.sinceMs)}`);
     let isStopped = false;
     onStopSignal(() => (isStopped = true));
-    const user = { places: placesOf(given), ask: confirmationOnTerminal(given.yes), isStopped: () => isStopped };
+    const user = { places: placesOf(store, given), ask: confirmationOnTerminal(given.yes), isStopped: () => isStopped };
     return restore(client, store, { ...given, untilMs, ...user }, line);
   });
 }
 
-function placesOf(given: Given): Places {
-  const store = [
-    ...optionWords("--from", given.from),
-    ...optionWords("--s3-endpoint", given.s3Endpoint),
-    ...optionWords("--s3-region", given.s3Region),
-    ...optionWords("--s3-addressing", given.s3Addressing),
-    ...optionWords("--s3-ca", given.s3Ca),
-    ...optionWords("--s3-profile", given.s3Profile),
-  ];
+function placesOf(store: Store, given: Given): Places {
   const isDefault = aimedAt(given.bootstrap, "") === "" && environment()["KONTIKI_BOOTSTRAP"] === undefined;
   const bootstrap = optionWords("--bootstrap", isDefault ? undefined : given.bootstrap);
-  return { store, cluster: [...bootstrap, ...optionWords("--command-config", given.commandConfig)] };
+  return { store: storeWords(store), cluster: [...bootstrap, ...optionWords("--command-config", given.commandConfig)] };
 }
