@@ -12,6 +12,7 @@ import type { RoomVerdict } from "../disks/room.js";
 import { noteDuring, type ProgressLine } from "../output/live-line.js";
 import type { CommandResult } from "../output/result.js";
 import { quoted, someNames } from "../output/sizes.js";
+import { partitionKey } from "../topic-partition.js";
 import { pressedTopics } from "./disk-survey.js";
 import { copyGroups } from "./groups.js";
 import { PartitionCopy } from "./partition.js";
@@ -19,7 +20,7 @@ import { RecordsCopy } from "./records.js";
 import { planResult, progressText, resultOf } from "./report.js";
 import { Side } from "./side.js";
 import { needsOf, roomForCopy } from "./sizes.js";
-import { newTopics, planTopics, prepareTopics } from "./topics.js";
+import { newTopics, planTopics, prepareTopics, type TopicPlan } from "./topics.js";
 
 export interface CopyOptions {
   /** Null: all but the internal ones. */
@@ -71,7 +72,13 @@ export async function copy(
     const room = needs !== null && isChecked ? withWayOut(await roomForCopy(target, needs)) : UNCHECKED;
     if (room.is === "short" && options.dryRun !== true) throw new CliError(`nothing was copied: ${room.text}`);
     if (room.is !== "enough" && isChecked) warn(room.text);
-    if (needs !== null && options.dryRun === true) return planResult(plans, needs, room);
+    const wanted = { names: options.groups, rewind: options.rewind === true };
+    if (needs !== null && options.dryRun === true) {
+      const planned = wanted.rewind
+        ? await copyGroups(sides, { ...wanted, ends: openEnds(plans), dryRun: true })
+        : null;
+      return planResult(plans, needs, room, planned?.rewind ?? []);
+    }
     const topics = await during(prepareTopics(sides, plans), () => "creating topics");
     const partitions = topics.flatMap((topic) =>
       Array.from({ length: topic.partitions }, (_, partition) => new PartitionCopy(topic, partition)),
@@ -79,8 +86,8 @@ export async function copy(
     const records = new RecordsCopy(sides, topics, partitions, { follow, throttle, isStopped });
     await during(records.run(), () => progressText(partitions, spentMs(), follow));
     const ends = new Map(partitions.map(({ key, end }) => [key, end]));
-    const copying = copyGroups(sides, { names: options.groups, ends, rewind: options.rewind === true });
-    const { groups, hidden } = await during(copying, () => "copying the offsets of groups");
+    const copying = copyGroups(sides, { ...wanted, ends });
+    const { groups, rewind, hidden } = await during(copying, () => "copying the offsets of groups");
     if (hidden[0] !== undefined)
       warn(
         `source: this user may not describe group ${someNames(hidden)}, so no offsets of theirs are copied; if ${hidden[0]} reads these topics${allowedBy(`--group ${quoted(hidden[0])} --operation describe`).replace(";", ",")}`,
@@ -98,7 +105,7 @@ export async function copy(
         topics.map(({ name }) => name),
       ),
     };
-    const outcome = { topics, partitions, groups, ...found, skipMissing, spentMs: spentMs() };
+    const outcome = { topics, partitions, groups, rewind, ...found, skipMissing, spentMs: spentMs() };
     return resultOf(outcome, final || (isStopped() && !follow));
   } catch (error) {
     if (error instanceof CliError) error.message = advised(clients, error.message);
@@ -107,6 +114,14 @@ export async function copy(
     source.close();
     target.close();
   }
+}
+
+/** A dry run assumes that the copy will reach every committed offset. */
+function openEnds(plans: readonly TopicPlan[]): ReadonlyMap<string, number> {
+  const keys = plans.flatMap(({ name: topic, partitions }) =>
+    Array.from({ length: partitions }, (_, partition) => partitionKey({ topic, partition })),
+  );
+  return new Map(keys.map((key) => [key, Infinity]));
 }
 
 const UNCHECKED: RoomVerdict = { is: "unknown", text: "--no-size-check" };

@@ -50,8 +50,19 @@ export function offsetFor(source: number, { target, end }: { readonly target: nu
   return target !== null && target >= wanted ? null : wanted;
 }
 
+/** A group's offset in the target, before and after --rewind; null: none. */
+export interface OffsetChange extends TopicPartition {
+  readonly group: string;
+  readonly old: number | null;
+  readonly new: number | null;
+}
+
+export const isSetBack = (change: OffsetChange): boolean => (change.new ?? Infinity) < (change.old ?? -1);
+
 export interface CopiedGroups {
   readonly groups: readonly CopiedGroup[];
+  /** Empty without --rewind. */
+  readonly rewind: readonly OffsetChange[];
   /** Listed by the source, whose user may not describe them: they may or may not read the copied topics. */
   readonly hidden: readonly string[];
 }
@@ -63,6 +74,8 @@ interface Wanted {
   readonly ends: ReadonlyMap<string, number>;
   /** Offsets also go back. */
   readonly rewind: boolean;
+  /** Nothing is committed. */
+  readonly dryRun?: boolean;
 }
 
 type Both = Pick<Sides, "source" | "target" | "warn">;
@@ -72,16 +85,18 @@ const isHidden = (error: unknown) =>
   error instanceof CliError && /^source: .*GROUP_AUTHORIZATION_FAILED/s.test(error.message);
 
 export async function copyGroups(sides: Both, wanted: Wanted): Promise<CopiedGroups> {
-  const { names } = wanted;
+  const { names, rewind, dryRun = false } = wanted;
+  if (rewind && !dryRun) await copyGroups(sides, { ...wanted, dryRun: true }); // a refusal comes before any group is set back
   const turns = new Semaphore(GROUPS_AT_ONCE);
   const all = [...new Set(names ?? (await listGroups(sides.source)))].sort();
   const orHidden = (error: unknown) => (names === null && isHidden(error) ? null : Promise.reject(error as Error));
   const found = await Promise.all(all.map((group) => turns.run(() => copyGroup(sides, group, wanted).catch(orHidden))));
-  const copied = found.filter((one) => one !== null);
+  const copied = found.flatMap((one) => one?.copied ?? []);
   const without = names === null ? undefined : copied.find(({ offsets }) => offsets.length === 0);
   if (without !== undefined) throw new CliError(`source: group ${without.group} has no offsets in the copied topics`);
   return {
     groups: copied.filter(({ offsets }) => offsets.length > 0),
+    rewind: rewind ? found.flatMap((one) => one?.changes ?? []) : [],
     hidden: all.filter((_, i) => found[i] === null),
   };
 }
@@ -103,8 +118,8 @@ function listGroups(source: Side): Promise<readonly string[]> {
 async function copyGroup(
   { source, target, warn }: Both,
   group: string,
-  { ends, rewind }: Wanted,
-): Promise<CopiedGroup> {
+  { ends, rewind, dryRun = false }: Wanted,
+): Promise<{ readonly copied: CopiedGroup; readonly changes: readonly OffsetChange[] }> {
   const atCoordinator = <T>(side: Side, run: (coordinator: KafkaClient) => Promise<T>) =>
     side.run((client) => withCoordinator(client, group, run));
   const { membership, committed } = await atCoordinator(source, async (coordinator) => {
@@ -112,8 +127,9 @@ async function copyGroup(
     const all = await offsetsOf(membership).read(coordinator, group);
     return { membership, committed: all.filter((one) => ends.has(partitionKey(one))) };
   });
-  if (committed.length === 0) return { group, state: "copied", offsets: [] };
+  if (committed.length === 0) return { copied: { group, state: "copied", offsets: [] }, changes: [] };
   const { read, write } = offsetsOf(membership);
+  let before: ReadonlyMap<string, number> | undefined; // of the first attempt, whose commit a retry may find
   return atCoordinator(target, async (coordinator) => {
     const there = await membershipOf(coordinator, group);
     if (isOtherType(membership, there))
@@ -123,14 +139,23 @@ async function copyGroup(
     const [isActive, isMoved] = [membership.members.length > 0, there.members.length > 0];
     const own = new Map((await read(coordinator, group)).map((one) => [partitionKey(one), one.offset]));
     if (rewind && isMoved)
-      throw new CliError(`group ${group} has members here, so it is not set back: stop them first`);
-    const changes = committed.flatMap((one) => {
+      throw new CliError(`group ${group} has members here, so it cannot be set back: stop them first`);
+    const commits = committed.flatMap((one) => {
       const key = partitionKey(one);
       const offset = offsetFor(one.offset, { target: rewind ? null : (own.get(key) ?? null), end: ends.get(key) ?? 0 });
-      return offset === null || isMoved ? [] : [{ ...one, offset }];
+      return offset === null || offset === own.get(key) || isMoved ? [] : [{ ...one, offset }];
     });
-    if (changes.length > 0) await write(coordinator, group, changes);
-    for (const one of changes) own.set(partitionKey(one), one.offset);
+    const isRetry = before !== undefined;
+    const old = (before ??= new Map(own));
+    for (const one of commits) own.set(partitionKey(one), one.offset);
+    const changes = committed.map(({ topic, partition }): OffsetChange => {
+      const key = partitionKey({ topic, partition });
+      return { group, topic, partition, old: old.get(key) ?? null, new: own.get(key) ?? null };
+    });
+    const back = changes.filter(isSetBack).map((one) => `${partitionKey(one)} from ${one.old} to ${one.new}`);
+    // This comes before the commit, since a copy that fails has no report.
+    if (back.length > 0 && !dryRun && !isRetry) warn(`setting group ${group} back: ${back.join(", ")}`);
+    if (commits.length > 0 && !dryRun) await write(coordinator, group, commits);
     const offsets = committed.map(({ topic, partition, offset }): GroupOffset => {
       return { topic, partition, source: offset, target: own.get(partitionKey({ topic, partition })) ?? null };
     });
@@ -140,12 +165,15 @@ async function copyGroup(
     const mayHaveRead =
       isMoved || (further.length > 0 && (isBeyondCopy || (await hadMembers(coordinator, group, there))));
     const [first] = further;
+    const advice = mayHaveRead
+      ? "It may have read in the target, and keeps its offsets"
+      : `If it was set back in the source, run this again with --group ${quoted(group)} --rewind`;
     if (first !== undefined && !isMoved)
       warn(
-        `group ${group} is further in the target: at ${first.target} in ${partitionKey(first)}, and at ${first.source} in the source. If it was set back in the source, run this again with --group ${quoted(group)} --rewind`,
+        `group ${group} is further in the target: at ${first.target} in ${partitionKey(first)}, and at ${first.source} in the source. ${advice}`,
       );
     const state = isActive ? "active" : isBehind ? "behind" : mayHaveRead ? "moved" : first ? "ahead" : "copied";
-    return { group, ...(membership.type === "share" && { type: "share" }), state, offsets };
+    return { copied: { group, ...(membership.type === "share" && { type: "share" }), state, offsets }, changes };
   });
 }
 

@@ -5,7 +5,7 @@ import { table } from "../../base/table.js";
 import type { RoomVerdict } from "../disks/room.js";
 import type { CommandResult } from "../output/result.js";
 import { durationText, sizeText, someNames } from "../output/sizes.js";
-import type { CopiedGroup } from "./groups.js";
+import { type CopiedGroup, isSetBack, type OffsetChange } from "./groups.js";
 import type { PartitionCopy } from "./partition.js";
 import type { Needs } from "./sizes.js";
 import type { CopiedTopic, TopicPlan } from "./topics.js";
@@ -31,6 +31,7 @@ export interface Outcome {
   readonly topics: readonly CopiedTopic[];
   readonly partitions: readonly PartitionCopy[];
   readonly groups: readonly CopiedGroup[];
+  readonly rewind: readonly OffsetChange[];
   readonly hiddenGroups: readonly string[];
   /** Of --all-topics: the source has got them since the copy began. */
   readonly newTopics: readonly string[];
@@ -42,7 +43,7 @@ export interface Outcome {
 
 /** @param mustBeComplete otherwise the exit code is 1 */
 export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResult {
-  const { groups, hiddenGroups, newTopics, skipMissing, spentMs } = outcome;
+  const { groups, rewind, hiddenGroups, newTopics, skipMissing, spentMs } = outcome;
   const topics = outcome.topics.map((topic) => {
     const own = outcome.partitions.filter((one) => one.of === topic);
     return {
@@ -88,6 +89,7 @@ export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResu
   const parts = [
     table(["TOPIC", "PARTITIONS", "RECORDS", "SIZE", "BEHIND"], topicRows),
     ...(groups.length === 0 ? [] : [table(["GROUP", "OFFSETS", "STATE"], groupRows)]),
+    ...rewindText(rewind, "set back"),
     `copied ${counted(records, "record")} in ${(spentMs / 1_000).toFixed(1)} s; ${verdict}`,
   ];
   return {
@@ -98,6 +100,7 @@ export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResu
       durationMs: Math.round(spentMs),
       topics,
       groups,
+      rewind,
       hiddenGroups,
       newTopics,
       open,
@@ -105,6 +108,14 @@ export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResu
     },
     exitCode: mustBeComplete && open.length > 0 ? 1 : 0,
   };
+}
+
+function rewindText(changes: readonly OffsetChange[], verb: string): readonly string[] {
+  if (changes.length === 0) return [];
+  const cell = (offset: number | null) => ({ figure: String(offset ?? "-") });
+  const rows = changes.map((one) => [one.group, one.topic, one.partition, cell(one.old), cell(one.new)]);
+  const count = counted(changes.filter(isSetBack).length, "offset");
+  return [`${table(["GROUP", "TOPIC", "PARTITION", "OLD", "NEW"], rows)}\n${count} ${verb}`];
 }
 
 function leftToDo({ topics, partitions, groups, newTopics, pressed, skipMissing }: Outcome): readonly string[] {
@@ -140,7 +151,12 @@ function leftToDo({ topics, partitions, groups, newTopics, pressed, skipMissing 
 }
 
 /** What --dry-run shows. */
-export function planResult(plans: readonly TopicPlan[], { incoming, behind }: Needs, room: RoomVerdict): CommandResult {
+export function planResult(
+  plans: readonly TopicPlan[],
+  { incoming, behind }: Needs,
+  room: RoomVerdict,
+  rewind: readonly OffsetChange[],
+): CommandResult {
   const byTopic = groupBy(incoming ?? [], ({ topic }) => topic);
   const topics = plans.map(({ name, partitions, settings }) => ({
     topic: name,
@@ -163,8 +179,12 @@ export function planResult(plans: readonly TopicPlan[], { incoming, behind }: Ne
   }[room.is];
   const why = room.is === "enough" ? null : room.text;
   return {
-    text: `${table(["TOPIC", "PARTITIONS", "TARGET", "BEHIND", "SIZE"], rows)}\n\nnothing was changed; ${verdict}`,
-    data: { dryRun: true, topics, room: room.is, why },
+    text: [
+      table(["TOPIC", "PARTITIONS", "TARGET", "BEHIND", "SIZE"], rows),
+      ...rewindText(rewind, "would be set back"),
+      `nothing was changed; ${verdict}`,
+    ].join("\n\n"),
+    data: { dryRun: true, topics, rewind, room: room.is, why },
     exitCode: room.is === "short" ? 1 : 0,
   };
 }
