@@ -138,7 +138,8 @@ async function backup(cluster, terminal) {
   expect("the lost cluster's backup", oldest.id, id);
   expect("further backups of the new cluster", others.length, 0);
   await terminal.run(`${inJob}\nin_job backup verify --from ${place} --all`);
-  says(await refusal(terminal.run(`${inJob}\n${restoring}`)), new RegExp(`--backup ${id}[^]*--backup ${newest.id}`));
+  const choices = `--cluster \\S*${clusterId}\\S* +backup ${id}[^]*--cluster \\S+ +backup ${newest.id}`;
+  says(await refusal(terminal.run(`${inJob}\n${restoring}`)), new RegExp(choices));
   await terminal.run(`${inJob}\n${removing.replace("CLUSTER", clusterId)}`);
   expect("the backups that are left", (await backups()).map((one) => one.id).join(), newest.id);
   await terminal.run(`${inJob}\nin_job restore --from ${place} --backup ${newest.id} --topic orders --as again`);
