@@ -226,6 +226,17 @@ test("what was deleted early is named everywhere, also after a restart, and for 
   for (const text of await said()) expect(text).not.toContain("deleted");
 });
 
+test("a topic that asks for deletion under pressure is told if that has no effect on it", async () => {
+  await start();
+  await create("logs", { "retention.bytes": "1000000000" });
+  const alter = async (...config: (readonly [string, string])[]) =>
+    (await asked((client) => alterTopic(client, "logs", { config }))).text;
+  const spared = "has no effect on logs, since it has a retention.bytes";
+  expect(await alter([UNDER_PRESSURE, "delete"])).toContain(spared);
+  expect((await asked((client) => describeTopic(client, "logs"))).text).toContain(spared);
+  expect(await alter([UNDER_PRESSURE, "delete"], ["retention.bytes", "-1"])).not.toContain("note");
+});
+
 test("a cluster that has stored delete says so at each start and in status, until the advice is followed", async () => {
   founder.storesDelete = true;
   await start();

@@ -7,9 +7,10 @@ import { addressText } from "../../world/address.js";
 import { allAimedAt, commandOn } from "../advice.js";
 import { answered } from "../client/faults.js";
 import type { KafkaClient } from "../client/kafka-client.js";
+import { isDeletedEarly } from "../disks/room.js";
 import { gather } from "../gather.js";
 import { durationText, named, sizeText } from "../output/sizes.js";
-import { BROKER, describeConfigs, UNDER_PRESSURE } from "./settings.js";
+import { BROKER, describeConfigs, type Settings, UNDER_PRESSURE } from "./settings.js";
 
 /** Of one replica, as `--json` prints it. */
 export interface DeletedEarly {
@@ -88,6 +89,18 @@ export function deletedEarlyTable(deleted: readonly DeletedEarly[]): string {
     ...[sizeText(bytes), `${durationText(lastAgeMs)} ago`].map((figure) => ({ figure })),
   ]);
   return table(["PARTITION", "BROKER", "OFFSETS DELETED EARLY", "RECORDS", "SIZE", "LAST"], rows);
+}
+
+/** For a topic that says `delete` itself, and is spared all the same. @param settings all that are in force */
+export function sparedNotes(topic: string, settings: Settings): readonly string[] {
+  if (settings.get(UNDER_PRESSURE) !== "delete" || isDeletedEarly(settings)) return [];
+  const why =
+    settings.get("cleanup.policy") !== "delete"
+      ? "its cleanup.policy is not delete alone"
+      : Number(settings.get("retention.bytes")) >= 0
+        ? "it has a retention.bytes"
+        : "its retention.ms means for ever";
+  return [`${UNDER_PRESSURE}=delete has no effect on ${topic}, since ${why}`];
 }
 
 export async function storedDefaultNotes(clients: ReadonlyMap<number, KafkaClient>): Promise<readonly string[]> {

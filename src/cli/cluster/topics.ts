@@ -8,10 +8,11 @@ import {
   IncrementalAlterConfigsResponse,
 } from "../../protocol/messages/44-incremental-alter-configs.js";
 import { counted } from "../../base/counted.js";
-import { configChanges, describeConfigs, TOPIC } from "./settings.js";
+import { configChanges, describeConfigs, TOPIC, UNDER_PRESSURE } from "./settings.js";
 import { compactionTable, topicOnDisks } from "./compaction.js";
-import { deletedEarlyNotesFor, deletedEarlyTable } from "./deleted-early.js";
+import { deletedEarlyNotesFor, deletedEarlyTable, sparedNotes } from "./deleted-early.js";
 import { topicSizes } from "./topic-sizes.js";
+import { answered } from "../client/faults.js";
 import { didYouMeanTopic } from "../client/similar-names.js";
 import { CliError, NO_UUID, type KafkaClient } from "../client/kafka-client.js";
 import { isAuthorized } from "../client/authorized-operations.js";
@@ -126,13 +127,15 @@ export async function describeTopic(client: KafkaClient, name: string): Promise<
   const { compaction, deletedEarly } = (await client.may("describe"))
     ? await topicOnDisks(client, name, partitions)
     : { compaction: [], deletedEarly: [] };
+  const inForce = new Map(configs.map((config) => [config.name, config.value]));
+  const spared = own.some((config) => config.name === UNDER_PRESSURE) ? sparedNotes(name, inForce) : [];
   const text = [
     `${name}  id ${topic.topicId}`,
     ...own.map((config) => `  ${config.name}=${config.value ?? ""}`),
     table(["PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "OFFLINE"], rows),
     ...(compaction.length === 0 ? [] : ["", compactionTable(compaction)]),
     ...(deletedEarly.length === 0 ? [] : ["", deletedEarlyTable(deletedEarly)]),
-    ...deletedEarlyNotesFor(client, deletedEarly).map((note) => `note: ${note}`),
+    ...[...deletedEarlyNotesFor(client, deletedEarly), ...spared].map((note) => `note: ${note}`),
   ].join("\n");
   const shown = Object.fromEntries(own.map((config) => [config.name, config.value]));
   return { text, data: { name, id: topic.topicId, configs: shown, partitions, compaction, deletedEarly } };
@@ -171,7 +174,17 @@ export async function alterTopic(
   }
   if (done.length === 0)
     throw new CliError("nothing to change: give --partitions, --config name=value or --remove-config name");
-  return { text: `${name}: ${done.join(", ")}`, data: { name, changed: done } };
+  const isAsked = removeConfig.length === 0 && config.some(([key]) => key === UNDER_PRESSURE);
+  const notes = isAsked ? await sparedAfter(client, name, config) : [];
+  const text = [`${name}: ${done.join(", ")}`, ...notes.map((note) => `note: ${note}`)].join("\n");
+  return { text, data: { name, changed: done } };
+}
+
+/** The broker may not have heard of the change yet, and the user may lack the right to read settings. */
+async function sparedAfter(client: KafkaClient, name: string, changed: readonly (readonly [string, string])[]) {
+  const configs = (await answered(describeConfigs(client, TOPIC, name, null))) ?? [];
+  if (configs.length === 0) return [];
+  return sparedNotes(name, new Map([...configs.map((one) => [one.name, one.value] as const), ...changed]));
 }
 
 /** What a broker answers about a topic, unless it is an error. @throws CliError, with the topic that was probably meant where there is none of that name */

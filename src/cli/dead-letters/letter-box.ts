@@ -71,7 +71,7 @@ async function configuredTopic(client: KafkaClient, group: string): Promise<stri
   throw (
     refused.get(group) ??
     new CliError(
-      `group ${group} has no dead letters, since its ${TOPIC_SETTING} is not set; "${commandOn("groups alter", group, `--config ${TOPIC_SETTING}=TOPIC`)}" sets it, and --from TOPIC reads a topic that it had before`,
+      `group ${group} has no dead letters, since its ${TOPIC_SETTING} is not set; "kontiki topics create dlq.NAME --config errors.deadletterqueue.group.enable=true" and then "${commandOn("groups alter", group, `--config ${TOPIC_SETTING}=dlq.NAME`)}" set it up, and --from TOPIC reads a topic that it had before`,
     )
   );
 }
