@@ -10,10 +10,11 @@ import { eachAtOnce } from "./at-once.js";
 import { readManifest, requireCatalog, withRecordBytes } from "./catalog.js";
 import { chunkKey, Damaged, DATA, type Header, idOf, isDataFile, manifestKey, type Measured, sum } from "./manifest.js";
 import { whileRunning } from "./running.js";
-import { byCluster, clusterOf, expired, hasRecords, type Keep, ofCluster } from "./series.js";
+import { byCluster, clusterOf, expired, hasRecords, type Keep, lostTopics, ofCluster } from "./series.js";
 import type { Store } from "./store/store.js";
 
 const UNFINISHED_MS = 86_400_000;
+const NAMED_TOPICS = 20;
 const VERSIONED =
   "the bucket keeps versions: the records stay, and take room, until a lifecycle rule expires noncurrent versions";
 
@@ -35,7 +36,7 @@ export async function prune(store: Store, world: Pick<World, "clock" | "random">
     if (isBusy) {
       const text = "nothing was removed: a backup or another prune is running, or was killed within 5 minutes";
       if (options.removeCluster !== undefined) throw new CliError(text);
-      return { text, data: { skipped: true, backups: [], files: 0, bytes: 0, versioned } };
+      return { text, data: { skipped: true, backups: [], files: 0, bytes: 0, versioned, lostTopics: [] } };
     }
     const { damaged, archived, ...catalog } = await requireCatalog(store);
     if (archived.length > 0)
@@ -57,17 +58,32 @@ export async function prune(store: Store, world: Pick<World, "clock" | "random">
     const bytes = sum(files, (one) => one.bytes);
     const what = `${counted(old.length, "backup")} and ${counted(files.length, "data file")} (${sizeText(bytes)})`;
     const clusters = byCluster(left).size;
+    const lost = lostTopics(old, left);
     const parts = [
       `${dryRun ? "would remove" : "removed"} ${what}`,
       `${counted(left.length, "backup")} left${clusters > 1 ? `, of ${clusters} clusters` : ""}`,
+      ...(lost.length === 0 ? [] : [`no backup ${dryRun ? "would be" : "is"} left of topic ${lostText(lost, left)}`]),
       ...((await answered(clearing)) === null ? ["unfinished uploads could not be cleared"] : []), // many policies forbid it
       ...(versioned && old.length + files.length > 0 ? [VERSIONED] : []),
     ];
     return {
       text: parts.join("; "),
-      data: { skipped: false, backups: old.map(({ id }) => id), files: files.length, bytes, versioned },
+      data: {
+        skipped: false,
+        backups: old.map(({ id }) => id),
+        files: files.length,
+        bytes,
+        versioned,
+        lostTopics: lost,
+      },
     };
   });
+}
+
+function lostText(lost: readonly { readonly topic: string }[], left: readonly Header[]): string {
+  const kept = new Set(left.flatMap(({ topics }) => topics.map(({ name }) => name)));
+  const names = lost.map(({ topic }) => (kept.has(topic) ? `${topic} (only of another topic with that name)` : topic));
+  return someNames([...new Set(names)], NAMED_TOPICS);
 }
 
 /** Asks before the prune begins, since backups wait for one that runs. @throws CliError unless the answer is yes */

@@ -53,6 +53,15 @@ function indispensable(series: readonly Measured[]): readonly (Header | undefine
   ];
 }
 
+/** The topics that only the removed backups have, each with the last of them. A topic that was made anew is another. */
+export function lostTopics(removed: readonly Header[], left: readonly Header[]) {
+  const kept = new Set(left.flatMap(({ topics }) => topics.map(({ id }) => id)));
+  const lost = removed.flatMap(({ id: backup, clusterId, topics }) =>
+    topics.filter(({ id }) => !kept.has(id)).map(({ name, id }) => ({ topic: name, id, clusterId, backup })),
+  );
+  return [...new Map(lost.map((one) => [one.id, one])).values()];
+}
+
 export function expired(headers: readonly Measured[], { keep = 1, keepWithin = 0 }: Keep, nowMs: number) {
   return seriesIn(headers)
     .flatMap((series) => {

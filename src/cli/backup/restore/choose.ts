@@ -94,6 +94,11 @@ export function chooseBackup(headers: readonly Measured[], wanted: Wanted) {
       `the backup of cluster ${clusterOf(chosen)} from ${timeText(chosen.pointMs)} has no records; --backup ${chosen.id} restores that one`,
       ...notes.map((note) => `in cluster ${clusterOf(chosen)}: ${note}`),
     );
+  const newest = headers.at(-1);
+  if (newest !== undefined && !choices.some(({ chosen }) => chosen.clusterId === newest.clusterId))
+    choice.notes.push(
+      `this backup is of cluster ${clusterOf(choice.chosen)}, from ${timeText(choice.chosen.pointMs)}; the newest here is of cluster ${clusterOf(newest)}, which has no backup with ${someNames(wanted.topics ?? [])}`,
+    );
   return choice;
 }
 

@@ -110,7 +110,7 @@ export async function planRestore(side: Side, store: Store, manifest: Manifest, 
     refuseShortfall(topics, untilMs, context);
     notes.push(...shortfallNotes(topics, context));
   }
-  refuseInTheWay(side, topics, context);
+  await refuseInTheWay(side, store, topics, { ...context, header });
 
   const history =
     !isWanted("groups", options) || topics.length === 0
