@@ -17,7 +17,7 @@ import { pressedTopics } from "./disk-survey.js";
 import { copyGroups } from "./groups.js";
 import { PartitionCopy } from "./partition.js";
 import { RecordsCopy } from "./records.js";
-import { planResult, progressText, resultOf } from "./report.js";
+import { arrivedText, planResult, progressText, resultOf } from "./report.js";
 import { Side } from "./side.js";
 import { needsOf, roomForCopy } from "./sizes.js";
 import { newTopics, planTopics, prepareTopics, type TopicPlan } from "./topics.js";
@@ -86,7 +86,10 @@ export async function copy(
     const records = new RecordsCopy(sides, topics, partitions, { follow, throttle, isStopped });
     await during(records.run(), () => progressText(partitions, spentMs(), follow));
     const ends = new Map(partitions.map(({ key, end }) => [key, end]));
-    const copying = copyGroups(sides, { ...wanted, ends });
+    const copying = copyGroups(sides, { ...wanted, ends }).catch((error: unknown) => {
+      if (error instanceof CliError) error.message += `\n  ${arrivedText(partitions)}`;
+      throw error;
+    });
     const { groups, rewind, hidden } = await during(copying, () => "copying the offsets of groups");
     if (hidden[0] !== undefined)
       warn(

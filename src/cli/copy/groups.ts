@@ -13,6 +13,7 @@ import { isAbsent, type Membership, membershipOf } from "../groups/members.js";
 import { setStartOffsets, startOffsets } from "../groups/share-offsets.js";
 import { quoted } from "../output/sizes.js";
 import { partitionKey, type TopicPartition } from "../topic-partition.js";
+import { awaitCoordinator } from "./await-coordinator.js";
 import type { Sides } from "./partition.js";
 import type { Side } from "./side.js";
 
@@ -90,7 +91,11 @@ export async function copyGroups(sides: Both, wanted: Wanted): Promise<CopiedGro
   const turns = new Semaphore(GROUPS_AT_ONCE);
   const all = [...new Set(names ?? (await listGroups(sides.source)))].sort();
   const orHidden = (error: unknown) => (names === null && isHidden(error) ? null : Promise.reject(error as Error));
-  const found = await Promise.all(all.map((group) => turns.run(() => copyGroup(sides, group, wanted).catch(orHidden))));
+  let ready: Promise<void> | undefined; // one wait and one warning for all groups
+  const whenReady = (group: string) => (ready ??= requireCoordinator(sides, group));
+  const found = await Promise.all(
+    all.map((group) => turns.run(() => copyGroup(sides, group, wanted, whenReady).catch(orHidden))),
+  );
   const copied = found.flatMap((one) => one?.copied ?? []);
   const without = names === null ? undefined : copied.find(({ offsets }) => offsets.length === 0);
   if (without !== undefined) throw new CliError(`source: group ${without.group} has no offsets in the copied topics`);
@@ -99,6 +104,12 @@ export async function copyGroups(sides: Both, wanted: Wanted): Promise<CopiedGro
     rewind: rewind ? found.flatMap((one) => one?.changes ?? []) : [],
     hidden: all.filter((_, i) => found[i] === null),
   };
+}
+
+async function requireCoordinator({ target, warn }: Both, group: string): Promise<void> {
+  const advice = { warn: (text: string) => warn(`target: ${text}`), wayOut: "--no-groups copies only the records" };
+  const cause = await awaitCoordinator(target, group, advice);
+  if (cause !== null) throw new CliError(`target: ${cause}`);
 }
 
 function listGroups(source: Side): Promise<readonly string[]> {
@@ -119,6 +130,7 @@ async function copyGroup(
   { source, target, warn }: Both,
   group: string,
   { ends, rewind, dryRun = false }: Wanted,
+  whenReady: (group: string) => Promise<void>,
 ): Promise<{ readonly copied: CopiedGroup; readonly changes: readonly OffsetChange[] }> {
   const atCoordinator = <T>(side: Side, run: (coordinator: KafkaClient) => Promise<T>) =>
     side.run((client) => withCoordinator(client, group, run));
@@ -128,6 +140,7 @@ async function copyGroup(
     return { membership, committed: all.filter((one) => ends.has(partitionKey(one))) };
   });
   if (committed.length === 0) return { copied: { group, state: "copied", offsets: [] }, changes: [] };
+  await whenReady(group);
   const { read, write } = offsetsOf(membership);
   let before: ReadonlyMap<string, number> | undefined; // of the first attempt, whose commit a retry may find
   return atCoordinator(target, async (coordinator) => {

@@ -27,6 +27,14 @@ export function progressText(all: readonly PartitionCopy[], spentMs: number, fol
   return `${Math.floor((100 * done) / (done + left))} %: ${copied}; ${durationText((spentMs * left) / done)} left`;
 }
 
+/** For a copy that fails at the offsets of groups, and so has no result. */
+export function arrivedText(all: readonly PartitionCopy[]): string {
+  const behind = sum(all, behindOf);
+  const records = thousands(sum(all, (one) => one.records));
+  const rest = behind === 0 ? "" : `, except for ${counted(behind, "offset")} at the source's end`;
+  return `the records have arrived (${records} in this run)${rest}; run it again for the offsets of groups`;
+}
+
 export interface Outcome {
   readonly topics: readonly CopiedTopic[];
   readonly partitions: readonly PartitionCopy[];
