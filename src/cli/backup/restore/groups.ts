@@ -5,6 +5,7 @@ import { OffsetCommitKey, OffsetCommitValue } from "../../../protocol/internal/o
 import { decodeKey, decodeVersioned, OFFSET_COMMIT_KEY, prefixOf } from "../../../protocol/internal/prefix.js";
 import { ProtocolError } from "../../../protocol/schema.js";
 import { eachRecord, type RecordView } from "../../../records/record.js";
+import { awaitCoordinator } from "../../copy/await-coordinator.js";
 import { type Committed, isOtherType, offsetsOf } from "../../copy/groups.js";
 import type { Side } from "../../copy/side.js";
 import { CliError } from "../../errors.js";
@@ -15,6 +16,7 @@ import { partitionKey } from "../../topic-partition.js";
 import { eachAtOnce } from "../at-once.js";
 import { type Manifest, OFFSETS_TOPIC, type StoredGroup, type StoredGroupSettings } from "../manifest.js";
 import type { Store } from "../store/store.js";
+import { type Placed, restoreAgain } from "./advice.js";
 import { committedBatches, cutOf, mayLackKeys } from "./committed.js";
 
 /** Replays the commits up to that time, so those of a transaction count if its records do. `isExact` false: compaction has removed some, and offsets may be older. */
@@ -52,6 +54,22 @@ export async function groupsAt(store: Store, manifest: Manifest, untilMs: number
   const shared = manifest.groups.filter(({ type }) => type === "share"); // their history is in no backup
   const others = groups.filter(({ group }) => !shared.some((one) => one.group === group));
   return { groups: [...others, ...shared], isExact };
+}
+
+/** @throws CliError if there are groups, and the cluster cannot create the topic for their offsets */
+export async function requireCoordinator(
+  side: Side,
+  [first]: readonly StoredGroup[],
+  options: Placed,
+  warn: (text: string) => void,
+): Promise<void> {
+  if (first === undefined) return;
+  const command = restoreAgain(options, {
+    with: options.with?.filter((part) => part !== "groups"),
+    without: [...(options.without ?? []), "groups"],
+  });
+  const cause = await awaitCoordinator(side, first.group, { warn, wayOut: `${command} leaves their offsets out` });
+  if (cause !== null) throw new CliError(`nothing was restored: ${cause}`);
 }
 
 /** Those that have members in the target. @throws CliError for one that has another type there */

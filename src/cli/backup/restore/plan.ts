@@ -27,7 +27,7 @@ import type { Placed, Places } from "./advice.js";
 import { type ClusterPlan, planCluster } from "./cluster.js";
 import { type Cut, cutOf } from "./committed.js";
 import { compareWithEarlier } from "./earlier.js";
-import { activeGroups, groupsAt } from "./groups.js";
+import { activeGroups, groupsAt, requireCoordinator } from "./groups.js";
 import { refuseInTheWay } from "./in-the-way.js";
 import { resumeAt } from "./log-restore.js";
 import { isEmptiedBy, type LeftOut, leftOutBy, refuseShortfall, shortfallNotes } from "./shortfall.js";
@@ -82,7 +82,13 @@ export interface Plan {
   readonly notes: readonly string[];
 }
 
-export async function planRestore(side: Side, store: Store, manifest: Manifest, options: Placed): Promise<Plan> {
+export async function planRestore(
+  side: Side,
+  store: Store,
+  manifest: Manifest,
+  options: Placed,
+  warn: (text: string) => void,
+): Promise<Plan> {
   const { header } = manifest;
   const untilMs = (options.untilMs ?? Infinity) < header.pointMs ? (options.untilMs as number) : Infinity;
   const notes = [...header.warnings];
@@ -136,6 +142,7 @@ export async function planRestore(side: Side, store: Store, manifest: Manifest, 
     ({ group }) =>
       isWanted("groups", options) && (options.topics === null || groups.some((one) => one.group === group)),
   );
+  await requireCoordinator(side, groups, options, warn);
   const active = await activeGroups(side, groups);
   if (active.length > 0)
     throw new CliError(

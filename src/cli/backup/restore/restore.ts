@@ -73,7 +73,8 @@ async function checkAll(job: Job) {
   const refusals = await refusalsIn(store, manifest.header, options);
   for (const note of refusals) pace.line.warn(note);
   await checkTarget(side);
-  const planned = await pace.during(planRestore(side, store, manifest, options), "looking at the cluster");
+  const planning = planRestore(side, store, manifest, options, (text) => pace.line.warn(text));
+  const planned = await pace.during(planning, "looking at the cluster");
   const plan = { ...planned, notes: [...chosen.notes, ...refusals, ...planned.notes] };
   await pace.during(checkFiles(store, plan.topics), "looking at the files");
   const { topics, notes } = await checkTopics(job, plan);
