@@ -203,7 +203,11 @@ function servicesOf(reached: string[]): BrokerServices {
     },
     producerIds: { next: () => Promise.resolve({ ok: true, id: 1n }) },
     quotas: noQuotas({ nowMs: () => 0 }),
-    autoCreation: { isEnabled: true, create: (names: readonly string[]) => reached.push(...names) },
+    autoCreation: {
+      isEnabled: true,
+      isExpected: () => false,
+      create: (names: readonly string[]) => reached.push(...names),
+    },
   };
   return services as unknown as BrokerServices;
 }

@@ -27,6 +27,8 @@ test("no command prints a client's names raw, and JSON, YAML and records keep th
   await (await producer.transaction()).send({ topic: "orders", messages: [{ value: hostile("value") }] });
   const run = async (line: string) => (await typed(`kontiki ${line}`, kafka, { GROUP, ID })).said;
 
+  // A transaction is named once it has been open for a while.
+  await expect.poll(() => run("explain partition orders 0"), { timeout: 40_000, interval: 500 }).toContain("forged");
   for (const line of [
     'groups describe "$GROUP"',
     'groups delete "$GROUP" --dry-run',
