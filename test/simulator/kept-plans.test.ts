@@ -53,6 +53,7 @@ test.each([
   ["a node starts although its interrupted move goes to a disk that is full", "resumed-move-on-a-full-disk"],
   ["a segment that is being removed is not taken for the end of its log", "removed-segment-still-durable"],
   ["a disk that hangs while nobody asks anything of it costs no place in the ISR", "a-disk-hangs-and-nobody-asks"],
+  ["an old copy of a log on a disk that works again is not taken for the replica", "old-copy-on-a-disk-that-returns"],
 ])("%s", async (_, name) => {
   expect((await runPlan(kept(name), PARTS)).violations).toEqual([]);
 });

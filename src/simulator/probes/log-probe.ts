@@ -14,6 +14,8 @@ const PARTITION_METADATA = "/partition.metadata";
 interface NodeLogs {
   readonly disk: MachineDisk;
   readonly roots: readonly string[];
+  /** The roots that its running broker has given up. */
+  readonly offline: () => readonly string[];
   /** By folder. */
   readonly replicas: Map<string, LogReplica>;
   readonly journals: JournalProbe;
@@ -44,7 +46,7 @@ export class LogProbe extends LogEvents {
     super();
   }
 
-  addNode(id: number, disk: MachineDisk, roots: readonly string[]): void {
+  addNode(id: number, disk: MachineDisk, roots: readonly string[], offline: NodeLogs["offline"]): void {
     const fileOf = (segment: FileContent) => this.tracked.get(segment)?.fileOf(segment);
     const journals = new JournalProbe(disk, {
       journaled: (segment, redo) => {
@@ -53,7 +55,7 @@ export class LogProbe extends LogEvents {
       },
       unjournaled: (segment) => fileOf(segment)?.unjournaled(),
     });
-    this.#nodes.set(id, { disk, roots, replicas: new Map(), journals });
+    this.#nodes.set(id, { disk, roots, offline, replicas: new Map(), journals });
   }
 
   journalsOf(node: number): JournalProbe | undefined {
@@ -70,12 +72,7 @@ export class LogProbe extends LogEvents {
     let best: LogReplica | null = null;
     for (const root of of?.roots ?? []) {
       const found = of?.replicas.get(`${root}/${topic}-${partition}`);
-      if (
-        of !== undefined &&
-        found !== undefined &&
-        (best === null || this.#rank(of.disk, found) < this.#rank(of.disk, best))
-      )
-        best = found;
+      if (of !== undefined && found !== undefined && (best === null || this.#outranks(of, found, best))) best = found;
     }
     return best;
   }
@@ -164,10 +161,17 @@ export class LogProbe extends LogEvents {
     }
   }
 
-  /** The lowest counts. */
-  #rank(disk: MachineDisk, { folder, facts }: LogReplica): number {
+  /** Of two copies that a broker can use, it keeps the newer one. */
+  #outranks(of: NodeLogs, one: LogReplica, other: LogReplica): boolean {
+    const epochOf = ({ lastWritten }: LogReplica) => lastWritten?.epoch ?? -1;
+    return (this.#rank(of, other) - this.#rank(of, one) || epochOf(one) - epochOf(other) || one.end - other.end) > 0;
+  }
+
+  /** The lowest counts. A folder that was given up stays so until the next start, even if its disk works again. */
+  #rank({ disk, offline }: NodeLogs, { folder, facts }: LogReplica): number {
     const marker = [MOVING_OUT, MOVING_IN].findIndex((name) => disk.tree.find(`${folder}/${name}`) !== null);
-    return (facts.topicId === this.topicIdOf(facts.topic) ? 0 : 8) + 2 * marker + Number(disk.volume(folder).failed);
+    const isOut = disk.volume(folder).failed || offline().some((root) => folder.startsWith(`${root}/`));
+    return (facts.topicId === this.topicIdOf(facts.topic) ? 0 : 8) + 2 * marker + Number(isOut);
   }
 
   #find(node: number, folder: string): void {

@@ -103,7 +103,7 @@ export class ProbeObserver implements Observer {
       const quorumFolder = `${absolute(node.config.coordinator === "raft" ? node.config.metadataDirectory : DATA)}/quorum`;
       const raftNode = new RaftNode(node.id, quorumFolder, disk, raft.facts, raft);
       raft.addNode(raftNode);
-      logs.addNode(node.id, disk, node.folders);
+      logs.addNode(node.id, disk, node.folders, () => node.offlineFolders);
       const watched: Watched = { node, raft: raftNode, quorumFolder };
       this.#byDisk.set(disk, watched);
       this.#byName.set(name, watched);

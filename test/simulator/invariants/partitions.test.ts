@@ -702,6 +702,20 @@ describe("partitions", () => {
     expect(stage.violations).toEqual(one);
   });
 
+  test("committed-kept: of two copies of a log the newer one counts, unless its disk has failed", () => {
+    const stage = new Stage(committedKept, 3, { "log.dirs": "/data,/disk2" });
+    stage.metadata(...BROKERS, MADE);
+    for (const node of [1, 2]) stage.append(node, first);
+    stage.append(3, [{ offset: 0 }]);
+    stage.append(3, first, true, "/disk2");
+    stage.mark(1, { epoch: 0, highWatermark: 2, isr: all });
+    stage.scan();
+    expect(stage.violations).toEqual([]);
+    stage.run.cluster.node(3).machine.disk.volume("/disk2").failed = true;
+    stage.scan();
+    expect(stage.violations).toEqual(one);
+  });
+
   test("committed-kept: after a failed sync a member may lack what is committed, until it is registered anew", () => {
     const stage = new Stage(committedKept);
     stage.metadata(...BROKERS, MADE);

@@ -182,8 +182,8 @@ export class Stage {
 
   // ------------------------------------------------------------------------------------------------------------ partitions
 
-  folder(node: number, partition = 0): string {
-    const folder = `/data/t-${partition}`;
+  folder(node: number, partition = 0, root = "/data"): string {
+    const folder = `${root}/t-${partition}`;
     const { tree } = this.#disk(node);
     if (tree.find(folder) === null) {
       tree.makeDirectory(folder);
@@ -194,8 +194,8 @@ export class Stage {
   }
 
   /** Appends batches of one record. @returns the path */
-  append(node: number, batches: readonly BatchIn[], durable = true): string {
-    const path = `${this.folder(node)}/00000000000000000000.log`;
+  append(node: number, batches: readonly BatchIn[], durable = true, root = "/data"): string {
+    const path = `${this.folder(node, 0, root)}/00000000000000000000.log`;
     for (const batch of batches) {
       const file = this.#disk(node).tree.findFile(path);
       this.write(node, path, file?.size ?? 0, batchBytes(batch));
