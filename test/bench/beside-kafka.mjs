@@ -7,16 +7,10 @@ import { short, table } from "./table.mjs";
 
 /** A row: title, scenario, case, metric, unit. */
 const ROWS = [
-  ...produced("1 KiB", 1),
-  ...produced("1 KiB", 8),
-  ...produced("100 B", 1),
-  ...produced("100 B", 8),
   ...consumed("hot", 1),
   ...consumed("hot", 4),
   ...consumed("cold", 1),
   ...consumed("cold", 4),
-  ...latency("500", 0, ["p50", "p99"]),
-  ...latency("12,000", 5, ["p50", "p99", "p99.9"]),
   ["Longest gap after `kill -9` of a leader", "failover-kill", "any leader", "gap, longest", "ms"],
   ["Longest gap with a frozen leader", "failover-freeze", "request timeout 2 s", "gap, longest", "ms"],
   ["Memory at rest", "footprint", "idle after start", "PSS", "MB"],
@@ -33,11 +27,6 @@ function wire(bytes, kiB, connections) {
   return work(`${bytes === 1024 ? "1 KiB" : `${bytes} B`} records in batches of ${kiB} KiB`, "wire", name);
 }
 
-function produced(size, producers) {
-  const some = `${producers} producer${producers > 1 ? "s" : ""}`;
-  return work(`Produce ${size}, ${some}`, "produce", `${size}, 12 partitions, ${some}`);
-}
-
 function consumed(from, consumers) {
   const some = `${consumers} consumer${consumers > 1 ? "s" : ""}`;
   const source = from === "hot" ? "the page cache" : "the disk";
@@ -49,11 +38,6 @@ function work(title, scenario, name) {
     [title, scenario, name, "throughput", "MB/s"],
     ["… CPU of the nodes", scenario, name, "server CPU", "s/GiB"],
   ];
-}
-
-function latency(rate, linger, percentiles) {
-  const name = `${rate} records/s, linger ${linger} ms`;
-  return percentiles.map((one) => [`Acknowledged at ${name}: ${one}`, "latency", name, `ack ${one}`, "ms"]);
 }
 
 /** Rounds of a second file go on where those of the first end. */
