@@ -5,17 +5,18 @@
  *   npm run bench -- --against main            another commit: it is cloned and built once, under ~/.cache; or the dist folder of a build; or A,B
  *   npm run bench -- --nodes 1                 a node alone, with one replica, as laptops and CI run it
  *   npm run bench -- --only 'produce|rest' --rounds 3
+ *   npm run bench -- --only 'one record' --functions     each function that a record runs through, with its calls
  *
- * CPU seconds per GiB are the steady figures here; throughput changes by a third from one run to the next. Needs Linux.
+ * The counts for one record do not depend on the machine, and CPU seconds per GiB are fairly steady; throughput changes by a third from one run to the next. Needs Linux.
  */
 import { execFileSync, execSync } from "node:child_process";
-import { existsSync, readdirSync, rmSync } from "node:fs";
-import { homedir } from "node:os";
-import { basename, dirname, join, resolve } from "node:path";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
 import { parseArgs } from "./arguments.mjs";
-import { DIST, Nodes, sleep } from "./processes.mjs";
+import { buildsOf, comparison } from "./builds.mjs";
+import { Nodes, sleep } from "./processes.mjs";
 import { makeBatch, RawClient } from "./raw-client.mjs";
-import { short, table } from "./table.mjs";
+import { recordCost } from "./record-cost.mjs";
 
 const { values: options } = parseArgs({
   options: {
@@ -23,6 +24,7 @@ const { values: options } = parseArgs({
     only: { type: "string", default: "" },
     rounds: { type: "string", default: "1" },
     nodes: { type: "string", default: "3" },
+    functions: { type: "boolean", default: false },
     json: { type: "boolean", default: false },
   },
 });
@@ -33,22 +35,6 @@ const TOPIC = "bench";
 const IN_FLIGHT = 5;
 /** So long V8 still compiles the way of small requests, at most: their first seconds cost three times as much. */
 const WARM_MS = 6_000;
-
-/** @param name  a commit, or a folder that holds a build */
-function otherBuild(name) {
-  if (existsSync(join(name, "main.js"))) return [basename(dirname(resolve(name))), resolve(name)];
-  const commit = execFileSync("git", ["rev-parse", "--short=7", name], { encoding: "utf8" }).trim();
-  const folder = join(process.env.KONTIKI_RELEASED_CACHE ?? join(homedir(), ".cache/kontiki-released"), commit);
-  if (!existsSync(join(folder, "dist/main.js"))) {
-    process.stderr.write(`building ${commit}, once\n`);
-    rmSync(folder, { recursive: true, force: true });
-    execSync(
-      `git clone -q . "${folder}" && cd "${folder}" && git checkout -q ${commit} && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error && npm run -s build`,
-      { stdio: ["ignore", 2, 2] },
-    );
-  }
-  return [commit, join(folder, "dist")];
-}
 
 function byLeader(leaders) {
   const found = new Map();
@@ -187,8 +173,6 @@ async function start(nodes, client) {
 }
 
 async function run(dist, found) {
-  const nodes = await Nodes.make(Number(options.nodes), dist);
-  const client = new RawClient(nodes.brokers);
   const keep = (name, values) => {
     for (const [metric, value] of Object.entries(values)) {
       const key = `${name}, ${metric}`;
@@ -196,10 +180,19 @@ async function run(dist, found) {
     }
   };
   const wanted = new RegExp(options.only);
+  if (wanted.test("one record")) {
+    const { figures, functions } = await recordCost(Number(options.nodes), dist);
+    keep("one record", figures);
+    if (options.functions)
+      for (const { calls, file, name } of functions) console.error(calls.toFixed(1).padStart(7), file, name);
+  }
+  const phases = Object.entries(PHASES).filter(([name]) => wanted.test(name));
+  if (phases.length === 0 && !wanted.test("start")) return;
+  const nodes = await Nodes.make(Number(options.nodes), dist);
+  const client = new RawClient(nodes.brokers);
   try {
     const started = await start(nodes, client);
     if (wanted.test("start")) keep("start", started);
-    const phases = Object.entries(PHASES).filter(([name]) => wanted.test(name));
     if (phases.length === 0) return;
     const leaders = await client.createTopic(TOPIC, PARTITIONS, nodes.count);
     await produces(client, leaders, { batch: makeBatch(60, 1024), each: 1, total: 450 * MB })(() => false);
@@ -210,8 +203,7 @@ async function run(dist, found) {
   }
 }
 
-const builds = [["this build", DIST]];
-if (options.against !== undefined) builds.push(...options.against.split(",").map(otherBuild));
+const builds = buildsOf(options.against);
 const results = builds.map(() => new Map());
 for (let round = 0; round < Number(options.rounds); round++)
   for (let turn = 0; turn < builds.length; turn++) {
@@ -219,17 +211,8 @@ for (let round = 0; round < Number(options.rounds); round++)
     await run(builds[i][1], results[i]);
   }
 
-const median = (values) => [...values].sort((a, b) => a - b)[values.length >> 1];
 if (options.json) {
   for (const [i, [build]] of builds.entries())
     for (const [row, values] of results[i])
       console.log(JSON.stringify({ build, nodes: Number(options.nodes), row, values }));
-} else {
-  const [, ...others] = builds.map(([name]) => name);
-  const title = ["this build", ...others.flatMap((name) => [name, "this / it"])];
-  const lines = [...results[0].keys()].map((row) => {
-    const [mine, ...rest] = results.map((one) => median(one.get(row)));
-    return [row, short(mine), ...rest.flatMap((other) => [short(other), short(mine / other)])];
-  });
-  console.log(table([["", ...title], ...lines]));
-}
+} else console.log(comparison(builds, results));

@@ -17,6 +17,9 @@ export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 export class Nodes {
   data = mkdtempSync(join(tmpdir(), "kontiki-bench-"));
   children = new Map();
+  /** For nodes that are launched from now on. */
+  nodeOptions = [];
+  environment = {};
 
   /** @param dist  of another build, where it is not this one's */
   static async make(count, dist = DIST) {
@@ -47,8 +50,8 @@ export class Nodes {
     const environment = Object.fromEntries(
       [...settings].map(([name, value]) => [`KAFKA_${name.toUpperCase().replaceAll(".", "_")}`, value]),
     );
-    const child = spawn(process.execPath, [join(this.dist, "main.js"), "node"], {
-      env: { ...process.env, ...environment },
+    const child = spawn(process.execPath, [...this.nodeOptions, join(this.dist, "main.js"), "node"], {
+      env: { ...process.env, ...this.environment, ...environment },
       stdio: ["ignore", "pipe", "inherit"],
     });
     this.children.set(id, child);

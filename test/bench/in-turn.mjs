@@ -1,0 +1,94 @@
+/**
+ * Latency, throughput and CPU of builds that take turns every 300 ms under one client, so that a machine whose speed changes within seconds treats all alike.
+ *
+ *   node test/bench/in-turn.mjs --against main [--turns 20] [--only '500|100 partitions']
+ */
+import { parseArgs } from "./arguments.mjs";
+import { buildsOf, comparison } from "./builds.mjs";
+import { DefaultClient } from "./default-client.mjs";
+import { Nodes } from "./processes.mjs";
+import { RawClient } from "./raw-client.mjs";
+
+const { values: options } = parseArgs({
+  options: {
+    against: { type: "string" },
+    only: { type: "string", default: "" },
+    turns: { type: "string", default: "20" },
+  },
+});
+const TURN_MS = 300;
+const NODES = 3;
+
+const sum = (values) => values.reduce((total, one) => total + one, 0);
+
+const paced = (perSecond) => ({
+  partitions: 12,
+  consumes: true,
+  turn: (client) => client.paced(perSecond, TURN_MS),
+  figures(results, { cpuSeconds, seconds }) {
+    const times = results.flat().sort((a, b) => a - b);
+    const at = (share) => times[Math.floor(times.length * share)];
+    return { "end to end p50 ms": at(0.5), "p99 ms": at(0.99), "CPU % of a core": (100 * cpuSeconds) / seconds };
+  },
+});
+
+const fullSpeed = (partitions) => ({
+  partitions,
+  consumes: false,
+  turn: (client) => client.fullSpeed(TURN_MS),
+  figures: (results, { cpuSeconds, seconds }) => ({
+    "MB/s": sum(results) / 1e6 / seconds,
+    "CPU s/GiB": (cpuSeconds / sum(results)) * 2 ** 30,
+  }),
+});
+
+const CASES = {
+  "500 records/s": paced(500),
+  "full speed, 12 partitions": fullSpeed(12),
+  "full speed, 100 partitions": fullSpeed(100),
+};
+
+/** As many turns again come before, and do not count. */
+async function play(clusters, name, { partitions, consumes, turn, figures }) {
+  const sides = [];
+  for (const cluster of clusters) {
+    const client = await DefaultClient.on(cluster.raw, name.replaceAll(/\W+/g, "-"), partitions, NODES);
+    if (consumes) await client.startConsumer();
+    sides.push({ ...cluster, client, results: [], cpuSeconds: 0, seconds: 0 });
+  }
+  const turns = Number(options.turns);
+  for (let round = -turns; round < turns; round++)
+    for (let i = 0; i < sides.length; i++) {
+      const side = sides[(round + turns + i) % sides.length]; // none always follows the same one
+      const [cpuBefore, began] = [side.nodes.cpuSeconds(), performance.now()];
+      const result = await turn(side.client);
+      if (round < 0) continue;
+      side.results.push(result);
+      side.seconds += (performance.now() - began) / 1_000;
+      side.cpuSeconds += side.nodes.cpuSeconds() - cpuBefore;
+    }
+  for (const side of sides) {
+    side.client.close();
+    for (const [metric, value] of Object.entries(figures(side.results, side)))
+      side.found.set(`${name}, ${metric}`, [value]);
+  }
+}
+
+const builds = buildsOf(options.against);
+const clusters = [];
+try {
+  for (const [, dist] of builds) {
+    const nodes = await Nodes.make(NODES, dist);
+    clusters.push({ nodes, raw: new RawClient(nodes.brokers), found: new Map() });
+    await Promise.all(nodes.ids.map((id) => nodes.launch(id)));
+  }
+  for (const [name, one] of Object.entries(CASES))
+    if (new RegExp(options.only).test(name)) await play(clusters, name, one);
+} finally {
+  for (const { nodes, raw } of clusters) {
+    raw.close();
+    await nodes.end();
+  }
+}
+const results = clusters.map(({ found }) => found);
+console.log(comparison(builds, results));
