@@ -13,6 +13,7 @@ import { DiskTraffic, type DiskWork, type SyncClass } from "./disk-traffic.js";
 import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "./disk-paths.js";
 import { fileQuirks, retryWhileOpen } from "./file-quirks.js";
 import type { Life } from "./life.js";
+import { makeFolder } from "./make-folder.js";
 
 const STATS_AT_ONCE = 16;
 const QUIRKS = fileQuirks(process.platform);
@@ -105,10 +106,7 @@ export class HostDisk implements Disk {
   }
 
   makeDirectory(name: string): Promise<void> {
-    return this.#run(
-      name,
-      async (full) => void (await fs.promises.mkdir(full, { recursive: true, mode: FOLDER_MODE })),
-    );
+    return this.#run(name, async (full) => void (await makeFolder(full, FOLDER_MODE)));
   }
 
   rename(from: string, to: string): Promise<void> {

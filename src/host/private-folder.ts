@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import * as fs from "node:fs/promises";
 import * as path from "node:path";
 import { errorCode } from "../base/realm.js";
+import { makeFolder } from "./make-folder.js";
 
 const READ_BYTES = 1024 * 1024;
 /** A removal may take an empty folder away just after it was created. */
@@ -104,7 +105,7 @@ export class PrivateFolder {
 
   async #createRoot(): Promise<string> {
     try {
-      const first = await fs.mkdir(this.root, { recursive: true, mode: 0o700 });
+      const first = await makeFolder(this.root, 0o700);
       return first === undefined ? this.root : path.dirname(first);
     } catch (error) {
       this.#top = null;
@@ -116,7 +117,7 @@ export class PrivateFolder {
 async function openNew(file: string): Promise<fs.FileHandle> {
   for (let attempt = 1; ; attempt++) {
     try {
-      await fs.mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
+      await makeFolder(path.dirname(file), 0o700);
       return await fs.open(file, "wx", 0o600);
     } catch (error) {
       const mayBeRemoved = ["ENOENT", "ENOTDIR"].includes(errorCode(error)); // a recursive mkdir says the second of a folder that vanishes under it

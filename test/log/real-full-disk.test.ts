@@ -72,6 +72,17 @@ test("lines of a node whose output goes to the full disk are written when there 
   await until("both are there", () => fs.readFileSync(join(path, "node.log"), "utf8") === "full\nroom\n");
 });
 
+test("a folder for which a disk has no room is refused as that, and not as missing", async (context) => {
+  const path = await mount("tmpfs");
+  if (path === null) return context.skip("tmpfs cannot be mounted here");
+  await command("mount", ["-o", "remount,nr_inodes=2", path]);
+  const making = await hostMaking();
+  onTestFinished(() => making.end());
+  const { disk } = await making.world();
+  await disk.makeDirectory(`${path}/orders-0`);
+  await expect(disk.makeDirectory(`${path}/orders-1`)).rejects.toMatchObject({ code: "full" });
+});
+
 const CASES = KINDS.flatMap((kind) => ["with", "without"].map((ballast) => ({ kind, ballast })));
 
 test.for(CASES)("$kind: writes wait, and a start $ballast ballast makes room", async ({ kind, ballast }, context) => {
