@@ -32,7 +32,7 @@ export class BufferPool {
 
   /** The same, or null if none is free. */
   takeKept(bytes: number): Buffer | null {
-    assert(this.takes(bytes), `a pooled buffer has at most ${this.#largestBytes} bytes, not ${bytes}`);
+    assert(bytes <= this.#largestBytes, "a pooled buffer has at most the pool's largest size");
     const found = this.#free[levelOf(bytes)]?.pop();
     if (found === undefined) return null;
     this.#kept -= found.length;

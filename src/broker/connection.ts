@@ -1,10 +1,15 @@
 /**
  * One client connection: reads requests, and sends the responses in order. A request that cannot be parsed closes this connection only.
  *
- *   bytes ─▶ FrameSplitter ─▶ RequestQueue ─▶ dispatch ─▶ RequestQueue ─▶ bytes
+ *   bytes ─▶ FrameSplitter ─┬▶ RequestQueue ─▶ dispatch ─▶ RequestQueue ─┬▶ bytes
+ *                           └▶ a follower's TailFeed ────────────────────┘
  */
 import { assert } from "../base/assert.js";
+import { Later } from "../base/later.js";
 import { FrameSplitter, ProtocolError } from "../protocol/frame.js";
+import { decodeReport } from "../protocol/internal/tail.js";
+import type { TailFeed } from "../replication/leader/tail-feed.js";
+import { NODE } from "../security/principal.js";
 import { OPEN_LISTENER, type ListenerSecurity } from "../security/listener-security.js";
 import type { SaslServerOptions } from "../security/sasl/server-options.js";
 import type { Connection } from "../world/network.js";
@@ -13,6 +18,7 @@ import { ANONYMOUS, type Principal } from "./authorizer.js";
 import { dispatch, type RefusalFacts } from "./dispatch.js";
 import { requirementsOf, OPENING_BYTES, foreignProtocolOf } from "./foreign-protocols.js";
 import type { Reply } from "./handler.js";
+import { provesReplica } from "./peers/node-proof.js";
 import type { RefusalLog } from "./refusal-log.js";
 import type { ConnectionContext } from "./request-context.js";
 import { RequestQueue, type Slot } from "./request-queue.js";
@@ -40,6 +46,9 @@ export class ClientConnection {
   readonly #onNext = new Set<() => void>();
   /** The first bytes, until there are enough to recognise the protocol. */
   #opening: Uint8Array | null = new Uint8Array(0);
+  /** Once a follower has sent a report. */
+  #tail: TailFeed | null = null;
+  #isBeginning = false;
   #ended = false;
   #finishing = false;
   /** The stream cannot be split into requests any more. Earlier ones get their responses, then the connection is closed. */
@@ -107,6 +116,7 @@ export class ClientConnection {
     });
     connection.onDrain(() => {
       this.#congested = false;
+      this.#tail?.onDrain();
       this.#run();
     });
     connection.onEnd(() => this.#end());
@@ -146,7 +156,7 @@ export class ClientConnection {
     this.lastActiveMs = this.services.world.clock.nowMs();
     if (this.#opening !== null && this.#isForeign(this.#opening, chunk)) this.#broken = true;
     else this.#cut(chunk);
-    this.#run();
+    if (this.#tail === null || this.#queue.hasNext || this.#broken) this.#run();
   }
 
   #isForeign(before: Uint8Array, chunk: Uint8Array): boolean {
@@ -163,6 +173,11 @@ export class ClientConnection {
   #cut(chunk: Uint8Array): void {
     try {
       for (const frame of this.#splitter.push(chunk)) {
+        const report = this.#context.principal === NODE ? decodeReport(frame) : null;
+        if (report !== null) {
+          (this.#tail ??= this.#openTail()).onReport(report);
+          continue;
+        }
         this.services.tracing.recorder?.came(frame);
         this.#queue.push(frame);
       }
@@ -176,12 +191,25 @@ export class ClientConnection {
     }
   }
 
+  #openTail(): TailFeed {
+    const { replicas, coordination } = this.services;
+    const tail = replicas.feedTail({
+      isCongested: () => this.#congested,
+      send: (parts, release) => void (this.connection.write(parts, release) || (this.#congested = true)),
+      proves: (id, brokerEpoch) => provesReplica(coordination, this.#context, id, brokerEpoch),
+    });
+    this.#closers.add(() => tail.close());
+    return tail;
+  }
+
   /** Begins requests, sends responses, and pauses the connection while too many requests wait. */
   #run(): void {
     while (!this.#ended && !this.#congested && this.#throttles === 0 && !this.#refused) {
       const next = this.#queue.take();
       if (next === null) break;
+      this.#isBeginning = true;
       this.#begin(next.frame, next.slot);
+      this.#isBeginning = false;
     }
     this.#notifyNext();
     this.#flush();
@@ -205,17 +233,18 @@ export class ClientConnection {
       connection: this.#context,
       admit: () => {
         this.#queue.admit(slot);
-        if (this.#queue.hasNext) world.clock.soon(() => this.#run());
+        if (!this.#isBeginning && this.#queue.hasNext) world.clock.soon(() => this.#run());
       },
       recycle: () => this.#splitter.recycle(frame),
       logRefusal: this.#logRefusal,
     });
-    if (!("api" in begun)) return this.#complete(slot, begun);
-    const completed = begun.reply.then((reply) => {
+    if (!(begun instanceof Later || "api" in begun)) return this.#complete(slot, begun);
+    const complete = (reply: Reply) => {
       this.#complete(slot, reply);
-      this.#run();
-    });
-    world.own(completed, `handling api ${begun.api}`);
+      if (!this.#isBeginning) this.#run();
+    };
+    if (begun instanceof Later) begun.take(complete);
+    else world.own(begun.reply.then(complete), `handling api ${begun.api}`);
   }
 
   #complete(slot: Slot<Reply>, reply: Reply): void {
@@ -246,10 +275,10 @@ export class ClientConnection {
   #flush(): void {
     if (this.#ended) return;
     const replies = this.#queue.ready();
-    for (const [i, reply] of replies.entries()) {
+    for (const reply of replies) {
       if (reply.drop) {
         if (reply.parts.length > 0) this.connection.write(reply.parts);
-        for (const unsent of replies.slice(i)) unsent.release?.();
+        for (const unsent of replies.slice(replies.indexOf(reply))) unsent.release?.();
         this.#drop();
         return;
       }

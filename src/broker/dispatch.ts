@@ -1,4 +1,5 @@
 /** Handles one request: decodes the header, calls the API's handler, and encodes its response. */
+import { Later, type Eventually } from "../base/later.js";
 import { isPromise } from "../base/realm.js";
 import { APIS, type ApiName } from "../protocol/apis.js";
 import { errorCode } from "../protocol/errors.js";
@@ -36,8 +37,8 @@ export interface RefusalFacts {
   readonly detail?: string;
 }
 
-/** The reply, or a promise of it. */
-export type Dispatched = Reply | { readonly api: number; readonly reply: Promise<Reply> };
+/** The reply, now or later. */
+export type Dispatched = Reply | Later<Reply> | { readonly api: number; readonly reply: Promise<Reply> };
 
 /** The largest request that is decoded before authentication; the response may be ten times as long. */
 const INTERRUPTION_MAX_BYTES = 64 * 1024;
@@ -118,7 +119,7 @@ function handle(
   const result =
     admission.isOpen || isAlwaysServed(apiKey, context)
       ? handler.handle(services, body, context)
-      : admission.wait().then((isOpen) => {
+      : admission.wait().then((isOpen): Eventually<HandlerResult<unknown>> => {
           if (isOpen) return handler.handle(services, body, context);
           const detail = coordination.awaits ?? "all brokers of this cluster are fenced";
           logRefusal({ api: apiKey, version: apiVersion, detail }, "connection closed: this broker is not ready");
@@ -126,6 +127,7 @@ function handle(
         });
   if (quotas.inForce) spentMs = world.clock.nowMs() - beganMs;
   context.trace?.handled();
+  if (result instanceof Later) return result.map(encode);
   if (!isPromise(result)) return encode(result);
   return { api: apiKey, reply: result.then(encode, (error: unknown) => dropped(error, null)) };
 }

@@ -1,6 +1,7 @@
 /** Joins the messages of an API with the function that handles it: decode, handle, encode. */
+import type { Eventually } from "../base/later.js";
 import { messagesOf, type ApiName, type Messages, type OwnApiName } from "../protocol/apis.js";
-import { encodeResponseFrame } from "../protocol/frame.js";
+import { encodeResponse } from "../protocol/frame.js";
 import type { Infer, Input } from "../protocol/schema.js";
 import type { RequestContext } from "./request-context.js";
 import type { HandlerResult, BrokerServices } from "./services.js";
@@ -24,11 +25,7 @@ export interface Handler {
   readonly key: number;
   speaks(version: number): boolean;
   /** @throws ProtocolError from decoding */
-  handle(
-    services: BrokerServices,
-    body: Uint8Array,
-    context: RequestContext,
-  ): HandlerResult<unknown> | Promise<HandlerResult<unknown>>;
+  handle(services: BrokerServices, body: Uint8Array, context: RequestContext): Eventually<HandlerResult<unknown>>;
   /** @throws ProtocolError if this version cannot encode the response */
   reply(result: HandlerResult<unknown>, context: RequestContext, correlationId: number): Reply;
 }
@@ -37,7 +34,7 @@ type Handle<Request, Response> = (
   services: BrokerServices,
   request: Request,
   context: RequestContext,
-) => HandlerResult<Response> | Promise<HandlerResult<Response>>;
+) => Eventually<HandlerResult<Response>>;
 
 export function handler<Name extends ApiName | OwnApiName>(
   api: Name,
@@ -53,8 +50,8 @@ export function handler<Name extends ApiName | OwnApiName>(
       if (result.drop === true) return { parts: [], release, drop: true, throttleMs: 0 };
       if (result.body === null) return { parts: [], release, drop: false, throttleMs };
       const fields = result.body as Input<typeof response>; // made by `handle` above
-      const body = response.encode(throttleMs > 0 ? { ...fields, throttleTimeMs: throttleMs } : fields, version);
-      const parts = encodeResponseFrame(request.key, version, correlationId, body);
+      const body = throttleMs > 0 ? { ...fields, throttleTimeMs: throttleMs } : fields;
+      const parts = encodeResponse(response, version, correlationId, body);
       return { parts, release, drop: result.isLast === true, throttleMs };
     },
   };

@@ -62,6 +62,8 @@ interface InFlight {
 export class BrokerConnection {
   /** Called when it ends, after the requests in flight have failed. */
   onLost: (() => void) | null = null;
+  /** Is shown each frame first. @returns true if it has taken it, since it is no response. @throws ProtocolError */
+  onFrame: ((frame: Uint8Array) => boolean) | null = null;
   #correlationId = 0;
   readonly #inFlight: InFlight[] = [];
   readonly #splitter: FrameSplitter;
@@ -159,6 +161,11 @@ export class BrokerConnection {
     return true;
   }
 
+  /** Sends a frame that is no request, unless the connection has ended. */
+  sendFrame(parts: readonly Uint8Array[]): void {
+    if (this.#lost === null) this.connection.write(parts);
+  }
+
   /** Nothing of this response is used any more. */
   recycle(frame: Uint8Array): void {
     this.#splitter.recycle(frame);
@@ -183,7 +190,7 @@ export class BrokerConnection {
     try {
       for (const frame of this.#splitter.push(chunk)) {
         if (this.#lost !== null) return; // a callback has closed it
-        this.#respond(frame);
+        if (this.onFrame?.(frame) !== true) this.#respond(frame);
       }
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;

@@ -1,6 +1,6 @@
 /**
  * One TCP connection. All connections of a thread read into one shared buffer, since the greatest cost of receiving in Node is the allocation of a buffer for
- * each read. Writes of one turn of the event loop are collected and leave in one writev.
+ * each read. Writes of one turn of the event loop are collected and leave in one writev, in the pass at its end.
  */
 import type * as net from "node:net";
 import { type Connection, type ConnectionEnd, CONNECTION_MARKS, type Remote } from "../world/network.js";
@@ -36,6 +36,7 @@ export class HostConnection implements Connection {
   #partsBytes = 0;
   #releases: (() => void)[] = [];
   #planned = false;
+  readonly #flushSoon: () => void;
   readonly #sent: Batch[] = []; // passed to Node, oldest first
   readonly #files: FileSender | null;
   #queuedBytes = 0;
@@ -51,6 +52,7 @@ export class HostConnection implements Connection {
     private readonly socket: net.Socket,
     { tls, descriptor = -1 }: { readonly tls?: TlsPeer; readonly descriptor?: number } = {},
   ) {
+    this.#flushSoon = life.pass.step("send", () => this.#flush());
     if (tls !== undefined) this.tls = tls;
     if ("servername" in socket && typeof socket.servername === "string") this.serverName = socket.servername;
     this.#files =
@@ -151,9 +153,8 @@ export class HostConnection implements Connection {
   }
 
   #plan(): void {
-    if (this.#planned) return;
     this.#planned = true;
-    setImmediate(() => this.#flush());
+    this.#flushSoon();
   }
 
   #flush(): void {
@@ -175,7 +176,8 @@ export class HostConnection implements Connection {
         this.#written();
         this.#endIfDone();
       });
-    } else if (batch.bytes <= JOINED_MAX_BYTES) this.socket.write(Buffer.concat(parts, batch.bytes), this.#onWrite);
+    } else if (parts.length === 1) this.socket.write(parts[0] as Uint8Array, this.#onWrite);
+    else if (batch.bytes <= JOINED_MAX_BYTES) this.socket.write(Buffer.concat(parts, batch.bytes), this.#onWrite);
     else {
       const last = parts.pop();
       this.socket.cork();

@@ -38,15 +38,15 @@ export const clearTimeout: (timer: NodeJS.Timeout | undefined) => void = isMocke
   : original(timers, "clearTimeout");
 
 const hrtime = original(realProcess, "hrtime");
-const hrtimeMs = () => {
-  const [seconds, nanoseconds] = hrtime();
-  return seconds * 1e3 + nanoseconds / 1e6;
+const hrtimeMs = (originMs = 0) => {
+  const time = hrtime();
+  return time[0] * 1e3 + time[1] / 1e6 - originMs;
 };
 const ORIGIN_MS = hrtimeMs() - (hrtime === realProcess.hrtime ? performance.now() : realProcess.uptime() * 1e3);
 
 /** As `performance.now()`, which in Node 20 stands still while `process.hrtime` is faked. */
 export const realNowMs: () => number =
-  process.versions["bun"] === undefined ? () => hrtimeMs() - ORIGIN_MS : bunClock();
+  process.versions["bun"] === undefined ? hrtimeMs.bind(null, ORIGIN_MS) : bunClock();
 
 export function sleep(delayMs: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, delayMs));

@@ -57,6 +57,7 @@ export function makeWorld(options: WorldOptions): HostWorld {
   const clock = new HostClock(life);
   return {
     clock,
+    pass: life.pass,
     random: new WorldRandom(life, SYSTEM_RANDOM),
     disk,
     network: new HostNetwork(

@@ -100,29 +100,31 @@ export class PartitionLog implements CheckpointedLog {
     return this.#services.room;
   }
 
+  // The offsets of the state come from checked batches. They are read dozens of times for a record, and not checked again.
+
   /** First offset kept. */
   get start(): Offset {
-    return offset(this.#state.start);
+    return this.#state.start as Offset;
   }
 
   /** The log starts there or later even after a crash: a raised start counts once it is on the disk. */
   get durableStart(): Offset {
-    return offset(this.#state.durableStart);
+    return this.#state.durableStart as Offset;
   }
 
   /** Next offset to give out. */
   get end(): Offset {
-    return offset(this.#state.end);
+    return this.#state.end as Offset;
   }
 
   /** Everything below can be read. */
   get writtenEnd(): Offset {
-    return offset(this.#state.writtenEnd);
+    return this.#state.writtenEnd as Offset;
   }
 
   /** Everything below is on the disk. */
   get durableEnd(): Offset {
-    return offset(this.#state.durableEnd);
+    return this.#state.durableEnd as Offset;
   }
 
   /** Leader epoch of the newest batch, or the newest epoch that has begun here; -1 for none. */
@@ -134,6 +136,10 @@ export class PartitionLog implements CheckpointedLog {
   get intact(): { readonly end: Offset; readonly lastEpoch: Epoch } {
     const { end, lastEpoch } = this.#state.intact;
     return { end: offset(end), lastEpoch: epochOf(lastEpoch) };
+  }
+
+  get isDamaged(): boolean {
+    return this.#state.damaged.length > 0;
   }
 
   /** Of all segments. */

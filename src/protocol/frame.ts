@@ -67,6 +67,20 @@ export function encodeResponseFrame(
   return [head, ...body.parts];
 }
 
+/** The same in one go: a small response has a single part. @throws UnsupportedError for a value that this version cannot carry */
+export function encodeResponse<T, In>(
+  message: Message<T, In>,
+  version: number,
+  correlationId: number,
+  value: In,
+): readonly Uint8Array[] {
+  const writer = Writer.ofFrame();
+  writer.int32(correlationId);
+  if (message.isFlexible(version) && message.key !== API_VERSIONS) writer.uvarint(0);
+  message.write(writer, value, version);
+  return writer.finishFrame();
+}
+
 /** Length, header and body of a request. @throws UnsupportedError for a value that this version cannot carry */
 export function encodeRequestFrame<T, In>(
   message: Message<T, In>,
@@ -106,7 +120,6 @@ export function decodeResponse<T, In>(
  * The length is checked first, and memory is allocated as bytes arrive: beyond 64 KiB, at most four times what was received.
  */
 export class FrameSplitter {
-  readonly #head = Buffer.alloc(4);
   #headBytes = 0;
   #body: Buffer | null = null;
   #size = 0;
@@ -136,12 +149,10 @@ export class FrameSplitter {
     let at = 0;
     while (at < chunk.length) {
       if (this.#body === null) {
-        const count = Math.min(4 - this.#headBytes, chunk.length - at);
-        this.#head.set(chunk.subarray(at, at + count), this.#headBytes);
-        this.#headBytes += count;
-        at += count;
+        for (; this.#headBytes < 4 && at < chunk.length; this.#headBytes++)
+          this.#size = (this.#size << 8) | (chunk[at++] as number); // within the chunk
         if (this.#headBytes < 4) return;
-        this.#begin(this.#head.readInt32BE(0), chunk.length - at);
+        this.#begin(this.#size, chunk.length - at);
       }
       const count = Math.min(this.#size - this.#filled, chunk.length - at);
       this.#add(chunk.subarray(at, at + count));
@@ -166,7 +177,6 @@ export class FrameSplitter {
       throw new ProtocolError(
         `a frame of ${size} bytes; from 1 to ${this.#maxBytes} are allowed, see ${this.#setting}`,
       );
-    this.#size = size;
     this.#body = this.#poolFor(size)?.takeKept(size) ?? this.#make(Math.min(size, Math.max(GROW_FIRST_BYTES, known)));
     this.#filled = 0;
   }

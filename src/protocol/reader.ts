@@ -1,5 +1,5 @@
 /** Reads Kafka's primitive types. Malformed bytes are a ProtocolError; nothing is allocated before its bytes are there. */
-import { uuidFromBytes, type Uuid } from "../base/ids.js";
+import { uuidAt, type Uuid } from "../base/ids.js";
 
 /** Bytes that violate the protocol, or a value that it cannot carry: the connection is closed. */
 export class ProtocolError extends Error {
@@ -47,26 +47,25 @@ export class Reader {
     return at;
   }
 
+  // The casts below are of bytes whose bounds `take` has checked.
   int8(): number {
-    return (this.#byte() << 24) >> 24;
+    return ((this.#bytes[this.take(1)] as number) << 24) >> 24;
   }
 
   int16(): number {
-    return (this.uint16() << 16) >> 16;
+    const at = this.take(2);
+    return (((this.#bytes[at] as number) << 24) >> 16) | (this.#bytes[at + 1] as number);
   }
 
   uint16(): number {
-    const bytes = this.#bytes;
-    const at = this.take(2);
-    return (byteAt(bytes, at) << 8) | byteAt(bytes, at + 1);
+    return this.int16() & 0xffff;
   }
 
   int32(): number {
     const bytes = this.#bytes;
     const at = this.take(4);
-    return (
-      (byteAt(bytes, at) << 24) | (byteAt(bytes, at + 1) << 16) | (byteAt(bytes, at + 2) << 8) | byteAt(bytes, at + 3)
-    );
+    const high = ((bytes[at] as number) << 24) | ((bytes[at + 1] as number) << 16);
+    return high | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number);
   }
 
   uint32(): number {
@@ -87,8 +86,7 @@ export class Reader {
   }
 
   uuid(): Uuid {
-    const at = this.take(16);
-    return uuidFromBytes(this.#bytes.subarray(at, at + 16));
+    return uuidAt(this.#bytes, this.take(16));
   }
 
   view(count: number): Uint8Array {
@@ -126,7 +124,7 @@ export class Reader {
 
   /** 32 bits in at most five bytes. As in Kafka, overlong forms are accepted, and bits beyond 32 are dropped. */
   uvarint(): number {
-    const first = this.#byte();
+    const first = this.#bytes[this.take(1)] as number;
     if (first < 0x80) return first;
     let value = first & 0x7f;
     for (let shift = 7; shift < 35; shift += 7) {
@@ -157,16 +155,11 @@ export class Reader {
   }
 
   #byte(): number {
-    return byteAt(this.#bytes, this.take(1));
+    return this.#bytes[this.take(1)] as number;
   }
 }
 
 function judgeString(bytes: number): void {
   if (bytes > STRING_MAX_BYTES)
     throw new ProtocolError(`a string of ${bytes} bytes; the protocol's limit is ${STRING_MAX_BYTES}`);
-}
-
-/** The caller has checked the bounds. */
-function byteAt(bytes: Uint8Array, at: number): number {
-  return bytes[at] as number; // take() has checked them
 }

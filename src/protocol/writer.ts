@@ -26,6 +26,13 @@ export class Writer {
   #at = 0;
   #closed = 0; // bytes in #parts
 
+  /** A writer whose first four bytes are the length of the rest: see `finishFrame`. */
+  static ofFrame(): Writer {
+    const writer = new Writer();
+    writer.#at = 4;
+    return writer;
+  }
+
   #room(count: number): number {
     const at = this.#at;
     if (at + count > this.#buffer.length) return this.#grow(count);
@@ -94,6 +101,10 @@ export class Writer {
   }
 
   uvarint(n: number): void {
+    if (n < 0x80 && this.#at < this.#buffer.length) {
+      this.#buffer[this.#at++] = n;
+      return;
+    }
     let rest = n;
     while (rest >= 0x80) {
       this.#byte((rest & 0x7f) | 0x80);
@@ -166,6 +177,17 @@ export class Writer {
   finish(): Encoded {
     this.#cut();
     return { parts: this.#parts, bytes: this.#closed };
+  }
+
+  finishFrame(): readonly Uint8Array[] {
+    this.#cut();
+    const first = this.#parts[0] as Uint8Array; // it begins with the room for the length
+    const bytes = this.#closed - 4;
+    first[0] = bytes >> 24;
+    first[1] = bytes >> 16;
+    first[2] = bytes >> 8;
+    first[3] = bytes;
+    return this.#parts;
   }
 
   #cut(): void {

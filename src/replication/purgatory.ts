@@ -1,87 +1,134 @@
-/** Requests that wait until a partition moves. They look at most once a tick, and end with their deadline or their client's connection. */
+/**
+ * Requests that wait for partitions. Each is an offset to compare with a high watermark, and a deadline: all share one timer, and those that may be complete look in the
+ * pass at the end of the turn. They also end with their client's connection.
+ */
+import { Later } from "../base/later.js";
 import type { Timer } from "../world/clock.js";
 import type { World } from "../world/world.js";
+import type { Replica, Role } from "./replica.js";
+
+/** The request looks again once the replica's high watermark is at `end`, or its role is another. */
+export interface Awaited {
+  readonly replica: Replica;
+  readonly end: number;
+}
+
+/** As an `end`: the request looks each time that the replica moves. */
+export const ANY_MOVE = 0;
 
 export interface DelayedOperation<Result> {
   /** The result once it is complete, else null. */
   look(): Result | null;
   /** The result after the deadline, or when the client has disconnected. */
   expired(): Result;
-  /** The partitions that it waits for. */
-  readonly keys: readonly string[];
+  readonly awaited: readonly Awaited[];
   readonly timeoutMs: number;
   /** Receives a function that ends the wait early. */
   readonly onCancel?: (cancel: () => void) => void;
-  readonly onEnd?: () => void;
 }
 
-interface Entry<Result> {
-  readonly wait: DelayedOperation<Result>;
-  resolve(result: Result): void;
-  timer: Timer | null;
-  done: boolean;
+interface Entry {
+  readonly operation: DelayedOperation<unknown>;
+  readonly result: Later<unknown>;
+  readonly deadlineMs: number;
+  readonly watches: Watch[];
+  /** Those with the same timeout. */
+  readonly peers: Set<Entry>;
+}
+
+interface Watch {
+  readonly entry: Entry;
+  readonly end: number;
+  readonly role: Role;
+  /** Those of the same replica. */
+  readonly peers: Set<Watch>;
 }
 
 export class Purgatory {
-  readonly #byKey = new Map<string, Set<Entry<unknown>>>();
-  readonly #woken = new Set<string>();
-  #planned = false;
-  #count = 0;
+  count = 0;
+  readonly #watches = new WeakMap<Replica, Set<Watch>>();
+  /** By timeout, so that each set is in the order of its deadlines. */
+  readonly #wheel = new Map<number, Set<Entry>>();
+  #timer: { readonly atMs: number; readonly timer: Timer } | null = null;
+  #due: Entry[] = [];
+  readonly #lookSoon: () => void;
 
-  constructor(readonly world: World) {}
-
-  get count(): number {
-    return this.#count;
+  constructor(readonly world: World) {
+    this.#lookSoon = world.pass.step("answer", () => this.#look());
   }
 
-  until<Result>(wait: DelayedOperation<Result>): Promise<Result> {
-    return new Promise((resolve) => {
-      const entry: Entry<Result> = { wait, resolve, timer: null, done: false };
-      for (const key of wait.keys) {
-        let set = this.#byKey.get(key);
-        if (set === undefined) this.#byKey.set(key, (set = new Set()));
-        set.add(entry);
-      }
-      this.#count++;
-      const expire = () => {
-        if (this.#leave(entry)) resolve(wait.expired());
-      };
-      entry.timer = this.world.clock.after(wait.timeoutMs, expire);
-      wait.onCancel?.(expire);
-    });
+  until<Result>(operation: DelayedOperation<Result>): Later<Result> {
+    const { timeoutMs } = operation;
+    const nowMs = this.world.clock.nowMs();
+    const result = new Later<Result>();
+    let peers = this.#wheel.get(timeoutMs);
+    if (peers === undefined) this.#wheel.set(timeoutMs, (peers = new Set()));
+    const entry: Entry = { operation, result, deadlineMs: nowMs + timeoutMs, watches: [], peers };
+    peers.add(entry);
+    this.count++;
+    for (const { replica, end } of operation.awaited) {
+      let watches = this.#watches.get(replica);
+      if (watches === undefined) this.#watches.set(replica, (watches = new Set()));
+      const watch: Watch = { entry, end, role: replica.role, peers: watches };
+      watches.add(watch);
+      entry.watches.push(watch);
+    }
+    if (entry.deadlineMs < (this.#timer?.atMs ?? Infinity)) this.#wakeAt(entry.deadlineMs, nowMs);
+    operation.onCancel?.(() => this.#expire(entry));
+    return result;
   }
 
-  /** The partition has moved: its waiting requests look again at the end of this tick. */
-  wake(key: string): void {
-    if (!this.#byKey.has(key)) return;
-    this.#woken.add(key);
-    if (this.#planned) return;
-    this.#planned = true;
-    this.world.clock.soon(() => this.#look());
+  /** Called each time that a replica moves. */
+  onMove(replica: Replica): void {
+    const watches = this.#watches.get(replica);
+    if (watches === undefined || watches.size === 0) return;
+    const { role, highWatermark } = replica;
+    for (const watch of watches) if (watch.end <= highWatermark || watch.role !== role) this.#due.push(watch.entry);
+    if (this.#due.length > 0) this.#lookSoon();
   }
 
   #look(): void {
-    this.#planned = false;
-    const entries = new Set<Entry<unknown>>();
-    for (const key of this.#woken) for (const entry of this.#byKey.get(key) ?? []) entries.add(entry);
-    this.#woken.clear();
-    for (const entry of entries) {
-      const result = entry.done ? null : entry.wait.look();
-      if (result !== null && this.#leave(entry)) entry.resolve(result);
+    const due = this.#due.length === 1 ? this.#due : new Set(this.#due);
+    this.#due = [];
+    for (const entry of due) {
+      const result = entry.peers.has(entry) ? entry.operation.look() : null;
+      if (result !== null && this.#leave(entry)) entry.result.settle(result);
     }
   }
 
-  #leave(entry: Entry<unknown>): boolean {
-    if (entry.done) return false;
-    entry.done = true;
-    entry.timer?.cancel();
-    this.#count--;
-    entry.wait.onEnd?.();
-    for (const key of entry.wait.keys) {
-      const set = this.#byKey.get(key);
-      set?.delete(entry);
-      if (set?.size === 0) this.#byKey.delete(key);
-    }
+  #expire(entry: Entry): void {
+    if (this.#leave(entry)) entry.result.settle(entry.operation.expired());
+  }
+
+  #leave(entry: Entry): boolean {
+    if (!entry.peers.delete(entry)) return false;
+    this.count--;
+    for (const watch of entry.watches) watch.peers.delete(watch);
     return true;
+  }
+
+  /** The timer stays when its request is answered: that costs one idle wake-up for all that were answered meanwhile. */
+  #wakeAt(atMs: number, nowMs: number): void {
+    this.#timer?.timer.cancel();
+    this.#timer = { atMs, timer: this.world.clock.after(atMs - nowMs, () => this.#onTimer(atMs)) };
+  }
+
+  #onTimer(atMs: number): void {
+    this.#timer = null;
+    const nowMs = Math.max(atMs, this.world.clock.nowMs());
+    const late: Entry[] = [];
+    let nextMs = Infinity;
+    for (const [timeoutMs, entries] of this.#wheel) {
+      if (entries.size === 0) this.#wheel.delete(timeoutMs);
+      for (const entry of entries) {
+        if (entry.deadlineMs > nowMs) {
+          nextMs = Math.min(nextMs, entry.deadlineMs);
+          break;
+        }
+        late.push(entry);
+      }
+    }
+    if (nextMs < Infinity) this.#wakeAt(nextMs, nowMs);
+    for (const entry of late) this.#expire(entry);
   }
 }

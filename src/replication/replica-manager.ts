@@ -7,6 +7,7 @@
  */
 import { assert } from "../base/assert.js";
 import type { Epoch, NodeId, Uuid } from "../base/ids.js";
+import type { Eventually } from "../base/later.js";
 import type { Refusal } from "../coordination/admin.js";
 import type { Coordination } from "../coordination/coordination.js";
 import type { ProducerState, TransactionEnd } from "../log/partition-log.js";
@@ -28,8 +29,8 @@ import { IsrProposals } from "./leader/isr-proposals.js";
 import { LedPartitionLog } from "./leader/leader-log.js";
 import { listOffset, type ListOffsetOptions, type ListOffsetOutcome } from "./leader/list-offsets.js";
 import { openTransactions, type OpenTransaction } from "./leader/open-transactions.js";
-import type { ProduceFlow } from "./leader/produce-flow.js";
 import { CONFIRM_MS, Reader } from "./leader/read.js";
+import { TailFeed, type TailFeedParts, type TailLink } from "./leader/tail-feed.js";
 import { TransactionGate } from "./leader/transaction-gate.js";
 import { LocalReplicas, type FoundLeader } from "./local-replicas.js";
 import type { LogDirectories } from "./log-directories.js";
@@ -47,7 +48,6 @@ import type {
   LeaderLog,
   Outcome,
   PartitionRef,
-  ProduceCounts,
   ProduceItem,
   ProduceOptions,
   ReplicasInspection,
@@ -90,6 +90,7 @@ export class ReplicaManager {
   readonly #assignments: ReplicaAssignments;
   readonly #appender: Appender;
   readonly #reader: Reader;
+  readonly #feeding: TailFeedParts;
   readonly #enders = new Map<string, (partition: number, end: TransactionEnd) => Promise<ErrorName>>();
   #closed = false;
 
@@ -107,7 +108,7 @@ export class ReplicaManager {
     };
     this.purgatory = new Purgatory(world);
     this.#proposals = new IsrProposals(world, coordination, nodeId, () => settings.number("replica.lag.time.max.ms"));
-    signal.onAny((replica) => this.purgatory.wake(replica.key));
+    signal.onAny((replica) => this.purgatory.onMove(replica));
     signal.onAny((replica) => this.#proposals.onMove(replica));
     this.#replicas = new LocalReplicas(world, parts, signal);
     this.compaction = new ReplicaCompaction(world, parts, () => this.held);
@@ -138,13 +139,15 @@ export class ReplicaManager {
       settings.flag("transaction.partition.verification.enable"),
     );
     this.#appender = new Appender(world, this.#replicas, this.purgatory, gate, signal, parts);
+    const registeredEpoch = (id: NodeId) => coordination.image.broker(id)?.epoch ?? null;
+    this.#feeding = { world, replicas: this.#replicas, signal, directories: parts.directories, registeredEpoch };
     this.#reader = new Reader(
       world,
       this.#replicas,
       this.purgatory,
       () => coordination.confirmLease(CONFIRM_MS),
       new Throttle("leader", throttle),
-      (id) => coordination.image.broker(id)?.epoch ?? null,
+      registeredEpoch,
       parts.directories,
       new RackReads(world.clock, { ...parts, replicas: this.#replicas, fetchers: this.#fetchers }),
     );
@@ -185,17 +188,18 @@ export class ReplicaManager {
    * the fetch offset is taken as their durable end. Sessions are resolved before (broker/fetch/sessions.ts).
    * `release` of the result must be called when its bytes are sent or dropped.
    */
-  fetch(items: readonly FetchItem[], options: FetchOptions): Promise<FetchOutcome> {
+  read(items: readonly FetchItem[], options: FetchOptions): Eventually<FetchOutcome> {
     return this.#reader.read(items, options);
   }
 
-  /** The part of `fetch` that moves high watermarks, for a follower whose response is put off. */
-  onFollower(items: readonly FetchItem[], replica: NonNullable<FetchOptions["replica"]>): void {
-    this.#reader.onFollower(items, replica);
+  /** The same, for callers that await it anyway. */
+  async fetch(items: readonly FetchItem[], options: FetchOptions): Promise<FetchOutcome> {
+    return await this.#reader.read(items, options);
   }
 
-  get produceFlow(): ProduceCounts & Pick<ProduceFlow, "gather"> {
-    return this.#appender.flow;
+  /** Serves the tail of a follower's connection. */
+  feedTail(link: TailLink): TailFeed {
+    return new TailFeed(this.#feeding, link);
   }
 
   /** Calls back each time that the replica moves; returns how to unsubscribe. */

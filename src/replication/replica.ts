@@ -103,7 +103,7 @@ export class Replica {
   }
 
   get highWatermark(): Offset {
-    return toOffset(this.role.name === "leader" ? this.role.view.highWatermark : this.#mark);
+    return (this.role.name === "leader" ? this.role.view.highWatermark : this.#mark) as Offset; // one of the logs' ends
   }
 
   /** The last stable offset: the end of what read_committed consumers receive. */
@@ -135,7 +135,7 @@ export class Replica {
 
   /** The log has a corrupt range with more records behind it. */
   get isCorrupt(): boolean {
-    return this.log.intact.end < this.log.end;
+    return this.log.isDamaged && this.log.intact.end < this.log.end;
   }
 
   /** The first corrupt offset that is known. Closed segments are not checked before they are read. */

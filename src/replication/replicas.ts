@@ -4,6 +4,7 @@ import type { LentBytes } from "../log/partition-log.js";
 import type { ErrorName } from "../protocol/errors.js";
 import type { AppendTrace } from "./leader/append-trace.js";
 import type { LedPartitionLog } from "./leader/leader-log.js";
+import type { Lookup } from "./leader/lookup.js";
 
 /** By topic id in later versions of an API, by name in earlier ones. */
 export type PartitionRef =
@@ -44,16 +45,6 @@ export interface ProduceOutcome {
 
 export type Isolation = "read-uncommitted" | "read-committed";
 
-/** Produce requests with acks=all that have had to wait. */
-export interface ProduceCounts {
-  /** Since the start. */
-  readonly begun: number;
-  /** Those of them that have reached their files. */
-  readonly written: number;
-  /** Those without a response yet, written or not. */
-  readonly waiting: number;
-}
-
 export interface FetchItem {
   readonly ref: PartitionRef;
   readonly fetchOffset: bigint;
@@ -62,6 +53,8 @@ export interface FetchItem {
   readonly logStart: bigint; // follower's; -1 from consumers
   readonly maxBytes: number;
   readonly knownHighWatermark: bigint | null; // v18, of followers
+  /** Of an item that outlives its request: what it found at the end of the log, which may still hold. Whoever changes the item sets it to null. */
+  lastLookup?: Lookup | null;
   /** Batches that begin at or after it are left out. On the leader only. */
   readonly upTo?: number;
 }
@@ -102,7 +95,7 @@ export interface FetchedPartition {
   readonly highWatermark: number; // -1 on error
   readonly lastStable: number; // -1 on error
   readonly logStart: number; // -1 on error
-  /** The end of what a follower may fetch; -1 on error. */
+  /** The end of what a follower may fetch; -1 on error, and for consumers. */
   readonly writtenEnd: number;
   readonly diverging: { readonly epoch: number; readonly end: number } | null;
   readonly currentLeader: { readonly id: number; readonly epoch: number } | null;

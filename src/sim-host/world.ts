@@ -4,6 +4,7 @@ import { EventRing } from "../world/event-ring.js";
 import type { Halt } from "../world/lifetime.js";
 import type { LogFields, Logger } from "../world/logger.js";
 import type { WaterMarks } from "../world/network.js";
+import { type Pass, TurnPass } from "../world/pass.js";
 import { WorldRandom } from "../world/random.js";
 import type { Rpc } from "../world/rpc.js";
 import { CarrierRpc } from "../world/rpc-carrier.js";
@@ -65,6 +66,7 @@ const JOB_BYTES_PER_MS = 200_000;
 
 export class SimWorld implements World {
   readonly clock: SimClock;
+  readonly pass: Pass;
   readonly random: WorldRandom;
   readonly disk: SimDisk;
   readonly network: SimNetwork;
@@ -88,6 +90,7 @@ export class SimWorld implements World {
     this.#jobs = parts.jobs;
     this.#instantJobs = knobs.instantJobs === true;
     this.clock = new SimClock(life, machine.clock);
+    this.pass = new TurnPass((fn) => this.clock.soon(fn));
     this.random = new WorldRandom(life, seeded.fork("random"));
     this.disk = new SimDisk(life, machine.disk, parts.root);
     this.network = new SimNetwork(life, fabric, machine, seeded.fork("network"), hub.names, knobs.connectionMarks);

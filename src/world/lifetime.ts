@@ -27,7 +27,7 @@ export class Lifetime {
 
   /** Called before each synchronous call with side effects. @throws Halted */
   check(): void {
-    this.alive();
+    if (this.#halted) this.alive();
   }
 
   /** Registers a resource to close at halt. @returns a function that unregisters it */

@@ -12,12 +12,14 @@ import type { Expiry } from "./expiry.js";
 import type { Logger } from "./logger.js";
 import type { Meter } from "./meter.js";
 import type { Network } from "./network.js";
+import type { Pass } from "./pass.js";
 import type { Random } from "./random.js";
 import type { Rpc } from "./rpc.js";
 import type { Pause, ThreadWatch } from "./thread-watch.js";
 
 export interface World {
   readonly clock: Clock;
+  readonly pass: Pass;
   /** Left out, except where a test moves time: read it with `expiryOf`. */
   readonly expiry?: Expiry;
   readonly random: Random;

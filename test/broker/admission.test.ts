@@ -1,5 +1,6 @@
 /** Clients that come before a broker knows its cluster wait, and are told nothing false: no empty list of brokers, no unknown topic, no wrong password. */
 import { afterEach, expect, test, vi } from "vitest";
+import { Later } from "../../src/base/later.js";
 import { nodeId } from "../../src/base/ids.js";
 import { Admission, ADMISSION_MAX_MS } from "../../src/broker/admission.js";
 import { ALLOW_ALL, type Authorizer } from "../../src/broker/authorizer.js";
@@ -75,6 +76,7 @@ class StartingBroker {
     } as unknown as Arrival;
     const begun = dispatch(this.#services, header, arrival);
     if ("api" in begun) void begun.reply.then((one) => (reply = one));
+    else if (begun instanceof Later) begun.take((one) => (reply = one));
     else reply = begun;
     return () => (reply === null ? "waits" : reply.drop ? "dropped" : "answered");
   }

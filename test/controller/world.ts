@@ -126,6 +126,7 @@ export class TestNode {
         soon: (fn: () => void) => void net.after(this, 0, fn),
         yield: () => new Promise((resolve) => net.after(this, 0, resolve)),
       },
+      pass: { step: never },
       random: {
         below: (end: number) => net.draw() % end,
         fraction: () => net.draw() / 2_147_483_647,

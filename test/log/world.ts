@@ -11,6 +11,7 @@ import {
 import type { LogSettings, PartitionLog } from "../../src/log/partition-log.js";
 import { assembleBatch, buildBatch } from "../../src/records/builder.js";
 import { EventRing } from "../../src/world/event-ring.js";
+import { TurnPass } from "../../src/world/pass.js";
 import { readRecords } from "../../src/records/record.js";
 import { readBatchHeader, splitBatches } from "../../src/records/batch.js";
 import type { Logger } from "../../src/world/logger.js";
@@ -85,6 +86,7 @@ export class Incarnation {
           }),
         yield: () => new Promise((resolve) => setImmediate(resolve)),
       },
+      pass: new TurnPass((fn) => this.world.clock.soon(fn)),
       events: new EventRing({ wallMs: () => NOW + this.nowMs }),
       random: {
         below: unused,

@@ -431,7 +431,7 @@ describe("brokers that replicate", () => {
     expect(send()).toBeNull();
     await cluster.until(() => hangs, "the disk hangs");
     let sent = 0;
-    let admitted: Promise<void> | null = null;
+    let admitted: PromiseLike<void> | null = null;
     for (; admitted === null && sent < 100; sent++) admitted = send();
     expect(sent).toBe(17); // 16 MiB, and what went over it
     let room = false;

@@ -15,6 +15,9 @@ import { replay } from "../../src/metadata/replay.js";
 import { sessionToken, TokenChecks } from "../../src/metadata/session-token.js";
 import { handleFetch } from "../../src/broker/api/01-fetch.js";
 import { noQuotas } from "../../src/broker/quotas/client-quotas.js";
+import type { FetchResult } from "../../src/broker/fetch/response.js";
+import { provesReplica } from "../../src/broker/peers/node-proof.js";
+import { decodeReport, type TailReport } from "../../src/protocol/internal/tail.js";
 import { FetchSessions } from "../../src/broker/fetch/sessions.js";
 import type { ConnectionContext } from "../../src/broker/request-context.js";
 import type { FetchServices } from "../../src/broker/services.js";
@@ -102,16 +105,16 @@ class HandCoordination implements Coordination {
 class Fetches {
   constructor(readonly services: FetchServices) {}
 
-  fetch(
+  async fetch(
     request: FetchRequest,
     asked: {
       readonly version: number;
       readonly clientId: string | null;
       readonly connection: Omit<ConnectionContext, "principal" | "remoteHost">;
     },
-  ): ReturnType<typeof handleFetch> {
+  ): Promise<FetchResult> {
     const { version, clientId, connection } = asked;
-    return handleFetch(this.services, request, requestContext({ version, clientId }, connection));
+    return await handleFetch(this.services, request, requestContext({ version, clientId }, connection));
   }
 }
 
@@ -143,6 +146,8 @@ export class HandCluster {
   featureLevel = 1;
   /** What coordinators say of transactions. */
   verify: TransactionVerifier["verify"] = () => Promise.resolve("NONE");
+  /** Sees what a follower reports to this leader, and may change it; null loses it. */
+  onReport: (leader: number, report: TailReport) => TailReport | null = (_, report) => report;
   #position = 0n;
   #names = 0;
   /** Lets a test hold a file's sync, or lose answers of the controller. */
@@ -250,7 +255,7 @@ export class HandCluster {
         rack: known.rack,
         listeners: known.listeners,
         nodePort: known.nodePort,
-        features: { min: 1, max: 1 },
+        features: { min: 1, max: this.featureLevel },
         secret: world.random.uuid(),
       },
     ]);
@@ -488,7 +493,7 @@ export class HandCluster {
     if (halt !== undefined) throw new Error(`a node halted: ${halt.reason}`, { cause: halt.cause });
   }
 
-  /** What a broker's listener does, for two APIs: one request after the other. */
+  /** What a broker's listener does, for two APIs and the tail: one request after the other. */
   #serve(broker: HandBroker, connection: Connection): void {
     broker.connections.add(connection);
     const splitter = new FrameSplitter(1 << 26);
@@ -510,6 +515,12 @@ export class HandCluster {
         ? { onNext: (callback: () => void) => (hurried.add(callback), () => hurried.delete(callback)) }
         : {}),
     };
+    const tail = broker.manager.feedTail({
+      isCongested: () => false,
+      send: (parts, release) => void connection.write(parts, release),
+      proves: (id, brokerEpoch) => provesReplica(broker.coordination, about, id, brokerEpoch),
+    });
+    closers.add(() => tail.close());
     connection.onFinish(() => connection.destroy());
     connection.onDrain(() => undefined);
     connection.onEnd(() => {
@@ -537,7 +548,13 @@ export class HandCluster {
       busy = false;
     };
     connection.onData((chunk) => {
-      for (const frame of splitter.push(chunk)) waiting.push(frame);
+      for (const frame of splitter.push(chunk)) {
+        const report = decodeReport(frame);
+        const taken = report === null ? null : this.onReport(broker.id, report);
+        if (report === null) waiting.push(frame);
+        if (taken !== null) tail.onReport(taken);
+      }
+      if (waiting.length === 0) return;
       if (!busy) broker.world.own(run(), "answering requests");
       else for (const callback of hurried) callback();
     });

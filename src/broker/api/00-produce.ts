@@ -14,6 +14,7 @@
  * have their offsets. Versions 0-2 are advertised, and close the connection (KAFKA-18659).
  */
 import { NO_UUID, type Uuid } from "../../base/ids.js";
+import { andThen } from "../../base/later.js";
 import type { MetadataImage } from "../../metadata/image.js";
 import { errorCode, type ErrorName } from "../../protocol/errors.js";
 import type { ProduceRequest, ProduceResponse } from "../../protocol/messages/00-produce.js";
@@ -34,7 +35,7 @@ const TOPIC_IDS_SINCE = 13;
 /** The client id of Kafka's admin client, which alone may write to internal topics. */
 const ADMIN_CLIENT = "__admin_client";
 
-export const produce = handler("Produce", async (services, request, context) => {
+export const produce = handler("Produce", (services, request, context) => {
   const { acks, topicData, transactionalId } = request;
   const respond = (outcomes: readonly ProduceOutcome[]) =>
     responseOf(request, outcomes, services.coordination.image, context); // the newest image, which has the current leaders
@@ -67,11 +68,14 @@ export const produce = handler("Produce", async (services, request, context) => 
     internalTopics: context.clientId === ADMIN_CLIENT,
     trace: context.trace?.append ?? null,
   });
-  if (admitted !== null) await admitted;
-  context.admit();
-  const outcomes = await done;
-  if (written()) context.recycle();
-  return respond(withDenied(topicData, allowed, outcomes));
+  const answer = () => {
+    context.admit();
+    return andThen(done, (outcomes) => {
+      if (written()) context.recycle();
+      return respond(withDenied(topicData, allowed, outcomes));
+    });
+  };
+  return admitted === null ? answer() : Promise.resolve(admitted).then(answer);
 });
 
 /** Adds the outcomes of denied partitions, so that there is one for each partition of the request, in its order. */

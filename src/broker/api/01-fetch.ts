@@ -17,22 +17,15 @@
  * protocol.
  */
 import { nodeId } from "../../base/ids.js";
+import { andThen, type Eventually } from "../../base/later.js";
 import type { FetchRequest } from "../../protocol/messages/01-fetch.js";
-import { REPLICA_SOFTWARE, versionAsToken } from "../../replication/follower/replica-handshake.js";
 import { FROM_FOLLOWERS } from "../../replication/rack-reads.js";
 import type { ConsumerRack, FetchedPartition, FetchOptions } from "../../replication/replicas.js";
 import { followerFetch } from "../fetch/follower-fetch.js";
-import {
-  fetchBody,
-  fetchItem,
-  hasChanges,
-  rememberSent,
-  refuseFetch,
-  type FetchResult,
-  type Found,
-} from "../fetch/response.js";
+import { fetchBody, hasChanges, rememberSent, refuseFetch, type FetchResult, type Found } from "../fetch/response.js";
 import type { SessionPartition } from "../fetch/sessions.js";
 import { handler } from "../handler.js";
+import { provesReplica } from "../peers/node-proof.js";
 import type { RequestContext } from "../request-context.js";
 import type { FetchServices } from "../services.js";
 
@@ -41,11 +34,11 @@ const BROKER_EPOCH_SINCE = 15;
 
 export const fetch = handler("Fetch", handleFetch);
 
-export async function handleFetch(
+export function handleFetch(
   services: FetchServices,
   request: FetchRequest,
   context: RequestContext,
-): Promise<FetchResult> {
+): Eventually<FetchResult> {
   const { version, connection } = context;
   const replica = replicaOf(services, request, context);
   if (replica === "unproven") return refuseFetch("CLUSTER_AUTHORIZATION_FAILED");
@@ -58,49 +51,54 @@ export async function handleFetch(
   if (round.error !== "NONE") return refuseFetch(round.error);
   const { session, incremental } = round;
   if (replica !== null && session !== null)
-    return await followerFetch(services, request, context, round, { session, replica });
+    return followerFetch(services, request, context, round, { session, replica });
 
   const { quotas } = services;
   const quotaMaxBytes = quotas.inForce && replica === null ? quotas.fetchMaxBytes(context) : Infinity;
   const denied = replica === null ? deniedPartitions(services, round.partitions, context) : NONE;
   const allowed = denied.size === 0 ? round.partitions : round.partitions.filter((one) => !denied.has(one));
   let forgets: readonly (() => unknown)[] = [];
-  const read = await services.replicas.fetch(
-    allowed.map((one) => fetchItem(one, version)),
-    {
-      maxWaitMs: Math.min(request.maxWaitMs, request.minBytes > 1 ? Infinity : services.settings.number(IDLE_MAX)),
-      minBytes: Math.min(request.minBytes, quotaMaxBytes),
-      maxBytes: Math.min(request.maxBytes, services.settings.number("fetch.max.bytes"), quotaMaxBytes),
-      isolation: request.isolationLevel === 1 ? "read-committed" : "read-uncommitted",
-      replica,
-      rack: replica === null ? rackOf(services, request, context) : null,
-      onCancel(cancel) {
-        forgets = [connection.onClose(cancel)];
-        if (replica !== null && connection.onNext !== undefined) forgets = [...forgets, connection.onNext(cancel)];
-      },
-      sendsFiles: connection.sendsFiles === true && replica === null, // followers read uncommitted records, which may be truncated and rewritten
-      trace: context.trace,
+  const reading = services.replicas.read(allowed, {
+    maxWaitMs: Math.min(request.maxWaitMs, request.minBytes > 1 ? Infinity : services.settings.number(IDLE_MAX)),
+    minBytes: Math.min(request.minBytes, quotaMaxBytes),
+    maxBytes: Math.min(request.maxBytes, services.settings.number("fetch.max.bytes"), quotaMaxBytes),
+    isolation: request.isolationLevel === 1 ? "read-committed" : "read-uncommitted",
+    replica,
+    rack: replica === null ? rackOf(services, request, context) : null,
+    onCancel(cancel) {
+      forgets = [connection.onClose(cancel)];
+      if (replica !== null && connection.onNext !== undefined) forgets = [...forgets, connection.onNext(cancel)];
     },
-  );
-  for (const forget of forgets) forget();
-  context.trace?.read(allowed, read.partitions, services.coordination.image);
-  if (quotaMaxBytes < Infinity && quotas.withholds(context, bytesOf(read.partitions))) {
-    read.release();
-    return { body: { sessionId: services.fetchSessions.withhold(round) }, release: () => undefined };
-  }
-  const each = allowed.map((one, i): Found => ({ one, found: read.partitions[i] as FetchedPartition })); // one for each item
-  for (const one of denied) each.push({ one, found: DENIED_PARTITION });
-  const changed = each.filter((one) => hasChanges(one, incremental));
-  rememberSent(changed);
-  round.rotate?.(changed.filter(({ found }) => found.bytes > 0).map(({ one }) => one));
-  const to = { version, connection, image: services.coordination.image };
-  return { body: fetchBody(round.sessionId, changed, to), release: read.release };
+    sendsFiles: connection.sendsFiles === true && replica === null, // followers read uncommitted records, which may be truncated and rewritten
+    trace: context.trace,
+  });
+  return andThen(reading, (read): FetchResult => {
+    for (const forget of forgets) forget();
+    context.trace?.read(allowed, read.partitions, services.coordination.image);
+    if (quotaMaxBytes < Infinity && quotas.withholds(context, bytesOf(read.partitions))) {
+      read.release();
+      return { body: { sessionId: services.fetchSessions.withhold(round) }, release: () => undefined };
+    }
+    const changed = changesIn(allowed, read.partitions, incremental);
+    for (const one of denied) changed.push({ one, found: DENIED_PARTITION });
+    rememberSent(changed);
+    round.rotate?.(changed.filter(({ found }) => found.bytes > 0).map(({ one }) => one));
+    const to = { version, connection, image: services.coordination.image };
+    return { body: fetchBody(round.sessionId, changed, to), release: read.release };
+  });
 }
 
-/**
- * The replica that sends the request; null for a consumer. A replica's fetch raises the high watermark, so no client may pose as one (CVE-2018-1288):
- * the connection has to have a session token, which only this cluster's controller issues.
- */
+/** @param partitions one for each of `asked` */
+function changesIn(asked: readonly SessionPartition[], partitions: readonly FetchedPartition[], incremental: boolean) {
+  const changed: Found[] = [];
+  for (let i = 0; i < asked.length; i++) {
+    const each = { one: asked[i], found: partitions[i] } as Found; // both are that long
+    if (hasChanges(each, incremental)) changed.push(each);
+  }
+  return changed;
+}
+
+/** The replica that sends the request; null for a consumer. */
 function replicaOf(
   { coordination }: FetchServices,
   request: FetchRequest,
@@ -109,11 +107,8 @@ function replicaOf(
   if (version < BROKER_EPOCH_SINCE) return request.replicaId < 0 ? null : "unproven";
   const { replicaId, replicaEpoch } = request.replicaState;
   if (replicaId < 0) return null;
-  const id = nodeId(replicaId);
-  const proven =
-    connection.softwareName === REPLICA_SOFTWARE &&
-    coordination.checkSessionToken(id, replicaEpoch, versionAsToken(connection.softwareVersion));
-  return proven ? { id, brokerEpoch: replicaEpoch } : "unproven";
+  const isProven = provesReplica(coordination, connection, replicaId, replicaEpoch);
+  return isProven ? { id: nodeId(replicaId), brokerEpoch: replicaEpoch } : "unproven";
 }
 
 function rackOf({ settings }: FetchServices, { rackId }: FetchRequest, context: RequestContext): ConsumerRack | null {

@@ -4,14 +4,12 @@
  * fetches the others. (To send them twice would do no harm: the follower ignores what it did not request.)
  */
 import type { FetchRequest } from "../../protocol/messages/01-fetch.js";
+import { HIGH_WATERMARK_WAIT_MS } from "../../replication/leader/tail-feed.js";
 import type { FetchedPartition, FetchOptions } from "../../replication/replicas.js";
 import type { RequestContext } from "../request-context.js";
 import type { FetchServices } from "../services.js";
-import { fetchBody, fetchItem, hasChanges, rememberSent, type FetchResult, type Found } from "./response.js";
+import { fetchBody, hasChanges, rememberSent, type FetchResult, type Found } from "./response.js";
 import type { Round, Session, SessionPartition } from "./sessions.js";
-
-/** How long a new high watermark waits to be sent together with records. A longer wait would save fetches, but delay consumers after the death of a leader whose ISR is at its minimum. */
-const HIGH_WATERMARK_WAIT_MS = 10;
 
 export async function followerFetch(
   services: FetchServices,
@@ -37,22 +35,11 @@ export async function followerFetch(
   };
   const forgets = [connection.onClose(cutShort), connection.onNext?.(cutShort)];
 
-  const flow = services.replicas.produceFlow;
-  const wait = session.gathering.onFetch(clock.nowMs(), flow);
-  if (wait !== null) {
-    services.replicas.onFollower(
-      listed.map((one) => fetchItem(one, version)),
-      replica,
-    );
-    await flow.gather(wait.written, Math.min(wait.forMs, request.maxWaitMs));
-  }
-
   let sendByMs = Infinity;
   for (;;) {
     const checked = [...session.dirty];
     session.dirty.clear();
-    const items = checked.map((one) => fetchItem(one, version));
-    const read = await services.replicas.fetch(items, {
+    const read = await services.replicas.fetch(checked, {
       maxWaitMs: 0,
       minBytes: 0,
       maxBytes: Math.min(request.maxBytes, services.settings.number("fetch.max.bytes")),
@@ -80,7 +67,6 @@ export async function followerFetch(
     }
 
     for (const forget of forgets) forget?.();
-    session.gathering.onResponse(nowMs, flow, { bytes, isFull: each.some(isFull) });
     for (const { one, found } of each) {
       if (found.bytes > 0) {
         one.awaited = true;
@@ -97,11 +83,6 @@ export async function followerFetch(
 /** Is there something that must not wait until the deadline for more bytes? A new log start must not: DeleteRecords waits until all followers have it. */
 function isUrgent({ one, found }: Found): boolean {
   return found.error !== "NONE" || found.diverging !== null || found.logStart !== one.sentLogStart;
-}
-
-/** Batches are served whole, so half of the limit may be all that fits. */
-function isFull({ one, found }: Found): boolean {
-  return found.bytes > one.maxBytes / 2;
 }
 
 function mark(session: Session, one: SessionPartition): void {

@@ -4,14 +4,13 @@ import type { MetadataImage } from "../../metadata/image.js";
 import { errorCode, type ErrorName } from "../../protocol/errors.js";
 import type { FetchResponse } from "../../protocol/messages/01-fetch.js";
 import type { Input } from "../../protocol/schema.js";
-import type { FetchedPartition, FetchItem } from "../../replication/replicas.js";
+import type { FetchedPartition } from "../../replication/replicas.js";
 import { leaderEndpoints } from "../describe.js";
 import type { Addressed } from "../dialled-address.js";
 import type { HandlerResult } from "../services.js";
 import { NEVER_SENT, type SessionPartition } from "./sessions.js";
 
 const STORAGE_ERROR_SINCE = 6;
-const TOPIC_IDS_SINCE = 13;
 
 /** `release` frees the records' memory. */
 export interface FetchResult extends HandlerResult<Input<typeof FetchResponse>> {
@@ -26,19 +25,6 @@ export interface Found {
 
 export function refuseFetch(error: ErrorName): FetchResult {
   return { body: { errorCode: errorCode(error), sessionId: 0 }, release: () => undefined };
-}
-
-export function fetchItem(one: SessionPartition, version: number): FetchItem {
-  const { topic, topicId, partition } = one;
-  return {
-    ref: version >= TOPIC_IDS_SINCE ? { topicId, partition } : { topic, partition },
-    fetchOffset: one.fetchOffset,
-    currentEpoch: one.currentEpoch,
-    lastFetchedEpoch: one.lastFetchedEpoch,
-    logStart: one.logStart,
-    maxBytes: one.maxBytes,
-    knownHighWatermark: null,
-  };
 }
 
 /** A full response lists every partition; an incremental one those with records, an error, a preferred replica, or another high watermark or log start than was sent before. */

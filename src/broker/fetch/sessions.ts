@@ -9,12 +9,13 @@
 import { NO_UUID, type Uuid } from "../../base/ids.js";
 import type { ErrorName } from "../../protocol/errors.js";
 import type { FetchRequest } from "../../protocol/messages/01-fetch.js";
-import { Gathering } from "./gathering.js";
+import type { FetchItem } from "../../replication/replicas.js";
 
 /** Neither an offset, nor the -1 of an error. */
 export const NEVER_SENT = -2;
 
-export interface SessionPartition {
+export interface SessionPartition extends FetchItem {
+  readonly key: string;
   readonly topic: string; // "" when asked for by id
   readonly topicId: Uuid;
   readonly partition: number;
@@ -43,7 +44,6 @@ export interface Session {
   readonly dirty: Set<SessionPartition>;
   /** Of a follower: unsubscribes from each partition. */
   readonly watches: Map<SessionPartition, () => void>;
-  readonly gathering: Gathering;
   /** Set while a fetch waits. */
   wake: (() => void) | null;
 }
@@ -88,7 +88,7 @@ export class FetchSessions {
     const usesIds = options.version >= 13;
     if (options.version < 7 || request.sessionEpoch === FINAL_EPOCH || request.sessionEpoch === 0) {
       if (request.sessionId !== 0) this.#end(request.sessionId);
-      const partitions = [...listed(request).values()];
+      const partitions = [...listed(request, usesIds).values()];
       const without: Round = {
         error: "NONE",
         sessionId: 0,
@@ -101,7 +101,7 @@ export class FetchSessions {
       if (options.version < 7 || request.sessionEpoch === FINAL_EPOCH) return without;
       const session = this.#begin(usesIds, options);
       if (session === null) return without;
-      for (const one of partitions) session.partitions.set(keyOf(one), one);
+      for (const one of partitions) session.partitions.set(one.key, one);
       return { ...without, sessionId: session.id, session, rotate: rotation(session) };
     }
     const session = this.#sessions.get(request.sessionId);
@@ -123,7 +123,8 @@ export class FetchSessions {
       for (const partition of topic.partitions)
         forget(session, keyOf({ topic: topic.topic, topicId: topic.topicId, partition }));
     const named: SessionPartition[] = [];
-    for (const [key, one] of listed(request)) {
+    for (const one of listed(request, usesIds).values()) {
+      const { key } = one;
       const known = session.partitions.get(key);
       if (known === undefined) session.partitions.set(key, one);
       named.push(known ?? one);
@@ -131,14 +132,13 @@ export class FetchSessions {
       if (known?.fetchOffset === one.fetchOffset && session.replica !== null) known.sentHighWatermark = NEVER_SENT; // it may have dropped the last response, and its consumers would wait for the next record
       if (known !== undefined && session.replica !== null && Number(one.logStart) < known.sentLogStart)
         known.sentLogStart = NEVER_SENT; // it came while the follower was truncating its log, and was not applied
-      if (known !== undefined)
-        Object.assign(known, {
-          maxBytes: one.maxBytes,
-          fetchOffset: one.fetchOffset,
-          logStart: one.logStart,
-          currentEpoch: one.currentEpoch,
-          lastFetchedEpoch: one.lastFetchedEpoch,
-        });
+      if (known === undefined) continue;
+      known.maxBytes = one.maxBytes;
+      known.fetchOffset = one.fetchOffset;
+      known.logStart = one.logStart;
+      known.currentEpoch = one.currentEpoch;
+      known.lastFetchedEpoch = one.lastFetchedEpoch;
+      known.lastLookup = null;
     }
     const partitions = session.replica !== null ? [] : [...session.partitions.values()]; // a follower's are checked when they change
     return {
@@ -197,7 +197,6 @@ export class FetchSessions {
       partitions: new Map(),
       dirty: new Set(),
       watches: new Map(),
-      gathering: new Gathering(),
       wake: null,
     };
     this.#sessions.set(id, session);
@@ -205,13 +204,15 @@ export class FetchSessions {
   }
 }
 
-function listed(request: FetchRequest): Map<string, SessionPartition> {
+function listed(request: FetchRequest, usesIds: boolean): Map<string, SessionPartition> {
   const found = new Map<string, SessionPartition>();
-  for (const topic of request.topics) {
-    for (const one of topic.partitions) {
+  for (const { topic, topicId, partitions } of request.topics) {
+    for (const one of partitions) {
       const partition: SessionPartition = {
-        topic: topic.topic,
-        topicId: topic.topicId,
+        key: keyOf({ topic, topicId, partition: one.partition }),
+        ref: usesIds ? { topicId, partition: one.partition } : { topic, partition: one.partition },
+        topic,
+        topicId,
         partition: one.partition,
         maxBytes: one.partitionMaxBytes,
         fetchOffset: one.fetchOffset,
@@ -221,8 +222,10 @@ function listed(request: FetchRequest): Map<string, SessionPartition> {
         sentHighWatermark: NEVER_SENT,
         sentLogStart: NEVER_SENT,
         awaited: false,
+        knownHighWatermark: null,
+        lastLookup: null,
       };
-      found.set(keyOf(partition), partition);
+      found.set(partition.key, partition);
     }
   }
   return found;
@@ -243,9 +246,6 @@ function forget(session: Session, key: string): void {
 
 function rotation(session: Session): (served: readonly SessionPartition[]) => void {
   return (served) => {
-    for (const one of served) {
-      const key = keyOf(one);
-      if (session.partitions.delete(key)) session.partitions.set(key, one);
-    }
+    for (const one of served) if (session.partitions.delete(one.key)) session.partitions.set(one.key, one);
   };
 }

@@ -26,6 +26,17 @@ export function nodeThatShows(
   return epoch !== undefined && coordination.checkSessionToken(claim.from, epoch, claim.token) ? claim.from : null;
 }
 
+/** A replica's fetch raises the high watermark, so no client may pose as one (CVE-2018-1288): the connection has to have a session token, which only this cluster's controller issues. */
+export function provesReplica(
+  coordination: Pick<Coordination, "checkSessionToken">,
+  { softwareName, softwareVersion }: Pick<ConnectionContext, "softwareName" | "softwareVersion">,
+  id: number,
+  brokerEpoch: bigint,
+): boolean {
+  if (id < 0 || softwareName !== REPLICA_SOFTWARE) return false;
+  return coordination.checkSessionToken(nodeId(id), brokerEpoch, versionAsToken(softwareVersion));
+}
+
 /** Authenticates that node, for as long as the connection lives. */
 export function admitNode(connection: ConnectionContext): void {
   const { gate } = connection;

@@ -37,10 +37,7 @@ export class LogAppender {
     this.#checkAppendable();
     const sent = options.header ?? readBatchHeader(batch);
     assert(sent.bytes === batch.length, "the leader appends one whole batch at a time");
-    assert(
-      options.epoch >= this.state.epochs.last,
-      `epoch ${options.epoch} is older than ${this.state.epochs.last}, which has begun`,
-    );
+    assert(options.epoch >= this.state.epochs.last, "a batch is not of an epoch older than the one that has begun");
     if (batch.length > this.state.settings.segmentBytes) {
       return {
         ok: false,

@@ -34,7 +34,7 @@ export class LogWriter implements SyncTarget, JournalMember {
   /** The segment that is written to: the newest, unless rolls wait in the queue. */
   #writing: Segment;
   #listener: (() => void) | null = null;
-  #awake = false;
+  #tickSoon: () => void;
   #moved = false;
   #syncing = false;
   #syncQueued = false;
@@ -61,6 +61,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     readonly log: CheckpointedLog,
     private lostMarker: boolean,
   ) {
+    this.#tickSoon = this.#step();
     this.#writing = state.active;
     this.#syncedTo = state.active.written;
   }
@@ -111,9 +112,11 @@ export class LogWriter implements SyncTarget, JournalMember {
   }
 
   wake(): void {
-    if (this.#awake) return;
-    this.#awake = true;
-    this.services.world.clock.soon(() => this.#tick());
+    this.#tickSoon();
+  }
+
+  #step(): () => void {
+    return this.services.world.pass.step("write", () => this.#tick());
   }
 
   /** Continues with this segment after a truncation. */
@@ -136,13 +139,13 @@ export class LogWriter implements SyncTarget, JournalMember {
 
   /** The log may be in another directory by now, and what was scheduled in the former one may never run. */
   release(): void {
-    this.#syncing = this.#syncQueued = this.#awake = this.#isHeld = false;
+    this.#syncing = this.#syncQueued = this.#isHeld = false;
+    this.#tickSoon = this.#step();
     this.#endWait();
     this.notify();
   }
 
   #tick(): void {
-    this.#awake = false;
     if (this.state.closed) return;
     this.#write(WRITE_MAX_BYTES);
     this.#requestSyncIfDue();

@@ -38,7 +38,7 @@ export function readNow(plan: ReadPlan, pool: BufferPool, sendsFiles: boolean): 
 /** Through the thread pool. All reads start in this turn, while the files exist. */
 export async function readLater(plan: ReadPlan, pool: BufferPool): Promise<LentBytes> {
   const buffers: Buffer[] = [];
-  const wanted = [...pieces(plan)];
+  const wanted = pieces(plan);
   const reads = wanted.map(({ file, position, bytes }) => {
     const buffer = pool.take(bytes);
     buffers.push(buffer);
@@ -89,8 +89,11 @@ function lend(
   };
 }
 
-function* pieces(plan: ReadPlan): Generator<Omit<FileRange, "hot">> {
-  for (const { file, position, bytes } of plan.ranges)
+function pieces({ ranges }: ReadPlan): readonly Omit<FileRange, "hot">[] {
+  if (ranges.length === 1 && (ranges[0]?.bytes ?? 0) <= READ_MAX_BYTES && ranges[0]?.bytes !== 0) return ranges;
+  const all: Omit<FileRange, "hot">[] = [];
+  for (const { file, position, bytes } of ranges)
     for (let done = 0; done < bytes; done += READ_MAX_BYTES)
-      yield { file, position: position + done, bytes: Math.min(READ_MAX_BYTES, bytes - done) };
+      all.push({ file, position: position + done, bytes: Math.min(READ_MAX_BYTES, bytes - done) });
+  return all;
 }

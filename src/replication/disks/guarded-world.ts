@@ -31,6 +31,7 @@ export class DiskGuard {
         sleep: (delayMs) => clock.sleep(delayMs),
         yield: () => clock.yield(),
       },
+      pass: { step: (stage, run) => parent.pass.step(stage, guarded(run)) },
       ...(parent.expiry === undefined ? {} : { expiry: parent.expiry }),
       random: parent.random,
       disk: this.#disk(shares),

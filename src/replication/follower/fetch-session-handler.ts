@@ -12,6 +12,7 @@ import type { FollowerFetch, Listed } from "./fetch-messages.js";
 import type { FollowedPartition } from "./followed-partition.js";
 import type { FollowerThrottle } from "../throttle.js";
 import { nextFetch, UNCOUNTED, UNREADY_WAIT_MS, type FetchPosition } from "./next-fetch.js";
+import type { Tail } from "./tail.js";
 
 export interface FetchSessionParts {
   readonly world: World;
@@ -91,8 +92,8 @@ export class FetchSessionHandler {
     for (const one of this.partitions.values()) this.#changed.add(one);
   }
 
-  /** Null when no partition can be fetched yet. */
-  nextRequest(): FollowerFetch | null {
+  /** Null when no partition can be fetched yet. @param tail takes the partitions that are in sync; for these an empty fetch shows both sides that the other lives */
+  nextRequest(tail: Pick<Tail, "attach" | "size"> | null = null): FollowerFetch | null {
     const { world, settings, coordination, throttle, nodeId } = this.parts;
     const nowMs = world.clock.nowMs();
     const partitionMaxBytes = settings.number("replica.fetch.max.bytes");
@@ -103,6 +104,7 @@ export class FetchSessionHandler {
     if (throttledLeft <= 0) this.#markSent();
     const listed: Listed[] = [];
     for (const one of this.#changed) {
+      if (one.slot !== null && this.#changed.delete(one)) continue;
       const next = this.#next(one, nowMs, throttledLeft);
       if (next.do === "sit-out" || next.do === "leave") {
         maxWaitMs = Math.min(maxWaitMs, next.forMs);
@@ -110,14 +112,19 @@ export class FetchSessionHandler {
         continue;
       }
       this.#changed.delete(one);
-      if (next.do === "nothing") continue;
       const { key, log } = one.replica;
+      const at = next.do === "list" ? next.at : this.#sent.get(key);
+      if (this.#id !== 0 && at !== undefined && tail?.attach(one, at, partitionMaxBytes) === true) {
+        this.forget(key);
+        continue;
+      }
+      if (next.do === "nothing") continue;
       const maxBytes = takesRecords(coordination, nodeId, log) ? Math.min(next.maxBytes, partitionMaxBytes) : 0; // it still needs the leader's log start
       if (next.maxBytes < Infinity) throttledLeft -= maxBytes;
       this.#sent.set(key, next.at);
       listed.push({ topicId: log.topicId, partition: log.partition, at: next.at, maxBytes });
     }
-    if (this.#sent.size === 0 && this.#forgotten.size === 0) return null;
+    if (this.#sent.size === 0 && this.#forgotten.size === 0 && (tail?.size ?? 0) === 0) return null;
     const request: FollowerFetch = {
       replica: { id: nodeId, epoch: coordination.brokerEpoch ?? -1n },
       session: { id: this.#id, epoch: this.#epoch },

@@ -1,7 +1,7 @@
 /**
  * Fetches all partitions that one broker leads: one connection, one session, one fetch at a time. Records are appended and synced before the partition is
  * listed again, so that its fetch offset is its synced end. A fetch waits for the syncs of the one before, but not for long: a partition whose sync hangs is left
- * out of the requests, and delays no other.
+ * out of the requests, and delays no other. Once a partition is in sync, tail.ts takes it over, on the same connection.
  *
  *   fetch-session-handler.ts ──request──▶ leader ──response─▶ process-partition-reply.ts
  *   (next-fetch.ts decides)                                  (follower-steps.ts decides)
@@ -12,6 +12,7 @@ import { boundedDelayMs } from "../../base/bounded-delay.js";
 import type { NodeId } from "../../base/ids.js";
 import { isPromise } from "../../base/realm.js";
 import { ProtocolError } from "../../protocol/frame.js";
+import { decodeDelivery } from "../../protocol/internal/tail.js";
 import type { Timer } from "../../world/clock.js";
 import { NetworkFault } from "../../world/network.js";
 import type { LogDirectories } from "../log-directories.js";
@@ -23,6 +24,7 @@ import { FollowedPartition } from "./followed-partition.js";
 import { UNCOUNTED, UNREADY_WAIT_MS, type FetchPosition } from "./next-fetch.js";
 import { processPartitionReply, type Processed } from "./process-partition-reply.js";
 import { ConnectionLost, ReplicaClient, type PeerTls } from "./replica-client.js";
+import { Tail } from "./tail.js";
 
 const REDIAL = { firstMs: 10, maxMs: 500 };
 const FETCH_SLACK_MS = 5_000;
@@ -53,6 +55,7 @@ export class Fetcher {
   readonly #partitions = new Map<string, FollowedPartition>();
   readonly #session: FetchSessionHandler;
   #client: ReplicaClient | null = null;
+  #tail: Tail | null = null;
   readonly #frames = new BufferPool(FRAMES);
   #running = false;
   #stopped = false;
@@ -81,21 +84,32 @@ export class Fetcher {
     return this.#partitions.get(key)?.isRejected === false ? this.#respondedMs : -Infinity;
   }
 
-  /** Starts to fetch for this replica. A fetch that waits at the leader is ended early, so that the next one lists the new partition. */
+  /** Starts to fetch for this replica. */
   add(replica: Replica): void {
     let one = this.#partitions.get(replica.key);
     if (one?.replica !== replica) {
       if (one !== undefined) this.remove(one.replica);
-      this.#partitions.set(replica.key, (one = new FollowedPartition(replica, this.parts.signal, this.#session.mark)));
+      this.#partitions.set(replica.key, (one = new FollowedPartition(replica, this.parts.signal, this.#onMove)));
     }
     one.delayedUntilMs = -Infinity;
+    if (one.slot === null) this.#list(one);
+    if (this.#running || this.#stopped) return;
+    this.#running = true;
+    this.parts.world.own(this.#run(), `following broker ${this.leader}`);
+  }
+
+  readonly #onMove = (one: FollowedPartition): void =>
+    one.slot === null ? this.#session.mark(one) : this.#tail?.onMove(one.slot);
+
+  /** A fetch that waits at the leader is ended early, so that the next one lists this partition. */
+  #list(one: FollowedPartition): void {
     this.#session.mark(one);
     const client = this.#client;
     if (
       client !== null &&
       this.#fetching &&
       this.#hurry === null &&
-      this.#session.sentPosition(replica.key) === undefined
+      this.#session.sentPosition(one.replica.key) === undefined
     ) {
       client.hurry();
       this.#hurry = this.parts.world.clock.after(HURRY_MS + client.roundTripMs, () => {
@@ -105,9 +119,6 @@ export class Fetcher {
       });
     }
     this.#wake?.();
-    if (this.#running || this.#stopped) return;
-    this.#running = true;
-    this.parts.world.own(this.#run(), `following broker ${this.leader}`);
   }
 
   /** Brokers have changed in the metadata: the leader's address, its registration or ours may be known now. */
@@ -119,6 +130,7 @@ export class Fetcher {
     const one = this.#partitions.get(replica.key);
     if (one?.replica !== replica) return;
     this.#partitions.delete(replica.key);
+    if (one.slot !== null) this.#tail?.detach(one.slot);
     this.#session.remove(one);
     one.leave();
   }
@@ -180,6 +192,8 @@ export class Fetcher {
   #drop(): void {
     this.#client?.close();
     this.#client = null;
+    this.#tail?.close();
+    this.#tail = null;
     this.#session.reset();
   }
 
@@ -202,7 +216,7 @@ export class Fetcher {
       await this.#pause(this.#backoffMs());
       return false;
     }
-    const request = this.#session.nextRequest();
+    const request = this.#session.nextRequest(this.#tail);
     if (request === null) {
       await this.#pause(UNREADY_WAIT_MS);
       return false;
@@ -247,7 +261,21 @@ export class Fetcher {
       throw new ConnectionLost("closed");
     }
     this.#client = client;
+    this.#tail = this.#openTail(client);
     return client;
+  }
+
+  #openTail({ connection }: ReplicaClient): Tail {
+    const send = (parts: readonly Uint8Array[]) => connection.sendFrame(parts);
+    const tail = new Tail(this.parts, this.leader, send, (one) => this.#list(one));
+    connection.onFrame = (frame) => {
+      const delivery = decodeDelivery(frame);
+      if (delivery === null) return false;
+      tail.onDelivery(delivery);
+      connection.recycle(frame);
+      return true;
+    };
+    return tail;
   }
 
   /** Appends everything; the syncs run together. @returns what the next fetch waits for; null for nothing */

@@ -2,7 +2,7 @@
 import type { NodeId } from "../../base/ids.js";
 import type { Logger } from "../../world/logger.js";
 import type { ReplicaSignal } from "../replica-signal.js";
-import type { Replica } from "../replica.js";
+import type { Replica, Role } from "../replica.js";
 
 /** How long a partition is left out after the leader rejected it, or its records could not be appended. */
 const DELAY_MS = 50;
@@ -13,6 +13,15 @@ const NO_ROOM_DELAY_MS = 500;
 /** A warning is logged after so many rejections in a row, which take about a second. */
 const REJECTIONS_PER_WARNING = 20;
 
+/** Its place in the tail (tail.ts). */
+export interface TailSlot {
+  readonly id: number;
+  readonly one: FollowedPartition;
+  /** Another leader epoch has another one. */
+  readonly role: Role & { readonly name: "follower" };
+  reported: number;
+}
+
 export class FollowedPartition {
   /** Left out until then, on the monotonic clock. */
   delayedUntilMs = -Infinity;
@@ -20,6 +29,9 @@ export class FollowedPartition {
   unreadySinceMs: number | null = null;
   /** The records of the last response were not appended, for lack of room. */
   hasDropped = false;
+  /** Set while the tail has it in place of the fetch session. */
+  slot: TailSlot | null = null;
+  detachedMs = -Infinity;
   #rejections = 0;
   #syncing: { readonly end: number; readonly done: () => void } | null = null;
   readonly #unsubscribe: () => void;
@@ -32,7 +44,7 @@ export class FollowedPartition {
   ) {
     this.#unsubscribe = signal.on(replica.key, () => {
       onMove(this);
-      this.#checkSync();
+      if (this.#syncing !== null) this.#checkSync();
     });
   }
 

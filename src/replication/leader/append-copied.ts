@@ -58,7 +58,7 @@ export async function appendCopied(
     return verdict === "NONE" ? { error: verdict, message: null, start: log.start, end } : copyRefused(verdict);
   };
   const expired = () => copyRefused("REQUEST_TIMED_OUT");
-  return look() ?? waiting.until({ look, expired, keys: [replica.key], timeoutMs });
+  return look() ?? (await waiting.until({ look, expired, awaited: [{ replica, end }], timeoutMs }));
 }
 
 /** The batches up to the last one before too many new segments, or none. @returns null if they were appended */

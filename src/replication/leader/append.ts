@@ -1,4 +1,5 @@
 /** Appends produced batches: rejects, validates, appends, and waits until they are replicated as `acks` requires (docs/guarantees.md). */
+import type { Eventually, Later } from "../../base/later.js";
 import { isPromise } from "../../base/realm.js";
 import type { MetadataImage } from "../../metadata/image.js";
 import { conditionOf } from "../../metadata/replica-condition.js";
@@ -13,9 +14,8 @@ import type { ReplicaManagerParts } from "../replica-manager.js";
 import type { Replica } from "../replica.js";
 import type { ProduceItem, ProduceOptions, ProduceOutcome } from "../replicas.js";
 import { isFailure } from "../traffic.js";
-import type { Purgatory } from "../purgatory.js";
+import { ANY_MOVE, type Awaited, type Purgatory } from "../purgatory.js";
 import type { ReplicaSignal } from "../replica-signal.js";
-import { ProduceFlow } from "./produce-flow.js";
 import { RefusedSequences } from "./refused-sequences.js";
 import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transaction-gate.js";
 
@@ -29,9 +29,9 @@ export interface Appended {
    * Settles once every batch has its place in its log or its refusal, and those logs can take more: only then may the same connection's next request begin.
    * Null when that is so already.
    */
-  readonly admitted: Promise<void> | null;
+  readonly admitted: PromiseLike<void> | null;
   /** One outcome per item, in order. */
-  readonly done: Promise<readonly ProduceOutcome[]>;
+  readonly done: Eventually<readonly ProduceOutcome[]>;
   /** Once true, the items' bytes are the caller's again. */
   written(): boolean;
 }
@@ -52,7 +52,6 @@ type Admissions = readonly Admission[];
 const NOT_TRANSACTIONAL: Admissions = [];
 
 export class Appender {
-  readonly flow: ProduceFlow;
   readonly #refused: RefusedSequences;
 
   constructor(
@@ -63,7 +62,6 @@ export class Appender {
     readonly signal: ReplicaSignal,
     readonly parts: Pick<ReplicaManagerParts, "directories" | "coordination">,
   ) {
-    this.flow = new ProduceFlow(world.clock);
     this.#refused = new RefusedSequences(world.clock);
   }
 
@@ -92,14 +90,14 @@ export class Appender {
   }
 
   /** Back-pressure: resolves when the write queues of these logs have room, whatever `acks` is. Null if they have room now. */
-  #room(pending: readonly Pending[]): Promise<void> | null {
+  #room(pending: readonly Pending[]): Later<void> | null {
     const isCrowded = () =>
       pending.some((one) => one.wait !== null && one.wait.replica.log.isWriteQueueFull && !isWritten(one));
     if (!isCrowded()) return null;
-    return this.waiting.until({
+    return this.waiting.until<void>({
       look: () => (isCrowded() ? null : undefined),
       expired: () => undefined,
-      keys: pending.flatMap(({ wait }) => wait?.replica.key ?? []),
+      awaited: pending.flatMap(({ wait }) => (wait === null ? [] : { replica: wait.replica, end: ANY_MOVE })),
       timeoutMs: ROOM_WAIT_MS,
     });
   }
@@ -195,7 +193,7 @@ export class Appender {
     traffic.messagesIn += result.last - result.base + 1;
     traffic.bytesIn += batch.length;
     traffic.history.countIn(nowMs, result.last - result.base + 1, batch.length);
-    if (replica.rules.durable) this.flow.requestSync(replica);
+    if (replica.rules.durable) replica.log.requestSync();
     const outcome: ProduceOutcome = {
       error: "NONE",
       message: null,
@@ -208,8 +206,8 @@ export class Appender {
     return { outcome, wait: { replica, epoch: role.view.epoch, end: result.last + 1 } };
   }
 
-  /** Resolves when every batch is acknowledged as `acks` requires, or the request has timed out. */
-  #await(pending: readonly Pending[], options: ProduceOptions): Promise<readonly ProduceOutcome[]> {
+  /** The outcomes, once every batch is acknowledged as `acks` requires, or the request has timed out. */
+  #await(pending: readonly Pending[], options: ProduceOptions): Eventually<readonly ProduceOutcome[]> {
     options.trace?.follow(
       pending.flatMap(({ wait }) => wait ?? []),
       options,
@@ -229,23 +227,13 @@ export class Appender {
       }
       return isOver ? outcomes : null;
     };
-    if (look() !== null) return Promise.resolve(outcomes);
+    if (look() !== null) return outcomes;
     const expired = () => outcomes.map((outcome, i) => (open[i] === null ? outcome : failed("REQUEST_TIMED_OUT")));
-    const keys: string[] = [];
-    for (const wait of open) if (wait !== null) keys.push(wait.replica.key);
-    const timeoutMs = Math.max(WRITE_MIN_MS, options.timeoutMs);
-    if (options.acks !== -1) return this.waiting.until({ look, expired, keys, timeoutMs });
-    let isCounted = false;
-    const lookAndCount = () => {
-      if (!isCounted && (isCounted = pending.every(isWritten))) this.flow.onWritten();
-      return look();
-    };
-    this.flow.begun++;
-    this.flow.waiting++;
-    return this.waiting.until({ look: lookAndCount, expired, keys, timeoutMs, onEnd: this.#onAnswered });
+    const awaited: Awaited[] = [];
+    for (const wait of open)
+      if (wait !== null) awaited.push(options.acks === -1 ? wait : { replica: wait.replica, end: ANY_MOVE });
+    return this.waiting.until({ look, expired, awaited, timeoutMs: Math.max(WRITE_MIN_MS, options.timeoutMs) });
   }
-
-  readonly #onAnswered = (): void => void this.flow.waiting--;
 }
 
 function isHeavyBatch({ item: { records }, leader }: Batch): boolean {

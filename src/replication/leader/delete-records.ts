@@ -9,7 +9,7 @@ import { conditionOf } from "../../metadata/replica-condition.js";
 import type { ErrorName } from "../../protocol/errors.js";
 import type { FoundLeader } from "../local-replicas.js";
 import type { Replica } from "../replica.js";
-import type { Purgatory } from "../purgatory.js";
+import { ANY_MOVE, type Purgatory } from "../purgatory.js";
 
 export interface DeleteOptions {
   /** Records below it are deleted; -1: all committed ones. */
@@ -30,7 +30,7 @@ export async function deleteRecords(
 ): Promise<DeleteOutcome> {
   if (!found.ok) return refuse(found.error);
   const { replica } = found;
-  const { epoch, key, log, rules, topic, partition } = replica;
+  const { epoch, log, rules, topic, partition } = replica;
   if (rules.log.cleanupCompact && !rules.log.cleanupDelete) return refuse("POLICY_VIOLATION");
   const to = options.before === -1n ? BigInt(replica.highWatermark) : options.before;
   if (to < 0n || to > BigInt(replica.highWatermark)) return refuse("OFFSET_OUT_OF_RANGE");
@@ -52,7 +52,10 @@ export async function deleteRecords(
     return low < to ? null : { error: "NONE", lowWatermark: low };
   };
   const expired = () => refuse("REQUEST_TIMED_OUT");
-  return look() ?? waiting.until({ look, expired, keys: [key], timeoutMs: options.timeoutMs });
+  return (
+    look() ??
+    (await waiting.until({ look, expired, awaited: [{ replica, end: ANY_MOVE }], timeoutMs: options.timeoutMs }))
+  );
 }
 
 function refuse(error: ErrorName): DeleteOutcome {

@@ -123,11 +123,7 @@ export class LedPartitionLog {
     const look = (): boolean | null => (!this.leading ? false : this.replica.highWatermark >= end ? true : null);
     const now = look();
     if (now !== null) return Promise.resolve(now);
-    return this.waiting.until({
-      look,
-      expired: () => false,
-      keys: [this.replica.key],
-      timeoutMs: COMMIT_WAIT_MS,
-    });
+    const awaited = [{ replica: this.replica, end }];
+    return this.waiting.until({ look, expired: () => false, awaited, timeoutMs: COMMIT_WAIT_MS }).then();
   }
 }

@@ -129,7 +129,7 @@ export function onFollowerFetch(
   follower.brokerEpoch = from.brokerEpoch;
   follower.fetchedMs = at.nowMs;
   follower.endAtFetch = at.leaderEnd;
-  if (changed) view.isrMayChange = true;
+  if (changed && view.isr.length < view.replicas.length) view.isrMayChange = true; // a fetch makes no member leave
   return changed;
 }
 

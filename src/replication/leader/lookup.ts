@@ -2,8 +2,8 @@
 import type { NodeId } from "../../base/ids.js";
 import type { ReadPlan } from "../../log/partition-log.js";
 import type { ErrorName } from "../../protocol/errors.js";
-import type { Replica } from "../replica.js";
-import type { FetchOptions } from "../replicas.js";
+import type { Replica, Role } from "../replica.js";
+import type { FetchedPartition, FetchOptions } from "../replicas.js";
 
 /** What one partition has for the reader. Its records are not read yet. */
 export interface Lookup {
@@ -20,6 +20,21 @@ export interface Lookup {
   readonly throttled: "no" | "held" | "counted";
   /** The broker at which the consumer should read instead: see rack-reads.ts. */
   readonly preferred: NodeId | null;
+  /** Set for a consumer that has everything committed. Most partitions of a fetch are so, again and again: `stillHolds`. */
+  readonly atEnd: AtEnd | null;
+}
+
+interface AtEnd {
+  readonly role: Role;
+  readonly isolation: FetchOptions["isolation"];
+  readonly found: FetchedPartition;
+}
+
+/** Would the same item find the same now? */
+export function stillHolds({ replica, atEnd }: Lookup, options: FetchOptions): boolean {
+  if (atEnd === null || replica?.role !== atEnd.role || options.isolation !== atEnd.isolation) return false;
+  const { highWatermark, logStart } = atEnd.found;
+  return options.rack == null && replica.highWatermark === highWatermark && replica.log.start === logStart;
 }
 
 /**
@@ -54,6 +69,7 @@ export function failed(
     unconfirmed,
     throttled: "no",
     preferred: null,
+    atEnd: null,
   };
 }
 
@@ -75,10 +91,46 @@ export function served(
     unconfirmed: false,
     throttled,
     preferred: null,
+    atEnd: null,
   };
 }
 
 /** No records: the consumer should read at another broker. */
 export function redirected(replica: Replica, preferred: NodeId): Lookup {
   return { ...served(replica, replica, null), preferred };
+}
+
+/** The consumer is at the high watermark or beyond, and no transaction is open below it. */
+export function atEnd(replica: Replica, highWatermark: number, { isolation }: FetchOptions): Lookup {
+  const ends = { highWatermark, lastStable: highWatermark };
+  const lookup = served(replica, ends, null);
+  const found = fetched(lookup, null, isolation === "read-committed" ? [] : null, null);
+  return { ...lookup, atEnd: { role: replica.role, isolation, found } };
+}
+
+/** @param follower set if the reader is one, with how long a throttle withholds records */
+export function fetched(
+  lookup: Lookup,
+  records: FetchedPartition["records"],
+  aborted: FetchedPartition["aborted"],
+  follower: { waitMs(): number } | null,
+): FetchedPartition {
+  const { error, replica } = lookup;
+  const ok = error === "NONE";
+  let bytes = 0;
+  if (records !== null) for (const part of records.parts) bytes += part.length;
+  return {
+    error,
+    highWatermark: ok ? lookup.highWatermark : -1,
+    lastStable: ok ? lookup.lastStable : -1,
+    logStart: replica === null || (!ok && follower === null) ? -1 : replica.log.start, // a follower that is out of range needs it
+    writtenEnd: ok && follower !== null ? (replica?.log.writtenEnd ?? -1) : -1,
+    diverging: lookup.diverging,
+    currentLeader: lookup.currentLeader,
+    aborted: ok ? aborted : null,
+    records,
+    bytes,
+    heldMs: lookup.throttled === "held" ? (follower?.waitMs() ?? 0) : 0,
+    preferred: lookup.preferred,
+  };
 }

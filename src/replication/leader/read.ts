@@ -1,12 +1,13 @@
 /** Serves fetches: finds what each partition has for the reader within KIP-74's limits, and waits for `minBytes`. */
 import { offset as toOffset, type NodeId, type Offset } from "../../base/ids.js";
 import { Coalesced } from "../../base/coalesced.js";
+import { Later, type Eventually } from "../../base/later.js";
 import { isPromise } from "../../base/realm.js";
 import { LogError, type LentBytes, type ReadPlan } from "../../log/partition-log.js";
 import type { World } from "../../world/world.js";
 import { isCorruption, onCorruption, readIntact, type Read } from "./corruption.js";
 import { isCatchingUp, onFollowerFetch, divergence, type Divergence } from "./leader-view.js";
-import { failed, isEnough, redirected, served, type Lookup } from "./lookup.js";
+import { atEnd, failed, fetched, isEnough, redirected, served, stillHolds, type Lookup } from "./lookup.js";
 import type { LocalReplicas } from "../local-replicas.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { RackReads } from "../rack-reads.js";
@@ -14,7 +15,7 @@ import type { Replica } from "../replica.js";
 import type { FetchOutcome, FetchedPartition, FetchItem, FetchOptions } from "../replicas.js";
 import type { Throttle } from "../throttle.js";
 import { isFailure } from "../traffic.js";
-import type { Purgatory } from "../purgatory.js";
+import { ANY_MOVE, type Awaited, type Purgatory } from "../purgatory.js";
 
 /** What is left of a response's room, and what is known, when a partition is looked up. */
 interface Limits {
@@ -56,29 +57,42 @@ export class Reader {
     this.#confirmed = new Coalesced(confirm);
   }
 
-  async read(items: readonly FetchItem[], options: FetchOptions): Promise<FetchOutcome> {
-    if (options.replica !== null) this.onFollower(items, options.replica);
+  read(items: readonly FetchItem[], options: FetchOptions): Eventually<FetchOutcome> {
+    if (options.replica !== null) this.#onFollower(items, options.replica);
     const first = this.#lookUpAll(items, options);
-    const waits = !isEnough(first, options) && options.maxWaitMs > 0 && items.length > 0;
-    if (waits) {
-      options.trace?.waits();
-      await this.waiting.until({
-        look: () => (isEnough(this.#lookUpAll(items, options), options) ? true : null),
-        expired: () => true,
-        keys: first.flatMap(({ replica }) => replica?.key ?? []),
-        timeoutMs: options.maxWaitMs,
-        onCancel: options.onCancel,
-      });
+    if (isEnough(first, options) || options.maxWaitMs <= 0 || items.length === 0)
+      return this.#answer(first, items, options);
+    options.trace?.waits();
+    const found = this.waiting.until({
+      look: () => {
+        const lookups = this.#lookUpAll(items, options);
+        return isEnough(lookups, options) ? lookups : null;
+      },
+      expired: () => this.#lookUpAll(items, options),
+      awaited: awaitedBy(first),
+      timeoutMs: options.maxWaitMs,
+      onCancel: options.onCancel,
+    });
+    const outcome = new Later<FetchOutcome>();
+    found.take((lookups) => {
       options.trace?.found();
-    }
-    const lookups = waits ? this.#lookUpAll(items, options) : first;
-    if (!lookups.some((lookup) => lookup.unconfirmed)) return this.#respond(lookups, items, options);
-    const confirmed = await this.#confirmed.run();
-    return this.#respond(this.#lookUpAll(items, options, confirmed), items, options);
+      const answer = this.#answer(lookups, items, options);
+      if (!isPromise(answer)) return outcome.settle(answer);
+      const settled = answer.then((read) => outcome.settle(read));
+      this.world.own(settled, "answering a fetch");
+    });
+    return outcome;
+  }
+
+  #answer(lookups: readonly Lookup[], items: readonly FetchItem[], options: FetchOptions) {
+    if (!lookups.some(isUnconfirmed)) return this.#respond(lookups, items, options);
+    return this.#confirmed
+      .run()
+      .then((confirmed) => this.#respond(this.#lookUpAll(items, options, confirmed), items, options));
   }
 
   /** Takes the followers' fetch offsets as their synced ends, if they have our leader epoch and do not diverge. */
-  onFollower(items: readonly FetchItem[], replica: NonNullable<FetchOptions["replica"]>): void {
+  #onFollower(items: readonly FetchItem[], replica: NonNullable<FetchOptions["replica"]>): void {
     this.racks.onFetch(replica.id);
     const from = { ...replica, registered: this.registeredEpoch(replica.id) };
     for (const item of items) {
@@ -111,6 +125,7 @@ export class Reader {
     let any = false;
     let throttledLeft = options.replica === null ? Infinity : this.throttle.left();
     return items.map((item) => {
+      if (item.lastLookup != null && stillHolds(item.lastLookup, options)) return item.lastLookup;
       const lookup = this.#lookUp(item, options, { left, throttledLeft, first: !any, confirmed });
       if (lookup.plan !== null && lookup.plan.bytes > 0) {
         any ||= !lookup.plan.isEmpty;
@@ -158,6 +173,9 @@ export class Reader {
         : options.isolation === "read-committed"
           ? ends.lastStable
           : ends.highWatermark;
+    const isPlain = options.replica === null && options.rack == null && item.lastLookup !== undefined;
+    if (isPlain && from >= ends.highWatermark && ends.lastStable === ends.highWatermark)
+      return (item.lastLookup = atEnd(replica, ends.highWatermark, options));
     if (from >= upTo) return served(replica, ends, null);
     const maxBytes = Math.min(Math.max(0, item.maxBytes), limits.left);
     if (maxBytes === 0 && !limits.first) return served(replica, ends, null);
@@ -260,40 +278,26 @@ export class Reader {
   }
 
   #outcome(
-    initial: readonly Lookup[],
+    lookups: readonly Lookup[],
     reads: readonly (Read | null)[],
     aborted: readonly FetchedPartition["aborted"][] | null,
     options: FetchOptions,
   ): FetchOutcome {
-    const records: (LentBytes | null)[] = [];
-    const lookups = [...initial];
-    for (const [i, found] of reads.entries()) {
-      if (typeof found === "string") lookups[i] = failed(found, null);
-      records.push(typeof found === "string" ? null : found);
-    }
+    const records: LentBytes[] = [];
+    const throttle = options.replica === null ? null : this.throttle;
+    let slow = 0;
     const partitions = lookups.map((lookup, i): FetchedPartition => {
-      const ok = lookup.error === "NONE";
-      const lent = records[i] ?? null;
-      return {
-        error: lookup.error,
-        highWatermark: ok ? lookup.highWatermark : -1,
-        lastStable: ok ? lookup.lastStable : -1,
-        // A follower that is out of range needs our log start.
-        logStart: lookup.replica === null || (!ok && options.replica === null) ? -1 : lookup.replica.log.start,
-        writtenEnd: ok ? (lookup.replica?.log.writtenEnd ?? -1) : -1,
-        diverging: lookup.diverging,
-        currentLeader: lookup.currentLeader,
-        aborted: ok ? (aborted?.[i] ?? null) : null,
-        records: lent,
-        bytes: lent?.parts.reduce((sum, part) => sum + part.length, 0) ?? 0,
-        heldMs: lookup.throttled === "held" ? this.throttle.waitMs() : 0,
-        preferred: lookup.preferred,
-      };
+      if (lookup.atEnd !== null) return lookup.atEnd.found;
+      const read = reads[i] ?? null;
+      if (typeof read === "string") return fetched(failed(read, null), null, null, throttle);
+      if (read !== null) records.push(read);
+      const found = fetched(lookup, read, aborted?.[i] ?? null, throttle);
+      if (lookup.throttled === "counted") slow += found.bytes;
+      return found;
     });
-    const slow = partitions.reduce((sum, { bytes }, i) => (lookups[i]?.throttled === "counted" ? sum + bytes : sum), 0);
     if (slow > 0) this.throttle.record(slow);
     if (options.replica === null) count(lookups, partitions, this.world.clock);
-    return { partitions, release: () => records.forEach((lent) => lent?.release()) };
+    return { partitions, release: () => records.forEach((lent) => lent.release()) };
   }
 }
 
@@ -306,7 +310,7 @@ function count(lookups: readonly Lookup[], partitions: readonly FetchedPartition
     if (traffic === undefined || found === undefined) continue;
     traffic.fetchRequests++;
     traffic.bytesOut += found.bytes;
-    if (isFailure(found.error)) traffic.failedFetchRequests++;
+    if (found.error !== "NONE" && isFailure(found.error)) traffic.failedFetchRequests++;
     const plan = found.bytes === 0 ? null : lookups[i]?.plan;
     if (plan != null) traffic.history.countOut((wallMs ??= clock.wallMs()), plan.next - plan.begin, found.bytes);
   }
@@ -316,4 +320,14 @@ function count(lookups: readonly Lookup[], partitions: readonly FetchedPartition
 function abortedIn({ replica, plan }: Lookup): FetchedPartition["aborted"] {
   if (replica === null || plan === null || plan.bytes === 0) return [];
   return replica.log.abortedIn(plan.begin, plan.next);
+}
+
+const isUnconfirmed = (lookup: Lookup) => lookup.unconfirmed;
+
+/** A consumer that has all there is waits for the high watermark alone. */
+function awaitedBy(lookups: readonly Lookup[]): readonly Awaited[] {
+  const awaited: Awaited[] = [];
+  for (const { replica, atEnd: quiet, highWatermark } of lookups)
+    if (replica !== null) awaited.push({ replica, end: quiet === null ? ANY_MOVE : highWatermark + 1 });
+  return awaited;
 }

@@ -1,0 +1,65 @@
+/**
+ * The pass at the end of a turn of the event loop: whatever the turn has brought is dealt with once, in the order in which records need it.
+ *
+ *   sockets, disks, timers ──ask──▶ │ write ─▶ feed ─▶ answer ─▶ send ─▶ sync │
+ *
+ * A step that is asked for during the pass runs in the same one if its stage is still to come. Otherwise it waits for the next, so that no loop of steps keeps the
+ * sockets waiting.
+ */
+
+/**
+ * write: logs write what they have accepted, and say how far they are. feed: leaders and followers tell each other. answer: requests that have waited get their responses.
+ * send: connections hand their bytes to the kernel. sync: a journal begins its next sync.
+ */
+const STAGES = ["write", "feed", "answer", "send", "sync"] as const;
+export type Stage = (typeof STAGES)[number];
+
+export interface Pass {
+  /** @returns the function that asks for `run`, which runs once however often it was asked for */
+  step(stage: Stage, run: () => void): () => void;
+}
+
+interface Step {
+  isAsked: boolean;
+  readonly run: () => void;
+}
+
+export class TurnPass implements Pass {
+  /** By stage, in the order of asking. */
+  readonly #asked: Step[][] = STAGES.map(() => []);
+  #count = 0;
+  #isPlanned = false;
+
+  /** @param soon as `Clock.soon` */
+  constructor(private readonly soon: (fn: () => void) => void) {}
+
+  step(stage: Stage, run: () => void): () => void {
+    const step: Step = { isAsked: false, run };
+    const at = STAGES.indexOf(stage);
+    return () => {
+      if (step.isAsked) return;
+      step.isAsked = true;
+      this.#asked[at]?.push(step);
+      this.#count++;
+      if (this.#isPlanned) return;
+      this.#isPlanned = true;
+      this.soon(this.#run);
+    };
+  }
+
+  readonly #run = (): void => {
+    const asked = this.#asked;
+    for (let at = 0; at < asked.length; at++) {
+      const steps = asked[at];
+      if (steps === undefined || steps.length === 0) continue;
+      asked[at] = [];
+      this.#count -= steps.length;
+      for (const step of steps) {
+        step.isAsked = false;
+        step.run();
+      }
+    }
+    this.#isPlanned = this.#count > 0;
+    if (this.#isPlanned) this.soon(this.#run);
+  };
+}
