@@ -6,11 +6,12 @@ import { expect, onTestFinished, test } from "vitest";
 import { nodeId, offset } from "../../src/base/ids.js";
 import { LogPipe } from "../../src/host/log-pipe.js";
 import { openLogDirectory } from "../../src/log/directory/log-directory.js";
+import { createPartitionFolder } from "../../src/log/directory/partition-folder.js";
 import { startQuorum } from "../../src/raft/driver.js";
 import { command, sleep, within } from "../chaos/commands.js";
 import { hostMaking } from "../host/making.js";
 import { TextMachine } from "../raft/nodes.js";
-import { append, headersOf, NOW, openLog, readAll } from "./world.js";
+import { append, headersOf, NOW, openLog, readAll, TOPIC_ID } from "./world.js";
 
 const MIB = 2 ** 20;
 const KINDS = process.env["FULL_DISK"] === "all" ? ["tmpfs", "ext4", "xfs"] : ["tmpfs"];
@@ -72,13 +73,15 @@ test("lines of a node whose output goes to the full disk are written when there 
   await until("both are there", () => fs.readFileSync(join(path, "node.log"), "utf8") === "full\nroom\n");
 });
 
-test("a folder for which a disk has no room is refused as that, and not as missing", async (context) => {
+test("a folder for which a disk has no room is refused as that, and none stays half made", async (context) => {
   const path = await mount("tmpfs");
   if (path === null) return context.skip("tmpfs cannot be mounted here");
   await command("mount", ["-o", "remount,nr_inodes=2", path]);
   const making = await hostMaking();
   onTestFinished(() => making.end());
   const { disk } = await making.world();
+  await expect(createPartitionFolder(disk, `${path}/orders-0`, TOPIC_ID)).rejects.toMatchObject({ code: "full" });
+  expect(fs.readdirSync(path)).toEqual([]);
   await disk.makeDirectory(`${path}/orders-0`);
   await expect(disk.makeDirectory(`${path}/orders-1`)).rejects.toMatchObject({ code: "full" });
 });

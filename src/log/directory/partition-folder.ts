@@ -1,6 +1,6 @@
 /** A partition's folder says in `partition.metadata` to which topic id its log belongs. */
 import type { Uuid } from "../../base/ids.js";
-import type { Disk } from "../../world/disk.js";
+import { isFull, type Disk } from "../../world/disk.js";
 import { decodePartitionMetadata, encodePartitionMetadata, isStray, PARTITION_METADATA } from "../files/file-names.js";
 import { readSmallFile, syncFile, writeSmallFile, writeTail } from "../files/small-files.js";
 
@@ -13,7 +13,12 @@ export function readTopicId(disk: Disk, folder: string): string | null {
 /** The folder's own name and its list of files are not durable yet. */
 export async function createPartitionFolder(disk: Disk, folder: string, topicId: Uuid): Promise<void> {
   await disk.makeDirectory(folder);
-  writeSmallFile(disk, `${folder}/${PARTITION_METADATA}`, encodePartitionMetadata(topicId));
+  try {
+    writeSmallFile(disk, `${folder}/${PARTITION_METADATA}`, encodePartitionMetadata(topicId));
+  } catch (error) {
+    if (isFull(error)) await disk.removeTree(folder); // without a topic id it would stay for ever, if the replica is moved away meanwhile
+    throw error;
+  }
   await syncFile(disk, `${folder}/${PARTITION_METADATA}`);
 }
 
