@@ -11,6 +11,7 @@ import { expiryOf } from "../world/expiry.js";
 import type { World } from "../world/world.js";
 import { DeferredTask } from "./deferred-task.js";
 import type { DirectorySlot } from "./disks/directory-slot.js";
+import { FoldersWithoutId } from "./disks/folders-without-id.js";
 import { Lanes } from "./lanes.js";
 import { NonDurableReplicas } from "./non-durable-replicas.js";
 import { openLogs, openWithRetries } from "./open-logs.js";
@@ -49,6 +50,7 @@ export class LocalReplicas {
   readonly #found = new Map<string, PartitionLog>();
   /** Second copies of those, in other directories. */
   readonly #duplicates: PartitionLog[] = [];
+  readonly #withoutId: FoldersWithoutId;
   /** Keys of replicas whose log cannot be created for lack of room. */
   readonly #waitingForRoom = new Set<string>();
   /** Writes the high watermarks some time after a replica has moved. */
@@ -66,6 +68,7 @@ export class LocalReplicas {
     this.traffic = new Traffic(world.clock.wallMs());
     this.lanes = new Lanes(world);
     this.nonDurable = new NonDurableReplicas(directories);
+    this.#withoutId = new FoldersWithoutId(directories, world.logger);
     this.#checkpointLater = new DeferredTask(
       world,
       "checkpoint of high watermarks",
@@ -134,6 +137,7 @@ export class LocalReplicas {
           if (isDoubtful || log.recovery.lostBelowDurable || log.recovery.damagedAt !== null)
             lost.push({ topicId: log.topicId, partition: log.partition });
         },
+        (topic, partition) => this.#withoutId.note(directory, topic, partition),
       ),
     );
     return lost;
@@ -205,6 +209,7 @@ export class LocalReplicas {
     const present = this.#held.get(key);
     if (present !== undefined) return present;
     await this.lanes.left(topic, index);
+    await this.#withoutId.clear(topic, index);
     if (!isWanted()) return null; // its disk may have failed meanwhile
     const rules = this.#rules(topic);
     const found = this.#found.get(key);

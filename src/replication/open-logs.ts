@@ -14,12 +14,13 @@ export async function openLogs(
   settings: LogSettings,
   isDurable: (topicId: Uuid, partition: number) => boolean,
   onOpen: (log: PartitionLog) => void,
+  onWithoutId: (topic: string, partition: number) => void,
 ): Promise<void> {
   const found = await directory.found();
   for (let i = 0; i < found.length; i += PARALLEL) {
     await Promise.all(
       found.slice(i, i + PARALLEL).map(async ({ topic, partition, topicId }) => {
-        if (topicId === null) return;
+        if (topicId === null) return onWithoutId(topic, partition);
         const which = { topic, partition, topicId, settings, durable: isDurable(topicId, partition) };
         onOpen(await directory.patiently(() => directory.openLog(which)));
       }),

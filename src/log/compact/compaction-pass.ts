@@ -190,10 +190,9 @@ export class CompactionPass {
       } catch (cause) {
         if (isFull(cause)) throw cause; // nothing has changed
         if (cause instanceof LogError && state.abandoned) throw new PassEnded("full", cause.message);
-        throw new Error(
-          `interrupted while a segment of ${state.key} was replaced: recovery finishes it at the next start`,
-          { cause },
-        );
+        const what = `interrupted while a segment of ${state.key} was replaced: recovery finishes it at the next start`;
+        services.world.halt(what, cause); // this directory alone, if its disk has failed and there are others
+        throw new Error(what, { cause });
       }
     });
   }

@@ -29,7 +29,7 @@ import { recoverLog } from "../recover/recovery.js";
 import { HeaderWalk } from "../read/header-walk.js";
 import { partitionOf, type Unrecovered } from "./unrecovered.js";
 import type { DirectoryServices } from "./directory-services.js";
-import { confirmTopicId, createPartitionFolder, listStrays, readTopicId } from "./partition-folder.js";
+import { confirmTopicId, createPartitionFolder, hasRecords, listStrays, readTopicId } from "./partition-folder.js";
 import type { Reserve, Room } from "./room.js";
 import { leavingFor, setAside } from "./set-aside.js";
 import { SyncScheduler } from "../append/sync-scheduler.js";
@@ -207,7 +207,7 @@ export class LogDirectory {
     if (await disk.exists(folder)) {
       const entries = await disk.list(folder);
       if (leavingFor(disk, folder) !== null) await this.moveAside(key, "stray");
-      else if (id === null && !entries.some((entry) => entry.name.includes(".log") && entry.bytes > 0)) {
+      else if (id === null && !hasRecords(entries)) {
         await disk.removeTree(folder); // a crash interrupted its creation
       } else {
         this.#world.logger.warn(

@@ -1,6 +1,6 @@
 /** A partition's folder says in `partition.metadata` to which topic id its log belongs. */
 import type { Uuid } from "../../base/ids.js";
-import { isFull, type Disk } from "../../world/disk.js";
+import { isFull, type Disk, type DiskEntry } from "../../world/disk.js";
 import { decodePartitionMetadata, encodePartitionMetadata, isStray, PARTITION_METADATA } from "../files/file-names.js";
 import { readSmallFile, syncFile, writeSmallFile, writeTail } from "../files/small-files.js";
 
@@ -8,6 +8,11 @@ import { readSmallFile, syncFile, writeSmallFile, writeTail } from "../files/sma
 export function readTopicId(disk: Disk, folder: string): string | null {
   const bytes = readSmallFile(disk, `${folder}/${PARTITION_METADATA}`);
   return bytes === null ? null : decodePartitionMetadata(bytes);
+}
+
+/** @param entries of a partition's folder */
+export function hasRecords(entries: readonly DiskEntry[]): boolean {
+  return entries.some((entry) => entry.name.includes(".log") && entry.bytes > 0);
 }
 
 /** The folder's own name and its list of files are not durable yet. */

@@ -1,6 +1,8 @@
 /** One disk of a broker fails, and is repaired or replaced. */
 import { afterEach, expect, test } from "vitest";
 import { nodeId, offset } from "../../../src/base/ids.js";
+import { createTopic } from "../../../src/cli/cluster/topics.js";
+import { writeSmallFile } from "../../../src/log/files/small-files.js";
 import { writeList } from "../../../src/replication/disks/directory-list.js";
 import { DiskCluster } from "./stage.js";
 
@@ -180,6 +182,36 @@ test("damage that cannot be marked, since its disk has failed, does not end the 
   stage.volume(2, "/b").failed = true;
   await replica?.reportCorruption(offset(0));
   await stage.until("they are offline", () => stage.withCondition(2, "offline").length === 3);
+});
+
+test("a disk that fails while compaction replaces a segment does not end the broker", async () => {
+  stage = await DiskCluster.make(3, { "log.cleaner.backoff.ms": "100" });
+  const configs = Object.entries({ "cleanup.policy": "compact", "internal.segment.bytes": "1024" });
+  await stage.withClient(1, (client) => createTopic(client, "t", { partitions: 2, replicas: 3, configs }));
+  const onB = stage.volume(2, "/b");
+  stage.cluster.node(2).machine.disk.onNamed.add((path) => void (onB.failed ||= /^\/b\/.*\.swap$/.test(path)));
+  for (let i = 0; i < 200 && !onB.failed; i++) await stage.write("t", 20, 5);
+  await stage.until("it is offline", () => stage.withCondition(2, "offline").length > 0);
+});
+
+test("a folder without a topic id goes once its replica is opened on another disk, or is set aside if it has records", async () => {
+  stage = await DiskCluster.make(1);
+  await stage.create("t", 4, 1);
+  await stage.write();
+  const [halfMade, damaged] = stage.held(1, "/a").map((partition) => `t-${partition}`);
+  const { disk } = stage.replicas(1).world;
+  const files = [`${halfMade}/partition.metadata`, `${damaged}/00000000000000000000.log`, "notes-1/empty"];
+  for (const file of files) {
+    await disk.makeDirectory(`/b/${file.split("/")[0]}`);
+    writeSmallFile(disk, `/b/${file}`, Buffer.from("x"));
+  }
+  await stage.restart(1);
+  await stage.expectAllRecords();
+  const names = (await stage.replicas(1).world.disk.list("/b")).map(({ name }) =>
+    name.replace(/\.\w+-stray$/, " stray"),
+  );
+  expect(names).toEqual(expect.arrayContaining([`${damaged} stray`, "notes-1"]));
+  expect(names.filter((name) => name.startsWith(`${halfMade}`) || name === damaged)).toEqual([]);
 });
 
 test("the last disk that fails ends the node", async () => {

@@ -56,11 +56,11 @@ export class DiskCluster extends LiveCluster {
   }
 
   /** Records with so many keys that each partition gets some. */
-  async write(topic = "t", count = 60): Promise<void> {
+  async write(topic = "t", count = 60, keys = Infinity): Promise<void> {
     const before = this.#written.get(topic) ?? [];
     const values = Array.from({ length: count }, (_, i) => String(before.length + i));
     async function* input() {
-      yield await Promise.resolve(Buffer.from(values.map((value) => `${value}:${value}\n`).join("")));
+      yield await Promise.resolve(Buffer.from(values.map((value) => `${Number(value) % keys}:${value}\n`).join("")));
     }
     await this.withClient(1, (client) => produce(client, topic, input(), { keySeparator: ":" }));
     this.#written.set(topic, [...before, ...values]);
