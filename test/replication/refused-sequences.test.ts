@@ -57,6 +57,15 @@ test("a producer goes on where it was when its topic is deleted and made again, 
   expect(await send({ topicId, partition: 0 }, sequence)).toBe("NONE");
 });
 
+test("a leader that may have been replaced calls no batch out of order", async () => {
+  const made = (cluster = await HandCluster.make([1]));
+  await lead(made);
+  expect(await send(BY_NAME, 0)).toBe("NONE");
+  expect(await send(BY_NAME, 2)).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
+  made.broker(1).coordination.hears = false;
+  expect(await send(BY_NAME, 2)).toBe("NOT_LEADER_OR_FOLLOWER");
+});
+
 /** Judged by the memory alone. */
 function remembering() {
   let nowMs = 0;

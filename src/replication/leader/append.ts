@@ -1,4 +1,5 @@
 /** Appends produced batches: rejects, validates, appends, and waits until they are replicated as `acks` requires (docs/guarantees.md). */
+import { Coalesced } from "../../base/coalesced.js";
 import type { Eventually, Later } from "../../base/later.js";
 import { isPromise } from "../../base/realm.js";
 import type { MetadataImage } from "../../metadata/image.js";
@@ -11,11 +12,12 @@ import type { World } from "../../world/world.js";
 import { fullBroker, noRoom } from "../disks/room-rules.js";
 import type { FoundLeader, LocalReplicas } from "../local-replicas.js";
 import type { ReplicaManagerParts } from "../replica-manager.js";
-import type { Replica } from "../replica.js";
+import type { Replica, Role } from "../replica.js";
 import type { ProduceItem, ProduceOptions, ProduceOutcome } from "../replicas.js";
 import { isFailure } from "../traffic.js";
 import { ANY_MOVE, type Awaited, type Purgatory } from "../purgatory.js";
 import type { ReplicaSignal } from "../replica-signal.js";
+import { CONFIRM_MS } from "./read.js";
 import { RefusedSequences } from "./refused-sequences.js";
 import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transaction-gate.js";
 
@@ -45,6 +47,8 @@ interface Batch {
 type Pending = {
   readonly outcome: ProduceOutcome;
   readonly wait: { readonly replica: Replica; readonly epoch: number; readonly end: number } | null;
+  /** Set if the batch was out of order for the log that this replica has led in this role. */
+  readonly doubted?: { readonly replica: Replica; readonly role: Role };
 };
 
 type Admissions = readonly Admission[];
@@ -53,6 +57,7 @@ const NOT_TRANSACTIONAL: Admissions = [];
 
 export class Appender {
   readonly #refused: RefusedSequences;
+  readonly #confirmed: Coalesced<boolean>;
 
   constructor(
     readonly world: World,
@@ -63,6 +68,7 @@ export class Appender {
     readonly parts: Pick<ReplicaManagerParts, "directories" | "coordination">,
   ) {
     this.#refused = new RefusedSequences(world.clock);
+    this.#confirmed = new Coalesced(() => parts.coordination.confirmLease(CONFIRM_MS));
   }
 
   append(items: readonly ProduceItem[], options: ProduceOptions): Appended {
@@ -73,7 +79,7 @@ export class Appender {
       const pending = batches.map((batch, i) => this.#append(batch, options, null, admissions[i]));
       return {
         admitted: this.#room(pending),
-        done: this.#await(pending, options),
+        done: this.#outcomes(pending, options),
         written: () => pending.every(isWritten),
       };
     }
@@ -84,7 +90,7 @@ export class Appender {
     );
     return {
       admitted: appending.then((pending) => this.#room(pending) ?? undefined),
-      done: appending.then((pending) => this.#await(pending, options)),
+      done: appending.then((pending) => this.#outcomes(pending, options)),
       written: () => appended?.every(isWritten) ?? false,
     };
   }
@@ -189,6 +195,8 @@ export class Appender {
       guard: admission.guard,
       refused: this.#refused.before(item, replica.topicId),
     });
+    if (!result.ok && result.error === "OUT_OF_ORDER_SEQUENCE_NUMBER")
+      return { ...refused(result.error, result.message), doubted: { replica, role } };
     if (!result.ok) return refused(result.error, result.message);
     traffic.messagesIn += result.last - result.base + 1;
     traffic.bytesIn += batch.length;
@@ -204,6 +212,22 @@ export class Appender {
       currentLeader: null,
     };
     return { outcome, wait: { replica, epoch: role.view.epoch, end: result.last + 1 } };
+  }
+
+  /**
+   * A leader that was replaced without knowing it lacks the batches that its successor has taken. For a batch that is out of order, producers give up their sequence or
+   * fail, so they are told that only once the controller has confirmed that this broker leads.
+   */
+  #outcomes(pending: readonly Pending[], options: ProduceOptions): Eventually<readonly ProduceOutcome[]> {
+    const outcomes = this.#await(pending, options);
+    if (!pending.some(isDoubted)) return outcomes;
+    return Promise.all([outcomes, this.#confirmed.run()]).then(([all, isConfirmed]) =>
+      all.map((outcome, i) => {
+        const doubted = pending[i]?.doubted;
+        const stands = doubted === undefined || (isConfirmed && doubted.replica.role === doubted.role);
+        return stands ? outcome : failed("NOT_LEADER_OR_FOLLOWER");
+      }),
+    );
   }
 
   /** The outcomes, once every batch is acknowledged as `acks` requires, or the request has timed out. */
@@ -235,6 +259,8 @@ export class Appender {
     return this.waiting.until({ look, expired, awaited, timeoutMs: Math.max(WRITE_MIN_MS, options.timeoutMs) });
   }
 }
+
+const isDoubted = ({ doubted }: Pending) => doubted !== undefined;
 
 function isHeavyBatch({ item: { records }, leader }: Batch): boolean {
   return records !== null && leader.ok && isExpensive(records, leader.replica.rules);
