@@ -9,9 +9,12 @@ export class Later<Value> implements PromiseLike<Value> {
   /** Of a wider type, so that a Later can stand for one of a wider value, as a promise can. */
   #taker: ((value: never) => void) | null = null;
   #kept: { readonly value: Value } | null = null;
+  #isSettled = false;
   #promise: Promise<Value> | null = null;
 
   settle(value: Value): void {
+    assert(!this.#isSettled, "a value comes once");
+    this.#isSettled = true;
     if (this.#taker === null) this.#kept = { value };
     else this.#taker(value as never);
   }

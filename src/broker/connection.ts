@@ -9,7 +9,6 @@ import { Later } from "../base/later.js";
 import { FrameSplitter, ProtocolError } from "../protocol/frame.js";
 import { decodeReport } from "../protocol/internal/tail.js";
 import type { TailFeed } from "../replication/leader/tail-feed.js";
-import { NODE } from "../security/principal.js";
 import { OPEN_LISTENER, type ListenerSecurity } from "../security/listener-security.js";
 import type { SaslServerOptions } from "../security/sasl/server-options.js";
 import type { Connection } from "../world/network.js";
@@ -173,7 +172,7 @@ export class ClientConnection {
   #cut(chunk: Uint8Array): void {
     try {
       for (const frame of this.#splitter.push(chunk)) {
-        const report = this.#context.principal === NODE ? decodeReport(frame) : null;
+        const report = this.#context.isFollower === true ? decodeReport(frame) : null;
         if (report !== null) {
           (this.#tail ??= this.#openTail()).onReport(report);
           continue;
@@ -192,10 +191,13 @@ export class ClientConnection {
   }
 
   #openTail(): TailFeed {
-    const { replicas, coordination } = this.services;
+    const { replicas, coordination, times } = this.services;
     const tail = replicas.feedTail({
       isCongested: () => this.#congested,
-      send: (parts, release) => void (this.connection.write(parts, release) || (this.#congested = true)),
+      send: (parts, release) => {
+        if (!this.connection.write(parts, release)) this.#congested = true;
+      },
+      onDelivered: (waitedMs) => times.followers.record(waitedMs),
       proves: (id, brokerEpoch) => provesReplica(coordination, this.#context, id, brokerEpoch),
     });
     this.#closers.add(() => tail.close());
@@ -222,9 +224,10 @@ export class ClientConnection {
   }
 
   #notifyNext(): void {
-    if (!this.#queue.hasNext && !this.#finishing) return;
-    for (const callback of this.#onNext) callback();
+    if (this.#onNext.size === 0 || (!this.#queue.hasNext && !this.#finishing)) return;
+    const callbacks = [...this.#onNext]; // one may begin a request that adds another
     this.#onNext.clear();
+    for (const callback of callbacks) callback();
   }
 
   #begin(frame: Uint8Array, slot: Slot<Reply>): void {

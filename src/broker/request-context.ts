@@ -35,6 +35,8 @@ export interface ConnectionContext extends Requester, Addressed {
   /** From ApiVersions v3+ (KIP-511). */
   softwareName: string;
   softwareVersion: string;
+  /** A Fetch has shown that it is another broker's: it may send the reports of a tail. */
+  isFollower?: boolean;
   /** Calls back when the connection ends; returns how to unsubscribe. */
   onClose(callback: () => void): () => void;
   /** Calls back once the client's next request has arrived, at once if it is there; returns how to unsubscribe. */

@@ -109,6 +109,11 @@ function observeOwn({ services, replicas }: ObservedBroker): void {
   gauge("replicas_leaders", "Partitions led here.", (scrape) => scrape.share(counts).leaders);
   gauge("replicas_followers", "Partitions followed here.", (scrape) => scrape.share(counts).followers);
   gauge(
+    "replicas_tailing",
+    "Partitions followed here that are in sync, and need no Fetch.",
+    () => replicas.tailingCount,
+  );
+  gauge(
     "partitions_under_replicated",
     "Partitions led here whose ISR is not full.",
     (scrape) => scrape.share(counts).incomplete,

@@ -39,22 +39,36 @@ interface Entry {
 interface Watch {
   readonly entry: Entry;
   readonly end: number;
-  readonly role: Role;
-  /** Those of the same replica. */
+  /** The set of its replica that it is in. */
   readonly peers: Set<Watch>;
 }
 
+/** Of one replica. Most of its moves change neither its role nor its high watermark, and concern few requests. */
+interface Watched {
+  role: Role;
+  highWatermark: number;
+  readonly byOffset: Set<Watch>;
+  readonly anyMove: Set<Watch>;
+}
+
+/** Clients have few different timeouts. Beyond so many, one is forgotten with its last request. */
+const TIMEOUTS_KEPT = 16;
+
 export class Purgatory {
-  count = 0;
-  readonly #watches = new WeakMap<Replica, Set<Watch>>();
+  #count = 0;
+  readonly #watched = new WeakMap<Replica, Watched>();
   /** By timeout, so that each set is in the order of its deadlines. */
   readonly #wheel = new Map<number, Set<Entry>>();
   #timer: { readonly atMs: number; readonly timer: Timer } | null = null;
-  #due: Entry[] = [];
+  #due = new Set<Entry>();
   readonly #lookSoon: () => void;
 
   constructor(readonly world: World) {
     this.#lookSoon = world.pass.step("answer", () => this.#look());
+  }
+
+  get count(): number {
+    return this.#count;
   }
 
   until<Result>(operation: DelayedOperation<Result>): Later<Result> {
@@ -65,12 +79,11 @@ export class Purgatory {
     if (peers === undefined) this.#wheel.set(timeoutMs, (peers = new Set()));
     const entry: Entry = { operation, result, deadlineMs: nowMs + timeoutMs, watches: [], peers };
     peers.add(entry);
-    this.count++;
+    this.#count++;
     for (const { replica, end } of operation.awaited) {
-      let watches = this.#watches.get(replica);
-      if (watches === undefined) this.#watches.set(replica, (watches = new Set()));
-      const watch: Watch = { entry, end, role: replica.role, peers: watches };
-      watches.add(watch);
+      const watched = this.#watched.get(replica) ?? this.#watch(replica);
+      const watch: Watch = { entry, end, peers: end === ANY_MOVE ? watched.anyMove : watched.byOffset };
+      watch.peers.add(watch);
       entry.watches.push(watch);
     }
     if (entry.deadlineMs < (this.#timer?.atMs ?? Infinity)) this.#wakeAt(entry.deadlineMs, nowMs);
@@ -80,16 +93,28 @@ export class Purgatory {
 
   /** Called each time that a replica moves. */
   onMove(replica: Replica): void {
-    const watches = this.#watches.get(replica);
-    if (watches === undefined || watches.size === 0) return;
+    const watched = this.#watched.get(replica);
+    if (watched === undefined) return;
     const { role, highWatermark } = replica;
-    for (const watch of watches) if (watch.end <= highWatermark || watch.role !== role) this.#due.push(watch.entry);
-    if (this.#due.length > 0) this.#lookSoon();
+    const reached = role === watched.role ? highWatermark : Infinity;
+    if (reached !== watched.highWatermark)
+      for (const { end, entry } of watched.byOffset) if (end <= reached) this.#due.add(entry);
+    for (const { entry } of watched.anyMove) this.#due.add(entry);
+    watched.role = role;
+    watched.highWatermark = highWatermark;
+    if (this.#due.size > 0) this.#lookSoon();
+  }
+
+  #watch(replica: Replica): Watched {
+    const { role, highWatermark } = replica;
+    const watched: Watched = { role, highWatermark, byOffset: new Set(), anyMove: new Set() };
+    this.#watched.set(replica, watched);
+    return watched;
   }
 
   #look(): void {
-    const due = this.#due.length === 1 ? this.#due : new Set(this.#due);
-    this.#due = [];
+    const due = this.#due;
+    this.#due = new Set();
     for (const entry of due) {
       const result = entry.peers.has(entry) ? entry.operation.look() : null;
       if (result !== null && this.#leave(entry)) entry.result.settle(result);
@@ -102,7 +127,8 @@ export class Purgatory {
 
   #leave(entry: Entry): boolean {
     if (!entry.peers.delete(entry)) return false;
-    this.count--;
+    this.#count--;
+    if (entry.peers.size === 0 && this.#wheel.size > TIMEOUTS_KEPT) this.#wheel.delete(entry.operation.timeoutMs);
     for (const watch of entry.watches) watch.peers.delete(watch);
     return true;
   }

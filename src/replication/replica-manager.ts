@@ -234,6 +234,11 @@ export class ReplicaManager {
     return this.parts.directories;
   }
 
+  /** Followers here that are in sync, and need no Fetch. */
+  get tailingCount(): number {
+    return this.#fetchers.tailing;
+  }
+
   /** Replicas whose disk has failed. */
   get offlineCount(): number {
     return this.#assignments.disks.offlineCount;

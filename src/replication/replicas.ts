@@ -53,7 +53,7 @@ export interface FetchItem {
   readonly logStart: bigint; // follower's; -1 from consumers
   readonly maxBytes: number;
   readonly knownHighWatermark: bigint | null; // v18, of followers
-  /** Of an item that outlives its request: what it found at the end of the log, which may still hold. Whoever changes the item sets it to null. */
+  /** Left out unless the item outlives its request. Then it is what the item found at the end of the log, which may still hold; whoever changes the item sets it to null. */
   lastLookup?: Lookup | null;
   /** Batches that begin at or after it are left out. On the leader only. */
   readonly upTo?: number;

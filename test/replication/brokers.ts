@@ -517,6 +517,7 @@ export class HandCluster {
     };
     const tail = broker.manager.feedTail({
       isCongested: () => false,
+      onDelivered: () => undefined,
       send: (parts, release) => void connection.write(parts, release),
       proves: (id, brokerEpoch) => provesReplica(broker.coordination, about, id, brokerEpoch),
     });

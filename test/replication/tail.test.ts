@@ -1,6 +1,6 @@
 /** The short round of replication between brokers in simulated time, and when they fall back to Fetch. */
 import { afterEach, describe, expect, test, vi } from "vitest";
-import type { Uuid } from "../../src/base/ids.js";
+import { nodeId, offset, type Uuid } from "../../src/base/ids.js";
 import { TAIL_LEVEL } from "../../src/metadata/records.js";
 import type { TailReport } from "../../src/protocol/internal/tail.js";
 import { initCodecs } from "../../src/records/codecs.js";
@@ -122,6 +122,14 @@ describe("a slot ends", () => {
     expect(cluster.state(2).start).toBe(2);
   });
 
+  test("when the follower's own log start moves, so that the leader knows which offsets it has", async () => {
+    const id = await stage();
+    await cluster.produce(1, id, ["a", "b", "c"]);
+    await cluster.broker(2).manager.replica(id, 0)?.log.raiseStart(offset(2));
+    const { role } = cluster.broker(1).manager.replica(id, 0) ?? {};
+    await cluster.until(() => role?.name === "leader" && role.view.followers.get(nodeId(2))?.logStart === 2, "1 knows");
+  });
+
   test("when the follower leaves the ISR, and it joins again by Fetch", async () => {
     const id = await stage();
     cluster.settings.set("replica.lag.time.max.ms", 1_000);
@@ -163,6 +171,7 @@ describe("a leader commits nothing by", () => {
     const right = attached()[0] as Attached;
     const feed = cluster.broker(1).manager.feedTail({
       isCongested: () => false,
+      onDelivered: () => undefined,
       send: () => undefined,
       proves: (from, brokerEpoch) => from === right.replicaId && brokerEpoch === right.replicaEpoch,
     });

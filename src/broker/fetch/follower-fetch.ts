@@ -4,7 +4,7 @@
  * fetches the others. (To send them twice would do no harm: the follower ignores what it did not request.)
  */
 import type { FetchRequest } from "../../protocol/messages/01-fetch.js";
-import { HIGH_WATERMARK_WAIT_MS } from "../../replication/leader/tail-feed.js";
+import { HIGH_WATERMARK_WAIT_MS } from "../../replication/leader/leader-view.js";
 import type { FetchedPartition, FetchOptions } from "../../replication/replicas.js";
 import type { RequestContext } from "../request-context.js";
 import type { FetchServices } from "../services.js";

@@ -97,6 +97,7 @@ export class FetchSessionHandler {
     const { world, settings, coordination, throttle, nodeId } = this.parts;
     const nowMs = world.clock.nowMs();
     const partitionMaxBytes = settings.number("replica.fetch.max.bytes");
+    const responseMaxBytes = settings.number("replica.fetch.response.max.bytes");
     // Without a least wait, a leader that has nothing new would receive one fetch after the other.
     let maxWaitMs = boundedDelayMs(settings.number("replica.fetch.wait.max.ms"), UNREADY_WAIT_MS);
     for (const key of this.#forgotten) this.#sent.delete(key);
@@ -104,7 +105,10 @@ export class FetchSessionHandler {
     if (throttledLeft <= 0) this.#markSent();
     const listed: Listed[] = [];
     for (const one of this.#changed) {
-      if (one.slot !== null && this.#changed.delete(one)) continue;
+      if (one.slot !== null) {
+        this.#changed.delete(one);
+        continue;
+      }
       const next = this.#next(one, nowMs, throttledLeft);
       if (next.do === "sit-out" || next.do === "leave") {
         maxWaitMs = Math.min(maxWaitMs, next.forMs);
@@ -114,7 +118,11 @@ export class FetchSessionHandler {
       this.#changed.delete(one);
       const { key, log } = one.replica;
       const at = next.do === "list" ? next.at : this.#sent.get(key);
-      if (this.#id !== 0 && at !== undefined && tail?.attach(one, at, partitionMaxBytes) === true) {
+      if (
+        this.#id !== 0 &&
+        at !== undefined &&
+        tail?.attach(one, at, Math.min(partitionMaxBytes, responseMaxBytes)) === true
+      ) {
         this.forget(key);
         continue;
       }
@@ -131,7 +139,7 @@ export class FetchSessionHandler {
       listed,
       forgotten: [...this.#forgotten],
       maxWaitMs,
-      maxBytes: settings.number("replica.fetch.response.max.bytes"),
+      maxBytes: responseMaxBytes,
     };
     this.#forgotten.clear();
     return request;

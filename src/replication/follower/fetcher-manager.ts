@@ -16,6 +16,13 @@ export class FetcherManager {
     return count;
   }
 
+  /** Partitions that are replicated by the short round of tail.ts. */
+  get tailing(): number {
+    let count = 0;
+    for (const fetcher of this.#fetchers.values()) count += fetcher.tailing;
+    return count;
+  }
+
   /** Does nothing after `stop`: a log that was being opened then may still call it. */
   follow(replica: Replica, leader: NodeId): void {
     if (this.#stopped) return;

@@ -60,6 +60,8 @@ export class Fetcher {
   #running = false;
   #stopped = false;
   #fetching = false;
+  /** For a partition that the tail has given back. */
+  #hasHurried = false;
   #wake: (() => void) | null = null;
   #attempt = 0;
   #isUnreachable = false;
@@ -78,6 +80,11 @@ export class Fetcher {
 
   get size(): number {
     return this.#partitions.size;
+  }
+
+  /** Partitions that the tail has. */
+  get tailing(): number {
+    return this.#tail?.size ?? 0;
   }
 
   respondedMs({ key }: Replica): number {
@@ -118,6 +125,14 @@ export class Fetcher {
         client.close();
       });
     }
+    this.#wake?.();
+  }
+
+  /** A leader that has a tail ends a waiting fetch at once, so there is no reason to give up the connection. */
+  #onDetached(one: FollowedPartition): void {
+    this.#session.mark(one);
+    if (this.#fetching && !this.#hasHurried) this.#client?.hurry();
+    this.#hasHurried = this.#fetching;
     this.#wake?.();
   }
 
@@ -226,7 +241,7 @@ export class Fetcher {
     try {
       reply = await client.fetch(request, boundedDelayMs(request.maxWaitMs + FETCH_SLACK_MS));
     } finally {
-      this.#fetching = false;
+      this.#fetching = this.#hasHurried = false;
       this.#hurry?.cancel();
       this.#hurry = null;
     }
@@ -267,7 +282,7 @@ export class Fetcher {
 
   #openTail({ connection }: ReplicaClient): Tail {
     const send = (parts: readonly Uint8Array[]) => connection.sendFrame(parts);
-    const tail = new Tail(this.parts, this.leader, send, (one) => this.#list(one));
+    const tail = new Tail(this.parts, this.leader, send, (one) => this.#onDetached(one));
     connection.onFrame = (frame) => {
       const delivery = decodeDelivery(frame);
       if (delivery === null) return false;

@@ -19,6 +19,8 @@ export interface TailSlot {
   readonly one: FollowedPartition;
   /** Another leader epoch has another one. */
   readonly role: Role & { readonly name: "follower" };
+  /** As the leader knows it. */
+  readonly logStart: number;
   reported: number;
 }
 

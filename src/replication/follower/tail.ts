@@ -11,6 +11,7 @@ import { TAIL_LEVEL } from "../../metadata/records.js";
 import { encodeReport, type TailDelivery, type TailReport } from "../../protocol/internal/tail.js";
 import type { World } from "../../world/world.js";
 import type { LogDirectories } from "../log-directories.js";
+import type { Replica } from "../replica.js";
 import { takesRecords } from "./eligibility.js";
 import type { FollowedPartition, TailSlot } from "./followed-partition.js";
 import type { FetchPosition } from "./next-fetch.js";
@@ -53,14 +54,13 @@ export class Tail {
   /** Takes the partition over if it is in sync. No Fetch of it may be in flight. @param at its synced end */
   attach(one: FollowedPartition, at: FetchPosition, maxBytes: number): boolean {
     const { world, coordination, nodeId } = this.parts;
-    const { image, brokerEpoch } = coordination;
-    const { role, topicId, partition, log, isCaughtUp } = one.replica;
-    if (role.name !== "follower" || role.epoch !== at.epoch || !isCaughtUp || one.isRejected) return false;
-    if (brokerEpoch === null || (image.broker(this.leader)?.features.max ?? 0) < TAIL_LEVEL) return false;
-    if (image.topicById(topicId)?.partition(partition)?.isr.includes(nodeId) !== true) return false;
-    if (at.logStart < log.start || !takesRecords(coordination, nodeId, log)) return false;
-    if (world.clock.nowMs() < one.detachedMs + DETACHED_MS || this.#nextSlot === SLOTS_MAX) return false;
-    const slot: TailSlot = (one.slot = { id: this.#nextSlot++, one, role, reported: at.offset });
+    const { brokerEpoch } = coordination;
+    const { role, topicId, partition } = one.replica;
+    if (role.name !== "follower" || brokerEpoch === null || this.#nextSlot === SLOTS_MAX) return false;
+    if (one.isRejected || world.clock.nowMs() < one.detachedMs + DETACHED_MS) return false;
+    if (!knowsTail(coordination.image, this.leader) || !isInSync(this.parts, one.replica, at)) return false;
+    const slot: TailSlot = { id: this.#nextSlot++, one, role, logStart: at.logStart, reported: at.offset };
+    one.slot = slot;
     this.#slots.set(slot.id, slot);
     const who = { slot: slot.id, replicaId: nodeId, replicaEpoch: brokerEpoch, topicId, partition };
     const where = { leaderEpoch: at.epoch, end: at.offset, lastEpoch: at.lastEpoch, logStart: at.logStart };
@@ -86,8 +86,9 @@ export class Tail {
       const slot = this.#slots.get(id);
       if (slot === undefined) continue; // its detachment is on the way
       const hasRecords = records !== null && records.length > 0;
-      if (!holds(slot) || (hasRecords && !this.#append(slot, records, highWatermark))) this.#giveBack(slot);
-      else slot.one.replica.onLeaderHighWatermark(highWatermark);
+      const isTaken = holds(slot) && (!hasRecords || this.#append(slot, records, highWatermark));
+      if (isTaken) slot.one.replica.onLeaderHighWatermark(highWatermark);
+      else this.#giveBack(slot);
     }
     for (const id of detached) {
       const slot = this.#slots.get(id);
@@ -136,8 +137,21 @@ export class Tail {
   }
 }
 
-function holds({ one: { replica }, role }: TailSlot): boolean {
-  return replica.role === role && !replica.busy && !replica.isCorrupt;
+function knowsTail(image: Coordination["image"], leader: NodeId): boolean {
+  return (image.broker(leader)?.features.max ?? 0) >= TAIL_LEVEL;
+}
+
+/** It is in the ISR, has what its leader has committed in this epoch and a durable log start, and has room for more. */
+function isInSync({ coordination, nodeId }: TailParts, replica: Replica, at: FetchPosition): boolean {
+  const { topicId, partition, epoch, isCaughtUp, log } = replica;
+  if (epoch !== at.epoch || !isCaughtUp || at.logStart < log.start) return false;
+  const isr = coordination.image.topicById(topicId)?.partition(partition)?.isr;
+  return isr?.includes(nodeId) === true && takesRecords(coordination, nodeId, log);
+}
+
+/** The leader has to learn of a new log start, since it sends consumers here for offsets from that on. */
+function holds({ one: { replica }, role, logStart }: TailSlot): boolean {
+  return replica.role === role && !replica.busy && !replica.isCorrupt && replica.log.start <= logStart;
 }
 
 function emptyReport(): { [list in keyof TailReport]: TailReport[list][number][] } {

@@ -124,6 +124,7 @@ export class LedPartitionLog {
     const now = look();
     if (now !== null) return Promise.resolve(now);
     const awaited = [{ replica: this.replica, end }];
-    return this.waiting.until({ look, expired: () => false, awaited, timeoutMs: COMMIT_WAIT_MS }).then();
+    const later = this.waiting.until({ look, expired: () => false, awaited, timeoutMs: COMMIT_WAIT_MS });
+    return new Promise((resolve) => later.take(resolve));
   }
 }

@@ -9,6 +9,9 @@ import { replicationFactor, type PartitionImage } from "../../metadata/image.js"
 
 const SILENT = -Infinity;
 
+/** How long a new high watermark waits to be sent together with records. A longer wait would save messages, but delay consumers after the death of a leader whose ISR is at its minimum. */
+export const HIGH_WATERMARK_WAIT_MS = 10;
+
 export interface FollowerView {
   end: number;
   logStart: number;

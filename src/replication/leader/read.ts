@@ -34,7 +34,7 @@ interface Wanted {
 }
 
 /** The largest response, whatever the reader allows. */
-const RESPONSE_MAX_BYTES = 55 * 1024 * 1024;
+export const RESPONSE_MAX_BYTES = 55 * 1024 * 1024;
 
 /** How long a reader waits for the controller to confirm that this broker leads. Without a confirmation the reader has to look for the leader again. */
 export const CONFIRM_MS = 1_000;
@@ -174,8 +174,10 @@ export class Reader {
           ? ends.lastStable
           : ends.highWatermark;
     const isPlain = options.replica === null && options.rack == null && item.lastLookup !== undefined;
-    if (isPlain && from >= ends.highWatermark && ends.lastStable === ends.highWatermark)
-      return (item.lastLookup = atEnd(replica, ends.highWatermark, options));
+    if (isPlain && from >= ends.highWatermark && ends.lastStable === ends.highWatermark) {
+      item.lastLookup = atEnd(replica, ends.highWatermark, options);
+      return item.lastLookup;
+    }
     if (from >= upTo) return served(replica, ends, null);
     const maxBytes = Math.min(Math.max(0, item.maxBytes), limits.left);
     if (maxBytes === 0 && !limits.first) return served(replica, ends, null);

@@ -4,7 +4,7 @@
  *
  *   report: synced end ──▶ leader-view.ts raises the high watermark       replica moves ──▶ changed ──pass──▶ delivery
  */
-import type { NodeId, Offset } from "../../base/ids.js";
+import { nodeId, offset, type Epoch, type NodeId } from "../../base/ids.js";
 import { LogError, type LentBytes } from "../../log/partition-log.js";
 import { encodeDelivery, type TailReport } from "../../protocol/internal/tail.js";
 import type { Timer } from "../../world/clock.js";
@@ -13,10 +13,15 @@ import type { LocalReplicas } from "../local-replicas.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { ReplicaSignal } from "../replica-signal.js";
 import type { Replica, Role } from "../replica.js";
-import { divergence, onFollowerFetch, type FollowerView, type LeaderView } from "./leader-view.js";
+import {
+  divergence,
+  HIGH_WATERMARK_WAIT_MS,
+  onFollowerFetch,
+  type FollowerView,
+  type LeaderView,
+} from "./leader-view.js";
+import { RESPONSE_MAX_BYTES } from "./read.js";
 
-/** How long a new high watermark waits to be sent together with records. A longer wait would save messages, but delay consumers after the death of a leader whose ISR is at its minimum. */
-export const HIGH_WATERMARK_WAIT_MS = 10;
 /** A delivery takes no further partition once it has so much. The rest follows in the next pass. */
 const DELIVERY_BYTES = 1024 * 1024;
 const NO_RECORDS: readonly Uint8Array[] = [];
@@ -26,6 +31,8 @@ export interface TailLink {
   /** Too much waits to be sent. `TailFeed.onDrain` is called when that is over. */
   isCongested(): boolean;
   send(parts: readonly Uint8Array[], release?: () => void): void;
+  /** Records were sent, so long after the follower's last report. */
+  onDelivered(waitedMs: number): void;
   /** Has the connection shown the session token of this broker? */
   proves(id: number, brokerEpoch: bigint): boolean;
 }
@@ -37,6 +44,8 @@ export interface TailFeedParts {
   readonly directories: Pick<LogDirectories, "absorbs">;
   readonly registeredEpoch: (broker: NodeId) => bigint | null;
 }
+
+type Attaching = TailReport["attached"][number];
 
 interface Slot {
   readonly id: number;
@@ -64,6 +73,7 @@ export class TailFeed {
   /** When the high watermarks of those are sent without records. */
   #dueMs = Infinity;
   #timer: Timer | null = null;
+  #reportedMs = 0;
   readonly #feedSoon: () => void;
 
   constructor(
@@ -74,6 +84,7 @@ export class TailFeed {
   }
 
   onReport({ detached, attached, synced }: TailReport): void {
+    this.#reportedMs = this.parts.world.clock.nowMs();
     for (const id of detached) this.#forget(this.#slots.get(id));
     for (const one of attached) this.#attach(one);
     for (const { slot: id, end } of synced) {
@@ -94,40 +105,42 @@ export class TailFeed {
     this.#timer?.cancel();
   }
 
-  #attach(asked: TailReport["attached"][number]): void {
-    const { slot: id, replicaId, replicaEpoch: brokerEpoch, end, logStart, maxBytes } = asked;
+  #attach(asked: Attaching): void {
+    const { slot: id, replicaId, replicaEpoch: brokerEpoch, end, logStart } = asked;
     this.#forget(this.#slots.get(id));
     const found = this.link.proves(replicaId, brokerEpoch) ? this.parts.replicas.findLeader(asked) : null;
-    const role = found?.ok === true ? found.replica.role : null;
-    const from = { id: replicaId as NodeId, brokerEpoch }; // the token shows that it is one
-    const follower = role?.name === "leader" ? role.view.followers.get(from.id) : undefined;
-    if (found?.ok !== true || role?.name !== "leader" || follower === undefined) return this.#refuse(id);
-    const { replica } = found;
-    const { view } = role;
-    if (!continues(replica, view, asked)) return this.#refuse(id);
-    const unsubscribe = this.parts.signal.on(replica.key, () => this.#onMove(slot));
-    const ends = { synced: follower.end, sent: end, sentHighWatermark: -1 };
-    const slot: Slot = { id, replica, role, view, from, follower, logStart, maxBytes, unsubscribe, ...ends };
+    const followed = found?.ok === true ? followedBy(found.replica, asked) : null;
+    if (followed === null) return this.#refuse(id);
+    const slot: Slot = {
+      ...followed,
+      id,
+      from: { id: nodeId(replicaId), brokerEpoch },
+      logStart,
+      maxBytes: Math.min(asked.maxBytes, RESPONSE_MAX_BYTES),
+      unsubscribe: this.parts.signal.on(followed.replica.key, () => this.#onMove(slot)),
+      synced: followed.follower.end,
+      sent: end,
+      sentHighWatermark: -1,
+    };
     this.#slots.set(id, slot);
     if (!holds(slot) || !this.#takeEnd(slot, end)) this.#detach(slot);
   }
 
   /** @returns false if the follower has registered anew since it has attached */
   #takeEnd(slot: Slot, end: number): boolean {
-    const { world, registeredEpoch } = this.parts;
     const { replica, from, logStart } = slot;
-    const registered = registeredEpoch(from.id);
+    const registered = this.parts.registeredEpoch(from.id);
     if (registered !== from.brokerEpoch) return false;
-    const at = { offset: end, logStart, leaderEnd: replica.log.writtenEnd, nowMs: world.clock.nowMs() };
+    const at = { offset: end, logStart, leaderEnd: replica.log.writtenEnd, nowMs: this.#reportedMs };
     onFollowerFetch(slot.view, { id: from.id, brokerEpoch: registered, registered }, at);
-    slot.synced = end;
+    slot.synced = end; // first: the move that follows asks whether the slot holds
     replica.progressed();
     return true;
   }
 
   #onMove(slot: Slot): void {
     if (!holds(slot)) return this.#detach(slot);
-    if (slot.synced === slot.sent && slot.sent < slot.replica.log.writtenEnd) {
+    if (wantsRecords(slot)) {
       this.#changed.add(slot);
       this.#feedSoon();
     } else if (slot.sentHighWatermark < slot.view.highWatermark) {
@@ -157,7 +170,7 @@ export class TailFeed {
     for (const slot of this.#changed) {
       if (bytes >= DELIVERY_BYTES) break;
       this.#changed.delete(slot);
-      const isAsked = slot.synced === slot.sent && slot.sent < slot.replica.log.writtenEnd;
+      const isAsked = wantsRecords(slot);
       const read = isAsked ? this.#read(slot) : null;
       if (isAsked && read === null) {
         this.#detach(slot);
@@ -174,6 +187,7 @@ export class TailFeed {
     const frame = encodeDelivery({ partitions, detached: this.#detached });
     this.#detached = [];
     if (lent.length === 0) return this.link.send(frame);
+    this.link.onDelivered(this.parts.world.clock.nowMs() - this.#reportedMs);
     this.link.send(frame, () => {
       for (const one of lent) one.release();
     });
@@ -183,11 +197,11 @@ export class TailFeed {
   #read(slot: Slot): LentBytes | null {
     const { log } = slot.replica;
     try {
-      const plan = log.plan(slot.sent as Offset, {
+      const plan = log.plan(offset(slot.sent), {
         maxBytes: slot.maxBytes,
         upTo: log.writtenEnd,
         wholeFirstBatch: true,
-      }); // within the log
+      });
       if (plan.bytes === 0 || plan.ranges[0]?.hot !== true) return null;
       const read = log.readNow(plan);
       slot.sent = plan.next;
@@ -216,14 +230,19 @@ export class TailFeed {
   }
 }
 
-/** Is the follower's log a beginning of ours, in our leader epoch? */
-function continues({ log }: Replica, view: LeaderView, asked: TailReport["attached"][number]): boolean {
-  const { leaderEpoch, end, lastEpoch } = asked;
-  if (leaderEpoch !== view.epoch || !Number.isSafeInteger(end) || end < log.start || end > log.writtenEnd) return false;
-  return (
-    divergence((epoch) => log.endOfEpoch(epoch as Replica["log"]["lastEpoch"]), { offset: end, epoch: lastEpoch }) ===
-    null
-  );
+/** Null unless the follower's log is a beginning of ours, in our leader epoch. */
+function followedBy(replica: Replica, { replicaId, leaderEpoch, end, lastEpoch }: Attaching) {
+  const { role, log } = replica;
+  if (role.name !== "leader" || role.view.epoch !== leaderEpoch) return null;
+  const follower = role.view.followers.get(nodeId(replicaId));
+  if (follower === undefined || !Number.isSafeInteger(end) || end < log.start || end > log.writtenEnd) return null;
+  const diverges = divergence((epoch) => log.endOfEpoch(epoch as Epoch), { offset: end, epoch: lastEpoch }); // only compared
+  return diverges === null ? { replica, role, view: role.view, follower } : null;
+}
+
+/** The follower has synced all that it was sent, and there is more. */
+function wantsRecords({ synced, sent, replica }: Slot): boolean {
+  return synced === sent && sent < replica.log.writtenEnd;
 }
 
 /** A slot lasts while its leader epoch does, the follower is in the ISR and has our log start, and no Fetch has named another end for it. */
