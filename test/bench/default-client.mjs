@@ -71,7 +71,8 @@ export class DefaultClient {
     const open = [];
     for (let i = 0; i < count; i++) {
       const dueMs = began + (i * 1_000) / perSecond;
-      if (dueMs > performance.now()) await sleep(dueMs - performance.now());
+      const leftMs = dueMs - performance.now();
+      if (leftMs > 0) await sleep(leftMs);
       const partition = this.#partitions[this.#turn++ % this.#partitions.length];
       partition.due.push(Math.min(dueMs, performance.now()));
       open.push(this.#produce(partition.broker, [partition], 1));

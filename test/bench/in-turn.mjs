@@ -18,12 +18,17 @@ const { values: options } = parseArgs({
 });
 const TURN_MS = 300;
 const NODES = 3;
+/** They do not count. */
+const WARM_TURNS = 5;
 
 const sum = (values) => values.reduce((total, one) => total + one, 0);
 
 const paced = (perSecond) => ({
   partitions: 12,
   consumes: true,
+  warmUp: async (client) => {
+    for (let i = 0; i < 30; i++) await client.paced(2_000, 250); // until V8 has compiled the path
+  },
   turn: (client) => client.paced(perSecond, TURN_MS),
   figures(results, { cpuSeconds, seconds }) {
     const times = results.flat().sort((a, b) => a - b);
@@ -35,6 +40,7 @@ const paced = (perSecond) => ({
 const fullSpeed = (partitions) => ({
   partitions,
   consumes: false,
+  warmUp: (client) => client.fullSpeed(4_000),
   turn: (client) => client.fullSpeed(TURN_MS),
   figures: (results, { cpuSeconds, seconds }) => ({
     "MB/s": sum(results) / 1e6 / seconds,
@@ -48,18 +54,18 @@ const CASES = {
   "full speed, 100 partitions": fullSpeed(100),
 };
 
-/** As many turns again come before, and do not count. */
-async function play(clusters, name, { partitions, consumes, turn, figures }) {
+async function play(clusters, name, { partitions, consumes, warmUp, turn, figures }) {
   const sides = [];
   for (const cluster of clusters) {
     const client = await DefaultClient.on(cluster.raw, name.replaceAll(/\W+/g, "-"), partitions, NODES);
     if (consumes) await client.startConsumer();
+    await warmUp(client);
     sides.push({ ...cluster, client, results: [], cpuSeconds: 0, seconds: 0 });
   }
   const turns = Number(options.turns);
-  for (let round = -turns; round < turns; round++)
+  for (let round = -WARM_TURNS; round < turns; round++)
     for (let i = 0; i < sides.length; i++) {
-      const side = sides[(round + turns + i) % sides.length]; // none always follows the same one
+      const side = sides[(round + WARM_TURNS + i) % sides.length]; // none always follows the same one
       const [cpuBefore, began] = [side.nodes.cpuSeconds(), performance.now()];
       const result = await turn(side.client);
       if (round < 0) continue;

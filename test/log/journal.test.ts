@@ -6,9 +6,11 @@ import { openLogDirectory, type LogDirectoryOptions } from "../../src/log/direct
 import { decodeJournal, HEAD_BYTES, type FoundJournal } from "../../src/log/journal/journal-format.js";
 import type { LogSettings, PartitionLog } from "../../src/log/partition-log.js";
 import { sizeAt } from "../../src/records/batch.js";
+import type { DiskFile } from "../../src/world/disk.js";
+import { never } from "../../src/world/lifetime.js";
 import type { Logger } from "../../src/world/logger.js";
 import { LiveSimulation } from "../sim-host/live-simulation.js";
-import { append, batch, drawsFrom, NOW, openLog, readAll, recordsOf } from "./world.js";
+import { append, batch, drawsFrom, NOW, openLog, readAll, recordsOf, SETTINGS } from "./world.js";
 
 const JOURNAL = "/data/kontiki-journal";
 const JOURNAL_BYTES = 64 * 1024;
@@ -93,17 +95,38 @@ describe("a sync", () => {
     expect(logs.map((log) => unsyncedBytes(machine, log) > 0)).toEqual([isJournaled, isJournaled]);
   });
 
-  test("of one log alone is in its segment, and logs that take turns get no journal", async () => {
+  test("of one log alone goes there too, but a quiet directory gets no journal", async () => {
     const { machine, open } = stage();
-    const { logs, journal } = await open(2);
-    for (let i = 0; i < 40; i++) await round(logs.slice(i % 2, (i % 2) + 1));
+    const { logs, journal } = await open(1);
+    for (let i = 0; i < 40; i++) await Promise.all([round(logs), sim.sleep(100)]);
     expect(machine.disk.cached(JOURNAL)).toBeNull();
     await warmUp(logs);
-    await round(logs);
+    await warmUp(logs);
     const frames = journal.frames;
-    await round(logs.slice(1));
-    expect(journal.frames).toBe(frames);
-    expect(logs.map((log) => unsyncedBytes(machine, log) > 0)).toEqual([true, false]);
+    await round(logs);
+    expect(journal.frames).toBe(frames + 1);
+    expect(logs.map((log) => unsyncedBytes(machine, log) > 0)).toEqual([true]);
+  });
+
+  test("of the journal holds up no write, until a MiB has been written beside it", async () => {
+    const { boot, open } = stage();
+    const world = boot();
+    let hangs = false;
+    const hanging = (path: string, file: DiskFile) =>
+      override(file, { sync: () => (hangs && path === JOURNAL ? never() : file.sync()) });
+    const disk = override(world.disk, { open: (path, options) => hanging(path, world.disk.open(path, options)) });
+    const { logs } = await open(1, {}, override(world, { disk }));
+    const log = logs[0] as PartitionLog;
+    log.configure({ ...SETTINGS, segmentBytes: 1 << 30 });
+    await warmUp(logs);
+    hangs = true;
+    const synced = log.durableEnd;
+    for (let i = 0; i < 40; i++) {
+      append(log, { valueBytes: i === 0 ? 100 : 64 * 1024 });
+      log.requestSync();
+      await sim.sleep(1);
+    }
+    expect([log.durableEnd, log.writtenEnd, log.end].map((end) => end - synced)).toEqual([0, 17, 40]);
   });
 
   test("of segments follows one at a time, so that little is left for the end of a lap", async () => {

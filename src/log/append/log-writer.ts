@@ -5,7 +5,8 @@
  *                                               └─few bytes──▶ the directory's journal ┘
  *
  * A write that finds no room stays in the queue and is repeated. Any other failure, and any failed sync, halts the directory's World: the node, unless it has other disks.
- * Nothing is written while a sync is in flight, so once the journal is replayed, a power loss has torn at most one group commit at the end of the newest segment.
+ * Nothing is written while the segment's own sync is in flight, since the kernel might make the write wait. During the journal's, followers need not wait for it.
+ * Once the journal is replayed, a power loss has torn only what was never acknowledged, at the end of the newest segment.
  */
 import { assert } from "../../base/assert.js";
 import type { Timer } from "../../world/clock.js";
@@ -37,6 +38,8 @@ export class LogWriter implements SyncTarget, JournalMember {
   #tickSoon: () => void;
   #moved = false;
   #syncing = false;
+  /** The sync in flight is the journal's. */
+  #isInFrame = false;
   #syncQueued = false;
   #syncWanted = 0;
   #folderDirty = false;
@@ -81,6 +84,11 @@ export class LogWriter implements SyncTarget, JournalMember {
   /** A batch pushed now could be written in the same turn. */
   get isFree(): boolean {
     return this.#queue.isEmpty && !this.#syncing;
+  }
+
+  /** While a journal hangs, the queue has to fill, so that senders are held back. */
+  get #mayWrite(): boolean {
+    return !this.#syncing || (this.#isInFrame && this.#groupBytes < GROUP_MAX_BYTES);
   }
 
   onProgress(listener: () => void): void {
@@ -149,7 +157,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     if (this.state.closed) return;
     this.#write(WRITE_MAX_BYTES);
     this.#requestSyncIfDue();
-    if (!this.#queue.isEmpty && !this.#syncing && this.#queue.roll === null && this.#retry === null) this.wake();
+    if (!this.#queue.isEmpty && this.#mayWrite && this.#queue.roll === null && this.#retry === null) this.wake();
     if (this.#moved) {
       this.#moved = false;
       this.state.check();
@@ -160,7 +168,7 @@ export class LogWriter implements SyncTarget, JournalMember {
 
   /** Writes queued batches; nothing while the file's sync is in flight. */
   #write(maxBytes: number): void {
-    if (this.#retry !== null) return;
+    if (this.#retry !== null || this.#queue.isEmpty) return;
     try {
       this.#writeQueued(maxBytes);
     } catch (error) {
@@ -171,7 +179,7 @@ export class LogWriter implements SyncTarget, JournalMember {
 
   #writeQueued(maxBytes: number): void {
     let room = maxBytes;
-    while (!this.#syncing && room > 0) {
+    while (this.#mayWrite && room > 0) {
       if (this.#queue.roll !== null) {
         if (!this.#isSynced()) return;
         this.#performRoll(this.#queue.takeRoll());
@@ -286,7 +294,7 @@ export class LogWriter implements SyncTarget, JournalMember {
 
   beginJournaledSync(sync: Promise<void>): void {
     const target = this.#beginSync();
-    this.#isJournaled = true;
+    this.#isJournaled = this.#isInFrame = true;
     this.#inFlight = sync.then(() => this.#onSynced(target));
   }
 
@@ -328,7 +336,7 @@ export class LogWriter implements SyncTarget, JournalMember {
   }
 
   #onSynced(target: number): void {
-    this.#syncing = false;
+    this.#syncing = this.#isInFrame = false;
     this.state.durableEnd = target;
     this.#moved = true;
     this.wake();

@@ -14,7 +14,6 @@ import { DiskFault, isFull } from "../../world/disk.js";
 import { ifRoom } from "../../world/full-disk.js";
 import { never } from "../../world/lifetime.js";
 import { SlowSyncs } from "../../world/slow-syncs.js";
-import type { SyncScheduler } from "../append/sync-scheduler.js";
 import type { FilePool } from "../files/file-pool.js";
 import { JournalFile, type JournalPlace, type UnsyncedRange } from "./journal-file.js";
 
@@ -22,8 +21,8 @@ import { JournalFile, type JournalPlace, type UnsyncedRange } from "./journal-fi
 const RANGE_MAX_BYTES = 48 * 1024;
 /** While the segments together lack more, one after the other is synced. If all waited for the lap's end, that burst would hold up every write for 30 ms. */
 const BACKLOG_MAX_BYTES = 1024 * 1024;
-/** A directory has no journal before so many small syncs have overlapped with others: to create and remove it takes three. */
-const BEGIN_AFTER_SYNCS = 16;
+/** A directory has no journal before it has had so many small syncs within this time: to create and remove it takes three. */
+const BEGIN_AFTER = { syncs: 16, withinMs: 1_000 } as const;
 /** It is removed after one to two such periods without a frame. */
 const IDLE_MS = 10_000;
 /** Syncs at the end of a lap. Few, so that those for which a producer waits get past them; more where a truncation or a stop may be waiting. */
@@ -44,7 +43,6 @@ export interface JournalMember {
 
 interface Services extends JournalPlace {
   readonly files: Pick<FilePool, "limit">;
-  readonly syncs: Pick<SyncScheduler, "inFlight">;
   syncFailed(path: string, cause: unknown): void;
 }
 
@@ -73,9 +71,12 @@ export class Journal {
   #lap: Lap | null = null;
   /** From the file's creation to its removal. */
   #running: Promise<void> | null = null;
-  #wake: (() => void) | null = null;
+  /** Set while a lap takes frames. */
+  #serving: { readonly file: JournalFile; readonly lap: Lap; readonly onEnd: (end: LapEnd) => void } | null = null;
+  #isSyncing = false;
+  readonly #commitSoon: () => void;
   #idle: Timer | null = null;
-  #syncsWithout = 0;
+  #without = { sinceMs: -Infinity, syncs: 0 };
   #isClosed = false;
 
   /** @param maxBytes of the file; 0: there is to be none. Asked with each sync */
@@ -84,23 +85,23 @@ export class Journal {
     readonly maxBytes: () => number,
   ) {
     this.#slow = new SlowSyncs(services.world.events);
+    this.#commitSoon = services.world.pass.step("sync", () => this.#commit());
   }
 
   /** Asks for a sync of so many bytes. @returns false if the log has to do it by itself */
   request(log: JournalMember, bytes: number): boolean {
-    const { files, room, syncs } = this.services;
+    const { files, room } = this.services;
     const lap = this.#lap;
     const maxBytes = this.maxBytes();
     // It must not be what brings a disk near its reserve.
     const spareBytes = room.freeBytes - room.nearBytes;
     if (maxBytes === 0 || spareBytes < maxBytes) this.#end();
     if (bytes > Math.min(RANGE_MAX_BYTES, maxBytes / 4)) return false;
-    const wouldHelp = this.#running === null && syncs.inFlight > 0 && spareBytes >= 2 * maxBytes;
-    if (wouldHelp && ++this.#syncsWithout >= BEGIN_AFTER_SYNCS) this.#begin(maxBytes);
+    if (this.#running === null && spareBytes >= 2 * maxBytes && this.#isBusy()) this.#begin(maxBytes);
     if (lap === null || lap.end !== null) return false;
     if (lap.members.size + this.#waiting.size >= files.limit / 2 && !lap.members.has(log)) return false; // their files stay open
     this.#waiting.add(log);
-    this.#wake?.();
+    this.#commitSoon();
     return true;
   }
 
@@ -126,7 +127,7 @@ export class Journal {
     if (lap.end === null)
       lap.deadline ??= this.services.world.clock.after(SEALED_MS, () => {
         lap.end ??= "overwrite";
-        this.#wake?.();
+        this.#commitSoon();
       });
     return new Promise((resolve) => lap.waits.push(resolve));
   }
@@ -139,12 +140,20 @@ export class Journal {
   }
 
   #end(): void {
-    if (this.#lap !== null) this.#lap.end = "remove";
-    this.#wake?.();
+    if (this.#lap === null) return;
+    this.#lap.end = "remove";
+    this.#commitSoon();
+  }
+
+  /** Counts a small sync that has found no journal. */
+  #isBusy(): boolean {
+    const nowMs = this.services.world.clock.nowMs();
+    if (nowMs - this.#without.sinceMs > BEGIN_AFTER.withinMs) this.#without = { sinceMs: nowMs, syncs: 0 };
+    return ++this.#without.syncs >= BEGIN_AFTER.syncs;
   }
 
   #begin(maxBytes: number): void {
-    this.#syncsWithout = 0;
+    this.#without.syncs = 0;
     let file: JournalFile;
     try {
       file = new JournalFile(this.services, maxBytes);
@@ -161,7 +170,7 @@ export class Journal {
     while ((await ifRoom(() => file.beginLap())) && !this.#isClosed) {
       this.#forgetLap();
       const lap: Lap = (this.#lap = { members: new Set(), waits: [], end: null, deadline: null });
-      const end = await this.#serve(file, lap);
+      const end = await new Promise<LapEnd>((onEnd) => (this.#serving = { file, lap, onEnd }));
       lap.deadline?.cancel();
       for (const log of this.#takeWaiting()) log.syncAlone();
       const flushes = new Semaphore(FLUSHES_MAX[end]);
@@ -179,21 +188,19 @@ export class Journal {
     this.#lap = null;
   }
 
-  /** One frame at a time, each at the end of a tick, with all logs that wait by then. */
-  async #serve(file: JournalFile, lap: Lap): Promise<LapEnd> {
-    const { clock } = this.services.world;
-    while (lap.end === null) {
-      if (this.#waiting.size === 0) await new Promise<void>((resolve) => (this.#wake = resolve));
-      this.#wake = null;
-      await clock.yield();
-      this.#writeBack();
-      const logs = lap.end === null ? this.#writeFrame(file, lap) : [];
-      if (logs.length === 0) continue;
+  /** One frame at a time, each at the end of a pass, with all logs that wait by then. */
+  #commit(): void {
+    if (this.#serving === null || this.#isSyncing) return;
+    const { file, lap, onEnd } = this.#serving;
+    if (lap.end === null) this.#writeBack();
+    const logs = lap.end === null ? this.#writeFrame(file, lap) : [];
+    if (logs.length > 0) {
       const sync = this.#sync(file);
       for (const log of logs) log.beginJournaledSync(sync);
-      await sync;
+    } else if (lap.end !== null) {
+      this.#serving = null;
+      onEnd(lap.end);
     }
-    return lap.end;
   }
 
   #writeBack(): void {
@@ -211,7 +218,7 @@ export class Journal {
     return logs;
   }
 
-  /** A log that is alone gains nothing from it. @returns the logs in it */
+  /** A log that is alone gains from it too: overwriting costs half as much as appending. @returns the logs in it */
   #writeFrame(file: JournalFile, lap: Lap): readonly JournalMember[] {
     const wanted: { readonly log: JournalMember; readonly range: UnsyncedRange }[] = [];
     for (const log of this.#takeWaiting()) {
@@ -219,10 +226,7 @@ export class Journal {
       if (range === null || range.bytes > RANGE_MAX_BYTES) log.syncAlone();
       else wanted.push({ log, range });
     }
-    if (wanted.length < 2) {
-      wanted[0]?.log.syncAlone();
-      return [];
-    }
+    if (wanted.length === 0) return [];
     const left = wanted.findIndex(({ range }) => !file.add(range));
     const taken = left < 0 ? wanted : wanted.slice(0, left);
     for (const { log } of wanted.slice(taken.length)) this.#waiting.add(log); // first in the next frame, so that smaller ones cannot pass them for ever
@@ -250,9 +254,12 @@ export class Journal {
   #sync(file: JournalFile): Promise<void> {
     const { clock } = this.services.world;
     const beganMs = clock.nowMs();
+    this.#isSyncing = true;
     return file.sync().then(
       () => {
         this.frames++;
+        this.#isSyncing = false;
+        this.#commitSoon();
         this.#slow.onSync(beganMs, clock.nowMs());
       },
       (error: unknown) => {
