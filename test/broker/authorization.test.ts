@@ -133,7 +133,7 @@ function servicesOf(reached: string[]): BrokerServices {
         };
         return { admitted: null, done: Promise.resolve(items.map(() => outcome)), written: () => true };
       },
-      fetch(items: readonly FetchItem[]) {
+      read(items: readonly FetchItem[]) {
         items.forEach(reach);
         const found = { ...done, ...partition, records: null, bytes: 0, heldMs: 0, preferred: null };
         return Promise.resolve({ partitions: items.map(() => found), release: () => undefined });

@@ -9,6 +9,7 @@ import { errorName, type ErrorName } from "../../../../src/protocol/errors.js";
 import { decodeRequestHeader, decodeResponse, FrameSplitter } from "../../../../src/protocol/frame.js";
 import { FetchRequest, FetchResponse } from "../../../../src/protocol/messages/01-fetch.js";
 import { METHOD as RAFT } from "../../../../src/raft/wire.js";
+import { decodeReport, type TailReport } from "../../../../src/protocol/internal/tail.js";
 import { Reader } from "../../../../src/protocol/reader.js";
 import { readRaftMessage } from "../../../../src/simulator/probes/raft-message.js";
 import type { Sent } from "../../../../src/sim-host/socket.js";
@@ -48,7 +49,21 @@ export function wires({ sim, probes }: Stage) {
   const isOurs = (id: string) => probes.metadata.image.topic(TOPIC)?.id === id;
   const idOf = (machine: string) => Number(machine.slice(1));
 
-  const onFrame = ({ stream, dialler, from, to }: Sent, frame: Uint8Array) => {
+  /** Leader epochs of the partition's slots, by stream and slot. */
+  const slots = new Map<string, number>();
+  const onReport = ({ stream, from, to }: Sent, { attached, synced }: TailReport) => {
+    for (const { slot, topicId, leaderEpoch } of attached)
+      if (isOurs(topicId)) slots.set(`${stream} ${slot}`, leaderEpoch);
+    for (const { slot, end } of [...attached, ...synced]) {
+      const epoch = slots.get(`${stream} ${slot}`);
+      if (epoch !== undefined) asked.push({ follower: idOf(from), leader: idOf(to), epoch, offset: end });
+    }
+  };
+
+  const onFrame = (sent: Sent, frame: Uint8Array) => {
+    const { stream, dialler, from, to } = sent;
+    const report = from === dialler ? decodeReport(frame) : null;
+    if (report !== null) return onReport(sent, report);
     const view = new DataView(frame.buffer, frame.byteOffset, frame.length);
     if (from === dialler) {
       const { apiKey, apiVersion, correlationId, bytes } = decodeRequestHeader(frame);
