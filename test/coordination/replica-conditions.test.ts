@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { nodeId } from "../../src/base/ids.js";
 import { rebalanceRecords } from "../../src/coordination/decide/elections.js";
 import { decideIsr } from "../../src/coordination/decide/isr.js";
+import { decideReassignments } from "../../src/coordination/decide/reassign.js";
 import { decideConditions } from "../../src/coordination/decide/replica-conditions.js";
 import { decideCreateTopics } from "../../src/coordination/decide/topics.js";
 import { checkImage } from "../../src/metadata/check-image.js";
@@ -36,6 +37,14 @@ class Partition extends Model {
     const isr = ids(...members).map((id) => ({ id, brokerEpoch: this.image.broker(id)?.epoch ?? -1n }));
     const change = { topicId, partition: 0, leaderEpoch, partitionEpoch, isr, recovered: false };
     return this.do(decideIsr(this.image, leader ?? nodeId(0), [change], this.context))[0];
+  }
+
+  reassign(...replicas: readonly number[]): PartitionImage {
+    const partitions = [{ topic: "t", partition: 0, replicas: ids(...replicas) }];
+    const command = { kind: "reassign-partitions", partitions, factorMayChange: true } as const;
+    this.do(decideReassignments(this.image, command, this.context));
+    checkImage(this.image);
+    return this.p;
   }
 }
 
@@ -84,6 +93,19 @@ test("a replica on a failed disk stays eligible, but is not elected before it is
   expect(one.p.leader).toBeNull();
   expect(one.report(1, "online").leader).toBeNull(); // it may lack committed records
   expect(one.report(3, "online")).toMatchObject({ leader: 3, isr: [3], elr: [2] });
+});
+
+test("a reassignment does not elect a replica on a failed disk that takes the place of a sound one", () => {
+  const one = new Partition();
+  for (const id of [1, 3, 2]) one.report(id, "offline");
+  one.report(1, "online");
+  expect(one.reassign(3, 2, 1)).toMatchObject({ replicas: [3, 2, 1], leader: null, isr: [2], elr: [3] });
+});
+
+test("a reassignment does not depose a leader that takes the place of a replica on a failed disk", () => {
+  const one = new Partition();
+  one.report(3, "offline");
+  expect(one.reassign(3, 2, 1)).toMatchObject({ replicas: [3, 2, 1], leader: 1 });
 });
 
 test("a registration ends what the broker had reported, and nothing else", () => {

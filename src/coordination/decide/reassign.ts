@@ -117,13 +117,15 @@ function withMembers(image: ClusterImage, p: PartitionImage, members: Members, r
   const isr = replicas.filter((id) => p.isr.includes(id));
   const elr = isr.length >= minIsr ? [] : replicas.filter((id) => p.elr.includes(id));
   const alive = (id: NodeId) => (id === p.leader ? image.broker(id)?.fenced === false : isAlive(image, id)); // a stopping broker keeps what no other one can lead
-  const next = elected({ ...p, replicas }, isr, elr, { alive, minIsr, unclean: false });
+  // A replica's condition is read from the directory at its place, so the election needs both in the new order.
+  const directories = replicas.map(
+    (id) => p.directories[p.replicas.indexOf(id)] ?? image.broker(id)?.directories[0] ?? NO_UUID,
+  );
+  const next = elected({ ...p, replicas, directories }, isr, elr, { alive, minIsr, unclean: false });
   return {
     index: p.index,
     ...members,
-    directories: replicas.map(
-      (id) => p.directories[p.replicas.indexOf(id)] ?? image.broker(id)?.directories[0] ?? NO_UUID,
-    ),
+    directories,
     isr: next.isr,
     elr: next.elr,
     lastKnownElr: next.isr.length + next.elr.length === 0 ? replicas.filter((id) => p.lastKnownElr.includes(id)) : [],
