@@ -1,4 +1,4 @@
-/** A follower's process ends after it has written batches of a compacted log, and before the mark that allows their gaps is durable. */
+/** The mark that allows gaps covers the batches that a follower has copied from a compacted log, however its process ends. */
 import { expect, test } from "vitest";
 import { epoch, nodeId, offset } from "../../src/base/ids.js";
 import { openLogDirectory } from "../../src/log/directory/log-directory.js";
@@ -40,3 +40,37 @@ test.each(["a kill", "a failed sync"])(
     expect((await sim.drive(start)).log.durableEnd).toBe(6);
   },
 );
+
+/** A follower copies these batches from a leader whose high watermark is 1, and syncs them. */
+async function copied(batches: Uint8Array) {
+  const sim = new Simulation({ seed: 1 });
+  const machine = sim.machine("n1");
+  const start = async () => {
+    const world = machine.start().world({ role: "broker" });
+    return openLog(await openLogDirectory(world, { path: "/data", nodeId: nodeId(1), clusterId: "c" }));
+  };
+  const log = await sim.drive(start);
+  sim.at(sim.nowMs, () => {
+    log.appendAsFollower(batches, { fetchEpoch: epoch(1), nowMs: NOW, highWatermark: offset(1) });
+    log.requestSync();
+  });
+  await sim.run(sim.nowMs + 2_000); // less than the time between checkpoints
+  return { sim, machine, start, log };
+}
+
+test("a gap above the high watermark of a restarted leader outlives a power loss", async () => {
+  const { sim, machine, start, log } = await copied(WITH_GAP);
+  expect(log.durableEnd).toBe(6);
+  machine.powerLoss("none");
+  machine.powerOn();
+  expect((await sim.drive(start)).durableEnd).toBe(6);
+});
+
+test.each([
+  { after: "a gap", base: 5 },
+  { after: "a batch without records", base: 1 },
+])("an uncommitted batch after $after is truncated alone", async ({ base }) => {
+  const { sim, log } = await copied(Buffer.concat([emptyBatch({ base: 0 }), emptyBatch({ base })]));
+  await sim.drive(() => log.truncateTo(offset(base)));
+  expect(log.end).toBeGreaterThan(0);
+});

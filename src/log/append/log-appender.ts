@@ -8,7 +8,7 @@ import { readBatchHeader, stampBase, type BatchHeader } from "../../records/batc
 import { buildMarker } from "../../records/control.js";
 import type { Timer } from "../../world/clock.js";
 import type { CheckpointedLog, DirectoryServices } from "../directory/directory-services.js";
-import { lacksRecords } from "../compact/compacted-mark.js";
+import { markFor } from "../compact/compacted-mark.js";
 import { snapshotFiles, type DerivedFiles } from "../files/derived-files.js";
 import { segmentName } from "../files/file-names.js";
 import type { LogState } from "../log-state.js";
@@ -96,8 +96,7 @@ export class LogAppender {
     this.#checkAppendable();
     const headers = checkFetched(batches, this.state, options.fetchEpoch);
     if (headers.length === 0) return offset(this.state.end);
-    if (lacksRecords(headers, this.state.end))
-      this.state.noteCompacted(options.highWatermark ?? (headers.at(-1)?.lastOffset ?? 0) + 1, this.files.compacted);
+    this.state.noteCompacted(markFor(headers, this.state.end, options.highWatermark), this.files.compacted);
     const atOnce = this.writer.isFree;
     const bytes = atOnce ? batches : new Uint8Array(batches); // the fetcher reuses its buffer once this returns
     let at = 0;

@@ -66,12 +66,24 @@ export class CompactedMark {
   }
 }
 
-/** Whether these batches, which follow `end`, come from a compacted log: removed records leave a gap, or a batch with fewer records than offsets. */
-export function lacksRecords(headers: readonly BatchHeader[], end: number): boolean {
+/**
+ * The mark that fetched batches need; 0 if they lack no records. Removed records leave a gap, or a batch with fewer records than offsets.
+ *
+ * Only committed records are compacted, but a leader that has restarted may have an older high watermark than the one it compacted by. So the mark also covers each
+ * gap, which recovery would otherwise take for damage. A batch with too few records does not raise it that way: a leader appends such batches for offsets that
+ * were given up, and they may be truncated.
+ *
+ * @param end           of the log before these batches
+ * @param highWatermark the leader's; by default the end of the batches
+ */
+export function markFor(headers: readonly BatchHeader[], end: number, highWatermark?: number): number {
   let next = end;
+  let gapEnd = 0;
+  let isThinned = false;
   for (const { baseOffset, lastOffset, lastOffsetDelta, recordCount } of headers) {
-    if (baseOffset !== next || recordCount !== lastOffsetDelta + 1) return true;
+    if (baseOffset !== next) gapEnd = baseOffset;
+    if (recordCount !== lastOffsetDelta + 1) isThinned = true;
     next = lastOffset + 1;
   }
-  return false;
+  return gapEnd > 0 || isThinned ? Math.max(gapEnd, highWatermark ?? next) : 0;
 }
