@@ -1,3 +1,4 @@
+import type { SimNode } from "../cluster/node.js";
 import { getOrInsert } from "../maps.js";
 import { type Invariant } from "./invariant.js";
 
@@ -9,6 +10,13 @@ const UNREAD_MS = 100;
 /** A single message may have come over a connection that the receiver had closed. */
 const APART_MS = 50;
 const ENTRIES_MAX = 2_000;
+
+/** An entry may be committed many seconds after it was written, when a disk that hung responds again, or another has begun to hang. */
+interface Written {
+  readonly atMs: number;
+  /** Brokers that were giving up leadership of their own accord at that time. */
+  readonly yielding: readonly number[];
+}
 
 /**
  * Determined from the messages that the deciding controller had received when it wrote its decision: while a busy broker's heartbeats are late, the voter on the same node,
@@ -24,8 +32,9 @@ export const slowKeepsLeaders: Invariant = {
     const silentMs = (timeoutMs / 2) * SURE;
     /** `to from` → times of the latest messages. */
     const arrived = new Map<string, number[]>();
-    /** Index and term → when the entry was first written. */
-    const writtenMs = new Map<string, number>();
+    /** Index and term → the first writing of the entry. */
+    const written = new Map<string, Written>();
+    const yields = ({ id, current }: SimNode) => controllers.yielding.has(id) || current?.stopping === true;
     /** Messages on half-open connections are not received. */
     const isHalfOpen = (ids: readonly number[], atMs: number) =>
       run.plan.faults.some(
@@ -42,18 +51,19 @@ export const slowKeepsLeaders: Invariant = {
     });
     raft.onEntry.on(({ fact }) => {
       const key = `${fact.index} ${fact.term}`;
-      if (writtenMs.has(key)) return;
-      writtenMs.set(key, run.sim.nowMs);
-      if (writtenMs.size > ENTRIES_MAX) writtenMs.delete(writtenMs.keys().next().value ?? "");
+      if (written.has(key)) return;
+      written.set(key, { atMs: run.sim.nowMs, yielding: run.cluster.nodes.filter(yields).map(({ id }) => id) });
+      if (written.size > ENTRIES_MAX) written.delete(written.keys().next().value ?? "");
     });
     metadata.onRecord.on(({ record, position, image }) => {
       if (record.kind !== "broker-changed" || !record.stopping || image.broker(record.id)?.stopping === true) return;
-      if (controllers.yielding.has(record.id) || run.cluster.node(record.id).current?.stopping === true) return;
       const term = raft.committed[position]?.term ?? 0;
       const controller = Number(raft.leaders.get(term)?.split("/")[0]);
-      const decidedMs = writtenMs.get(`${position} ${term}`);
+      const decision = written.get(`${position} ${term}`);
+      if (decision === undefined || decision.yielding.includes(record.id)) return;
+      const decidedMs = decision.atMs;
       const times = arrived.get(`${controller} ${record.id}`) ?? [];
-      if (decidedMs === undefined || isHalfOpen([record.id, controller], decidedMs)) return;
+      if (isHalfOpen([record.id, controller], decidedMs)) return;
       const signs = times.filter((atMs) => atMs > decidedMs - silentMs && atMs < decidedMs - UNREAD_MS);
       const [first = 0, last = 0] = [signs[0], signs.at(-1)];
       if (last - first >= APART_MS)
