@@ -7,7 +7,10 @@ export interface LeaderAppend {
   /** The leader epoch that goes into the batch. */
   readonly epoch: Epoch;
   readonly nowMs: number;
-  /** A coordinator's batches have no sequences to check. */
+  /**
+   * A coordinator's batches have no sequences to check. One that is larger than a segment gets a segment of its own, as on a follower: a client can send less, but a
+   * coordinator cannot divide the state of a group, and would be refused for ever.
+   */
   readonly origin: "client" | "coordinator";
   /** The batch's, if the caller has read it already. */
   readonly header?: BatchHeader;

@@ -38,7 +38,7 @@ export class LogAppender {
     const sent = options.header ?? readBatchHeader(batch);
     assert(sent.bytes === batch.length, "the leader appends one whole batch at a time");
     assert(options.epoch >= this.state.epochs.last, "a batch is not of an epoch older than the one that has begun");
-    if (batch.length > this.state.settings.segmentBytes) {
+    if (options.origin === "client" && batch.length > this.state.settings.segmentBytes) {
       return {
         ok: false,
         error: "RECORD_LIST_TOO_LARGE",

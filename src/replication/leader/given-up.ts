@@ -17,7 +17,7 @@ export function skipLostOffsets({ clock, events, logger }: World, replica: Repli
   events.notePartition(replica, { kind: "records-given-up", from: log.end, to: firstNew });
   for (const batch of emptyBatches({ base: log.end, next: firstNew }, epoch)) {
     const result = log.appendAsLeader(batch, { epoch, nowMs: clock.wallMs(), origin: "coordinator" });
-    assert(result.ok || result.error === "RECORD_LIST_TOO_LARGE", "a batch without a producer is not refused");
+    assert(result.ok, "a batch without a producer is not refused");
   }
   log.requestSync();
 }

@@ -153,6 +153,20 @@ describe("the share coordinator", () => {
     expect(await persister.read(deleted, 0)).toMatchObject({ error: "INVALID_REQUEST" });
   });
 
+  test("stores a snapshot that is larger than a segment, and the next one loads it", async () => {
+    const { key, coordinator, persister } = await begin({
+      "share.coordinator.state.topic.segment.bytes": "4096",
+      "share.coordinator.snapshot.update.records.per.snapshot": "0",
+    });
+    const stateBatches = Array.from({ length: 300 }, (_, i) => batch(2 * i, 2 * i, 2, 1));
+    expect(await persister.write(key, { ...acknowledged(0), stateBatches })).toEqual(OK);
+    expect(await persister.write(key, acknowledged(600))).toEqual(OK);
+    cluster.down(coordinator);
+    expect(await persister.read(key, 1)).toMatchObject({
+      value: { stateBatches: [...stateBatches, batch(600, 600, 2, 1)] },
+    });
+  });
+
   test("drops the state of a deleted topic", async () => {
     const { key, coordinator, persister } = await begin();
     const states = () => cluster.services(coordinator).shareState.inspect()[0]?.states.length;
