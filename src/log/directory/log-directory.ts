@@ -180,6 +180,8 @@ export class LogDirectory {
       if (isDoubtful) await confirmTopicId(this.disk, folder, which.topicId);
       if (isNew || isDoubtful) await this.#syncRoot.run();
       this.#unopened.delete(key);
+      if (recovered.report.lostBelowDurable)
+        await ifRoom(() => this.#checkpoints.lowerRecoveryPoint(key, recovered.end)); // its folder has the marker now
       await this.#unrecovered.settled(key);
       const log = new PartitionLog(this.services, { ...which, folder }, recovered);
       this.#logs.set(key, log);
