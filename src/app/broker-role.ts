@@ -32,7 +32,7 @@ import { ReplicaManager } from "../replication/replica-manager.js";
 import type { ReplicasInspection } from "../replication/replicas.js";
 import { CORDONED, coversAll } from "../metadata/cordon.js";
 import type { MetadataImage } from "../metadata/image.js";
-import { JOURNAL_LEVEL } from "../metadata/records.js";
+import { JOURNAL_HALVES_LEVEL, JOURNAL_LEVEL } from "../metadata/records.js";
 import { listOf } from "../metadata/setting-value.js";
 import { initCodecs } from "../records/codecs.js";
 import { DeadLetterWriter } from "../share/dead-letters/writer.js";
@@ -106,6 +106,7 @@ export async function startBroker(
     reserve: () => reserveOf(settings),
     journalBytes: () =>
       coordination.image.featureLevel < JOURNAL_LEVEL ? 0 : settings.number("kontiki.log.journal.bytes"),
+    journalHasHalves: () => coordination.image.featureLevel >= JOURNAL_HALVES_LEVEL,
     cordoned: () => listOf(settings.text(CORDONED) ?? ""),
   });
   onRecovery(() => directories.recovery);

@@ -317,6 +317,7 @@ export class PartitionLog implements CheckpointedLog {
   /** Takes new settings; effective from the next decision. */
   configure(settings: LogSettings): void {
     this.#state.settings = settings;
+    this.#writer.writeHeld(); // from now on, written batches may count without a sync
   }
 
   /** Rolls by time, applies retention by time and size below `upTo` (the high watermark), expires producers. Called periodically. */

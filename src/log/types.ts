@@ -18,6 +18,8 @@ export interface LeaderAppend {
   readonly guard?: VerificationGuard | null;
   /** The first sequence of the batch's producer that was refused here recently, and will be retried. */
   readonly refused?: number | null;
+  /** The caller asks for a sync, and nobody counts on the batch before that: until then it need not outlive the process. */
+  readonly awaitsSync?: boolean;
 }
 
 export interface VerifiedProducer {
@@ -61,6 +63,8 @@ export interface FollowerAppend {
   /** The leader's when it served the batches: below it a compacted log may lack values. By default the end of the batches. */
   readonly highWatermark?: number;
   readonly nowMs: number;
+  /** As for a leader. */
+  readonly awaitsSync?: boolean;
 }
 
 export type AppendResult =

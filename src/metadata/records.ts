@@ -18,7 +18,7 @@ import type { PartitionState, ReassignedRow, RowChange } from "./partition-colum
  *   2  transactions, logs with gaps (compaction), groups of the consumer protocol
  *   3  records and commands of their own for unregistered brokers, for rules, users and quotas, and for this level: older-records.ts
  *   4  share groups and streams groups; the journal of a log directory
- *   5  the tail: a short round of replication
+ *   5  the tail: a short round of replication; a journal in two halves
  */
 export const FEATURE_LEVEL = 5;
 
@@ -27,6 +27,9 @@ export const SHARE_GROUPS_LEVEL = 4;
 
 /** From this level on, a log directory may have a journal: an earlier build would start without the records in it. */
 export const JOURNAL_LEVEL = 4;
+
+/** From this level on, a journal has two files. */
+export const JOURNAL_HALVES_LEVEL = 5;
 
 /** A leader whose build supports this level knows the frames of protocol/internal/tail.ts. Nothing of them is stored, so the cluster need not be at it. */
 export const TAIL_LEVEL = 5;

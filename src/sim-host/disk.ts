@@ -185,6 +185,7 @@ function resolvePath(root: string, name: string): string | null {
 class SimFile implements DiskFile {
   #open = true;
   #underWay = 0;
+  #hasAnnounced = false;
   readonly #forget: () => void;
 
   constructor(
@@ -222,6 +223,13 @@ class SimFile implements DiskFile {
       this.life.alive();
     }
     this.#write(position, parts);
+  }
+
+  announce(position: number, parts: readonly Uint8Array[]): void {
+    this.life.alive();
+    this.#hasAnnounced = true;
+    this.content.announce(position, parts);
+    this.machine.observer?.written(this.machine, this.path, this.content, position);
   }
 
   readAt(position: number, into: Uint8Array): number {
@@ -282,10 +290,11 @@ class SimFile implements DiskFile {
 
   #write(position: number, parts: readonly Uint8Array[]): void {
     const before = this.content.size;
+    const isKnown = this.content.isAnnounced(position, parts);
     this.content.write(position, parts);
     this.content.modifiedMs = this.machine.wallMs();
     this.content.volume.usedBytes += this.content.size - before;
-    this.machine.observer?.written(this.machine, this.path, this.content, position);
+    if (!isKnown) this.machine.observer?.written(this.machine, this.path, this.content, position);
   }
 
   #awaited<T>(work: "read" | "sync", act: () => T): Promise<T> {
@@ -301,6 +310,7 @@ class SimFile implements DiskFile {
     if (!this.#open) return;
     this.#open = false;
     this.content.open--;
+    if (this.#hasAnnounced && this.content.dropAnnounced()) this.machine.observer?.dropped(this.machine, this.content);
     this.#forget();
     this.closed();
     if (this.life.halted) this.#underWay = 0;

@@ -52,6 +52,8 @@ export class FileContent {
   #sharedEnd = 0;
   /** Page → version of its last write. */
   readonly #dirty = new Map<number, number>();
+  /** The cache's buffer has announced bytes up to here, which are not part of the file. */
+  #announcedEnd = 0;
   #version = 0;
   #syncedVersion = 0;
 
@@ -81,6 +83,31 @@ export class FileContent {
     this.#markDirty(position, end);
   }
 
+  /** A process will write these bytes, and serves them from its memory until then. Only `peek` shows them. */
+  announce(position: number, parts: readonly Uint8Array[]): void {
+    const bytes = Buffer.concat(parts).subarray(Math.max(0, this.size - position));
+    const from = Math.max(position, this.size);
+    this.#announcedEnd = from + bytes.length;
+    this.#cache = withRoom(this.#cache, this.#announcedEnd);
+    this.#cache.set(bytes, from);
+  }
+
+  /** Whether this write would change nothing that `peek` shows. */
+  isAnnounced(position: number, parts: readonly Uint8Array[]): boolean {
+    const end = position + bytesTotal(parts);
+    return (
+      end > this.size && end <= this.#announcedEnd && this.#cache.subarray(position, end).equals(Buffer.concat(parts))
+    );
+  }
+
+  /** @returns whether there were announced bytes that are not written */
+  dropAnnounced(): boolean {
+    const end = this.#announcedEnd;
+    this.#announcedEnd = 0;
+    if (end > this.size) this.#cache.fill(0, this.size, end);
+    return end > this.size;
+  }
+
   /** @returns the number of bytes read, fewer only at the end of the file */
   read(position: number, into: Uint8Array): number {
     const end = Math.min(this.size, position + into.length);
@@ -90,6 +117,7 @@ export class FileContent {
   }
 
   truncate(size: number): void {
+    this.dropAnnounced();
     if (size > this.size) {
       this.#cache = withRoom(this.#cache, size);
       this.#version++; // the length is dirty; the new pages are holes
@@ -106,9 +134,9 @@ export class FileContent {
     return new Uint8Array(this.#cache.subarray(0, this.size));
   }
 
-  /** The page cache itself, valid until the next change. Read-only. */
+  /** The page cache itself and what is announced, valid until the next change. Read-only. */
   peek(): Buffer {
-    return this.#cache.subarray(0, this.size);
+    return this.#cache.subarray(0, Math.max(this.size, this.#announcedEnd));
   }
 
   /** The same for what would survive a power loss. */
@@ -165,6 +193,7 @@ export class FileContent {
 
   /** @returns pages lost or torn */
   losePower(seeded: SeededRandom, survival: Survival): number {
+    this.dropAnnounced();
     let lost = 0;
     const reach = Math.max(this.size, this.durableSize);
     const after = withRoom(this.#owned(), reach);

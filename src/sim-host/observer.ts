@@ -8,8 +8,10 @@ import type { Life } from "./life.js";
 import type { MachineDisk } from "./machine-disk.js";
 
 export interface Observer {
-  /** After the page cache has the bytes. `path` is the one that the file was opened under. */
+  /** After the page cache has the bytes, or earlier if they are announced. `path` is the one that the file was opened under. */
   written(disk: MachineDisk, path: string, file: FileContent, position: number): void;
+  /** Announced bytes will not be written: their process has ended. */
+  dropped(disk: MachineDisk, file: FileContent): void;
   truncated(disk: MachineDisk, path: string, file: FileContent): void;
   /** A sync succeeded: what the snapshot holds is durable. */
   synced(disk: MachineDisk, path: string, file: FileContent, snapshot: SyncSnapshot): void;

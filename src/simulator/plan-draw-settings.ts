@@ -26,7 +26,7 @@ export function drawSettings(seeded: SeededRandom): Settings {
   set("kontiki.quorum.segment.bytes", 0.5, [2_048, 16_384, 65_536]);
   set("log.retention.check.interval.ms", 0.7, [500, 2_000, 10_000]);
   set("log.segment.delete.delay.ms", 0.6, [0, 500, 5_000]);
-  set("kontiki.log.journal.bytes", 0.85, [0, 8_192, 32_768, 32_768, 131_072, 131_072]);
+  set("kontiki.log.journal.bytes", 0.85, [0, 8_192, 32_768, 65_536, 131_072, 262_144]);
   set("log.index.interval.bytes", 0.4, [0, 64, 1_024]);
   set("replica.high.watermark.checkpoint.interval.ms", 0.4, [200, 1_000]);
   set("replica.fetch.wait.max.ms", 0.4, [100, 250, 1_000]); // less would only cause more fetches

@@ -17,9 +17,10 @@ export class Ballast {
   constructor(
     readonly disk: Disk,
     folder: string,
+    { name, bytes } = { name: BALLAST, bytes: disk.ballastBytes ?? 0 },
   ) {
-    this.wantedBytes = disk.ballastBytes ?? 0;
-    this.#path = `${folder}/${BALLAST}`;
+    this.wantedBytes = bytes;
+    this.#path = `${folder}/${name}`;
     if (this.wantedBytes > 0) this.#try(() => this.#use(this.#path, false, (file) => (this.#bytes = file.size())));
   }
 

@@ -74,6 +74,8 @@ export interface DiskFile {
   size(): number;
   /** One vectored positional write, complete or a throw. The buffers are the caller's again on return. */
   writeAt(position: number, parts: readonly Uint8Array[]): void;
+  /** Changes nothing: these bytes will be written later, and count for the caller from now on. The simulator's judges need to know. */
+  announce?(position: number, parts: readonly Uint8Array[]): void;
   /** Fills `into` from the page cache; returns the bytes read, fewer only at the end of the file. */
   readAt(position: number, into: Uint8Array): number;
   /** The same for data that may be cold. `into` is lent until the promise settles. */

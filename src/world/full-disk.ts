@@ -100,6 +100,10 @@ class BallastedFile implements DiskFile {
     }
   }
 
+  announce(position: number, parts: readonly Uint8Array[]): void {
+    this.file.announce?.(position, parts);
+  }
+
   truncate(bytes: number): void {
     atOnce(this.use, () => this.file.truncate(bytes));
   }

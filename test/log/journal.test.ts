@@ -1,6 +1,6 @@
 /** The journal of a log directory, on a simulated disk that forgets and tears what was not synced. */
 import { afterEach, describe, expect, test } from "vitest";
-import { nodeId, offset } from "../../src/base/ids.js";
+import { epoch, nodeId, offset } from "../../src/base/ids.js";
 import { override } from "../../src/base/override.js";
 import { openLogDirectory, type LogDirectoryOptions } from "../../src/log/directory/log-directory.js";
 import { decodeJournal, HEAD_BYTES, type FoundJournal } from "../../src/log/journal/journal-format.js";
@@ -9,10 +9,13 @@ import { sizeAt } from "../../src/records/batch.js";
 import type { DiskFile } from "../../src/world/disk.js";
 import { never } from "../../src/world/lifetime.js";
 import type { Logger } from "../../src/world/logger.js";
+import type { World } from "../../src/world/world.js";
 import { LiveSimulation } from "../sim-host/live-simulation.js";
-import { append, batch, drawsFrom, NOW, openLog, readAll, recordsOf, SETTINGS } from "./world.js";
+import { batch, drawsFrom, NOW, openLog, readAll, recordsOf, SETTINGS, type BatchWish } from "./world.js";
 
 const JOURNAL = "/data/kontiki-journal";
+const SECOND = `${JOURNAL}-2`;
+const ROOM = `${JOURNAL}-room`;
 const JOURNAL_BYTES = 64 * 1024;
 const segmentOf = (partition: number) => `/data/t-${partition}/${"0".repeat(20)}.log`;
 
@@ -45,6 +48,12 @@ function stage(seed = 1, settings: Partial<LogSettings> = {}, names?: "any") {
   return { machine, boot, open, start, journalFile };
 }
 
+/** As for `acks=all`, unless `awaitsSync` is false. */
+function append(log: PartitionLog, wish: BatchWish = {}, awaitsSync = true): void {
+  const result = log.appendAsLeader(batch(wish), { epoch: epoch(1), nowMs: NOW, origin: "client", awaitsSync });
+  if (!result.ok) throw new Error(result.message);
+}
+
 /** A batch for each log, and their syncs. */
 async function round(logs: readonly PartitionLog[], valueBytes = 100): Promise<void> {
   for (const log of logs) {
@@ -66,6 +75,17 @@ function unsyncedBytes(machine: ReturnType<typeof stage>["machine"], log: Partit
   return log.bytes - (machine.disk.durable(path)?.length ?? 0);
 }
 
+function unwrittenBytes(machine: ReturnType<typeof stage>["machine"], log: PartitionLog): number {
+  return log.bytes - (machine.disk.cached(segmentOf(log.partition))?.length ?? 0);
+}
+
+/** The same World, whose syncs hang for the files that `hangs` names at the time. */
+function hanging(world: World, hangs: (path: string) => boolean): World {
+  const open = (path: string, file: DiskFile) => override(file, { sync: () => (hangs(path) ? never() : file.sync()) });
+  const disk = override(world.disk, { open: (path, options) => open(path, world.disk.open(path, options)) });
+  return override(world, { disk });
+}
+
 describe("a sync", () => {
   test("is shared by the small batches of all logs, and they outlive a power loss that takes their segments' pages", async () => {
     const { machine, open } = stage();
@@ -85,8 +105,8 @@ describe("a sync", () => {
   });
 
   test.each([
-    [48 * 1024 - 100, true],
-    [48 * 1024, false],
+    [128 * 1024 - 100, true],
+    [128 * 1024, false],
   ])("of a batch with %i bytes goes to the journal: %s", async (valueBytes, isJournaled) => {
     const { machine, open } = stage();
     const { logs } = await open(2, { journalBytes: () => 1 << 20 });
@@ -110,12 +130,12 @@ describe("a sync", () => {
 
   test("of the journal holds up no write, until a MiB has been written beside it", async () => {
     const { boot, open } = stage();
-    const world = boot();
     let hangs = false;
-    const hanging = (path: string, file: DiskFile) =>
-      override(file, { sync: () => (hangs && path === JOURNAL ? never() : file.sync()) });
-    const disk = override(world.disk, { open: (path, options) => hanging(path, world.disk.open(path, options)) });
-    const { logs } = await open(1, {}, override(world, { disk }));
+    const { logs } = await open(
+      1,
+      {},
+      hanging(boot(), (path) => hangs && path === JOURNAL),
+    );
     const log = logs[0] as PartitionLog;
     log.configure({ ...SETTINGS, segmentBytes: 1 << 30 });
     await warmUp(logs);
@@ -129,21 +149,17 @@ describe("a sync", () => {
     expect([log.durableEnd, log.writtenEnd, log.end].map((end) => end - synced)).toEqual([0, 17, 40]);
   });
 
-  test("of segments follows one at a time, so that little is left for the end of a lap", async () => {
-    const { machine, open } = stage();
-    const { logs, journal } = await open(12, { journalBytes: () => 16 << 20 });
+  test("of a segment follows a MiB behind, so that no single one is long", async () => {
+    const { machine, open } = stage(1, { segmentBytes: 1 << 30 });
+    const { logs, journal } = await open(1, { journalBytes: () => 16 << 20 });
     await warmUp(logs);
-    let most = 0;
+    const [frames, unsynced] = [journal.frames, [] as number[]];
     for (let i = 0; i < 150; i++) {
-      await round(logs, 4_000);
-      most = Math.max(
-        most,
-        logs.reduce((sum, log) => sum + unsyncedBytes(machine, log), 0),
-      );
+      await round(logs, 30_000);
+      unsynced.push(...logs.map((log) => unsyncedBytes(machine, log)));
     }
-    expect(journal.frames).toBeGreaterThanOrEqual(150);
-    expect(most).toBeGreaterThan(1 << 20);
-    expect(most).toBeLessThan(1.25 * (1 << 20));
+    expect(journal.frames - frames).toBe(150);
+    expect(Math.max(...unsynced) / (1 << 20)).toBeCloseTo(1.1, 0);
   });
 
   test("that the rest of a lap has no room for does not wait while smaller ones fill it", async () => {
@@ -151,7 +167,7 @@ describe("a sync", () => {
     const { logs, journal } = await open(3);
     const [large, ...small] = logs as [PartitionLog, ...PartitionLog[]];
     await warmUp(logs);
-    while (decodeJournal(journalFile()).end < JOURNAL_BYTES - 12_000) await round(small, 1_000);
+    while (decodeJournal(journalFile()).end < JOURNAL_BYTES / 2 - 12_000) await round(small, 1_000);
     const frames = journal.frames;
     append(large, { valueBytes: 15_000 });
     large.requestSync();
@@ -162,7 +178,7 @@ describe("a sync", () => {
       }
       await sim.sleep(0.3);
     }
-    expect(journal.frames - frames).toBeLessThanOrEqual(1);
+    expect(journal.frames - frames).toBeLessThanOrEqual(2); // the last of this half, and the first of the other
   });
 
   test("that fails acknowledges nothing, and ends the process", async () => {
@@ -183,13 +199,131 @@ describe("a sync", () => {
   });
 });
 
+describe("the two halves", () => {
+  test("take every sync, lap after lap", async () => {
+    const { open } = stage();
+    const { logs, journal } = await open(2, { journalBytes: () => 1 << 20 });
+    await warmUp(logs);
+    for (let i = 0; i < 200; i++) {
+      const frames = journal.frames;
+      await round(logs, 10_000);
+      expect(journal.frames, `round ${i}`).toBeGreaterThan(frames);
+    }
+  });
+
+  test("are both replayed, and the first is not overwritten while a segment of it is unsynced", async () => {
+    const { machine, boot, open, start } = stage();
+    let hangs = false;
+    const world = hanging(boot(), (path) => hangs && path === segmentOf(0));
+    const { logs } = await open(2, {}, world);
+    const [slow, other] = logs as [PartitionLog, PartitionLog];
+    await warmUp(logs);
+    hangs = true;
+    while (decodeJournal(Buffer.from(machine.disk.durable(SECOND) ?? [])).redos.length < 4) await round(logs, 1_000);
+    for (let i = 0; i < 100; i++) await round([other], 1_000);
+    const before = [readAll(slow), readAll(other)];
+    machine.powerLoss("none");
+    const after = await start(2);
+    expect([after.logs.map((log) => readAll(log)), after.lines]).toEqual([before, []]);
+    expect(machine.disk.durablePaths().filter((path) => path.startsWith(JOURNAL))).toEqual([]);
+  });
+
+  test("are one file that bcfcd22 can replay, with nothing held back, while the way back is open", async () => {
+    const { machine, open, journalFile } = stage();
+    let hasHalves = false;
+    const { logs, journal } = await open(2, { journalHasHalves: () => hasHalves });
+    const shape = () => ({
+      version: journalFile().readUInt32BE(HEAD_BYTES - 4),
+      files: [SECOND, ROOM].filter((path) => machine.disk.cached(path) !== null),
+      holds: logs.some((log) => unwrittenBytes(machine, log) > 0),
+    });
+    await warmUp(logs);
+    expect([journal.frames > 0, shape()]).toEqual([true, { version: 1, files: [], holds: false }]);
+    hasHalves = true;
+    for (let i = 0; i < 8; i++) await round(logs, 5_000);
+    await warmUp(logs);
+    expect(shape()).toEqual({ version: 2, files: [SECOND, ROOM], holds: true });
+  });
+});
+
+describe("bytes that are held back from a segment", () => {
+  const large = { journalBytes: () => 4 << 20 };
+
+  test("go there in large pieces, and are read like all others meanwhile", async () => {
+    const { machine, open } = stage(1, { segmentBytes: 1 << 30 });
+    const { logs } = await open(1, large);
+    const log = logs[0] as PartitionLog;
+    await warmUp(logs);
+    const sizes = new Set<number>();
+    for (let i = 0; i < 60; i++) {
+      await round(logs, 10_000);
+      sizes.add(log.bytes - unwrittenBytes(machine, log));
+    }
+    expect([sizes.size, unwrittenBytes(machine, log) > 0]).toEqual([3, true]);
+    const now = readAll(log);
+    const plan = log.plan(offset(0), { maxBytes: 1 << 20, upTo: log.end, wholeFirstBatch: true });
+    expect(Buffer.concat((await log.read(plan)).parts).equals(now)).toBe(true);
+    await log.close();
+    expect(now.equals(machine.disk.durable(segmentOf(0)) ?? Buffer.alloc(0))).toBe(true);
+  });
+
+  test("outlive kill -9 once they are synced, and a batch of acks=1 as soon as it is written", async () => {
+    const { machine, boot, open } = stage();
+    let hangs = false;
+    const { logs } = await open(
+      2,
+      large,
+      hanging(boot(), (path) => hangs && path === JOURNAL),
+    );
+    const [first, second] = logs as [PartitionLog, PartitionLog];
+    await warmUp(logs);
+    hangs = true;
+    await Promise.race([round([first]), sim.sleep(10)]);
+    append(second, {}, false);
+    second.requestSync();
+    await sim.until("it is written", () => second.writtenEnd === second.end);
+    expect(logs.map((log) => unwrittenBytes(machine, log) > 0)).toEqual([true, false]);
+    const before = logs.map((log) => readAll(log));
+    machine.crash();
+    expect((await open(2)).logs.map((log) => readAll(log))).toEqual(before);
+  });
+
+  test("have their room, so a log can be deleted after another program has filled the disk", async () => {
+    const { machine, open } = stage();
+    const { logs, directory } = await open(20, large);
+    await warmUp(logs);
+    for (let i = 0; i < 20; i++) await round(logs, 4_000);
+    const held = logs.reduce((sum, log) => sum + unwrittenBytes(machine, log), 0);
+    expect([held > 1 << 19, held < 1 << 20]).toEqual([true, true]);
+    machine.disk.volume("/data").leaveFree(0);
+    const [deleted, ...others] = logs as [PartitionLog, ...PartitionLog[]];
+    await directory.deleteLog(deleted);
+    expect(others.map((log) => unsyncedBytes(machine, log))).toEqual(others.map(() => 0));
+  });
+
+  test("wait in the journal while no room can be had at all", async () => {
+    const { machine, open } = stage();
+    const { logs, world } = await open(2, large);
+    await warmUp(logs);
+    const before = logs.map((log) => readAll(log));
+    machine.disk.fault({ full: true });
+    await sim.sleep(30_000);
+    expect([world.halted, logs.map((log) => readAll(log))]).toEqual([false, before]);
+    expect(machine.disk.durable(JOURNAL)).not.toBeNull();
+    machine.disk.fault({ full: false });
+    await sim.until("the journal is gone", () => machine.disk.durable(JOURNAL) === null);
+    expect(logs.map((log) => unsyncedBytes(machine, log))).toEqual([0, 0]);
+  });
+});
+
 describe("the file", () => {
   test("stays within its size, lap after lap", async () => {
-    const { open, journalFile } = stage();
+    const { machine, open } = stage();
     const { logs, journal } = await open(4);
     for (let i = 0; i < 200; i++) await round(logs, 1000);
     expect(journal.frames).toBeGreaterThan(150);
-    expect(journalFile().length).toBeLessThanOrEqual(JOURNAL_BYTES);
+    for (const path of [JOURNAL, SECOND])
+      expect(machine.disk.cached(path)?.length).toBeLessThanOrEqual(JOURNAL_BYTES / 2);
   });
 
   type Opened = Awaited<ReturnType<ReturnType<typeof stage>["open"]>>;
@@ -218,7 +352,7 @@ describe("the file", () => {
     await round(opened.logs);
     expect(machine.disk.durable(JOURNAL)).not.toBeNull();
     await happen(opened, machine);
-    expect(machine.disk.durable(JOURNAL)).toBeNull();
+    expect(machine.disk.durablePaths().filter((path) => path.startsWith(JOURNAL))).toEqual([]);
     expect(opened.logs.map((log) => unsyncedBytes(machine, log))).toEqual([0, 0, 0]);
   });
 
@@ -427,7 +561,10 @@ test.each(Array.from({ length: 150 }, (_, seed) => seed))(
     const draw = drawsFrom(seed);
     const settings = { segmentBytes: [20_000, 1 << 20][seed % 2] ?? 0, fileDeleteDelayMs: 0 };
     const { machine, boot, open } = stage(seed, settings);
-    const options = { journalBytes: () => [4096, 16_384, JOURNAL_BYTES][seed % 3] ?? 0 };
+    const options = {
+      journalBytes: () => [4096, 16_384, JOURNAL_BYTES, 2 * JOURNAL_BYTES][(seed >> 1) % 4] ?? 0,
+      journalHasHalves: () => seed % 5 > 0,
+    };
     const expected: Expected[] = Array.from({ length: 4 }, () => ({ values: [], durable: 0, mayReportLoss: false }));
     const crash = () => (draw(4) === 0 ? "kill" : "power");
     let frames = 0;
@@ -437,7 +574,7 @@ test.each(Array.from({ length: 150 }, (_, seed) => seed))(
     for (let life = 0; life < 4; life++) {
       const { world, directory, logs, journal } = await open(expected.length, options);
       const paths = machine.disk.durablePaths();
-      expect(paths.filter((path) => path.startsWith(`${JOURNAL}.`))).toEqual([]);
+      expect(paths.filter((path) => path.startsWith(JOURNAL))).toEqual([]);
       // After a power loss, an intact batch behind a torn one cannot be told from damage: it is quarantined, and reported (recover/bad-batch.ts).
       const copies = paths.filter((path) => path.includes(".damaged"));
       const torn = machine.disk.bootId === bootId ? [] : copies.filter((path) => !quarantined.has(path));
@@ -486,7 +623,7 @@ test.each(Array.from({ length: 150 }, (_, seed) => seed))(
           if (what === 3) await directory.checkpoint();
           const [fill, valueBytes] = [`${life}.${step}.`, draw(15) === 0 ? 17_000 : 1 + draw(700)];
           known.values.push(Buffer.alloc(valueBytes, fill).toString());
-          append(log, { valueBytes, fill });
+          append(log, { valueBytes, fill }, draw(20) > 0);
           log.requestSync();
           await world.clock.sleep(draw(3) === 0 ? draw(8) : 0.001 + 2 - (world.clock.nowMs() % 2)); // mostly in step with the others
         }

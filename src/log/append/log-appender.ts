@@ -70,7 +70,7 @@ export class LogAppender {
   #append(
     batch: Uint8Array,
     sent: BatchHeader,
-    options: Pick<LeaderAppend, "epoch" | "nowMs">,
+    options: Pick<LeaderAppend, "epoch" | "nowMs" | "awaitsSync">,
     marker: Marker | null = null,
   ): AppendResult {
     const base = this.state.end;
@@ -82,6 +82,7 @@ export class LogAppender {
       leaderEpoch: options.epoch,
     };
     this.#accept(header, batch, options.nowMs, marker);
+    if (options.awaitsSync !== true) this.writer.holdNothing();
     this.#afterAccept();
     return {
       ok: true,
@@ -104,6 +105,7 @@ export class LogAppender {
       this.#accept(header, bytes.subarray(at, at + header.bytes), options.nowMs);
       at += header.bytes;
     }
+    if (options.awaitsSync !== true) this.writer.holdNothing();
     if (atOnce) this.writer.writeNow();
     this.#afterAccept();
     return offset(this.state.end);

@@ -1,17 +1,20 @@
 /**
  * Writes a log's batches to its disk. A tick writes queued batches, requests a sync if one is wanted, and calls the listener.
  *
- *   push ──▶ queue ──tick──▶ file (writtenEnd) ─┬─scheduler──▶ fdatasync ─────────────┬─▶ (durableEnd) ──▶ tick …
- *                                               └─few bytes──▶ the directory's journal ┘
+ *   push ──▶ queue ──tick──┬─▶ file (writtenEnd) ──▶ fdatasync ────────────────┬─▶ (durableEnd) ──▶ tick …
+ *                few bytes └─▶ memory (write-behind.ts) ──▶ the directory's journal ┘
  *
  * A write that finds no room stays in the queue and is repeated. Any other failure, and any failed sync, halts the directory's World: the node, unless it has other disks.
- * Nothing is written while the segment's own sync is in flight, since the kernel might make the write wait. During the journal's, followers need not wait for it.
+ * Nothing goes to the file while its own sync is in flight, since the kernel might make the write wait. During the journal's, followers need not wait.
  * Once the journal is replayed, a power loss has torn only what was never acknowledged, at the end of the newest segment.
  */
 import { assert } from "../../base/assert.js";
 import type { Timer } from "../../world/clock.js";
 import { DiskFault, isFull } from "../../world/disk.js";
 import { FULL_RETRY_MS } from "../../world/full-disk.js";
+import { never } from "../../world/lifetime.js";
+import { finishRoll, writeRoll } from "./segment-roll.js";
+import { WriteBehind } from "./write-behind.js";
 import { WriteQueue, QUEUE_MAX_BYTES, WRITE_MAX_BYTES } from "./write-queue.js";
 import type { NextWrite, QueuedBatch, QueuedRoll } from "./write-queue.js";
 import type { DerivedFiles } from "../files/derived-files.js";
@@ -19,7 +22,6 @@ import type { UnsyncedRange } from "../journal/journal-file.js";
 import type { JournalMember } from "../journal/journal.js";
 import type { LogState } from "../log-state.js";
 import { LOST } from "../files/file-names.js";
-import { syncFile } from "../files/small-files.js";
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
 import type { CheckpointedLog, DirectoryServices } from "../directory/directory-services.js";
@@ -47,8 +49,9 @@ export class LogWriter implements SyncTarget, JournalMember {
   #groupBytes = 0;
   /** Position in the segment up to which the last sync goes. */
   #syncedTo: number;
-  /** Some durable bytes are so only in the journal. */
-  #isJournaled = false;
+  readonly #behind: WriteBehind;
+  #inPlace: Promise<void> | null = null; // the sync of the segment itself, for the log or behind the journal
+  #holdFrom = 0; // batches below this offset go to the file at once
   #isHeld = false;
   /** Set while the queue waits for room. */
   #retry: Timer | null = null;
@@ -64,7 +67,8 @@ export class LogWriter implements SyncTarget, JournalMember {
     readonly log: CheckpointedLog,
     private lostMarker: boolean,
   ) {
-    this.#tickSoon = this.#step();
+    this.#tickSoon = this.services.world.pass.step("write", () => this.#tick());
+    this.#behind = new WriteBehind(services, this);
     this.#writing = state.active;
     this.#syncedTo = state.active.written;
   }
@@ -91,6 +95,11 @@ export class LogWriter implements SyncTarget, JournalMember {
     return !this.#syncing || (this.#isInFrame && this.#groupBytes < GROUP_MAX_BYTES);
   }
 
+  /** More of the queue will be written, unless a sync begins. */
+  get #isGrowing(): boolean {
+    return !this.#queue.isEmpty && this.#queue.roll === null && this.#retry === null && this.#inPlace === null;
+  }
+
   onProgress(listener: () => void): void {
     assert(this.#listener === null, "one replica owns a log");
     this.#listener = listener;
@@ -105,6 +114,17 @@ export class LogWriter implements SyncTarget, JournalMember {
   writeNow(): void {
     this.#write(Infinity);
     this.#queue.copyBytes();
+  }
+
+  /** What is accepted so far has to outlive the process once it counts as written. */
+  holdNothing(): void {
+    this.#holdFrom = this.state.end;
+  }
+
+  /** The same, also for what counts as written already. */
+  writeHeld(): void {
+    this.holdNothing();
+    this.#behind.writeHeld(this.#writing.file);
   }
 
   /** Requests a sync of everything accepted so far. */
@@ -123,16 +143,13 @@ export class LogWriter implements SyncTarget, JournalMember {
     this.#tickSoon();
   }
 
-  #step(): () => void {
-    return this.services.world.pass.step("write", () => this.#tick());
-  }
-
   /** Continues with this segment after a truncation. */
   restart(segment: Segment): void {
     assert(this.#isSettled() || this.#queue.isEmpty, "a truncation waits until everything is written");
-    assert(!this.#isJournaled, "a log leaves the journal before it is truncated");
+    assert(!this.#behind.isOwing, "a log leaves the journal before it is truncated");
     this.#writing = segment;
     this.#syncedTo = segment.written;
+    this.#holdFrom = 0;
     this.notify();
   }
 
@@ -148,7 +165,7 @@ export class LogWriter implements SyncTarget, JournalMember {
   /** The log may be in another directory by now, and what was scheduled in the former one may never run. */
   release(): void {
     this.#syncing = this.#syncQueued = this.#isHeld = false;
-    this.#tickSoon = this.#step();
+    this.#tickSoon = this.services.world.pass.step("write", () => this.#tick());
     this.#endWait();
     this.notify();
   }
@@ -157,7 +174,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     if (this.state.closed) return;
     this.#write(WRITE_MAX_BYTES);
     this.#requestSyncIfDue();
-    if (!this.#queue.isEmpty && this.#mayWrite && this.#queue.roll === null && this.#retry === null) this.wake();
+    if (this.#isGrowing && this.#mayWrite) this.wake();
     if (this.#moved) {
       this.#moved = false;
       this.state.check();
@@ -179,19 +196,25 @@ export class LogWriter implements SyncTarget, JournalMember {
 
   #writeQueued(maxBytes: number): void {
     let room = maxBytes;
-    while (this.#mayWrite && room > 0) {
+    while (this.#mayWrite && room > 0 && !this.#queue.isEmpty) {
       if (this.#queue.roll !== null) {
         if (!this.#isSynced()) return;
         this.#performRoll(this.#queue.takeRoll());
         continue;
       }
-      if (this.services.room.isFull && !this.#queue.isEmpty) return this.#waitForRoom();
+      if (this.services.room.isFull) return this.#waitForRoom();
+      const { file } = this.#writing;
+      const mayHold = this.state.writtenEnd >= this.#holdFrom && this.#mayJournal();
+      const holds = mayHold && this.#behind.makeRoom(file, this.#queue.bytes);
+      if (!holds && this.#inPlace !== null) return;
+      if (!holds && !this.#behind.writeHeld(file)) return this.#waitForRoom();
       const write = this.#queue.takeWrite(Math.min(room, WRITE_MAX_BYTES));
       if (write === null) return;
       assert(write.segment === this.#writing, "the queue writes to one segment at a time");
       this.#attempt(write, () => {
+        if (holds) return this.#behind.hold(write);
         this.files.compacted.write(); // before batches that were copied from a compacted log
-        write.segment.file.writeAt(write.position, write.parts);
+        file.writeAt(write.position, write.parts);
       });
       this.services.room.written(write.bytes);
       this.services.room.measureIfStale();
@@ -229,31 +252,14 @@ export class LogWriter implements SyncTarget, JournalMember {
   }
 
   #performRoll(roll: QueuedRoll): void {
-    const { sealed, segment } = roll;
-    this.#attempt(roll, () => {
-      this.files.writeSnapshot(segment.base, roll.files, this.state.segments);
-      this.services.indexes.write(sealed);
-      this.services.files.create(segment.file);
-    });
-    sealed.file.close();
-    this.#writing = segment;
+    this.#attempt(roll, () => writeRoll(this, roll));
+    roll.sealed.file.close();
+    this.#writing = roll.segment;
     this.#syncedTo = 0;
     this.#folderDirty = true;
     const left = this.services.journal.outlast(this); // before compaction or retention may touch the sealed one
-    this.#sealing = Promise.all([this.#sealing, left]).then(() => this.#finishSealing(sealed, roll));
+    this.#sealing = Promise.all([this.#sealing, left]).then(() => finishRoll(this, roll));
     this.services.world.own(this.#sealing, "writing the index of a sealed segment");
-  }
-
-  async #finishSealing(sealed: Segment, roll: QueuedRoll): Promise<void> {
-    if (!this.state.segments.includes(sealed) || this.state.closed) return;
-    await this.services.indexes.sync(sealed);
-    const { disk } = this.services;
-    for (const { name } of roll.files)
-      if (this.files.hasSnapshot(roll.segment.base)) await syncFile(disk, this.files.path(name));
-    await disk.syncDirectory(this.files.folder);
-    sealed.indexed = true;
-    sealed.pinned = null;
-    this.services.checkpoints.changed(this.log);
   }
 
   #requestSyncIfDue(): void {
@@ -263,8 +269,7 @@ export class LogWriter implements SyncTarget, JournalMember {
       this.#unsyncedBytes >= UNSYNCED_MAX_BYTES ||
       this.#settledWaits.length > 0;
     if (!wanted || this.#isSynced() || this.#syncing || this.#syncQueued) return;
-    const isGrowing = !this.#queue.isEmpty && this.#queue.roll === null && this.#retry === null;
-    if (isGrowing && this.#groupBytes < GROUP_MAX_BYTES) return;
+    if (this.#isGrowing && this.#groupBytes < GROUP_MAX_BYTES) return;
     if (this.#mayJournal() && this.services.journal.request(this, this.#writing.written - this.#syncedTo)) return;
     this.syncAlone();
   }
@@ -276,7 +281,11 @@ export class LogWriter implements SyncTarget, JournalMember {
 
   beginSync(): Promise<void> | null {
     this.#syncQueued = false;
-    return this.#syncing || this.state.closed || this.#isSynced() ? null : this.#syncInPlace();
+    if (this.#syncing || this.#inPlace !== null || this.state.closed || this.#isSynced()) return null;
+    const folder = this.#folderDirty || this.lostMarker;
+    this.#folderDirty = false;
+    const target = this.#beginSync();
+    return (this.#inFlight = this.#inPlace = this.#syncInPlace(folder, target));
   }
 
   /** Whether the next sync concerns nothing but new bytes of the segment. */
@@ -294,13 +303,17 @@ export class LogWriter implements SyncTarget, JournalMember {
 
   beginJournaledSync(sync: Promise<void>): void {
     const target = this.#beginSync();
-    this.#isJournaled = this.#isInFrame = true;
+    this.#isInFrame = true;
+    this.#behind.owed++;
     this.#inFlight = sync.then(() => this.#onSynced(target));
+    if (this.#unsyncedBytes >= UNSYNCED_MAX_BYTES / 2)
+      this.services.world.own(this.syncSegment(), "syncing a segment behind the journal");
   }
 
   /** Also once the log is closed: its folder may be kept. */
   async syncSegment(): Promise<void> {
-    while (this.#isJournaled) await (this.#syncing ? this.#inFlight : this.#syncInPlace());
+    const { owed } = this.#behind;
+    while (this.#behind.paid < owed) await (this.#inPlace ??= this.#syncInPlace(false, null));
   }
 
   /** @returns the offset that it makes durable */
@@ -311,28 +324,24 @@ export class LogWriter implements SyncTarget, JournalMember {
     return this.state.writtenEnd;
   }
 
-  #syncInPlace(): Promise<void> {
-    if (this.#isJournaled) this.services.journal.onSyncInPlace(this);
-    this.#unsyncedBytes = 0;
-    const folder = this.#folderDirty || this.lostMarker;
-    this.#folderDirty = false;
-    this.#inFlight = this.#sync(this.#writing, this.#beginSync(), folder);
-    return this.#inFlight;
-  }
-
-  async #sync(segment: Segment, target: number, folder: boolean): Promise<void> {
+  /** @param target null behind the journal, which goes on taking the log's syncs meanwhile */
+  async #syncInPlace(folder: boolean, target: number | null): Promise<void> {
+    const { file } = this.#writing;
     const { disk } = this.services;
+    this.#unsyncedBytes = 0;
     try {
       if (!this.files.compacted.isDurable) await this.files.compacted.sync(); // before batches copied from a compacted log are acknowledged
-      await segment.file.sync();
-      if (this.lostMarker) await disk.unlink(this.files.path(LOST)); // the controller has registered this replica anew: the loss is known
+      await this.#behind.sync(file);
+      if (folder && this.lostMarker) await disk.unlink(this.files.path(LOST)); // the controller has registered this replica anew: the loss is known
       if (folder) await disk.syncDirectory(this.files.folder);
     } catch (error) {
-      this.services.syncFailed(segment.file.path, error);
-      await new Promise<never>(() => undefined);
+      this.services.syncFailed(file.path, error);
+      await never();
     }
-    this.lostMarker = this.#isJournaled = false;
-    this.#onSynced(target);
+    this.#inPlace = null;
+    this.lostMarker &&= !folder;
+    if (target === null) this.wake();
+    else this.#onSynced(target);
   }
 
   #onSynced(target: number): void {
@@ -363,7 +372,7 @@ export class LogWriter implements SyncTarget, JournalMember {
   }
 
   #isSynced(): boolean {
-    const isSealing = this.#isJournaled && this.#queue.roll !== null; // the segment is synced in place before the next begins
+    const isSealing = this.#behind.isOwing && this.#queue.roll !== null; // the segment is synced in place before the next begins
     return this.state.durableEnd === this.state.writtenEnd && !this.#folderDirty && !isSealing;
   }
 

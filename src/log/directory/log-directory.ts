@@ -50,6 +50,7 @@ export interface LogDirectoryOptions {
   /** Asked at each measurement. */
   readonly reserve?: () => Reserve; // kontiki.disk.reserve.percent
   readonly journalBytes?: () => number; // kontiki.log.journal.bytes; left out: 0
+  readonly journalHasHalves?: () => boolean; // left out: true
 }
 
 /** An empty folder waits for room. @throws LogDirectoryRefused if another process uses it, or if it belongs to another cluster or node */
@@ -105,6 +106,7 @@ export class LogDirectory {
     const walk = new HeaderWalk();
     const files = new FilePool(disk, { openFilesMax: options.openFilesMax ?? 2048 });
     const syncs = new SyncScheduler(world, SYNCS_MAX);
+    const { journalBytes = () => 0, journalHasHalves = () => true } = options;
     const base = { world, disk, files, syncs, room: state.room, syncFailed: this.#syncFailed.bind(this) };
     this.services = {
       ...base,
@@ -112,7 +114,7 @@ export class LogDirectory {
       walk,
       indexes: new IndexFiles(disk, walk),
       checkpoints: this.#checkpoints,
-      journal: new Journal(base, options.journalBytes ?? (() => 0)),
+      journal: new Journal(base, { bytes: journalBytes, hasHalves: journalHasHalves }),
       inTurn: (write) => this.#writes.run(write),
       removeLater: (remove, delayMs) => this.#removals.add(remove, delayMs),
       mayWait: () => this.#mayWait,

@@ -18,6 +18,10 @@ export const LOST = "lost";
 
 /** Ours: copies of what was written to segments of this directory, and not synced there (journal/). */
 export const JOURNAL = "kontiki-journal";
+/** Ours: the journal's halves. The second exists only beside the first. */
+export const JOURNAL_HALVES = [JOURNAL, "kontiki-journal-2"] as const;
+/** Ours: keeps room for what is in the journal and not yet in the segments. */
+export const JOURNAL_ROOM = "kontiki-journal-room";
 
 /** Ours: the offset below which compaction may have removed values. */
 export const COMPACTED = "compacted";

@@ -3,11 +3,14 @@
  * close it when others need the descriptor, so a read plan stays valid as long as its file exists.
  */
 import { assert } from "../../base/assert.js";
+import type { BufferPool } from "../../base/buffer-pool.js";
 import { DiskFault, type Disk, type DiskFile } from "../../world/disk.js";
 import { overlayPlaceholders, type Placeholder } from "../recover/damaged-range.js";
+import { HeldBytes } from "./held-bytes.js";
 
 /** Even if the process may open only few files. */
 const LEAST = 8;
+const NOTHING = new Uint8Array(0);
 
 export class FilePool {
   readonly #disk: Disk;
@@ -91,6 +94,7 @@ export class PooledFile implements DiskFile {
   #gone = false;
   /** Returned by reads of damaged ranges. */
   #placeholders: readonly Placeholder[] = [];
+  #held: HeldBytes | null = null;
   used = false;
   /** Written since the last sync began. */
   dirty = false;
@@ -110,7 +114,12 @@ export class PooledFile implements DiskFile {
     return this.#bytes;
   }
 
+  get heldBytes(): number {
+    return this.#held?.length ?? 0;
+  }
+
   writeAt(position: number, parts: readonly Uint8Array[]): void {
+    assert(this.#held === null, "held bytes are written first");
     this.dirty = true;
     const handle = this.#handle();
     handle.writeAt(position, parts);
@@ -119,20 +128,58 @@ export class PooledFile implements DiskFile {
     this.#bytes = Math.max(this.#bytes, end);
   }
 
+  /** Appends in memory, until `writeHeld`. Reads cannot tell. */
+  hold(position: number, parts: readonly Uint8Array[], buffers: BufferPool): void {
+    assert(position === this.#bytes, "only the end of a file is held");
+    this.dirty = true;
+    this.#handle().announce?.(position, parts);
+    const held = (this.#held ??= new HeldBytes(buffers, position));
+    held.append(parts);
+    this.#bytes = held.position + held.length;
+  }
+
+  /** After "full" it may be called again. */
+  writeHeld(): void {
+    const held = this.#held;
+    if (held === null) return;
+    this.dirty = true;
+    this.#handle().writeAt(held.position, [held.bytes]);
+    this.#held = null;
+    held.release();
+  }
+
   readAt(position: number, into: Uint8Array): number {
-    const count = this.#handle().readAt(position, into);
-    return this.#placeholders.length === 0 ? count : overlayPlaceholders(this.#placeholders, position, into, count);
+    const inFile = this.#inFile(position, into);
+    const held = this.#held?.copyInto(position, into) ?? 0;
+    if (held === into.length) return held;
+    return this.#shown(position, inFile, this.#handle().readAt(position, inFile), held);
   }
 
   read(position: number, into: Uint8Array): Promise<number> {
-    const reading = this.#handle().read(position, into);
-    return this.#placeholders.length === 0
-      ? reading
-      : reading.then((count) => overlayPlaceholders(this.#placeholders, position, into, count));
+    const inFile = this.#inFile(position, into);
+    const held = this.#held?.copyInto(position, into) ?? 0;
+    const reading = this.#handle().read(position, inFile);
+    if (held === 0 && this.#placeholders.length === 0) return reading;
+    return reading.then((count) => this.#shown(position, inFile, count, held));
   }
 
   lend(position: number, into: Uint8Array): (() => void) | null {
-    return this.#placeholders.length === 0 ? (this.#handle().lend?.(position, into) ?? null) : null;
+    const isPlain = this.#placeholders.length === 0 && this.#inFile(position, into) === into;
+    return isPlain ? (this.#handle().lend?.(position, into) ?? null) : null;
+  }
+
+  /** The part of a read that lies before the held bytes. */
+  #inFile(position: number, into: Uint8Array): Uint8Array {
+    const bytes = (this.#held?.position ?? Infinity) - position;
+    if (bytes <= 0) return NOTHING;
+    return bytes >= into.length ? into : into.subarray(0, bytes);
+  }
+
+  /** @returns the length of a read that has got `count` bytes from the file, and `held` from memory */
+  #shown(position: number, inFile: Uint8Array, count: number, held: number): number {
+    const shown =
+      this.#placeholders.length === 0 ? count : overlayPlaceholders(this.#placeholders, position, inFile, count);
+    return shown < inFile.length ? shown : shown + held;
   }
 
   /** Reads return it from now on in place of the bytes on the disk. */
@@ -146,12 +193,14 @@ export class PooledFile implements DiskFile {
   }
 
   sync(): Promise<void> {
+    assert(this.#held === null, "held bytes are written before a sync");
     const handle = this.#handle();
     this.dirty = false;
     return handle.sync();
   }
 
   truncate(bytes: number): void {
+    assert(this.#held === null, "held bytes are written before a truncation");
     assert(bytes <= this.#bytes, `truncation to ${bytes} would grow ${this.path} from ${this.#bytes} bytes`);
     this.dirty = true;
     this.truncations++;

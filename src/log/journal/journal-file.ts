@@ -1,11 +1,10 @@
-/** The file of a journal while it is written. It is overwritten lap after lap: a sync that changes no file's length costs half as much. */
+/** A file of a journal while it is written. It is overwritten lap after lap: a sync that changes no file's length costs half as much. */
 import { unlinkDurably } from "../../world/atomic-file.js";
 import { DiskFault, type Disk, type DiskFile } from "../../world/disk.js";
 import type { World } from "../../world/world.js";
 import type { RoomWatch } from "../directory/room-watch.js";
-import { JOURNAL } from "../files/file-names.js";
 import { beginEntry, encodeHeader, entryBytes, HEAD_BYTES, LAP_ID_BYTES, sealFrame } from "./journal-format.js";
-import type { SegmentRange } from "./journal-format.js";
+import type { JournalVersion, SegmentRange } from "./journal-format.js";
 
 const FRAME_MAX_BYTES = 1024 * 1024;
 /** The file grows by zeros, at most so many at a time. */
@@ -33,9 +32,11 @@ export class JournalFile {
   /** @throws DiskFault "full", "crowded" */
   constructor(
     readonly services: JournalPlace,
+    name: string,
     readonly maxBytes: number,
+    readonly version: JournalVersion,
   ) {
-    this.path = `${services.room.path}/${JOURNAL}`;
+    this.path = `${services.room.path}/${name}`;
     this.#file = services.disk.open(this.path, { create: true });
     this.#frame = Buffer.allocUnsafeSlow(Math.min(FRAME_MAX_BYTES, maxBytes));
   }
@@ -45,12 +46,12 @@ export class JournalFile {
     const isNew = this.#size === 0;
     this.#lap = this.services.world.random.bytes(LAP_ID_BYTES);
     this.#position = 0;
-    this.#write(encodeHeader(this.#lap));
+    this.#write(encodeHeader(this.#lap, this.version));
     await this.#file.sync();
     if (isNew) await this.services.disk.syncDirectory(this.services.room.path);
   }
 
-  /** Copies the range from the page cache into the next frame. @returns false if that frame, or the lap, has no room for it */
+  /** Copies the range into the next frame. @returns false if that frame, or the lap, has no room for it */
   add(range: UnsyncedRange): boolean {
     const end = this.#frameBytes + entryBytes(range);
     if (end > this.#frame.length || this.#position + end > this.maxBytes) return false;

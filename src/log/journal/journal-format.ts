@@ -1,10 +1,12 @@
 /**
- * The bytes of a journal. Each lap overwrites the one before, so a frame counts only if it has the random id in the header.
+ * The bytes of a journal, or of one half of it. Each lap overwrites the one before, so a frame counts only if it has the random id in the header.
  *
  *   file    header frame frame … whatever an earlier lap has left
  *   header  lap id (16) · CRC-32C (4) of all else · version (4)
  *   frame   lap id (16) · CRC-32C (4) of all else · length of the entries (4) · entry entry …
  *   entry   length of the folder's name (2) · that name · segment's base offset (8) · position (4) · length (4) · bytes
+ *
+ * The version is 1 in a journal of one file, and 2 in each of two halves, which a build that would replay only the first refuses.
  */
 import { assert } from "../../base/assert.js";
 import { crc32c, wrongBytes } from "../../base/crc32c.js";
@@ -16,7 +18,8 @@ export const LAP_ID_BYTES = 16;
 export const HEAD_BYTES = 24;
 const CRC_AT = 16;
 const LENGTH_AT = 20;
-const VERSION = 1;
+const VERSIONS = [1, 2] as const;
+export type JournalVersion = (typeof VERSIONS)[number];
 
 /** Bytes of a segment. */
 export interface SegmentRange {
@@ -45,9 +48,9 @@ export interface FoundJournal {
   readonly isDamaged: boolean;
 }
 
-export function encodeHeader(lap: Uint8Array): Buffer {
+export function encodeHeader(lap: Uint8Array, version: JournalVersion): Buffer {
   const header = Buffer.alloc(HEAD_BYTES);
-  seal(header, lap, VERSION);
+  seal(header, lap, version);
   return header;
 }
 
@@ -91,9 +94,9 @@ export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
   if (file.length < HEAD_BYTES || file.every((byte) => byte === 0))
     return { redos, corrected, end: from, isDamaged: false }; // its creation was interrupted
   const head = file.subarray(0, HEAD_BYTES);
-  const header = orCorrected(0, head, () => oneByteAway(head).filter((one) => one.readUInt32BE(LENGTH_AT) === VERSION));
+  const header = orCorrected(0, head, () => oneByteAway(head).filter(isKnown));
   if (header === null) return { redos, corrected, end: from, isDamaged: true };
-  assert(header.readUInt32BE(LENGTH_AT) === VERSION, "the journal was written by a newer build: run that one");
+  assert(isKnown(header), "the journal was written by a newer build: run that one");
   const lap = header.subarray(0, LAP_ID_BYTES);
   let end = from;
   for (let at = from; at >= 0 && at + HEAD_BYTES <= file.length;) {
@@ -109,6 +112,8 @@ export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
   }
   return { redos, corrected, end, isDamaged };
 }
+
+const isKnown = (header: Buffer): boolean => VERSIONS.some((one) => one === header.readUInt32BE(LENGTH_AT));
 
 const frameAt = (rest: Buffer): Buffer => rest.subarray(0, HEAD_BYTES + rest.readUInt32BE(LENGTH_AT));
 

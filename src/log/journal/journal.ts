@@ -1,11 +1,12 @@
 /**
- * The door of `journal/`: one sync for the small writes of all logs in a directory. Batches are written to their segments as always, and are read from there. The
- * journal only takes the place of a segment's sync: it gets a copy of the unsynced bytes, which the next start writes again (redo.ts) before any log is opened.
+ * The door of `journal/`: one sync for the small writes of all logs in a directory. The journal takes the place of a segment's sync: it gets a copy of the unsynced
+ * bytes, which the next start writes again (redo.ts) before any log is opened. So the segments can be written later, in large pieces (append/write-behind.ts).
  *
- *   segments   ▒▒▒▒▒▒░░   ▒▒▒░   ▒▒▒▒▒░░░        ▒ synced in place   ░ in the page cache, and synced in the journal
- *   journal    header │░░ ░│ ░░░│                one frame, and one sync, for all logs that wait
+ *   segments   ▒▒▒▒▒▒░░   ▒▒▒░   ▒▒▒▒▒░░░        ▒ synced in place   ░ synced in the journal
+ *   one half   header │░░ ░│ ░░░│                one frame, and one sync, for all logs that wait
+ *   the other  header                            takes the frames while the logs of the first sync their segments
  *
- * A lap ends when the file is full, or a log has to leave: each member syncs its segment, and only then are the frames given up. A log leaves before one of its
+ * A lap ends when its half is full, or a log has to leave: each member syncs its segment, and only then are the frames given up. A log leaves before one of its
  * files changes other than by an append, so the journal never has bytes that a file should no longer have. Whenever the journal cannot take a sync, the log does its own.
  */
 import { Semaphore } from "../../base/semaphore.js";
@@ -14,13 +15,16 @@ import { DiskFault, isFull } from "../../world/disk.js";
 import { ifRoom } from "../../world/full-disk.js";
 import { never } from "../../world/lifetime.js";
 import { SlowSyncs } from "../../world/slow-syncs.js";
+import { JOURNAL_HALVES } from "../files/file-names.js";
 import type { FilePool } from "../files/file-pool.js";
+import { HeldRoom } from "./held-room.js";
 import { JournalFile, type JournalPlace, type UnsyncedRange } from "./journal-file.js";
+import type { JournalVersion } from "./journal-format.js";
 
 /** More is cheaper to sync in place than to write twice. */
-const RANGE_MAX_BYTES = 48 * 1024;
-/** While the segments together lack more, one after the other is synced. If all waited for the lap's end, that burst would hold up every write for 30 ms. */
-const BACKLOG_MAX_BYTES = 1024 * 1024;
+const RANGE_MAX_BYTES = 128 * 1024;
+/** So much of the journal's size may be held back from the segments. */
+const HELD_SHARE = 1 / 4;
 /** A directory has no journal before it has had so many small syncs within this time: to create and remove it takes three. */
 const BEGIN_AFTER = { syncs: 16, withinMs: 1_000 } as const;
 /** It is removed after one to two such periods without a frame. */
@@ -35,7 +39,7 @@ export interface JournalMember {
   unsynced(): UnsyncedRange | null;
   /** That range is in the frame whose sync this is. */
   beginJournaledSync(sync: Promise<void>): void;
-  /** Resolves when the journal has the only durable copy of none of its bytes. */
+  /** Resolves when all that it has held or journaled by now is synced in its segment. */
   syncSegment(): Promise<void>;
   /** The journal does not take the sync that it has asked for. */
   syncAlone(): void;
@@ -46,16 +50,23 @@ interface Services extends JournalPlace {
   syncFailed(path: string, cause: unknown): void;
 }
 
-/** What becomes of the file. */
-type LapEnd = "overwrite" | "remove";
+export interface JournalSettings {
+  /** Of its files together; 0: there is to be none. */
+  bytes(): number;
+  /** False while an earlier build may have to replay it: then it is one file, and no log holds bytes back. */
+  hasHalves(): boolean;
+}
 
 interface Lap {
-  /** Logs with bytes in its frames. */
+  readonly file: JournalFile;
+  /** Logs with bytes in its frames, or that hold bytes for them. */
   readonly members: Set<JournalMember>;
   /** Called once its frames count no more. */
   readonly waits: (() => void)[];
-  /** Null while it takes frames. */
-  end: LapEnd | null;
+  /** Resolves once it is over and has no sync in flight. */
+  readonly ended: Promise<void>;
+  readonly end: () => void;
+  isOver: boolean;
   deadline: Timer | null;
 }
 
@@ -63,86 +74,119 @@ export class Journal {
   /** Frames that were synced. */
   frames = 0;
   readonly #waiting = new Set<JournalMember>(); // in order of arrival
-  /** Bytes that each log has synced in the journal alone, the oldest first. */
-  readonly #backlog = new Map<JournalMember, number>();
-  #backlogBytes = 0;
-  #isWritingBack = false;
   readonly #slow: SlowSyncs;
-  #lap: Lap | null = null;
-  /** From the file's creation to its removal. */
-  #running: Promise<void> | null = null;
-  /** Set while a lap takes frames. */
-  #serving: { readonly file: JournalFile; readonly lap: Lap; readonly onEnd: (end: LapEnd) => void } | null = null;
+  /** Laps whose frames count, the oldest first. */
+  #laps: readonly Lap[] = [];
+  /** The first of them that is not over. */
+  #serving: Lap | null = null;
+  /** Laps that are over, and have not been told yet. */
+  readonly #ending: Lap[] = [];
+  #heldRoom: HeldRoom | null = null;
+  #state: "absent" | "running" | "removing" = "absent";
+  /** From the creation of the files to their removal. */
+  #running = Promise.resolve();
   #isSyncing = false;
   readonly #commitSoon: () => void;
   #idle: Timer | null = null;
   #without = { sinceMs: -Infinity, syncs: 0 };
   #isClosed = false;
 
-  /** @param maxBytes of the file; 0: there is to be none. Asked with each sync */
   constructor(
     readonly services: Services,
-    readonly maxBytes: () => number,
+    readonly settings: JournalSettings,
   ) {
     this.#slow = new SlowSyncs(services.world.events);
     this.#commitSoon = services.world.pass.step("sync", () => this.#commit());
   }
 
+  get #isRemoving(): boolean {
+    return this.#state === "removing";
+  }
+
   /** Asks for a sync of so many bytes. @returns false if the log has to do it by itself */
   request(log: JournalMember, bytes: number): boolean {
-    const { files, room } = this.services;
-    const lap = this.#lap;
-    const maxBytes = this.maxBytes();
+    const { room } = this.services;
+    const maxBytes = this.settings.bytes();
     // It must not be what brings a disk near its reserve.
     const spareBytes = room.freeBytes - room.nearBytes;
-    if (maxBytes === 0 || spareBytes < maxBytes) this.#end();
+    if (maxBytes === 0 || spareBytes < maxBytes) this.#remove();
     if (bytes > Math.min(RANGE_MAX_BYTES, maxBytes / 4)) return false;
-    if (this.#running === null && spareBytes >= 2 * maxBytes && this.#isBusy()) this.#begin(maxBytes);
-    if (lap === null || lap.end !== null) return false;
-    if (lap.members.size + this.#waiting.size >= files.limit / 2 && !lap.members.has(log)) return false; // their files stay open
+    if (this.#state === "absent" && spareBytes >= 2.25 * maxBytes && this.#isBusy()) this.#begin(maxBytes);
+    if (!this.#admits(log)) return false;
     this.#waiting.add(log);
     this.#commitSoon();
     return true;
   }
 
-  /** The log has begun a sync of its segment. */
-  onSyncInPlace(log: JournalMember): void {
-    this.#backlogBytes -= this.#backlog.get(log) ?? 0;
-    this.#backlog.delete(log);
+  /** Null if the log has to write so many bytes at once. */
+  roomToHold(log: JournalMember, bytes: number): Pick<HeldRoom, "fits"> | null {
+    return bytes <= RANGE_MAX_BYTES && this.#admits(log) ? this.#heldRoom : null;
   }
 
-  /** Resolves when no frame counts that has bytes of this log now. */
-  leave(log: JournalMember): Promise<void> {
-    const lap = this.#lap;
+  /** What the log holds has grown. It is a member now, so it writes that before the journal is removed. */
+  onHeld(log: JournalMember, fromBytes: number, toBytes: number): void {
+    this.#serving?.members.add(log);
+    this.#heldRoom?.count(fromBytes, toBytes);
+  }
+
+  onHeldWritten(bytes: number): void {
+    this.#heldRoom?.count(bytes, 0);
+  }
+
+  /** Held bytes have found no room on the disk. @returns whether there is more now */
+  giveRoom(): boolean {
+    this.#remove();
+    return this.#heldRoom?.givePiece() ?? false;
+  }
+
+  /** Resolves when no frame counts that has bytes of this log now, and it holds none. */
+  async leave(log: JournalMember): Promise<void> {
     if (this.#waiting.delete(log)) log.syncAlone();
-    if (lap?.members.has(log) !== true) return Promise.resolve();
-    this.#end();
-    return new Promise((resolve) => lap.waits.push(resolve));
+    if (this.#laps.some(({ members }) => members.has(log))) this.#remove();
+    await this.outlast(log);
   }
 
   /** The same, without haste. */
-  outlast(log: JournalMember): Promise<void> {
-    const lap = this.#lap;
-    if (lap?.members.has(log) !== true) return Promise.resolve();
-    if (lap.end === null)
-      lap.deadline ??= this.services.world.clock.after(SEALED_MS, () => {
-        lap.end ??= "overwrite";
-        this.#commitSoon();
-      });
-    return new Promise((resolve) => lap.waits.push(resolve));
+  async outlast(log: JournalMember): Promise<void> {
+    const { clock } = this.services.world;
+    const laps = this.#laps.filter(({ members }) => members.has(log));
+    for (const lap of laps) if (!lap.isOver) lap.deadline ??= clock.after(SEALED_MS, () => this.#endLap(lap));
+    await Promise.all(laps.map(({ waits }) => new Promise<void>((resolve) => waits.push(resolve))));
   }
 
   /** Resolves when there is no file. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#end();
+    this.#remove();
     await this.#running;
   }
 
-  #end(): void {
-    if (this.#lap === null) return;
-    this.#lap.end = "remove";
+  /** The files of members stay open. */
+  #admits(log: JournalMember): boolean {
+    if (this.#serving === null) return false;
+    if (this.#serving.members.has(log)) return true;
+    const count = this.#laps.reduce((sum, { members }) => sum + members.size, this.#waiting.size);
+    return count < this.services.files.limit / 2;
+  }
+
+  #remove(): void {
+    if (this.#state !== "running") return;
+    this.#state = "removing";
+    for (const lap of this.#laps) this.#endLap(lap);
+  }
+
+  #endLap(lap: Lap): void {
+    if (lap.isOver) return;
+    lap.isOver = true;
+    lap.deadline?.cancel();
+    this.#ending.push(lap);
+    this.#setLaps(this.#laps);
     this.#commitSoon();
+  }
+
+  #setLaps(laps: readonly Lap[]): void {
+    this.#laps = laps;
+    this.#serving = laps.find(({ isOver }) => !isOver) ?? null;
   }
 
   /** Counts a small sync that has found no journal. */
@@ -153,63 +197,83 @@ export class Journal {
   }
 
   #begin(maxBytes: number): void {
+    if (this.#isClosed) return;
     this.#without.syncs = 0;
-    let file: JournalFile;
-    try {
-      file = new JournalFile(this.services, maxBytes);
-    } catch (error) {
-      if (isFull(error) || (error instanceof DiskFault && error.code === "crowded")) return;
-      throw error;
-    }
-    this.#running = this.#run(file);
+    this.#state = "running";
+    this.#running = this.#run(maxBytes, this.settings.hasHalves());
     this.services.world.own(this.#running, "the journal");
   }
 
-  async #run(file: JournalFile): Promise<void> {
+  async #run(maxBytes: number, hasHalves: boolean): Promise<void> {
+    const files: JournalFile[] = [];
+    const laps: Lap[] = [];
     this.#watchIdle();
-    while ((await ifRoom(() => file.beginLap())) && !this.#isClosed) {
-      this.#forgetLap();
-      const lap: Lap = (this.#lap = { members: new Set(), waits: [], end: null, deadline: null });
-      const end = await new Promise<LapEnd>((onEnd) => (this.#serving = { file, lap, onEnd }));
-      lap.deadline?.cancel();
-      for (const log of this.#takeWaiting()) log.syncAlone();
-      const flushes = new Semaphore(FLUSHES_MAX[end]);
-      await Promise.all([...lap.members].map((log) => flushes.run(() => log.syncSegment())));
-      if (lap.end === "remove" || file.maxBytes !== this.maxBytes()) break;
+    for (const name of JOURNAL_HALVES.slice(0, hasHalves ? 2 : 1)) {
+      const file = this.#create(name, hasHalves ? Math.floor(maxBytes / 2) : maxBytes, hasHalves ? 2 : 1);
+      if (file !== null) files.push(file);
+      const lap = file === null ? null : await this.#beginLap(file);
+      if (lap === null) this.#remove();
+      else laps.push(lap);
+      if (this.#isRemoving) break;
     }
+    if (hasHalves && !this.#isRemoving) this.#heldRoom = new HeldRoom(this.services, Math.floor(maxBytes * HELD_SHARE));
+    const isCurrent = () => this.settings.bytes() === maxBytes && this.settings.hasHalves() === hasHalves;
+    await Promise.all(laps.map((lap) => this.#goRound(lap, isCurrent)));
     this.#idle?.cancel();
-    await file.remove();
-    this.#forgetLap();
-    this.#running = null;
+    await this.#heldRoom?.remove();
+    for (const file of files.toReversed()) await file.remove();
+    for (const lap of this.#laps) this.#forget(lap);
+    this.#heldRoom = null;
+    this.#state = "absent";
   }
 
-  #forgetLap(): void {
-    for (const resolve of this.#lap?.waits ?? []) resolve();
-    this.#lap = null;
+  #create(name: string, maxBytes: number, version: JournalVersion): JournalFile | null {
+    try {
+      return new JournalFile(this.services, name, maxBytes, version);
+    } catch (error) {
+      if (isFull(error) || (error instanceof DiskFault && error.code === "crowded")) return null;
+      throw error;
+    }
+  }
+
+  /** The laps of one file, until the journal is to be removed. */
+  async #goRound(first: Lap, isCurrent: () => boolean): Promise<void> {
+    for (let lap: Lap | null = first; lap !== null; lap = await this.#beginLap(lap.file)) {
+      await lap.ended;
+      const flushes = new Semaphore(FLUSHES_MAX[this.#isRemoving ? "remove" : "overwrite"]);
+      await Promise.all([...lap.members].map((log) => flushes.run(() => log.syncSegment())));
+      if (!isCurrent()) this.#remove();
+    }
+  }
+
+  /** Gives up the frames that the file has. @returns null if the journal is to be removed */
+  async #beginLap(file: JournalFile): Promise<Lap | null> {
+    if (this.#isRemoving || !(await ifRoom(() => file.beginLap()))) this.#remove();
+    if (this.#isRemoving) return null;
+    for (const before of this.#laps) if (before.file === file) this.#forget(before);
+    let end: () => void = () => undefined;
+    const ended = new Promise<void>((resolve) => (end = resolve));
+    const lap: Lap = { file, members: new Set(), waits: [], ended, end, isOver: false, deadline: null };
+    this.#setLaps([...this.#laps, lap]);
+    return lap;
+  }
+
+  #forget(lap: Lap): void {
+    this.#setLaps(this.#laps.filter((one) => one !== lap));
+    for (const resolve of lap.waits) resolve();
   }
 
   /** One frame at a time, each at the end of a pass, with all logs that wait by then. */
   #commit(): void {
-    if (this.#serving === null || this.#isSyncing) return;
-    const { file, lap, onEnd } = this.#serving;
-    if (lap.end === null) this.#writeBack();
-    const logs = lap.end === null ? this.#writeFrame(file, lap) : [];
-    if (logs.length > 0) {
-      const sync = this.#sync(file);
-      for (const log of logs) log.beginJournaledSync(sync);
-    } else if (lap.end !== null) {
-      this.#serving = null;
-      onEnd(lap.end);
-    }
-  }
-
-  #writeBack(): void {
-    if (this.#backlogBytes <= BACKLOG_MAX_BYTES || this.#isWritingBack) return;
-    const [oldest] = this.#backlog.keys();
-    if (oldest === undefined) return;
-    this.#isWritingBack = true;
-    const synced = oldest.syncSegment().then(() => void (this.#isWritingBack = false));
-    this.services.world.own(synced, "syncing a segment behind the journal");
+    if (this.#isSyncing) return;
+    while (this.#ending.length > 0) this.#ending.shift()?.end();
+    if (this.#waiting.size === 0) return;
+    const lap = this.#serving;
+    if (lap === null) return this.#takeWaiting().forEach((log) => log.syncAlone());
+    const logs = this.#writeFrame(lap);
+    if (logs.length === 0) return;
+    const sync = this.#sync(lap.file);
+    for (const log of logs) log.beginJournaledSync(sync);
   }
 
   #takeWaiting(): readonly JournalMember[] {
@@ -219,11 +283,13 @@ export class Journal {
   }
 
   /** A log that is alone gains from it too: overwriting costs half as much as appending. @returns the logs in it */
-  #writeFrame(file: JournalFile, lap: Lap): readonly JournalMember[] {
+  #writeFrame(lap: Lap): readonly JournalMember[] {
+    const { file } = lap;
+    const maxBytes = Math.min(RANGE_MAX_BYTES, file.maxBytes / 2); // or it might fit into no lap
     const wanted: { readonly log: JournalMember; readonly range: UnsyncedRange }[] = [];
     for (const log of this.#takeWaiting()) {
       const range = log.unsynced();
-      if (range === null || range.bytes > RANGE_MAX_BYTES) log.syncAlone();
+      if (range === null || range.bytes > maxBytes) log.syncAlone();
       else wanted.push({ log, range });
     }
     if (wanted.length === 0) return [];
@@ -231,7 +297,7 @@ export class Journal {
     const taken = left < 0 ? wanted : wanted.slice(0, left);
     for (const { log } of wanted.slice(taken.length)) this.#waiting.add(log); // first in the next frame, so that smaller ones cannot pass them for ever
     if (taken.length === 0) {
-      lap.end = "overwrite";
+      this.#endLap(lap);
       return [];
     }
     for (const { log } of taken) lap.members.add(log); // also if the write fails: the frame may be whole all the same
@@ -239,13 +305,9 @@ export class Journal {
       file.writeFrame();
     } catch (error) {
       if (!isFull(error)) throw error;
-      lap.end = "remove";
+      this.#remove();
       for (const { log } of taken) log.syncAlone();
       return [];
-    }
-    for (const { log, range } of taken) {
-      this.#backlog.set(log, (this.#backlog.get(log) ?? 0) + range.bytes);
-      this.#backlogBytes += range.bytes;
     }
     return taken.map(({ log }) => log);
   }
@@ -272,7 +334,7 @@ export class Journal {
   #watchIdle(): void {
     const { frames } = this;
     this.#idle = this.services.world.clock.after(IDLE_MS, () => {
-      if (this.frames === frames) this.#end();
+      if (this.frames === frames) this.#remove();
       this.#watchIdle();
     });
   }

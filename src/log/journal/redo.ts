@@ -8,7 +8,7 @@ import { parentFolder, unlinkDurably } from "../../world/atomic-file.js";
 import { DiskFault, type Disk, type DiskFile } from "../../world/disk.js";
 import type { World } from "../../world/world.js";
 import { logFolders } from "../directory/unrecovered.js";
-import { JOURNAL, LOST } from "../files/file-names.js";
+import { JOURNAL_HALVES, JOURNAL_ROOM, LOST } from "../files/file-names.js";
 import { markFolder } from "../files/small-files.js";
 import { unusedName } from "../recover/quarantine.js";
 import { syncOrMark } from "../recover/sync-recovered.js";
@@ -22,24 +22,26 @@ type Segment = readonly [path: string, writes: readonly SegmentWrite[]];
 
 /** @throws DiskFault; after "full" it may be called again */
 export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger">, directory: string): Promise<void> {
-  const path = `${directory}/${JOURNAL}`;
-  const bytes = await disk.readFile(path);
-  if (bytes === null) return disk.syncDirectory(directory); // the last process may have died before its removal was durable
-  const { redos, isDamaged, corrected } = decodeJournal(asBuffer(bytes));
-  if (corrected.length > 0)
-    logger.warn({ path, positions: corrected }, "journal has wrong bytes: corrected by their checksums");
+  const halves = await readHalves({ disk, logger }, directory);
+  const path = halves[0]?.path;
+  if (path === undefined) return disk.syncDirectory(directory); // the last process may have died before its removal was durable
+  await unlinkDurably(disk, `${directory}/${JOURNAL_ROOM}`);
+  const redos = halves.flatMap((half) => half.redos);
+  const isDamaged = halves.some((half) => half.isDamaged);
   const all = [...groupBy(redos, (redo) => redo.path)].map(([segment, own]): Segment => [segment, joined(own)]);
   const replaced = await findReplaced(disk, directory, all, { isDamaged });
   const segments = all.filter(([segment]) => !replaced.has(parentFolder(segment)));
   for (const some of inGroups(segments)) await redoSegments(disk, directory, some);
   if (!isDamaged && replaced.size === 0) {
     logger.info({ path, segments: segments.length }, "journal replayed");
-    return unlinkDurably(disk, path);
+    for (const half of halves.toReversed()) await unlinkDurably(disk, half.path);
+    return;
   }
   // Of a damaged journal, nothing says whose bytes are missing.
   for (const folder of await logFolders(disk, directory))
     if (isDamaged || replaced.has(folder)) await markFolder(disk, `${directory}/${folder}`, LOST);
-  const kept = await unusedName(disk, `${path}.${isDamaged ? "damaged" : "unreplayed"}`);
+  const keptName = (one: string) => unusedName(disk, `${one}.${isDamaged ? "damaged" : "unreplayed"}`);
+  const kept = await keptName(path);
   if (isDamaged)
     logger.error(
       { path: kept },
@@ -50,14 +52,30 @@ export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger
       { path: kept, log, detail },
       "log folder was replaced or removed since the journal was written: not replayed, so the log may lack its newest records, and fetches them from other replicas",
     );
-  await disk.rename(path, kept);
-  await disk.syncDirectory(directory);
+  for (const half of halves.toReversed()) {
+    await disk.rename(half.path, await keptName(half.path));
+    await disk.syncDirectory(directory);
+  }
 }
 
-/** Joins the adjacent writes of one segment. */
+async function readHalves({ disk, logger }: Pick<World, "disk" | "logger">, directory: string) {
+  const halves: (FoundJournal & { readonly path: string })[] = [];
+  for (const name of JOURNAL_HALVES) {
+    const path = `${directory}/${name}`;
+    const bytes = await disk.readFile(path);
+    if (bytes === null) continue;
+    const found = decodeJournal(asBuffer(bytes));
+    if (found.corrected.length > 0)
+      logger.warn({ path, positions: found.corrected }, "journal has wrong bytes: corrected by their checksums");
+    halves.push({ ...found, path });
+  }
+  return halves;
+}
+
+/** Joins the adjacent writes of one segment. All are appends, so their positions say which half is the older. */
 function joined(redos: readonly Redo[]): readonly SegmentWrite[] {
   const writes: { readonly position: number; readonly parts: Buffer[]; end: number }[] = [];
-  for (const { position, bytes } of redos) {
+  for (const { position, bytes } of redos.toSorted((one, other) => one.position - other.position)) {
     let last = writes.at(-1);
     if (last?.end !== position) writes.push((last = { position, parts: [], end: position }));
     last.parts.push(bytes);

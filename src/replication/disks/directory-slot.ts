@@ -12,6 +12,7 @@ export interface SlotOptions {
   readonly clusterId: string | null;
   readonly reserve?: () => Reserve;
   readonly journalBytes?: () => number;
+  readonly journalHasHalves?: () => boolean;
   readonly cordoned?: () => readonly string[];
   /** With one, a failure of its disk halts the broker. */
   readonly paths: readonly string[];

@@ -139,6 +139,7 @@ export class DiskGuard {
       path: file.path,
       size: () => this.#call(() => file.size()),
       writeAt: (position, parts) => this.#call(() => file.writeAt(position, parts)),
+      announce: (position, parts) => this.#call(() => file.announce?.(position, parts)),
       readAt: (position, into) => this.#call(() => file.readAt(position, into)),
       read: (position, into) => this.#await(() => file.read(position, into)),
       sync: () => this.#await(() => file.sync()),

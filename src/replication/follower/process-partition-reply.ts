@@ -73,7 +73,8 @@ function append(
   else if (hasRecords) {
     throttle.recordFetched(replica, records.length);
     try {
-      log.appendAsFollower(records, { fetchEpoch: toEpoch(sent.epoch), highWatermark, nowMs: world.clock.wallMs() });
+      const at = { fetchEpoch: toEpoch(sent.epoch), highWatermark, nowMs: world.clock.wallMs() };
+      log.appendAsFollower(records, { ...at, awaitsSync: replica.rules.durable });
     } catch (error) {
       if (!(error instanceof LogError)) throw error;
       world.logger.error(

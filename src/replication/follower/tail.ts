@@ -119,7 +119,7 @@ export class Tail {
     const { log, rules } = one.replica;
     if (log.end !== reported || !takesRecords(coordination, nodeId, log)) return false;
     try {
-      const options = { fetchEpoch: role.epoch, highWatermark, nowMs: world.clock.wallMs() };
+      const options = { fetchEpoch: role.epoch, highWatermark, nowMs: world.clock.wallMs(), awaitsSync: rules.durable };
       if (log.appendAsFollower(records, options) === reported) return false;
     } catch (error) {
       if (error instanceof LogError || directories.absorbs(log, error)) return false;

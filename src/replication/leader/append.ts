@@ -194,6 +194,7 @@ export class Appender {
       header,
       guard: admission.guard,
       refused: this.#refused.before(item, replica.topicId),
+      awaitsSync: replica.rules.durable && options.acks === -1,
     });
     if (!result.ok && result.error === "OUT_OF_ORDER_SEQUENCE_NUMBER")
       return { ...refused(result.error, result.message), doubted: { replica, role } };

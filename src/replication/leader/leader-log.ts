@@ -78,7 +78,13 @@ export class LedPartitionLog {
   /** Appends one batch (records/builder.ts). */
   append(batch: Uint8Array, guard: VerificationGuard | null = null): LeaderLogAppend {
     return this.#append((log, nowMs) =>
-      log.appendAsLeader(batch, { epoch: this.epoch, nowMs, origin: "coordinator", guard }),
+      log.appendAsLeader(batch, {
+        epoch: this.epoch,
+        nowMs,
+        origin: "coordinator",
+        guard,
+        awaitsSync: this.replica.rules.durable,
+      }),
     );
   }
 

@@ -1,14 +1,15 @@
 /** The journals on one node's disk: which bytes of which segments a start would write again. Such bytes are as durable as those that were synced in place. */
-import { JOURNAL } from "../../log/files/file-names.js";
+import { JOURNAL_HALVES } from "../../log/files/file-names.js";
 import { decodeJournal, type Redo } from "../../log/journal/journal-format.js";
 import type { FileContent } from "../../sim-host/file-content.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
+import { parentFolder } from "../../world/atomic-file.js";
 import { getOrInsert } from "../maps.js";
 
 interface Known {
   /** Frames up to here are known. */
   end: number | undefined;
-  readonly segments: Set<FileContent>;
+  readonly redos: Map<FileContent, Redo[]>;
 }
 
 export interface JournalEvents {
@@ -17,49 +18,45 @@ export interface JournalEvents {
   unjournaled(segment: FileContent): void;
 }
 
+export function isJournal(path: string): boolean {
+  return JOURNAL_HALVES.some((name) => path.endsWith(`/${name}`));
+}
+
 export class JournalProbe {
-  readonly #redos = new Map<FileContent, Redo[]>();
-  /** By log directory. */
-  readonly #journals = new Map<string, Known>();
+  /** By the path of each half. */
+  readonly #halves = new Map<string, Known>();
 
   constructor(
     private readonly disk: MachineDisk,
     private readonly events: JournalEvents,
   ) {}
 
-  /** The log directory whose journal this is; null for other files. */
-  static rootOf(path: string): string | null {
-    return path.endsWith(`/${JOURNAL}`) ? path.slice(0, -JOURNAL.length - 1) : null;
-  }
-
+  /** In the order of their positions. */
   redosOf(segment: FileContent): readonly Redo[] {
-    return this.#redos.get(segment) ?? [];
+    const all = [...this.#halves.values()].flatMap(({ redos }) => redos.get(segment) ?? []);
+    return all.sort((one, other) => one.position - other.position);
   }
 
   /** Takes the frames that have become durable. They count only under a durable name. */
-  read(root: string): void {
-    const path = `${root}/${JOURNAL}`;
+  read(path: string): void {
     const file = this.disk.tree.durableFile(path);
     if (file === null || file !== this.disk.tree.findFile(path)) return;
-    const known = getOrInsert(this.#journals, root, (): Known => ({ end: undefined, segments: new Set() }));
+    const known = getOrInsert(this.#halves, path, (): Known => ({ end: undefined, redos: new Map() }));
     const { redos, end } = decodeJournal(file.peekDurable(), known.end);
     known.end = end;
     for (const found of redos) {
-      const segment = this.disk.tree.findFile(`${root}/${found.path}`);
+      const segment = this.disk.tree.findFile(`${parentFolder(path)}/${found.path}`);
       if (segment === null) continue;
       const redo = { ...found, bytes: Buffer.from(found.bytes) };
-      getOrInsert(this.#redos, segment, () => []).push(redo);
-      known.segments.add(segment);
+      getOrInsert(known.redos, segment, () => []).push(redo);
       this.events.journaled(segment, redo);
     }
   }
 
   /** Its header is overwritten, or its name has changed. */
-  drop(root: string): void {
-    for (const segment of this.#journals.get(root)?.segments ?? []) {
-      this.#redos.delete(segment);
-      this.events.unjournaled(segment);
-    }
-    this.#journals.delete(root);
+  drop(path: string): void {
+    const known = this.#halves.get(path);
+    this.#halves.delete(path);
+    for (const segment of known?.redos.keys() ?? []) this.events.unjournaled(segment);
   }
 }

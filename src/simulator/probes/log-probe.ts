@@ -1,10 +1,11 @@
 /** All partition logs on all disks, and their committed batches: those below a leader's high watermark, as its log had them. */
+import { JOURNAL_HALVES } from "../../log/files/file-names.js";
 import type { Uuid } from "../../base/ids.js";
 import { MOVING_IN, MOVING_OUT } from "../../log/move/move-names.js";
 import { getOrInsert } from "../maps.js";
 import type { FileContent } from "../../sim-host/file-content.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
-import { JournalProbe } from "./journal-probe.js";
+import { isJournal, JournalProbe } from "./journal-probe.js";
 import { LogEvents, LogReplica } from "./log-replica.js";
 import { type BatchFact, PartitionFacts } from "./partition-facts.js";
 import { Listeners } from "./listeners.js";
@@ -50,7 +51,7 @@ export class LogProbe extends LogEvents {
     const fileOf = (segment: FileContent) => this.tracked.get(segment)?.fileOf(segment);
     const journals = new JournalProbe(disk, {
       journaled: (segment, redo) => {
-        if (segment.size < redo.position + redo.bytes.length) this.onOnlyInJournal.emit(segment);
+        if (segment.peek().length < redo.position + redo.bytes.length) this.onOnlyInJournal.emit(segment);
         fileOf(segment)?.journaled(redo);
       },
       unjournaled: (segment) => fileOf(segment)?.unjournaled(),
@@ -96,7 +97,7 @@ export class LogProbe extends LogEvents {
     const of = this.#nodes.get(node);
     const root = of?.roots.find((one) => path.startsWith(`${one}/`));
     if (of === undefined || root === undefined) return;
-    if (JournalProbe.rootOf(path) === root) return of.journals.drop(root);
+    if (isJournal(path)) return of.journals.drop(path);
     const rest = path.slice(root.length + 1);
     const slash = rest.indexOf("/");
     const folder = `${root}/${slash < 0 ? rest : rest.slice(0, slash)}`;
@@ -127,8 +128,8 @@ export class LogProbe extends LogEvents {
       of.replicas.delete(replica.folder);
     }
     for (const path of of.roots.filter((one) => `${one}/`.startsWith(`${volume}/`))) {
-      of.journals.drop(path);
-      of.journals.read(path);
+      for (const name of JOURNAL_HALVES) of.journals.drop(`${path}/${name}`);
+      for (const name of JOURNAL_HALVES) of.journals.read(`${path}/${name}`);
       const root = of.disk.tree.find(path);
       if (root?.kind !== "directory") continue;
       for (const name of [...root.entries.keys()].sort()) this.#find(node, `${path}/${name}`);

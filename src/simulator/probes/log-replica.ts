@@ -111,6 +111,12 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
     if (gone.length > 0) this.#tail = this.lastWritten;
   }
 
+  /** What only the process had of this file is gone. */
+  dropped(file: FileContent): void {
+    this.fileOf(file)?.dropped();
+    this.#tail = this.lastWritten;
+  }
+
   /** Changes of names may have become durable. */
   namesSynced(): void {
     if (!this.#unsettled) return;

@@ -28,7 +28,7 @@ import { isHello } from "./raft-message.js";
 import { RaftProbe } from "./raft-probe.js";
 import { RaftNode } from "./raft-node.js";
 import { RoomProbe } from "./room-probe.js";
-import { JournalProbe } from "./journal-probe.js";
+import { isJournal } from "./journal-probe.js";
 import { Listeners } from "./listeners.js";
 import { ShareProbe } from "./share-probe.js";
 import { TransactionProbe } from "./transaction-probe.js";
@@ -150,10 +150,13 @@ export class ProbeObserver implements Observer {
 
   written(disk: MachineDisk, path: string, file: FileContent, position: number): void {
     this.#at(disk, ({ raft, node }) => {
-      const root = JournalProbe.rootOf(path);
-      if (root === null) (this.probes.logs.tracked.get(file) ?? raft).wrote(file, position);
-      else if (position === 0) this.probes.logs.journalsOf(node.id)?.drop(root);
+      if (!isJournal(path)) (this.probes.logs.tracked.get(file) ?? raft).wrote(file, position);
+      else if (position === 0) this.probes.logs.journalsOf(node.id)?.drop(path);
     });
+  }
+
+  dropped(disk: MachineDisk, file: FileContent): void {
+    this.#at(disk, () => this.probes.logs.tracked.get(file)?.dropped(file));
   }
 
   truncated(disk: MachineDisk, _path: string, file: FileContent): void {
@@ -165,9 +168,8 @@ export class ProbeObserver implements Observer {
 
   synced(disk: MachineDisk, path: string, file: FileContent, snapshot: SyncSnapshot): void {
     this.#at(disk, ({ raft, node }) => {
-      const root = JournalProbe.rootOf(path);
-      if (root === null) (this.probes.logs.tracked.get(file) ?? raft).synced(file, snapshot);
-      else this.probes.logs.journalsOf(node.id)?.read(root);
+      if (!isJournal(path)) (this.probes.logs.tracked.get(file) ?? raft).synced(file, snapshot);
+      else this.probes.logs.journalsOf(node.id)?.read(path);
     });
   }
 

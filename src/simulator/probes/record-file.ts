@@ -70,6 +70,12 @@ export class RecordFile<R> {
     for (const { record } of written.slice(first + same)) this.events.added(this, record);
   }
 
+  /** Announced bytes are gone. Emits no `cut`. */
+  dropped(): void {
+    const end = Math.max(this.content.size, this.#endOf(this.durable));
+    while (this.#endOf(this.written) > end) this.written.pop();
+  }
+
   /** @returns whether only a torn tail was removed, no complete record */
   truncated(): boolean {
     const { size, durableSize } = this.content;
@@ -106,8 +112,11 @@ export class RecordFile<R> {
     for (const next of this.written.slice(this.durable.length)) if (next.end <= end) this.durable.push(next);
   }
 
+  /** One half of the journal counts no more. The other one counts as far as it continues what is durable in place. */
   unjournaled(): void {
-    while ((this.durable.at(-1)?.end ?? 0) > this.content.durableSize) this.durable.pop();
+    let end = this.content.durableSize;
+    for (const { position, bytes } of this.redos()) if (position <= end) end = Math.max(end, position + bytes.length);
+    while ((this.durable.at(-1)?.end ?? 0) > end) this.durable.pop();
   }
 
   #redone(bytes: Buffer): Buffer {

@@ -1,0 +1,33 @@
+/** The files of a roll: the next segment's, and what is derived from the sealed one. */
+import type { CheckpointedLog, DirectoryServices } from "../directory/directory-services.js";
+import type { DerivedFiles } from "../files/derived-files.js";
+import { syncFile } from "../files/small-files.js";
+import type { LogState } from "../log-state.js";
+import type { QueuedRoll } from "./write-queue.js";
+
+interface Parts {
+  readonly services: DirectoryServices;
+  readonly state: LogState;
+  readonly files: DerivedFiles;
+  readonly log: CheckpointedLog;
+}
+
+/** After "full" it may be called again. @throws DiskFault */
+export function writeRoll({ services, state, files }: Parts, roll: QueuedRoll): void {
+  files.writeSnapshot(roll.segment.base, roll.files, state.segments);
+  services.indexes.write(roll.sealed);
+  services.files.create(roll.segment.file);
+}
+
+/** Syncs what `writeRoll` has written, so that the recovery point may pass the sealed segment. */
+export async function finishRoll({ services, state, files, log }: Parts, roll: QueuedRoll): Promise<void> {
+  const { sealed, segment } = roll;
+  if (!state.segments.includes(sealed) || state.closed) return;
+  await services.indexes.sync(sealed);
+  for (const { name } of roll.files)
+    if (files.hasSnapshot(segment.base)) await syncFile(services.disk, files.path(name));
+  await services.disk.syncDirectory(files.folder);
+  sealed.indexed = true;
+  sealed.pinned = null;
+  services.checkpoints.changed(log);
+}
