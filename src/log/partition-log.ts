@@ -122,6 +122,11 @@ export class PartitionLog implements CheckpointedLog {
     return this.#state.writtenEnd as Offset;
   }
 
+  /** Everything below outlives this process. */
+  get keptEnd(): Offset {
+    return this.#writer.writing.file.heldBytes > 0 ? this.durableEnd : this.writtenEnd;
+  }
+
   /** Everything below is on the disk. */
   get durableEnd(): Offset {
     return this.#state.durableEnd as Offset;
@@ -317,7 +322,6 @@ export class PartitionLog implements CheckpointedLog {
   /** Takes new settings; effective from the next decision. */
   configure(settings: LogSettings): void {
     this.#state.settings = settings;
-    this.#writer.writeHeld(); // from now on, written batches may count without a sync
   }
 
   /** Rolls by time, applies retention by time and size below `upTo` (the high watermark), expires producers. Called periodically. */

@@ -118,7 +118,7 @@ export class Replica {
 
   /** The end of what this broker acknowledges: the synced end, or the written end on non-durable topics. */
   get countedEnd(): Offset {
-    return this.rules.durable ? this.log.durableEnd : this.log.writtenEnd;
+    return this.rules.durable ? this.log.durableEnd : this.log.keptEnd;
   }
 
   /** The next fetch offset, and the epoch of the record before it; null while the log is not synced to its end. */

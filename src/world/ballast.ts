@@ -32,12 +32,12 @@ export class Ballast {
     return this.#bytes >= this.wantedBytes;
   }
 
-  /** @returns false if nothing is left */
+  /** @returns false if nothing is left, or it cannot be shortened now */
   givePiece(): boolean {
     if (this.#bytes === 0) return false;
     const rest = Math.max(0, this.#bytes - Math.ceil(this.wantedBytes / PIECES));
     const isGiven = this.#try(() => this.#use(this.#path, false, (file) => file.truncate(rest)));
-    this.#bytes = isGiven ? rest : 0;
+    if (isGiven) this.#bytes = rest;
     return isGiven;
   }
 
@@ -87,8 +87,9 @@ export class Ballast {
       act();
       return true;
     } catch (error) {
-      if (error instanceof DiskFault && error.code !== "failed") return false;
-      throw error;
+      if (!(error instanceof DiskFault) || error.code === "failed") throw error;
+      if (error.code === "missing" && error.path === this.#path) this.#bytes = 0;
+      return false;
     }
   }
 }

@@ -5,11 +5,11 @@ import { override } from "../../src/base/override.js";
 import { openLogDirectory, type LogDirectoryOptions } from "../../src/log/directory/log-directory.js";
 import { decodeJournal, HEAD_BYTES, type FoundJournal } from "../../src/log/journal/journal-format.js";
 import type { LogSettings, PartitionLog } from "../../src/log/partition-log.js";
-import { sizeAt } from "../../src/records/batch.js";
-import type { DiskFile } from "../../src/world/disk.js";
+import { sizeAt, stampBase } from "../../src/records/batch.js";
+import type { SimWorld } from "../../src/sim-host/world.js";
+import { DiskFault, type DiskFile } from "../../src/world/disk.js";
 import { never } from "../../src/world/lifetime.js";
 import type { Logger } from "../../src/world/logger.js";
-import type { World } from "../../src/world/world.js";
 import { LiveSimulation } from "../sim-host/live-simulation.js";
 import { batch, drawsFrom, NOW, openLog, readAll, recordsOf, SETTINGS, type BatchWish } from "./world.js";
 
@@ -80,7 +80,7 @@ function unwrittenBytes(machine: ReturnType<typeof stage>["machine"], log: Parti
 }
 
 /** The same World, whose syncs hang for the files that `hangs` names at the time. */
-function hanging(world: World, hangs: (path: string) => boolean): World {
+function hanging(world: SimWorld, hangs: (path: string) => boolean): SimWorld {
   const open = (path: string, file: DiskFile) => override(file, { sync: () => (hangs(path) ? never() : file.sync()) });
   const disk = override(world.disk, { open: (path, options) => open(path, world.disk.open(path, options)) });
   return override(world, { disk });
@@ -201,7 +201,7 @@ describe("a sync", () => {
 
 describe("the two halves", () => {
   test("take every sync, lap after lap", async () => {
-    const { open } = stage();
+    const { open } = stage(1, { segmentBytes: 1 << 30 });
     const { logs, journal } = await open(2, { journalBytes: () => 1 << 20 });
     await warmUp(logs);
     for (let i = 0; i < 200; i++) {
@@ -226,6 +226,26 @@ describe("the two halves", () => {
     const after = await start(2);
     expect([after.logs.map((log) => readAll(log)), after.lines]).toEqual([before, []]);
     expect(machine.disk.durablePaths().filter((path) => path.startsWith(JOURNAL))).toEqual([]);
+  });
+
+  test("tell damage in the last frame of the older one from a torn write", async () => {
+    const { machine, boot, open, start, journalFile } = stage();
+    let hangs = false;
+    const { logs } = await open(
+      2,
+      {},
+      hanging(boot(), (path) => hangs && path === segmentOf(0)),
+    );
+    await warmUp(logs);
+    hangs = true;
+    while (decodeJournal(journalFile()).end < 28_000) await round(logs.slice(0, 1), 1_000);
+    await round(logs.slice(1), 6_000);
+    const { end } = decodeJournal(journalFile());
+    machine.powerLoss("none");
+    for (const at of [50, 60]) machine.disk.flipBit(JOURNAL, end - at, 0);
+    const after = await start(2);
+    expect(after.lines[0]).toMatchObject({ message: expect.stringMatching(/^journal is damaged/) });
+    expect(after.logs.map((log) => log.recovery.lostBelowDurable)).toEqual([true, true]);
   });
 
   test("are one file that bcfcd22 can replay, with nothing held back, while the way back is open", async () => {
@@ -283,23 +303,52 @@ describe("bytes that are held back from a segment", () => {
     second.requestSync();
     await sim.until("it is written", () => second.writtenEnd === second.end);
     expect(logs.map((log) => unwrittenBytes(machine, log) > 0)).toEqual([true, false]);
+    expect(logs.map((log) => log.end - log.keptEnd)).toEqual([1, 0]);
     const before = logs.map((log) => readAll(log));
     machine.crash();
     expect((await open(2)).logs.map((log) => readAll(log))).toEqual(before);
   });
 
-  test("have their room, so a log can be deleted after another program has filled the disk", async () => {
+  test("never follow a gap that the folder does not know of", async () => {
     const { machine, open } = stage();
-    const { logs, directory } = await open(20, large);
+    const { logs } = await open(1, large);
+    const log = logs[0] as PartitionLog;
     await warmUp(logs);
-    for (let i = 0; i < 20; i++) await round(logs, 4_000);
-    const held = logs.reduce((sum, log) => sum + unwrittenBytes(machine, log), 0);
-    expect([held > 1 << 19, held < 1 << 20]).toEqual([true, true]);
-    machine.disk.volume("/data").leaveFree(0);
-    const [deleted, ...others] = logs as [PartitionLog, ...PartitionLog[]];
-    await directory.deleteLog(deleted);
-    expect(others.map((log) => unsyncedBytes(machine, log))).toEqual(others.map(() => 0));
+    for (const gap of [10, 0, 0]) {
+      const bytes = batch({});
+      stampBase(bytes, 0, { offset: log.end + gap, epoch: epoch(1) });
+      log.appendAsFollower(bytes, { fetchEpoch: epoch(1), nowMs: NOW, awaitsSync: true });
+      log.requestSync();
+      await sim.until("it is synced", () => log.durableEnd === log.end);
+    }
+    machine.powerLoss("none");
+    expect((await open(1)).logs[0]?.intact.end).toBe(log.end);
   });
+
+  test.each([0, 1])(
+    "have their room after another program has filled the disk, with %i files too many",
+    async (failures) => {
+      const { machine, boot, open } = stage();
+      const world = boot();
+      let left = 0;
+      const disk = override(world.disk, {
+        open(path, options) {
+          if (path === ROOM && left-- > 0) throw new DiskFault("crowded", path, "too many open files");
+          return world.disk.open(path, options);
+        },
+      });
+      const { logs, directory } = await open(20, large, override(world, { disk }));
+      await warmUp(logs);
+      for (let i = 0; i < 20; i++) await round(logs, 4_000);
+      const held = logs.reduce((sum, log) => sum + unwrittenBytes(machine, log), 0);
+      expect([held > 1 << 19, held < 1 << 20]).toEqual([true, true]);
+      machine.disk.volume("/data").leaveFree(0);
+      left = failures;
+      const [deleted, ...others] = logs as [PartitionLog, ...PartitionLog[]];
+      await directory.deleteLog(deleted);
+      expect(others.map((log) => unsyncedBytes(machine, log))).toEqual(others.map(() => 0));
+    },
+  );
 
   test("wait in the journal while no room can be had at all", async () => {
     const { machine, open } = stage();

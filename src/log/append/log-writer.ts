@@ -52,7 +52,7 @@ export class LogWriter implements SyncTarget, JournalMember {
   readonly #behind: WriteBehind;
   #inPlace: Promise<void> | null = null; // the sync of the segment itself, for the log or behind the journal
   #holdFrom = 0; // batches below this offset go to the file at once
-  #isHeld = false;
+  #isPaused = false;
   /** Set while the queue waits for room. */
   #retry: Timer | null = null;
   #settledWaits: ((isSettled: boolean) => void)[] = [];
@@ -121,12 +121,6 @@ export class LogWriter implements SyncTarget, JournalMember {
     this.#holdFrom = this.state.end;
   }
 
-  /** The same, also for what counts as written already. */
-  writeHeld(): void {
-    this.holdNothing();
-    this.#behind.writeHeld(this.#writing.file);
-  }
-
   /** Requests a sync of everything accepted so far. */
   requestSync(): void {
     this.#syncWanted = this.state.end;
@@ -153,9 +147,9 @@ export class LogWriter implements SyncTarget, JournalMember {
     this.notify();
   }
 
-  /** Nothing is written or synced until `release`: batches wait in the queue, as during a sync. Resolves when the files are at rest. */
-  async hold(): Promise<void> {
-    this.#isHeld = true;
+  /** Nothing is written or synced until `resume`: batches wait in the queue, as during a sync. Resolves when the files are at rest. */
+  async pause(): Promise<void> {
+    this.#isPaused = true;
     await this.services.journal.leave(this);
     while (this.#syncing) await this.#inFlight;
     this.#syncing = true;
@@ -163,8 +157,8 @@ export class LogWriter implements SyncTarget, JournalMember {
   }
 
   /** The log may be in another directory by now, and what was scheduled in the former one may never run. */
-  release(): void {
-    this.#syncing = this.#syncQueued = this.#isHeld = false;
+  resume(): void {
+    this.#syncing = this.#syncQueued = this.#isPaused = false;
     this.#tickSoon = this.services.world.pass.step("write", () => this.#tick());
     this.#endWait();
     this.notify();
@@ -204,7 +198,7 @@ export class LogWriter implements SyncTarget, JournalMember {
       }
       if (this.services.room.isFull) return this.#waitForRoom();
       const { file } = this.#writing;
-      const mayHold = this.state.writtenEnd >= this.#holdFrom && this.#mayJournal();
+      const mayHold = this.state.writtenEnd >= this.#holdFrom && this.files.compacted.isWritten && this.#mayJournal();
       const holds = mayHold && this.#behind.makeRoom(file, this.#queue.bytes);
       if (!holds && this.#inPlace !== null) return;
       if (!holds && !this.#behind.writeHeld(file)) return this.#waitForRoom();
@@ -291,7 +285,7 @@ export class LogWriter implements SyncTarget, JournalMember {
   /** Whether the next sync concerns nothing but new bytes of the segment. */
   #mayJournal(): boolean {
     const isPlain = !this.#folderDirty && !this.lostMarker && this.files.compacted.isDurable;
-    const isLeaving = this.#queue.roll !== null || this.#settledWaits.length > 0 || this.#isHeld;
+    const isLeaving = this.#queue.roll !== null || this.#settledWaits.length > 0 || this.#isPaused;
     return isPlain && !isLeaving && this.#unsyncedBytes < UNSYNCED_MAX_BYTES;
   }
 

@@ -31,7 +31,7 @@ export class WriteBehind {
     return this.paid < this.owed;
   }
 
-  /** Whether so many more bytes can be held, if need be once the others are written. @throws DiskFault */
+  /** Writes what is held if so many more bytes would not fit. @returns whether they can be held now. @throws DiskFault */
   makeRoom(file: PooledFile, bytes: number): boolean {
     const room = this.services.journal.roomToHold(this.log, bytes);
     if (room === null) return false;

@@ -29,6 +29,11 @@ export class CompactedMark {
     });
   }
 
+  /** False between `raise` and `write`. */
+  get isWritten(): boolean {
+    return this.#written === this.#wanted;
+  }
+
   get isDurable(): boolean {
     return this.#durable === this.#written;
   }

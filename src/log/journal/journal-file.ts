@@ -3,7 +3,7 @@ import { unlinkDurably } from "../../world/atomic-file.js";
 import { DiskFault, type Disk, type DiskFile } from "../../world/disk.js";
 import type { World } from "../../world/world.js";
 import type { RoomWatch } from "../directory/room-watch.js";
-import { beginEntry, encodeHeader, entryBytes, HEAD_BYTES, LAP_ID_BYTES, sealFrame } from "./journal-format.js";
+import { beginEntry, encodeHeader, entryBytes, HEAD_BYTES, LAP_ID_BYTES, lapId, sealFrame } from "./journal-format.js";
 import type { JournalVersion, SegmentRange } from "./journal-format.js";
 
 const FRAME_MAX_BYTES = 1024 * 1024;
@@ -42,9 +42,9 @@ export class JournalFile {
   }
 
   /** When it resolves, no earlier frame counts any more. @throws DiskFault "full" */
-  async beginLap(): Promise<void> {
+  async beginLap(number: number): Promise<void> {
     const isNew = this.#size === 0;
-    this.#lap = this.services.world.random.bytes(LAP_ID_BYTES);
+    this.#lap = lapId(number, this.services.world.random.bytes(LAP_ID_BYTES));
     this.#position = 0;
     this.#write(encodeHeader(this.#lap, this.version));
     await this.#file.sync();

@@ -6,7 +6,8 @@
  *   frame   lap id (16) · CRC-32C (4) of all else · length of the entries (4) · entry entry …
  *   entry   length of the folder's name (2) · that name · segment's base offset (8) · position (4) · length (4) · bytes
  *
- * The version is 1 in a journal of one file, and 2 in each of two halves, which a build that would replay only the first refuses.
+ * The version is 1 in a journal of one file, and 2 in each of two halves, which a build that would replay only the first refuses. Of two halves, a lap id
+ * begins with the lap's number (6).
  */
 import { assert } from "../../base/assert.js";
 import { crc32c, wrongBytes } from "../../base/crc32c.js";
@@ -16,6 +17,7 @@ import { parseFolderName, segmentName } from "../files/file-names.js";
 export const LAP_ID_BYTES = 16;
 /** Of the header, and of a frame without its entries. */
 export const HEAD_BYTES = 24;
+const NUMBER_BYTES = 6;
 const CRC_AT = 16;
 const LENGTH_AT = 20;
 const VERSIONS = [1, 2] as const;
@@ -46,6 +48,24 @@ export interface FoundJournal {
   readonly end: number;
   /** The header, or a frame before the last, is unreadable. A power loss does not do that: each was synced before the next was written. */
   readonly isDamaged: boolean;
+  /** An unreadable frame follows `end`: torn, or damaged. */
+  readonly isTorn: boolean;
+  /** Greater in the half that was begun later. */
+  readonly lapNumber: number;
+}
+
+/** @param random LAP_ID_BYTES of them */
+export function lapId(number: number, random: Uint8Array): Buffer {
+  const id = Buffer.from(random);
+  id.writeUIntBE(number, 0, NUMBER_BYTES);
+  return id;
+}
+
+/** The same as `isDamaged`, for all halves: the last frame of one was synced before the first of the next was written. */
+export function isAnyDamaged(halves: readonly FoundJournal[]): boolean {
+  const isFollowed = ({ lapNumber }: FoundJournal) =>
+    halves.some((other) => other.lapNumber > lapNumber && (other.redos.length > 0 || other.isTorn));
+  return halves.some((half) => half.isDamaged || (half.isTorn && isFollowed(half)));
 }
 
 export function encodeHeader(lap: Uint8Array, version: JournalVersion): Buffer {
@@ -91,18 +111,19 @@ export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
     corrected.push(at + right.findIndex((byte, i) => byte !== file[at + i]));
     return right;
   };
-  if (file.length < HEAD_BYTES || file.every((byte) => byte === 0))
-    return { redos, corrected, end: from, isDamaged: false }; // its creation was interrupted
+  const empty = { redos, corrected, end: from, isTorn: false, lapNumber: -1 };
+  if (file.length < HEAD_BYTES || file.every((byte) => byte === 0)) return { ...empty, isDamaged: false }; // its creation was interrupted
   const head = file.subarray(0, HEAD_BYTES);
   const header = orCorrected(0, head, () => oneByteAway(head).filter(isKnown));
-  if (header === null) return { redos, corrected, end: from, isDamaged: true };
+  if (header === null) return { ...empty, isDamaged: true };
   assert(isKnown(header), "the journal was written by a newer build: run that one");
   const lap = header.subarray(0, LAP_ID_BYTES);
-  let end = from;
+  let [end, isTorn] = [from, false];
   for (let at = from; at >= 0 && at + HEAD_BYTES <= file.length;) {
     const rest = file.subarray(at);
     const isOfLap = lap.filter((byte, i) => byte !== rest[i]).length <= 1;
     const frame = isOfLap ? orCorrected(at, frameAt(rest), () => guessFrames(rest)) : null;
+    if (isOfLap) isTorn = frame === null;
     if (frame !== null) {
       isDamaged ||= at > end;
       end = at + frame.length;
@@ -110,7 +131,7 @@ export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
     }
     at = frame === null ? file.indexOf(lap, at + 1) : end;
   }
-  return { redos, corrected, end, isDamaged };
+  return { redos, corrected, end, isDamaged, isTorn, lapNumber: lap.readUIntBE(0, NUMBER_BYTES) };
 }
 
 const isKnown = (header: Buffer): boolean => VERSIONS.some((one) => one === header.readUInt32BE(LENGTH_AT));

@@ -9,6 +9,7 @@
  * A lap ends when its half is full, or a log has to leave: each member syncs its segment, and only then are the frames given up. A log leaves before one of its
  * files changes other than by an append, so the journal never has bytes that a file should no longer have. Whenever the journal cannot take a sync, the log does its own.
  */
+import { assert } from "../../base/assert.js";
 import { Semaphore } from "../../base/semaphore.js";
 import type { Timer } from "../../world/clock.js";
 import { DiskFault, isFull } from "../../world/disk.js";
@@ -23,8 +24,8 @@ import type { JournalVersion } from "./journal-format.js";
 
 /** More is cheaper to sync in place than to write twice. */
 const RANGE_MAX_BYTES = 128 * 1024;
-/** So much of the journal's size may be held back from the segments. */
-const HELD_SHARE = 1 / 4;
+/** So much may be held back from the segments: a share of the journal's size, and no more than takes a few milliseconds to keep room for. */
+const HELD_MAX = { share: 1 / 4, bytes: 4 * 1024 * 1024 } as const;
 /** A directory has no journal before it has had so many small syncs within this time: to create and remove it takes three. */
 const BEGIN_AFTER = { syncs: 16, withinMs: 1_000 } as const;
 /** It is removed after one to two such periods without a frame. */
@@ -81,6 +82,9 @@ export class Journal {
   #serving: Lap | null = null;
   /** Laps that are over, and have not been told yet. */
   readonly #ending: Lap[] = [];
+  /** Laps begin one at a time, so they serve in the order of their numbers. */
+  readonly #beginning = new Semaphore(1);
+  #lapCount = 0;
   #heldRoom: HeldRoom | null = null;
   #state: "absent" | "running" | "removing" = "absent";
   /** From the creation of the files to their removal. */
@@ -111,7 +115,8 @@ export class Journal {
     const spareBytes = room.freeBytes - room.nearBytes;
     if (maxBytes === 0 || spareBytes < maxBytes) this.#remove();
     if (bytes > Math.min(RANGE_MAX_BYTES, maxBytes / 4)) return false;
-    if (this.#state === "absent" && spareBytes >= 2.25 * maxBytes && this.#isBusy()) this.#begin(maxBytes);
+    if (this.#state === "absent" && spareBytes >= (2 + HELD_MAX.share) * maxBytes && this.#isBusy())
+      this.#begin(maxBytes);
     if (!this.#admits(log)) return false;
     this.#waiting.add(log);
     this.#commitSoon();
@@ -125,7 +130,8 @@ export class Journal {
 
   /** What the log holds has grown. It is a member now, so it writes that before the journal is removed. */
   onHeld(log: JournalMember, fromBytes: number, toBytes: number): void {
-    this.#serving?.members.add(log);
+    assert(this.#serving !== null, "bytes are held for a lap");
+    this.#serving.members.add(log);
     this.#heldRoom?.count(fromBytes, toBytes);
   }
 
@@ -164,7 +170,7 @@ export class Journal {
   /** The files of members stay open. */
   #admits(log: JournalMember): boolean {
     if (this.#serving === null) return false;
-    if (this.#serving.members.has(log)) return true;
+    if (this.#serving.members.has(log) || this.#laps.some(({ members }) => members.has(log))) return true;
     const count = this.#laps.reduce((sum, { members }) => sum + members.size, this.#waiting.size);
     return count < this.services.files.limit / 2;
   }
@@ -216,7 +222,8 @@ export class Journal {
       else laps.push(lap);
       if (this.#isRemoving) break;
     }
-    if (hasHalves && !this.#isRemoving) this.#heldRoom = new HeldRoom(this.services, Math.floor(maxBytes * HELD_SHARE));
+    const heldBytes = Math.min(Math.floor(maxBytes * HELD_MAX.share), HELD_MAX.bytes);
+    if (hasHalves && !this.#isRemoving) this.#heldRoom = new HeldRoom(this.services, heldBytes);
     const isCurrent = () => this.settings.bytes() === maxBytes && this.settings.hasHalves() === hasHalves;
     await Promise.all(laps.map((lap) => this.#goRound(lap, isCurrent)));
     this.#idle?.cancel();
@@ -238,7 +245,7 @@ export class Journal {
 
   /** The laps of one file, until the journal is to be removed. */
   async #goRound(first: Lap, isCurrent: () => boolean): Promise<void> {
-    for (let lap: Lap | null = first; lap !== null; lap = await this.#beginLap(lap.file)) {
+    for (let lap: Lap | null = first; lap !== null; lap = await this.#beginning.run(() => this.#beginLap(first.file))) {
       await lap.ended;
       const flushes = new Semaphore(FLUSHES_MAX[this.#isRemoving ? "remove" : "overwrite"]);
       await Promise.all([...lap.members].map((log) => flushes.run(() => log.syncSegment())));
@@ -248,7 +255,7 @@ export class Journal {
 
   /** Gives up the frames that the file has. @returns null if the journal is to be removed */
   async #beginLap(file: JournalFile): Promise<Lap | null> {
-    if (this.#isRemoving || !(await ifRoom(() => file.beginLap()))) this.#remove();
+    if (this.#isRemoving || !(await ifRoom(() => file.beginLap(this.#lapCount++)))) this.#remove();
     if (this.#isRemoving) return null;
     for (const before of this.#laps) if (before.file === file) this.#forget(before);
     let end: () => void = () => undefined;

@@ -13,7 +13,7 @@ import { markFolder } from "../files/small-files.js";
 import { unusedName } from "../recover/quarantine.js";
 import { syncOrMark } from "../recover/sync-recovered.js";
 import { whyForeign, type SegmentWrite } from "./foreign-segment.js";
-import { decodeJournal, type FoundJournal, type Redo } from "./journal-format.js";
+import { decodeJournal, isAnyDamaged, type FoundJournal, type Redo } from "./journal-format.js";
 
 const FILES_AT_ONCE = 8;
 
@@ -27,7 +27,7 @@ export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger
   if (path === undefined) return disk.syncDirectory(directory); // the last process may have died before its removal was durable
   await unlinkDurably(disk, `${directory}/${JOURNAL_ROOM}`);
   const redos = halves.flatMap((half) => half.redos);
-  const isDamaged = halves.some((half) => half.isDamaged);
+  const isDamaged = isAnyDamaged(halves);
   const all = [...groupBy(redos, (redo) => redo.path)].map(([segment, own]): Segment => [segment, joined(own)]);
   const replaced = await findReplaced(disk, directory, all, { isDamaged });
   const segments = all.filter(([segment]) => !replaced.has(parentFolder(segment)));

@@ -97,7 +97,7 @@ export class LogMove {
     return this.#alone(async () => {
       await this.#checkNameIsFree();
       await source.wait(logStart.removeDropped());
-      await source.wait(writer.hold());
+      await source.wait(writer.pause());
       try {
         await this.#copyRest();
         await this.#name();
@@ -105,7 +105,7 @@ export class LogMove {
         await unmark(target, `${target.path(log.key)}/${MOVING_IN}`);
         target.check();
       } finally {
-        if ((this.isSwitched ? target : source).isOnline) writer.release();
+        if ((this.isSwitched ? target : source).isOnline) writer.resume();
       }
       target.services.checkpoints.changed(log);
       log.requestSync(); // the timer of flush.ms is gone

@@ -16,7 +16,7 @@ export const ackedDurable: Invariant = {
         return null;
       const replica = logs.replicaOf(id, facts);
       const view = facts.nonDurable ? "written" : "durable";
-      const has = replica === null ? 0 : facts.nonDurable ? replica.end : replica.durableEnd;
+      const has = replica === null ? 0 : facts.nonDurable ? replica.keptEnd : replica.durableEnd;
       if (has < end) return `the log of node ${id} is ${view} up to ${has}`;
       // Below the log start offset a replica may have batches that its leader never had, since the leader has deleted the point where the logs diverge.
       const isKept = batch !== null && replica !== null && batch.base >= Math.max(facts.start, replica.start);
@@ -73,8 +73,12 @@ export const ackedDurable: Invariant = {
       if (replica === null || state === null || replica.facts.topicId !== named?.id) return;
       const batch = replica.batchAt(base);
       // A replaced leader may have truncated it since.
-      if (base >= replica.end && !run.isDamaged(node) && brokers.leads(run.cluster.node(node), named.name, partition))
-        violate(`node ${node} acknowledges offset ${base} of ${replica.name}, but its log ends at ${replica.end}`);
+      if (
+        base >= replica.keptEnd &&
+        !run.isDamaged(node) &&
+        brokers.leads(run.cluster.node(node), named.name, partition)
+      )
+        violate(`node ${node} acknowledges offset ${base} of ${replica.name}, but its log ends at ${replica.keptEnd}`);
       if (acks === 1 || uncommitted.mayBeBehind) return;
       if (batch !== null)
         judge(

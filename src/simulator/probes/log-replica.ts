@@ -140,6 +140,13 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
     return endOf(this.durable, "durable", this.facts.start);
   }
 
+  /** The same without what only the process has. */
+  get keptEnd(): number {
+    const newest = this.written.at(-1);
+    const first = newest?.written[newest.written.findLastIndex(({ end }) => end <= newest.content.size) + 1];
+    return first === undefined ? this.end : Math.max(first.record.base, this.durableEnd);
+  }
+
   /** First offset of the written log. */
   get start(): number {
     return this.written[0]?.base ?? 0;
