@@ -52,6 +52,7 @@ const overDead: Plan = {
   seed: "roll-over-dead",
   phases: { faultsMs: 40_000, coreMs: 5_000, healedMs: 20_000 },
   settings: { "kontiki.stop.wait.ms": "25000" },
+  clients: ["one", "two"].map((name) => ({ ...producer, name, everyMs: 150 })), // they pause by themselves for ten times that at most
   faults: [
     { kind: "controlled-stop", atMs: 6_000, forMs: 10_000, nodes: [1], with: {} },
     { kind: "rolling-restart", atMs: 11_000, forMs: 25_000, nodes: [3], with: { downMs: 500 } },

@@ -46,7 +46,7 @@ export function sight({ cluster, probes }: Stage) {
     },
     /** Offsets of batches that a node has truncated. */
     truncated: (id: number): readonly number[] => cuts.get(id) ?? [],
-    /** The values in a node's log, as a process would read them now. */
+    /** The values in a node's log, with those that its process holds back. */
     log(id: number): readonly string[] {
       const folder = cluster
         .node(id)
@@ -56,7 +56,7 @@ export function sight({ cluster, probes }: Stage) {
       for (const name of [...folder.entries.keys()].sort()) {
         const file = folder.entries.get(name);
         if (file?.kind !== "file" || !name.endsWith(".log")) continue;
-        values.push(...valuesIn(file.bytes()).values);
+        values.push(...valuesIn(file.peek()).values);
       }
       return values;
     },
