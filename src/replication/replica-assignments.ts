@@ -10,7 +10,7 @@ import { effectiveMinIsr } from "../metadata/topic-settings.js";
 import type { World } from "../world/world.js";
 import { ReplicaDisks } from "./disks/replica-disks.js";
 import type { FetcherManager } from "./follower/fetcher-manager.js";
-import { mayLead } from "./leader/corruption.js";
+import { mayLead, reportIfRepairable } from "./leader/corruption.js";
 import { skipLostOffsets } from "./leader/given-up.js";
 import type { IsrProposals } from "./leader/isr-proposals.js";
 import type { LocalReplicas } from "./local-replicas.js";
@@ -176,7 +176,10 @@ export class ReplicaAssignments {
   #lead(replica: Replica, partition: PartitionImage): void {
     const { topic, role } = replica;
     const epoch = partition.leaderEpoch;
-    if (role.name === "leader" && role.view.epoch === epoch) return replica.onIsr(partition);
+    if (role.name === "leader" && role.view.epoch === epoch) {
+      replica.onIsr(partition);
+      return reportIfRepairable(this.world, replica);
+    }
     if (!mayLead(this.world, replica, epoch)) return this.#goOffline(replica, partition);
     this.fetchers.unfollow(replica);
     replica.lead(

@@ -90,3 +90,19 @@ test("the only copy leads in spite of an impossible epoch, and serves all but th
   await expect(stage.read()).rejects.toThrow(/CORRUPT_MESSAGE|corrupt|damaged/);
   expect(await stage.read(6)).toEqual(["6:g"]);
 });
+
+test("a leader that has found damage while it was alone gives way to a replica that returns, without another read", async () => {
+  stage = await DamagedCluster.make(5);
+  const [first = 0, second = 0] = await stage.create(2);
+  await stage.write(...VALUES);
+  await stage.stopNode(first);
+  await stage.stopNode(second, "clean");
+  await stage.startNode(second); // what this process has not written is checked when it is read
+  await stage.inSync(1);
+  stage.flip(second, { batch: 2, byte: 65, bit: 0 });
+  await expect(stage.read()).rejects.toThrow(/CORRUPT_MESSAGE|corrupt|damaged/);
+  await stage.startNode(first);
+  await stage.until("the intact copy leads", () => stage.partition().leader === first);
+  await stage.inSync(2);
+  await expectRepaired([first, second], stage.bytesOf(first));
+});

@@ -65,6 +65,13 @@ export function onCorruption(world: World, replica: Replica, { message, at }: Lo
   return "KAFKA_STORAGE_ERROR";
 }
 
+/** After a change of the ISR. Damage that was found without another copy may never be read again: a coordinator tries only once. */
+export function reportIfRepairable(world: World, replica: Replica): void {
+  const { role, corruptFrom } = replica;
+  if (role.name === "leader" && role.view.isr.length > 1 && corruptFrom !== null)
+    world.own(replica.reportCorruption(corruptFrom), "reporting corruption");
+}
+
 /**
  * Before a replica leads in `epoch`. A later epoch in its log is a flipped bit that only the metadata shows. The other replicas would truncate their intact copy of that batch
  * for this leader, so it reports the damage and waits for the next election.
