@@ -1,6 +1,6 @@
 /**
  * A table of docs/performance.md, from results of the benchmark that runs Kontiki and Apache Kafka in turn: a line of JSON for each measurement, with `scenario`,
- * `case`, `metric`, `system`, `round` and `value`. `node test/bench/beside-kafka.mjs beside RESULT.jsonl... | node test/bench/into-page.mjs docs/performance.md beside`, or `wire` in both places.
+ * `case`, `metric`, `system`, `round` and `value`. `node test/bench/beside-kafka.mjs beside RESULT.jsonl... | node test/bench/into-page.mjs docs/performance.md beside`, or `wire` or `steady` in both places.
  */
 import { readFileSync } from "node:fs";
 import { short, table } from "./table.mjs";
@@ -21,6 +21,22 @@ const ROWS = [
 ];
 
 const WIRE_ROWS = [...wire(1024, 64, 2), ...wire(1024, 4, 4), ...wire(100, 64, 2), ...wire(100, 4, 4)];
+
+const STEADY_ROWS = [
+  ...paced("500 records/s", ", linger 0"),
+  ...paced("10,000 records/s", ""),
+  ...work("full speed, 12 partitions", "steady", "full speed, 12 partitions"),
+  ...work("full speed, 100 partitions", "steady", "full speed, 100 partitions"),
+];
+
+function paced(rate, linger) {
+  const name = `${rate} with a consumer${linger}`;
+  return [
+    [`${rate}: end to end p50`, "steady", name, "end to end p50", "ms"],
+    ["… p99", "steady", name, "end to end p99", "ms"],
+    ["… CPU of the nodes", "steady", name, "server CPU", "% of a core"],
+  ];
+}
 
 function wire(bytes, kiB, connections) {
   const name = `${bytes} B records in batches of ${kiB} KiB, ${connections} connections a leader`;
@@ -59,26 +75,28 @@ const median = (values) => (sorted(values)[(values.length - 1) >> 1] + sorted(va
 
 const [which, ...files] = process.argv.slice(2);
 const results = readRounds(files);
-const cells = (which === "wire" ? WIRE_ROWS : ROWS).map(([title, scenario, name, metric, unit]) => {
-  const rounds = (system) =>
-    new Map(
-      results
-        .filter(
-          (one) => one.scenario === scenario && one.case === name && one.metric === metric && one.system === system,
-        )
-        .map(({ round, value }) => [round, value]),
-    );
-  const [ours, kafka] = [rounds("kontiki"), rounds("kafka")];
+/** The floor is the least that a Node program has to do for the same guarantee. */
+const others = which === "steady" ? { kafka: "Apache Kafka", floor: "the floor" } : { kafka: "Apache Kafka" };
+const rows = { wire: WIRE_ROWS, steady: STEADY_ROWS }[which] ?? ROWS;
+const cells = rows.map(([title, scenario, name, metric, unit]) => {
+  const isOfRow = (one) =>
+    one.scenario === scenario && one.case.replace(/, lap \d+$/, "") === name && one.metric === metric;
+  /** The laps of a round are taken together. */
+  const rounds = (system) => {
+    const own = results.filter((one) => isOfRow(one) && one.system === system);
+    const valuesOf = (round) => own.filter((one) => one.round === round).map(({ value }) => value);
+    return new Map(own.map(({ round }) => [round, median(valuesOf(round))]));
+  };
+  const ours = rounds("kontiki");
   const of = (found) => (found.size === 0 ? "-" : short(median([...found.values()])));
-  const ratios = sorted(
-    [...ours].filter(([round]) => kafka.get(round) > 0).map(([round, value]) => value / kafka.get(round)),
-  );
-  const spread = ratios.length > 1 ? ` (${ratios[0].toFixed(2)} to ${ratios.at(-1).toFixed(2)})` : "";
-  return [
-    `${title}, ${unit}`,
-    of(ours),
-    of(kafka),
-    ratios.length === 0 ? "-" : `${median(ratios).toFixed(2)}${spread}`,
-  ];
+  const beside = (theirs) => {
+    const ratios = sorted(
+      [...ours].filter(([round]) => theirs.get(round) > 0).map(([round, value]) => value / theirs.get(round)),
+    );
+    const spread = ratios.length > 1 ? ` (${ratios[0].toFixed(2)} to ${ratios.at(-1).toFixed(2)})` : "";
+    return [of(theirs), ratios.length === 0 ? "-" : `${median(ratios).toFixed(2)}${spread}`];
+  };
+  return [`${title}, ${unit}`, of(ours), ...Object.keys(others).flatMap((system) => beside(rounds(system)))];
 });
-console.log(table([["", "Kontiki", "Apache Kafka", "Kontiki / Kafka (least to most)"], ...cells]));
+const head = Object.values(others).flatMap((title) => [title, "Kontiki / it"]);
+console.log(table([["", "Kontiki", ...head], ...cells]));
