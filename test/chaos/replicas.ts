@@ -1,20 +1,41 @@
 /**
  * What no client can see: whether all replicas of a partition hold the same. Read from the disks themselves, after the nodes were stopped when all was well;
- * so also what only one replica has, and what a client has never been served from.
+ * so also what only one replica has, and what a client has never been served from. The nodes are killed, so the newest bytes of a segment may be only in the journal.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { JOURNAL_HALVES } from "../../src/log/files/file-names.js";
+import { decodeJournal, type Redo } from "../../src/log/journal/journal-format.js";
 import { isIntact, readBatchHeader, splitBatches } from "../../src/records/batch.js";
 
 /** Batches of one replica: base offset → what it is, in one line. */
 type Batches = ReadonlyMap<number, string>;
 
-function readReplica(folder: string): { readonly batches: Batches; readonly damage: string | null } {
+function readJournal(directory: string): readonly Redo[] {
+  const halves = JOURNAL_HALVES.map((name) => join(directory, name)).filter((path) => existsSync(path));
+  return halves.flatMap((path) => decodeJournal(readFileSync(path)).redos);
+}
+
+/** With what the journal has beyond the file's end. It mends nothing before that. */
+function completed(file: Buffer, redos: readonly Redo[]): Buffer {
+  const whole = Buffer.alloc(redos.reduce((most, one) => Math.max(most, one.position + one.bytes.length), file.length));
+  for (const { position, bytes } of redos) whole.set(bytes, position);
+  whole.set(file);
+  return whole;
+}
+
+function readReplica(
+  directory: string,
+  partition: string,
+  journal: readonly Redo[],
+): { readonly batches: Batches; readonly damage: string | null } {
+  const folder = join(directory, partition);
   const batches = new Map<number, string>();
   for (const name of readdirSync(folder)
     .filter((one) => one.endsWith(".log"))
     .sort()) {
-    const bytes = readFileSync(join(folder, name));
+    const redos = journal.filter(({ path }) => path === `${partition}/${name}`);
+    const bytes = completed(readFileSync(join(folder, name)), redos);
     const { spans } = splitBatches(bytes);
     for (const { position, bytes: size } of spans) {
       const { baseOffset, lastOffset, leaderEpoch, crc } = readBatchHeader(bytes, position);
@@ -35,11 +56,12 @@ export function compareReplicas(
   partitions: readonly string[],
 ): { readonly compared: number; readonly differences: readonly string[] } {
   const differences: string[] = [];
+  const journals = new Map([...disks].map(([id, path]) => [id, readJournal(path)]));
   let compared = 0;
   for (const partition of partitions) {
     const replicas = [...disks]
       .filter(([, path]) => existsSync(join(path, partition)))
-      .map(([id, path]) => ({ id, ...readReplica(join(path, partition)) }));
+      .map(([id, path]) => ({ id, ...readReplica(path, partition, journals.get(id) ?? []) }));
     compared += replicas.length;
     for (const { id, damage } of replicas)
       if (damage !== null) differences.push(`${partition} of node ${id}: ${damage}`);
