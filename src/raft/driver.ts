@@ -39,17 +39,10 @@ import type {
 } from "./quorum.js";
 import { memberReport } from "./report.js";
 import { describeQuorum, idOf } from "./status.js";
-import {
-  memberKey,
-  NO_MEMBERS,
-  type Entry,
-  type Index,
-  type LogPoint,
-  type Member,
-  type MemberKey,
-  type Membership,
-} from "./types.js";
-import { IN_PROGRESS, isCaughtUp, nextMembership } from "./voter-change.js";
+import { chooseSuccessor, UndialedLeader } from "./successor.js";
+import { memberKey, NO_MEMBERS, type Entry, type Index, type LogPoint } from "./types.js";
+import type { MemberKey, Membership } from "./types.js";
+import { IN_PROGRESS, nextMembership } from "./voter-change.js";
 import { PendingChanges, PendingReads } from "./pending.js";
 import type { Hello } from "./wire.js";
 
@@ -91,6 +84,7 @@ class Driver implements Quorum {
   readonly #counters = new LogCounters();
   readonly #leaderChanged: Signal;
   readonly #leaderless: Reminder;
+  readonly #undialed = new UndialedLeader();
   readonly #gone = new Set<MemberKey>();
   readonly report = () => memberReport(this.#core);
   #closing = false;
@@ -215,13 +209,7 @@ class Driver implements Quorum {
   async transferLeadership(to?: NodeId): Promise<boolean> {
     const raft = this.#raft;
     if (raft === null || raft.role.name !== "leader") return true;
-    const { voters } = raft.log.members;
-    // Brokers could not connect to a successor that this node cannot reach, such as one whose DNS name is not published yet.
-    const isSuccessor = (one: Member): boolean =>
-      to === undefined
-        ? this.#peers.isReachable(one.id) && isCaughtUp(raft, memberKey(one), this.world.clock.nowMs())
-        : one.id === to;
-    const successor = voters.find(isSuccessor) ?? null;
+    const successor = chooseSuccessor(raft, this.#peers, this.world.clock.nowMs(), to);
     if (to !== undefined && successor === null) return false;
     this.#event({ kind: "transfer", to: successor === null ? null : memberKey(successor) });
     const untilMs = this.world.clock.nowMs() + this.timing.electionMs;
@@ -297,7 +285,16 @@ class Driver implements Quorum {
       this.#link();
     }
     this.#considerReplacements();
+    this.#considerHandOver(raft);
     this.#counters.update(raft, this.world.clock.nowMs());
+  }
+
+  #considerHandOver(raft: Raft): void {
+    if (this.#closing || this.#core?.isStepping === true) return;
+    const to = this.#undialed.successor(raft, this.#peers, this.world.clock.nowMs());
+    if (to === null) return;
+    this.world.logger.warn({ voter: to }, "a voter cannot connect to this node: handing the quorum over to it");
+    this.world.own(this.transferLeadership(to), "handing the quorum over");
   }
 
   #onApplied(entry: Entry): void {

@@ -139,10 +139,12 @@ export class Peers {
 
   /** Whether an open stream has a hello from it. */
   isConnected(id: NodeId): boolean {
-    return (
-      (this.#links.get(id)?.hello ?? null) !== null ||
-      [...this.#incoming.values()].some((hello) => hello?.nodeId === id)
-    );
+    return (this.#links.get(id)?.hello ?? null) !== null || this.hasDialed(id);
+  }
+
+  /** Whether it is connected to this node by a stream of its own. */
+  hasDialed(id: NodeId): boolean {
+    return [...this.#incoming.values()].some((hello) => hello?.nodeId === id);
   }
 
   /** Whether this node is connected to it by a stream of its own. */

@@ -1,10 +1,16 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { nodeId } from "../../src/base/ids.js";
 import { Peers } from "../../src/raft/peers.js";
+import { UNDIALED_MS } from "../../src/raft/successor.js";
 import { describeQuorum } from "../../src/controller/describe-quorum.js";
 import type { ControllerResponse } from "../../src/coordination/wire.js";
 import { DiskFault } from "../../src/world/disk.js";
-import { FOLDER, Nodes, PORT } from "./nodes.js";
+import { FOLDER, Nodes, PORT, type TestNode } from "./nodes.js";
+
+function refuseDials({ sim }: Nodes, from: TestNode, to: TestNode): void {
+  sim.network.link(from.host.name, to.host.name).fault({ refuses: true });
+  sim.network.breakConnections([from.host.name, to.host.name], "reset");
+}
 
 describe("a quorum of whole nodes", () => {
   let nodes: Nodes | null = null;
@@ -350,6 +356,28 @@ describe("a quorum of whole nodes", () => {
       heirs.push((await nodes.until("another leader", () => (nodes!.leader() === leader ? null : nodes!.leader()))).id);
     }
     expect(heirs).not.toContain(1);
+  });
+
+  test("a leader that a voter cannot dial hands over to it, since that node's broker could not register", async () => {
+    nodes = await Nodes.start(3);
+    await nodes.commit("a");
+    const leader = nodes.leader()!;
+    const outsider = nodes.nodes.find((node) => node !== leader)!;
+    refuseDials(nodes, outsider, leader);
+    const beganMs = nodes.sim.nowMs;
+    await nodes.until("the voter leads", () => nodes!.leader() === outsider);
+    expect(nodes.sim.nowMs - beganMs).toBeGreaterThanOrEqual(UNDIALED_MS);
+    await nodes.commit("b");
+  });
+
+  test("leadership does not circle among voters that each cannot dial the next", async () => {
+    nodes = await Nodes.start(3);
+    await nodes.commit("a");
+    const ring = nodes.nodes;
+    ring.forEach((node, i) => refuseDials(nodes!, node, ring[(i + 1) % 3]!));
+    const [{ term }, untilMs] = [nodes.leader()!.quorum.status(), nodes.sim.nowMs + 5 * UNDIALED_MS];
+    await nodes.until("time has passed", () => nodes!.sim.nowMs >= untilMs);
+    expect(nodes.leader()!.quorum.status().term).toBe(term + 3);
   });
 
   test("a leader whose disk hangs gives way, and what it was asked meanwhile is never acknowledged by it", async () => {

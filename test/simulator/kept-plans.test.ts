@@ -54,6 +54,7 @@ test.each([
   ["a segment that is being removed is not taken for the end of its log", "removed-segment-still-durable"],
   ["a disk that hangs while nobody asks anything of it costs no place in the ISR", "a-disk-hangs-and-nobody-asks"],
   ["an old copy of a log on a disk that works again is not taken for the replica", "old-copy-on-a-disk-that-returns"],
+  ["a broker gets ready although it cannot dial the node that leads the quorum", "leader-refuses-one-voter"],
 ])("%s", async (_, name) => {
   expect((await runPlan(kept(name), PARTS)).violations).toEqual([]);
 });
