@@ -1,11 +1,11 @@
 /**
  * The log of one partition on one disk, and the way into `log/`. Replicas, ISR and requests are unknown here.
  *
- *   appendAsLeader, appendAsFollower ──▶ write queue ──▶ segment file ──▶ fdatasync
- *                                        end             writtenEnd       durableEnd
+ *   appendAsLeader, appendAsFollower ──▶ write queue ──▶ segment file, or memory ──▶ fdatasync of the file, or of the journal
+ *                                        end             writtenEnd                  durableEnd
  *
- * A batch gets its offsets when it is accepted. While the fdatasync of the active segment is in flight, new batches wait in the write queue, and leave in one
- * vectored write when it returns: that is the group commit. So start <= durableEnd <= writtenEnd <= end.
+ * A batch gets its offsets when it is accepted, and can be read once it is written. Batches that come during a sync share the next one: that is the group
+ * commit. So start <= durableEnd <= writtenEnd <= end.
  *
  *   append/     from a batch to the disk                    read/      read plans, indexes, searches by time
  *   delete/     truncation, log start offset, retention     recover/   what a start does with the files it finds
@@ -213,7 +213,7 @@ export class PartitionLog implements CheckpointedLog {
   }
 
   /**
-   * Reads at once, from the page cache, into pooled memory: call `release` when the bytes have been sent. @throws LogError "corrupt-batch"
+   * Reads at once, from memory or the page cache, into pooled memory: call `release` when the bytes have been sent. @throws LogError "corrupt-batch"
    * @param to.sendsFiles the bytes only go to a connection that can send files: they may stay in theirs (`DiskFile.lend`)
    */
   readNow(plan: ReadPlan, { sendsFiles } = { sendsFiles: false }): LentBytes {

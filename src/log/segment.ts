@@ -1,5 +1,5 @@
 /**
- * One segment: a `.log` file with its offset and time index. Sizes and indexes include accepted batches; `written` is what the file has. The
+ * One segment: a `.log` file with its offset and time index. Sizes and indexes include accepted batches; `written` is what can be read. The
  * active segment keeps its indexes in memory and saves them at intervals; those of sealed segments come from the index cache.
  */
 import { assert } from "../base/assert.js";
@@ -21,7 +21,7 @@ export class Segment {
   next: number;
   /** Accepted bytes. */
   bytes: number;
-  /** Bytes of complete batches in the file. */
+  /** Bytes of complete batches in the file, or held in memory for it. */
   written: number;
   /** Takes no more batches. */
   sealed = false;

@@ -1,7 +1,7 @@
 /**
  * One `log.dirs` entry on a disk: opens and keeps partition logs, their shared pools, the sync scheduler and the checkpoints.
  *
- *   meta.properties · .lock · .ballast · .kafka_cleanshutdown · kontiki-journal · recovery-point-, log-start-, replication-offset-checkpoint · <topic>-<n>/
+ *   meta.properties · .lock · .ballast · .kafka_cleanshutdown · kontiki-journal, -2, -room · recovery-point-, log-start-, replication-offset-checkpoint · <topic>-<n>/
  */
 import { assert } from "../../base/assert.js";
 import { uuid, uuidToBytes, type NodeId, type Uuid } from "../../base/ids.js";

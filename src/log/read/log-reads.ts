@@ -9,7 +9,7 @@ export const READ_MAX_BYTES = 1 << 20;
 /** Fewer bytes are as cheap to copy. */
 const LEND_FROM_BYTES = 32 * 1024;
 
-/** Synchronously, from the page cache. @param sendsFiles bytes that need no checksum may stay there */
+/** Reads synchronously, from memory or the page cache. @param sendsFiles bytes that need no checksum may stay there */
 export function readNow(plan: ReadPlan, pool: BufferPool, sendsFiles: boolean): LentBytes {
   const buffers: Buffer[] = [];
   const parts: Uint8Array[] = [];

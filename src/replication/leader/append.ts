@@ -294,7 +294,7 @@ function explained(refusal: Pending, { topicId, partition }: Replica, image: Met
   );
 }
 
-/** Refused, or written to its file: the log no longer uses the request's bytes. */
+/** The batch was refused or is written: the log no longer uses the request's bytes. */
 function isWritten({ wait }: Pending): boolean {
   return wait === null || wait.replica.log.writtenEnd >= wait.end;
 }

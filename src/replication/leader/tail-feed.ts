@@ -193,7 +193,7 @@ export class TailFeed {
     });
   }
 
-  /** Null if the records are not in the page cache, or not intact. */
+  /** Null if the records would have to come from the disk, or are not intact. */
   #read(slot: Slot): LentBytes | null {
     const { log } = slot.replica;
     try {
