@@ -55,6 +55,7 @@ test.each([
   ["a disk that hangs while nobody asks anything of it costs no place in the ISR", "a-disk-hangs-and-nobody-asks"],
   ["an old copy of a log on a disk that works again is not taken for the replica", "old-copy-on-a-disk-that-returns"],
   ["a broker gets ready although it cannot dial the node that leads the quorum", "leader-refuses-one-voter"],
+  ["others lead for a killed broker while its node's next process is heard as a voter", "voter-heard-broker-dead"],
 ])("%s", async (_, name) => {
   expect((await runPlan(kept(name), PARTS)).violations).toEqual([]);
 });

@@ -1,4 +1,4 @@
-import type { SimNode } from "../cluster/node.js";
+import type { Incarnation, SimNode } from "../cluster/node.js";
 import { getOrInsert } from "../maps.js";
 import { type Invariant } from "./invariant.js";
 
@@ -14,7 +14,7 @@ const ENTRIES_MAX = 2_000;
 /** An entry may be committed many seconds after it was written, when a disk that hung responds again, or another has begun to hang. */
 interface Written {
   readonly atMs: number;
-  /** Brokers that were giving up leadership of their own accord at that time. */
+  /** Brokers that were giving up leadership of their own accord at that time, or whose registered process had ended. */
   readonly yielding: readonly number[];
 }
 
@@ -34,7 +34,11 @@ export const slowKeepsLeaders: Invariant = {
     const arrived = new Map<string, number[]>();
     /** Index and term → the first writing of the entry. */
     const written = new Map<string, Written>();
-    const yields = ({ id, current }: SimNode) => controllers.yielding.has(id) || current?.stopping === true;
+    /** A later process of the node may send messages as a voter before its broker registers. */
+    const registeredIn = new Map<number, Incarnation | null>();
+    controllers.onRegistered.on(({ to }) => registeredIn.set(to, run.cluster.node(to).current));
+    const yields = ({ id, current }: SimNode) =>
+      controllers.yielding.has(id) || current?.stopping === true || registeredIn.get(id)?.process.ended === true;
     /** Messages on half-open connections are not received. */
     const isHalfOpen = (ids: readonly number[], atMs: number) =>
       run.plan.faults.some(
