@@ -56,6 +56,7 @@ test.each([
   ["an old copy of a log on a disk that works again is not taken for the replica", "old-copy-on-a-disk-that-returns"],
   ["a broker gets ready although it cannot dial the node that leads the quorum", "leader-refuses-one-voter"],
   ["others lead for a killed broker while its node's next process is heard as a voter", "voter-heard-broker-dead"],
+  ["a marker is written for a committed decision in the very turn in which its node halts", "marker-as-the-node-halts"],
 ])("%s", async (_, name) => {
   expect((await runPlan(kept(name), PARTS)).violations).toEqual([]);
 });

@@ -60,8 +60,8 @@ export const markersDecided: Invariant = {
       one.decision = decision;
       if (isLate) return "that decision was for an earlier transaction, whose marker is already here";
       if (facts.committedEnd <= written.last) for (const one of run.cluster.nodes) brokers.look(one);
-      const isLed = brokers.leads(run.cluster.node(node), facts.topic, facts.partition);
-      return facts.committedEnd > written.last || !isLed
+      const led = brokers.ledRow(run.cluster.node(node), facts.topic, facts.partition);
+      return facts.committedEnd > written.last || led === null || led.highWatermark > written.last
         ? null
         : `the decision at offset ${written.base} of ${facts.name} is not committed`;
     }

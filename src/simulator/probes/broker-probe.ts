@@ -63,8 +63,13 @@ export class BrokerProbe {
 
   /** Whether the broker currently considers itself the leader. */
   leads(node: SimNode, topic: string, partition: number): boolean {
+    return this.ledRow(node, topic, partition) !== null;
+  }
+
+  /** It is read now, also from a process that has ended in this event, which `look` passes over. */
+  ledRow(node: SimNode, topic: string, partition: number): Row | null {
     const rows = node.current?.broker?.inspectReplicas().partitions ?? [];
-    return rows.some((row) => row.topic === topic && row.partition === partition && row.role === "leader");
+    return rows.find((row) => row.topic === topic && row.partition === partition && row.role === "leader") ?? null;
   }
 
   #moved(node: number, row: Row, before: Row | null, image: MetadataImage): void {
