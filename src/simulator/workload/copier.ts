@@ -17,6 +17,7 @@ const ABORTED = 0.1;
 const CRASHES = 0.01;
 const FORGETS = 0.01;
 const RECORDS_MAX = 200; // of one transaction
+const BACKLOG_MAX = 20 * RECORDS_MAX;
 
 export class Copier implements Actor {
   readonly #view: ClusterView;
@@ -41,8 +42,14 @@ export class Copier implements Actor {
     for (;;) {
       if ((this.#producer.isReady && this.#fetcher !== null) || (await this.#begin())) await this.#copy();
       else await world.clock.sleep(draws.between(RETRY_MS / 2, RETRY_MS));
-      await world.clock.sleep(draws.around(this.plan.everyMs, this.plan.everyMs * 10));
+      if (!this.#isInHaste) await world.clock.sleep(draws.around(this.plan.everyMs, this.plan.everyMs * 10));
     }
+  }
+
+  /** The final read has a time limit, which is for the cluster: the copier's own pauses must not use it up. */
+  get #isInHaste(): boolean {
+    const backlog = this.#polls.reduce((records, { offsets }) => records + offsets.length, 0);
+    return this.body.context.stopping && backlog > BACKLOG_MAX;
   }
 
   get #mine(): readonly Partition[] {
