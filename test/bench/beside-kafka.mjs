@@ -11,13 +11,12 @@ const ROWS = [
   ...consumed("hot", 4),
   ...consumed("cold", 1),
   ...consumed("cold", 4),
-  ["Longest gap after `kill -9` of a leader", "failover-kill", "any leader", "gap, longest", "ms"],
-  ["Longest gap with a frozen leader", "failover-freeze", "request timeout 2 s", "gap, longest", "ms"],
+  ["Gap after `kill -9` of a leader, median", "failover-kill", "any leader", "gap, median", "ms"],
+  ["… longest", "failover-kill", "any leader", "gap, longest", "ms"],
   ["Memory at rest", "footprint", "idle after start", "PSS", "MB"],
   ["Memory at rest, 1,000 partitions", "footprint", "idle, 1,000 partitions", "PSS", "MB"],
   ["CPU at rest", "footprint", "idle, 1 topic", "idle CPU", "% of a core"],
   ["CPU at rest, 1,000 partitions", "footprint", "idle, 1,000 partitions", "idle CPU", "% of a core"],
-  ["A node alone: start to first record", "start", "one node, empty", "first ack", "ms"],
 ];
 
 const WIRE_ROWS = [...wire(1024, 64, 2), ...wire(1024, 4, 4), ...wire(100, 64, 2), ...wire(100, 4, 4)];
@@ -76,7 +75,7 @@ const median = (values) => (sorted(values)[(values.length - 1) >> 1] + sorted(va
 const [which, ...files] = process.argv.slice(2);
 const results = readRounds(files);
 /** The floor is the least that a Node program has to do for the same guarantee. */
-const others = which === "steady" ? { kafka: "Apache Kafka", floor: "the floor" } : { kafka: "Apache Kafka" };
+const others = which === "steady" ? { kafka: "Kafka", floor: "floor" } : { kafka: "Kafka" };
 const rows = { wire: WIRE_ROWS, steady: STEADY_ROWS }[which] ?? ROWS;
 const cells = rows.map(([title, scenario, name, metric, unit]) => {
   const isOfRow = (one) =>
@@ -98,5 +97,5 @@ const cells = rows.map(([title, scenario, name, metric, unit]) => {
   };
   return [`${title}, ${unit}`, of(ours), ...Object.keys(others).flatMap((system) => beside(rounds(system)))];
 });
-const head = Object.values(others).flatMap((title) => [title, "Kontiki / it"]);
+const head = Object.values(others).flatMap((title) => [title, `Kontiki / ${title}`]);
 console.log(table([["", "Kontiki", ...head], ...cells]));
