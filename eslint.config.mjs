@@ -21,5 +21,8 @@ export default tseslint.config(
       ],
     },
   },
-  { files: ["src/page/**/*.{ts,tsx}"], languageOptions: { parserOptions: { project: "./src/page/tsconfig.json" } } },
+  {
+    files: ["src/console/page/**/*.{ts,tsx}"],
+    languageOptions: { parserOptions: { project: "./src/console/page/tsconfig.json" } },
+  },
 );

@@ -3,9 +3,11 @@
 // Then the console's page.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute, resolve } from "node:path";
+import { writeForwarders } from "./forward.mjs";
 
 const root = resolve(import.meta.dirname, "..");
 rmSync(resolve(root, "dist/_virtual"), { recursive: true, force: true }); // helpers of transpile.mjs, whose files tsc has replaced
+writeForwarders();
 const bundler = await import("rolldown").catch((error) => {
   console.error(
     `the console has no page, and kontiki/testing and kontiki/queue load more slowly, since the bundler does not run here: ${error.message.split("\n")[0]}`,

@@ -1,4 +1,4 @@
-// The console's page: src/page as the few files in dist/page that a node serves. Types are checked by tsc, with src/page/tsconfig.json.
+// The console's page: src/console/page as the few files in dist/page that a node serves. Types are checked by tsc, with src/console/page/tsconfig.json.
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { build } from "rolldown";
@@ -9,18 +9,18 @@ const read = (path) => readFileSync(join(root, path), "utf8");
 export async function buildPage() {
   const { output } = await build({
     cwd: root,
-    input: "src/page/main.tsx",
+    input: "src/console/page/main.tsx",
     platform: "browser",
-    tsconfig: join(root, "src/page/tsconfig.json"),
+    tsconfig: join(root, "src/console/page/tsconfig.json"),
     write: false,
     output: { format: "iife", strict: true, minify: true, postBanner: "/*! Includes Preact: see LICENSE.txt */" },
   });
   const files = {
     "page.js": output[0].code,
     "page.css": styles(),
-    "icon.svg": read("src/page/icon.svg"),
+    "icon.svg": read("src/console/page/icon.svg"),
     "LICENSE.txt": `page.js includes Preact (https://preactjs.com).\n\n${read("node_modules/preact/LICENSE")}`,
-    "index.html": read("src/page/index.html"), // last: where it is, the rest is
+    "index.html": read("src/console/page/index.html"), // last: where it is, the rest is
   };
   mkdirSync(join(root, "dist/page"), { recursive: true });
   for (const [name, text] of Object.entries(files)) {
@@ -33,12 +33,12 @@ export async function buildPage() {
 
 /** All style sheets, those of the kit first, so that a view's own rules win. */
 function styles() {
-  const names = readdirSync(join(root, "src/page"), { recursive: true })
+  const names = readdirSync(join(root, "src/console/page"), { recursive: true })
     .map((name) => name.replaceAll("\\", "/"))
     .filter((name) => name.endsWith(".css") && !basename(name).startsWith("."))
     .sort();
   const isKit = (name) => name.startsWith("kit/");
   return [...names.filter(isKit), ...names.filter((name) => !isKit(name))]
-    .map((name) => read(`src/page/${name}`))
+    .map((name) => read(`src/console/page/${name}`))
     .join("\n");
 }

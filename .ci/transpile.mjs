@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve, sep } from "node:path";
 import { build } from "rolldown";
+import { writeForwarders } from "./forward.mjs";
 import { buildPage } from "./page.mjs";
 
 const root = resolve(import.meta.dirname, "..");
@@ -10,7 +11,7 @@ const root = resolve(import.meta.dirname, "..");
 const files = readdirSync(join(root, "src"), { recursive: true }).filter(
   (name) => /(?<!\.d)\.(tsx?|css|html|svg|json)$/.test(name) && !basename(name).startsWith("."),
 );
-const sources = files.filter((name) => name.endsWith(".ts") && !name.startsWith(`page${sep}`));
+const sources = files.filter((name) => name.endsWith(".ts") && !name.startsWith(join("console", "page", sep)));
 const inputs = [...files.map((name) => `src/${name}`), "package-lock.json", ".ci/transpile.mjs", ".ci/page.mjs"];
 const stamp = createHash("sha256")
   .update(inputs.map((name) => `${name} ${statSync(join(root, name)).ctimeMs}`).join())
@@ -47,6 +48,7 @@ export async function transpile() {
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, code);
   }
+  writeForwarders();
   await buildPage();
   mkdirSync(dirname(STAMP_FILE), { recursive: true });
   writeFileSync(STAMP_FILE, stamp);

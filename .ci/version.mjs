@@ -6,7 +6,7 @@ export const VERSIONED = [
   "deploy/README.md",
   "deploy/Dockerfile",
   "deploy/chart/Chart.yaml",
-  "src/client/version.ts",
+  "src/client/connection/version.ts",
   "test/kubernetes/chart/teams.mjs",
   "test/kubernetes/chart/written.mjs",
 ];

@@ -1,4 +1,4 @@
 /** `import { startCluster } from "kontiki"`: a cluster inside the caller's process. */
-import "./host/no-jsdom.js";
+import "./platform/host/process/no-jsdom.js";
 
-export { startCluster, type Cluster, type ClusterOptions } from "./app/cluster.js";
+export { startCluster, type Cluster, type ClusterOptions } from "./node/cluster.js";

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-import "./host/launch.js";
-import { runWithSidecar } from "./host/sidecar.js";
+import "./platform/host/process/launch.js";
+import { runWithSidecar } from "./platform/host/process/sidecar.js";
 import { run } from "./cli/program.js";
 
 void (runWithSidecar() ?? run());

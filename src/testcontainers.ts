@@ -13,12 +13,12 @@ import {
   type StoppedTestContainer,
   Wait,
 } from "testcontainers";
-import { type Ask, type RemoteCluster, remoteCluster } from "./testing/control/remote.js";
-import { checkOptions } from "./testing/options.js";
-import type { TestClusterOptions } from "./testing/types.js";
-import { addressText } from "./world/address.js";
+import { type Ask, type RemoteCluster, remoteCluster } from "./testing/kit/control/remote.js";
+import { checkOptions } from "./testing/kit/options.js";
+import type { TestClusterOptions } from "./testing/kit/types.js";
+import { addressText } from "./platform/world/address.js";
 
-export type { RemoteBroker, RemoteCluster, RemoteFault, RemoteSnapshot } from "./testing/control/remote.js";
+export type { RemoteBroker, RemoteCluster, RemoteFault, RemoteSnapshot } from "./testing/kit/control/remote.js";
 
 /** As those of `startTestCluster`. Files that settings name are the container's. */
 export type KontikiContainerOptions = Omit<TestClusterOptions, (typeof NOT_HERE)[number]>;

@@ -1,10 +1,10 @@
 /** `import { startTestCluster } from "kontiki/testing"`: real brokers inside a test. docs/testing.md is the manual. */
-import "./host/no-jsdom.js";
-import type { TestCluster, TestClusterOptions } from "./testing/types.js";
+import "./platform/host/process/no-jsdom.js";
+import type { TestCluster, TestClusterOptions } from "./testing/kit/types.js";
 
-export type * from "./testing/types.js";
+export type * from "./testing/kit/types.js";
 
 /** Ready for clients when it resolves. The brokers' code is loaded by the first call, so a test file that is skipped does not pay for it. */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
-  return (await import("./testing/test-cluster.js")).startTestCluster(options);
+  return (await import("./testing/kit/test-cluster.js")).startTestCluster(options);
 }

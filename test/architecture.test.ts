@@ -23,22 +23,30 @@ import { source, type Source } from "./architecture/source.js";
 
 /** Where each outside package is imported: one file, or one for each folder that may not see the other. */
 const HOMES: { readonly [name: string]: readonly string[] } = {
-  "@grpc/grpc-js": ["src/host/rpc-grpc.ts", "src/host/rpc-grpc-port.ts"],
-  pino: ["src/host/logger.ts"],
-  "@node-rs/crc32": ["src/base/crc32c.ts"],
-  koffi: ["src/host/kernel-send.ts"],
+  "@grpc/grpc-js": ["src/platform/host/rpc/grpc.ts", "src/platform/host/rpc/grpc-port.ts"],
+  pino: ["src/platform/host/logging/logger.ts"],
+  "@node-rs/crc32": ["src/platform/base/crc32c.ts"],
+  koffi: ["src/platform/host/network/kernel-send.ts"],
   commander: ["src/cli/command-line.ts"],
-  msgpackr: ["src/metadata/records.ts", "src/metadata/snapshot.ts", "src/coordination/calls/envelope.ts"],
-  "node-forge": ["src/app/security/pkcs12.ts"],
-  preact: ["src/page/"], // every component is written in it
-  protobufjs: ["src/raft/wire.ts", "src/broker/telemetry/otlp.ts", "src/coordination/calls/envelope.ts"],
+  msgpackr: [
+    "src/controller/metadata/records.ts",
+    "src/controller/metadata/snapshot.ts",
+    "src/controller/coordination/calls/envelope.ts",
+  ],
+  "node-forge": ["src/node/security/pkcs12.ts"],
+  preact: ["src/console/page/"], // every component is written in it
+  protobufjs: [
+    "src/controller/raft/wire.ts",
+    "src/broker/server/telemetry/otlp.ts",
+    "src/controller/coordination/calls/envelope.ts",
+  ],
   testcontainers: ["src/testcontainers.ts"],
-  yaml: ["src/cluster-file/yaml.ts"],
-  snappy: ["src/records/snappy.ts"],
-  snappyjs: ["src/records/snappy.ts"],
-  "lz4-napi": ["src/records/lz4.ts"],
-  "@toondepauw/node-zstd": ["src/records/zstd.ts"],
-  "@bokuweb/zstd-wasm": ["src/records/zstd.ts"],
+  yaml: ["src/tools/cluster-file/yaml.ts"],
+  snappy: ["src/protocol/records/snappy.ts"],
+  snappyjs: ["src/protocol/records/snappy.ts"],
+  "lz4-napi": ["src/protocol/records/lz4.ts"],
+  "@toondepauw/node-zstd": ["src/protocol/records/zstd.ts"],
+  "@bokuweb/zstd-wasm": ["src/protocol/records/zstd.ts"],
 };
 
 const MOST_LINES = 400;
@@ -75,46 +83,54 @@ describe("the source tree", () => {
   test("leaves the order of metadata positions and broker epochs to the coordinator that gave them out", () =>
     expect(checkOpaque(sources)).toEqual([]));
   test("starts a broker without our controllers and their quorum, which another coordinator may replace", () => {
-    expect(checkReach(sources, "src/app/broker-role.ts", ["controller", "raft"])).toEqual([]);
-    const other = "test/coordination/memory-controller.ts";
-    expect(checkReach([...sources, ...readSources("test/coordination")], other, ["controller", "raft"])).toEqual([]);
+    expect(checkReach(sources, "src/node/broker-role.ts", ["controller/quorum", "controller/raft"])).toEqual([]);
+    const other = "test/controller/coordination/memory-controller.ts";
+    expect(
+      checkReach([...sources, ...readSources("test/controller/coordination")], other, [
+        "controller/quorum",
+        "controller/raft",
+      ]),
+    ).toEqual([]);
   });
   test("has files that one can read", () => expect(checkLengths(sources, MOST_LINES, GROWN)).toEqual([]));
 });
 
 describe("the rules themselves", () => {
-  const one = (text: string, where = "src/log/sample.ts") => [source(where, text)];
+  const one = (text: string, where = "src/broker/log/sample.ts") => [source(where, text)];
 
   test.each([
-    ["src/base/a.ts", 'import { x } from "../world/clock.js";'],
-    ["src/raft/core/a.ts", 'import type { x } from "../../metadata/image.js";'],
-    ["src/log/a.ts", 'export { x } from "../replication/replicas.js";'],
-    ["src/broker/api/00-produce.ts", 'const x = await import("../../log/segment.js");'],
-    ["src/metadata/a.ts", 'type X = import("../controller/decide.js").X;'],
-    ["src/app/a.ts", 'import { main } from "../main.js";'],
-    ["src/elsewhere/a.ts", 'import { x } from "../base/assert.js";'],
+    ["src/platform/base/a.ts", 'import { x } from "../world/clock.js";'],
+    ["src/controller/raft/core/a.ts", 'import type { x } from "../../metadata/image.js";'],
+    ["src/broker/log/a.ts", 'export { x } from "../replication/replicas.js";'],
+    ["src/broker/server/api/00-produce.ts", 'const x = await import("../../log/segment.js");'],
+    ["src/controller/metadata/a.ts", 'type X = import("../quorum/decide.js").X;'],
+    ["src/node/a.ts", 'import { main } from "../main.js";'],
+    ["src/elsewhere/a.ts", 'import { x } from "../platform/base/assert.js";'],
   ])("see an import that points outward: %s, %s", (where, text) =>
     expect(checkDirections(one(text, where))).toHaveLength(1),
   );
 
   test.each([
-    ["src/raft/core/a.ts", 'import { x } from "../../base/assert.js"; import { y } from "./b.js";'],
-    ["src/main.ts", 'import { x } from "./app/node.js";'],
-    ["src/broker/a.ts", 'import { x } from "../protocol/frame.js";'],
+    [
+      "src/controller/raft/core/a.ts",
+      'import { x } from "../../../platform/base/assert.js"; import { y } from "./b.js";',
+    ],
+    ["src/main.ts", 'import { x } from "./node/node.js";'],
+    ["src/broker/server/a.ts", 'import { x } from "../../protocol/wire/frame.js";'],
   ])("let an import that points inward pass: %s, %s", (where, text) =>
     expect(checkDirections(one(text, where))).toEqual([]),
   );
 
   test.each([
-    ["src/groups/a.ts", 1],
-    ["src/replication/leader/a.ts", 1],
-    ["src/observe/a.ts", 1],
-    ["src/broker/api/12-heartbeat.ts", 0],
-    ["src/replication/follower/fetcher.ts", 1],
-    ["src/replication/follower/fetch-messages.ts", 0],
-    ["src/cli/a.ts", 0],
+    ["src/broker/groups/a.ts", 1],
+    ["src/broker/replication/leader/a.ts", 1],
+    ["src/node/metrics/a.ts", 1],
+    ["src/broker/server/api/12-heartbeat.ts", 0],
+    ["src/broker/replication/follower/fetcher.ts", 1],
+    ["src/broker/replication/follower/fetch-messages.ts", 0],
+    ["src/tools/perf/a.ts", 0],
   ])("see who knows Kafka's messages: %s", (where, complaints) => {
-    const text = 'import type { HeartbeatRequest } from "../protocol/messages/12-heartbeat.js";';
+    const text = 'import type { HeartbeatRequest } from "../protocol/wire/messages/12-heartbeat.js";';
     const path = "../".repeat(where.split("/").length - 2);
     expect(checkSpeakers(one(text.replace("../", path), where))).toHaveLength(complaints);
   });
@@ -125,12 +141,18 @@ describe("the rules themselves", () => {
       'import { c } from "../log/c.js";',
       'import { a } from "./a.js";',
     ];
-    const cycle = [source("src/log/a.ts", a ?? ""), source("src/log/b.ts", b ?? ""), source("src/log/c.ts", c ?? "")];
-    expect(checkCycles(cycle)).toEqual(["src/log/a.ts → src/log/b.ts → src/log/c.ts → src/log/a.ts"]);
+    const cycle = [
+      source("src/broker/log/a.ts", a ?? ""),
+      source("src/broker/log/b.ts", b ?? ""),
+      source("src/broker/log/c.ts", c ?? ""),
+    ];
+    expect(checkCycles(cycle)).toEqual([
+      "src/broker/log/a.ts → src/broker/log/b.ts → src/broker/log/c.ts → src/broker/log/a.ts",
+    ]);
     expect(
       checkCycles([
-        source("src/log/a.ts", a ?? ""),
-        source("src/log/b.ts", 'import type { A } from "./a.js"; import { type B } from "./a.js";'),
+        source("src/broker/log/a.ts", a ?? ""),
+        source("src/broker/log/b.ts", 'import type { A } from "./a.js"; import { type B } from "./a.js";'),
       ]),
     ).toEqual([]);
   });
@@ -150,7 +172,7 @@ describe("the rules themselves", () => {
     'export * from "node:process";',
   ])("see a module that reaches the world: %s", (text) => {
     expect(checkModules(one(text))).toHaveLength(1);
-    expect(checkModules(one(text, "src/host/sample.ts"))).toEqual([]);
+    expect(checkModules(one(text, "src/platform/host/sample.ts"))).toEqual([]);
   });
 
   test.each([
@@ -178,7 +200,7 @@ describe("the rules themselves", () => {
     "names.sort((a, b) => a.localeCompare(b));",
   ])("see a global that reaches the world: %s", (text) => {
     expect(checkGlobals(one(text))).toHaveLength(1);
-    expect(checkGlobals(one(text, "src/host/sample.ts"))).toEqual([]);
+    expect(checkGlobals(one(text, "src/platform/host/sample.ts"))).toEqual([]);
   });
 
   test("let one file of sim-host/ touch the real world, and no other of it", () => {
@@ -189,7 +211,7 @@ describe("the rules themselves", () => {
       checkModuleState(one(text, SIM_OUTSIDE)),
     ]).toEqual([[], [], []]);
     for (const check of [checkModules, checkGlobals, checkModuleState])
-      expect(check(one(text, "src/sim-host/disk.ts"))).toHaveLength(1);
+      expect(check(one(text, "src/testing/sim-host/disk.ts"))).toHaveLength(1);
   });
 
   test.each([
@@ -213,7 +235,7 @@ describe("the rules themselves", () => {
     "class A { static instances = 0; }",
   ])("see state at module level: %s", (text) => {
     expect(checkModuleState(one(text))).toHaveLength(1);
-    expect(checkModuleState(one(text, "src/host/sample.ts"))).toEqual([]);
+    expect(checkModuleState(one(text, "src/platform/host/sample.ts"))).toEqual([]);
   });
 
   test.each([
@@ -240,32 +262,35 @@ describe("the rules themselves", () => {
     ['import { setTimeout } from "node:timers/promises";', 1],
     ['import { setTimeout } from "./real-timers.js"; setTimeout(f, 1); socket.setTimeout(1);', 0],
   ])("see a timer that may be faked: %s", (text, complaints) =>
-    expect(checkTimers(one(text, "src/host/sample.ts"))).toHaveLength(complaints),
+    expect(checkTimers(one(text, "src/platform/host/sample.ts"))).toHaveLength(complaints),
   );
 
   test("let the page use its browser, but neither Node nor code from text", () => {
-    const inPage = (text: string) => checkGlobals(one(text, "src/page/sample.tsx"));
+    const inPage = (text: string) => checkGlobals(one(text, "src/console/page/sample.tsx"));
     expect(inPage("setTimeout(() => fetch(Date.now().toLocaleString()));")).toEqual([]);
     expect(inPage("eval(process.title); new Function(text);")).toHaveLength(3);
   });
 
   test.each(["cell.innerHTML = text;", "<p dangerouslySetInnerHTML={html} />;", 'h("p", { "innerHTML": text });'])(
     "see text that becomes markup: %s",
-    (text) => expect(checkMarkup(one(text, "src/page/sample.tsx"))).toHaveLength(1),
+    (text) => expect(checkMarkup(one(text, "src/console/page/sample.tsx"))).toHaveLength(1),
   );
 
   test("see a cycle between components", () => {
-    const files = [source("src/page/a.tsx", 'import "./b.js";'), source("src/page/b.tsx", 'import "./a.js";')];
+    const files = [
+      source("src/console/page/a.tsx", 'import "./b.js";'),
+      source("src/console/page/b.tsx", 'import "./a.js";'),
+    ];
     expect(checkCycles(files)).toHaveLength(1);
   });
 
   test("see a package that is not behind its file", () => {
-    const homes = { pino: ["src/host/logger.ts"] };
-    expect(checkPackages(one('import pino from "pino";', "src/host/logger.ts"), homes)).toEqual([]);
-    expect(checkPackages(one('import pino from "pino";', "src/host/other.ts"), homes)).toHaveLength(1);
+    const homes = { pino: ["src/platform/host/logging/logger.ts"] };
+    expect(checkPackages(one('import pino from "pino";', "src/platform/host/logging/logger.ts"), homes)).toEqual([]);
+    expect(checkPackages(one('import pino from "pino";', "src/platform/host/other.ts"), homes)).toHaveLength(1);
     expect(checkPackages(one('require("left/right");'), homes)).toHaveLength(1);
     expect(
-      checkPackages(one('import { x } from "@scope/name/inner";'), { "@scope/name": ["src/log/sample.ts"] }),
+      checkPackages(one('import { x } from "@scope/name/inner";'), { "@scope/name": ["src/broker/log/sample.ts"] }),
     ).toEqual([]);
   });
 
@@ -273,7 +298,7 @@ describe("the rules themselves", () => {
     "see an order of what is opaque: %s",
     (text) => {
       expect(checkOpaque(one(text))).toHaveLength(1);
-      expect(checkOpaque(one(text, "src/controller/sample.ts"))).toEqual([]);
+      expect(checkOpaque(one(text, "src/controller/quorum/sample.ts"))).toEqual([]);
     },
   );
 
@@ -284,17 +309,20 @@ describe("the rules themselves", () => {
 
   test("see what a file loads through others", () => {
     const files = [
-      source("src/app/a.ts", 'import { b } from "../broker/b.js"; import type { x } from "../raft/x.js";'),
-      source("src/broker/b.ts", 'const c = await import("../controller/c.js");'),
+      source(
+        "src/node/a.ts",
+        'import { b } from "../broker/server/b.js"; import type { x } from "../controller/raft/x.js";',
+      ),
+      source("src/broker/server/b.ts", 'const c = await import("../../controller/quorum/c.js");'),
     ];
-    expect(checkReach(files, "src/app/a.ts", ["raft"])).toEqual([]);
-    expect(checkReach(files, "src/app/a.ts", ["controller"])).toHaveLength(1);
+    expect(checkReach(files, "src/node/a.ts", ["controller/raft"])).toEqual([]);
+    expect(checkReach(files, "src/node/a.ts", ["controller/quorum"])).toHaveLength(1);
   });
 
   test("see a file that has grown", () => {
     const text = "x;\n".repeat(10);
     expect(checkLengths(one(text), 10, {})).toEqual([]);
     expect(checkLengths(one(text), 9, {})).toHaveLength(1);
-    expect(checkLengths(one(text), 9, { "src/log/sample.ts": 10 })).toEqual([]);
+    expect(checkLengths(one(text), 9, { "src/broker/log/sample.ts": 10 })).toEqual([]);
   });
 });

@@ -1,7 +1,7 @@
 /** A disk that is full from a chosen call on, in the worst way: even renames, removals and writes in place find no room, as where files are copied on write. */
-import { override } from "../src/base/override.js";
-import { DiskFault, type DiskFile } from "../src/world/disk.js";
-import type { World } from "../src/world/world.js";
+import { override } from "../src/platform/base/override.js";
+import { DiskFault, type DiskFile } from "../src/platform/world/disk.js";
+import type { World } from "../src/platform/world/world.js";
 
 export class FillingDisk {
   /** Calls that may need room. */

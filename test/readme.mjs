@@ -346,7 +346,7 @@ function checkSpoken(code) {
     if (!everywhere.some((path) => helpOf(path).options.has(words[0])))
       throw new Error(`no command has the option ${words[0]}`);
   } else if (/^kontiki\.[a-z.]+(=.*)?$/.test(code)) {
-    const { isSettingName } = require(join(clone, "dist/app/settings.js"));
+    const { isSettingName } = require(join(clone, "dist/node/settings.js"));
     if (!isSettingName(code.split("=")[0])) throw new Error("there is no such setting");
   } else if (/^(kafka|connect|zookeeper)-/.test(code))
     return false; // Kafka's own tools
@@ -410,7 +410,7 @@ async function main() {
     if (!cluster.output.includes("leaders moved")) throw new Error(`nodes left at once: ${cluster.output.slice(-500)}`);
   });
   await check("npm start again: nothing to install, a changed source is built, and the data is there", async () => {
-    const source = join(clone, "src/cli/dev.ts");
+    const source = join(clone, "src/cli/dev/dev.ts");
     const before = readFileSync(source, "utf8");
     writeFileSync(source, before.replace("Ctrl-C stops it.", "Ctrl-C stops it. Changed."));
     const again = launch(command);

@@ -1,13 +1,13 @@
 /** What all commands share: common options, the layout of the help, and exit codes. */
 import { Command as CommanderCommand, type ErrorOptions, Help, InvalidArgumentError, Option } from "commander";
-import { assert } from "../base/assert.js";
-import { isError } from "../base/realm.js";
-import { exit, printError } from "../host/process.js";
-import type { KafkaClient } from "./client/kafka-client.js";
-import { traceOf, UsageError } from "./errors.js";
+import { assert } from "../platform/base/assert.js";
+import { isError } from "../platform/base/realm.js";
+import { exit, printError } from "../platform/host/process/process.js";
+import type { KafkaClient } from "../client/cluster/kafka-client.js";
+import { traceOf, UsageError } from "../client/cluster/errors.js";
 import { addresses, byteCount, duration, INT16_MOST, INT32_MOST, type Reader, wholeNumber } from "./options.js";
 import { note } from "./output/note.js";
-import type { CommandResult } from "./output/result.js";
+import type { CommandResult } from "../tools/common/result.js";
 import type { QuorumNeed } from "./run-command.js";
 
 export { InvalidArgumentError, Option };

@@ -1,5 +1,5 @@
 /** The headings under which `kontiki --help` lists its commands. One that is missing here is listed last, under "Commands:", and fails a test. */
-import { groupBy } from "../base/group-by.js";
+import { groupBy } from "../platform/base/group-by.js";
 import { type Command, Option } from "./command-line.js";
 
 const GROUPS: readonly (readonly [heading: string, commands: readonly string[]])[] = [

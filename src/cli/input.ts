@@ -1,8 +1,8 @@
 /** Files and standard input that a command line names. */
-import { readInputFile } from "../host/input-file.js";
-import { absolutePath } from "../host/process.js";
-import { standardInput } from "../host/standard-input.js";
-import { UsageError } from "./errors.js";
+import { readInputFile } from "../platform/host/disk/input-file.js";
+import { absolutePath } from "../platform/host/process/process.js";
+import { standardInput } from "../platform/host/terminal/standard-input.js";
+import { UsageError } from "../client/cluster/errors.js";
 
 /** @param option that names the file, for the error. @throws UsageError */
 export function readFileOf(option: string, path: string, mostBytes?: number): Uint8Array {

@@ -1,8 +1,8 @@
 /** Parses the values of options. Each function throws a UsageError that says what it accepts. */
 
-import { readAddress } from "../world/address.js";
-import { UsageError } from "./errors.js";
-import type { Address } from "./client/kafka-client.js";
+import { readAddress } from "../platform/world/address.js";
+import { UsageError } from "../client/cluster/errors.js";
+import type { Address } from "../client/cluster/kafka-client.js";
 
 export const INT32_MOST = 2 ** 31 - 1;
 export const INT16_MOST = 2 ** 15 - 1;

@@ -1,5 +1,5 @@
 /** The command line. Each command loads what it needs when it runs, so that the others start fast. */
-import { exit } from "../host/process.js";
+import { exit } from "../platform/host/process/process.js";
 import { Command, configureHelp, USAGE } from "./command-line.js";
 import { aclsCommands } from "./commands/acls.js";
 import { applyCommands } from "./commands/apply.js";
@@ -37,7 +37,7 @@ import { usersCommands } from "./commands/users.js";
 import { votersCommands } from "./commands/voters.js";
 import { zookeeperCommand } from "./commands/zookeeper.js";
 import { groupHelp } from "./help-groups.js";
-import { VERSION } from "../client/version.js";
+import { VERSION } from "../client/connection/version.js";
 
 const COMMANDS = [
   devCommand,

@@ -1,19 +1,26 @@
 /** Runs one command against a cluster and prints its result. */
-import { printable } from "../base/terminal-text.js";
-import { forPeople, rememberForeign } from "../host/foreign-text.js";
-import { openLog } from "../host/logger.js";
-import { commandLine, environment, exit, onOutputClosed, printBytes, printError } from "../host/process.js";
-import { NO_RPC } from "../host/rpc-none.js";
-import { makeWorld, type HostWorld } from "../host/world.js";
-import { KafkaClient, type Reach } from "./client/kafka-client.js";
-import { readClientConfig } from "./client/client-config.js";
+import { printable } from "../platform/base/terminal-text.js";
+import { forPeople, rememberForeign } from "../platform/host/foreign-text.js";
+import { openLog } from "../platform/host/logging/logger.js";
+import {
+  commandLine,
+  environment,
+  exit,
+  onOutputClosed,
+  printBytes,
+  printError,
+} from "../platform/host/process/process.js";
+import { NO_RPC } from "../platform/host/rpc/none.js";
+import { makeWorld, type HostWorld } from "../platform/host/world.js";
+import { KafkaClient, type Reach } from "../client/cluster/kafka-client.js";
+import { readClientConfig } from "./connect/client-config.js";
 import type { ClusterOptions } from "./command-line.js";
 import { addresses } from "./options.js";
-import { requireQuorum, warnWithoutQuorum, watchQuorum } from "./client/quorum.js";
+import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../client/cluster/quorum.js";
 import { note } from "./output/note.js";
-import type { CommandResult } from "./output/result.js";
-import { adviceFor } from "./access/missing-right.js";
-import { CliError, traceOf } from "./errors.js";
+import type { CommandResult } from "../tools/common/result.js";
+import { adviceFor } from "../client/cluster/missing-right.js";
+import { CliError, traceOf } from "../client/cluster/errors.js";
 
 const TIMEOUT_MS = 30_000;
 

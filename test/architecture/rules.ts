@@ -2,115 +2,153 @@
 import ts from "typescript";
 import { globalsUsed, type Import, importsOf, moduleOf, packageOf, type Source, walk } from "./source.js";
 
-/** What each folder of src/ may import beside itself. Inward only; what is not listed is forbidden. */
-export const INWARD: { readonly [folder: string]: readonly string[] } = {
-  base: [],
-  views: ["base"], // types alone: what commands, the console's server and its page exchange
-  drawings: ["base", "views"],
-  page: ["base", "views", "drawings"], // runs in a browser
-  world: ["base", "views"],
-  host: ["base", "world"],
-  "sim-host": ["base", "world", "protocol"], // the twin of host/: protocol for the size of a frame alone
-  protocol: ["base"],
-  records: ["base", "world", "protocol"],
-  raft: ["base", "world", "views"], // has not heard of topics
-  log: ["base", "world", "protocol", "records"], // has not heard of replicas
-  metadata: ["base", "world", "protocol"],
-  security: ["base", "world", "protocol"],
-  client: ["base", "world", "protocol", "security"], // Kafka's protocol from the other side: no broker's code
-  queue: ["base", "world", "protocol", "records", "security", "client"],
-  coordination: ["base", "world", "protocol", "metadata", "views"], // not raft: another coordinator fits it too
-  controller: ["base", "world", "protocol", "raft", "metadata", "coordination", "views"],
-  zookeeper: ["base", "world", "protocol", "raft", "metadata", "coordination", "views"],
-  replication: ["base", "world", "protocol", "client", "records", "metadata", "log", "coordination"],
-  shards: ["base", "world", "protocol", "records", "metadata", "log", "coordination", "replication"],
-  transactions: ["base", "world", "protocol", "metadata", "log", "coordination", "replication", "shards"],
-  share: ["base", "world", "protocol", "records", "metadata", "log", "coordination", "replication", "shards"],
-  groups: ["base", "world", "protocol", "metadata", "log", "coordination", "replication", "shards", "share", "views"],
-  broker: [
-    ...["base", "world", "protocol", "records", "metadata", "security"],
-    ...["coordination", "replication", "shards", "transactions", "share", "groups", "views"],
+/** The ten folders of src/. Each imports only those before it. */
+export const FOLDERS: readonly string[] = [
+  "platform",
+  "protocol",
+  "client",
+  "controller",
+  "broker",
+  "node",
+  "tools",
+  "console",
+  "testing",
+  "cli",
+];
+
+const PLAIN = ["platform/base", "platform/format"];
+const WORLD = [...PLAIN, "platform/world"];
+const WIRE = [...WORLD, "protocol/wire"];
+const [HOST, RECORDS, SECURITY, REPORTS] = [
+  "platform/host",
+  "protocol/records",
+  "protocol/security",
+  "protocol/reports",
+];
+const CLIENT = ["client/connection", "client/cluster", "client/admin"];
+const METADATA = ["controller/metadata", "controller/coordination"];
+const COORDINATORS = [...METADATA, "controller/raft", "controller/quorum", "controller/zookeeper"];
+const REPLICAS = [...METADATA, "broker/log", "broker/replication"];
+const BROKER = [...REPLICAS, "broker/shards", "broker/transactions", "broker/share", "broker/groups", "broker/server"];
+
+/** What each part of those folders may import beside itself. What is not listed is forbidden. */
+export const INWARD: { readonly [part: string]: readonly string[] } = {
+  "platform/base": [],
+  "platform/format": ["platform/base"],
+  "platform/world": PLAIN,
+  "platform/host": WORLD,
+
+  "protocol/wire": PLAIN,
+  "protocol/records": WIRE,
+  "protocol/security": WIRE,
+  "protocol/reports": PLAIN, // types alone: what commands, the console's server and its page exchange
+
+  "client/connection": [...WIRE, SECURITY], // Kafka's protocol from the other side: no broker's code
+  "client/cluster": [...WIRE, SECURITY, REPORTS, "client/connection", "tools"],
+  "client/admin": [...WIRE, RECORDS, SECURITY, REPORTS, "client/connection", "client/cluster"],
+  "client/queue": [...WIRE, RECORDS, SECURITY, ...CLIENT],
+
+  "controller/raft": [...WORLD, REPORTS], // has not heard of topics
+  "controller/metadata": WIRE,
+  "controller/coordination": [...WIRE, REPORTS, "controller/metadata"], // not raft: another coordinator fits it too
+  "controller/quorum": [...WIRE, REPORTS, ...METADATA, "controller/raft"],
+  "controller/zookeeper": [...WIRE, REPORTS, ...METADATA, "controller/raft"],
+
+  "broker/log": [...WIRE, RECORDS], // has not heard of replicas
+  "broker/replication": [...WIRE, RECORDS, "client/connection", ...METADATA, "broker/log"],
+  "broker/shards": [...WIRE, RECORDS, ...REPLICAS],
+  "broker/transactions": [...WIRE, ...REPLICAS, "broker/shards"],
+  "broker/share": [...WIRE, RECORDS, ...REPLICAS, "broker/shards"],
+  "broker/groups": [...WIRE, REPORTS, ...REPLICAS, "broker/shards", "broker/share"],
+  "broker/server": [...WIRE, RECORDS, SECURITY, REPORTS, ...BROKER.filter((part) => part !== "broker/log")],
+
+  "node/metrics": [
+    ...[...WIRE, RECORDS, REPORTS, "controller/raft", "controller/quorum"],
+    ...BROKER.filter((part) => part !== "broker/shards"),
   ],
-  observe: [
-    ...["base", "world", "protocol", "records", "metadata", "raft", "log"],
-    ...["coordination", "controller", "replication", "transactions", "share", "groups", "broker", "views"],
-  ],
-  app: [
-    ...["base", "world", "host", "protocol", "client", "records", "raft", "metadata", "log", "security"],
-    ...["coordination", "controller", "zookeeper", "replication", "shards", "transactions", "share", "groups"],
-    ...["broker", "observe", "views"],
-  ],
+  node: [...WIRE, HOST, RECORDS, SECURITY, REPORTS, "client/connection", ...COORDINATORS, ...BROKER, "node/metrics"],
+
   // The file of `kontiki apply`.
-  "cluster-file": ["base", "host", "metadata", "security", "app"],
-  // It looks into everything, and nothing but the command line knows it.
-  simulator: [
-    ...["base", "world", "sim-host", "protocol", "client", "records", "raft", "metadata", "log"],
-    ...[
-      "coordination",
-      "controller",
-      "zookeeper",
-      "replication",
-      "shards",
-      "transactions",
-      "share",
-      "groups",
-      "broker",
-      "app",
-      "views",
-    ],
+  "tools/cluster-file": [...PLAIN, HOST, SECURITY, "controller/metadata", "node"],
+  tools: [
+    ...WIRE,
+    HOST,
+    RECORDS,
+    SECURITY,
+    REPORTS,
+    ...CLIENT,
+    "node",
+    "tools/cluster-file",
+    "console/drawings",
+    "cli",
+  ],
+
+  "console/drawings": [...PLAIN, REPORTS],
+  "console/page": [...PLAIN, REPORTS, "console/drawings"], // runs in a browser
+  // A client of the cluster, on a thread of its own: nothing imports it.
+  "console/server": [...WIRE, HOST, SECURITY, REPORTS, ...CLIENT, "node", "tools", "cli"],
+
+  "testing/sim-host": WIRE, // the twin of host/: the protocol for the size of a frame alone
+  // It looks into everything.
+  "testing/simulator": [
+    ...WIRE,
+    RECORDS,
+    REPORTS,
+    "client/connection",
+    ...COORDINATORS,
+    ...BROKER,
+    "node",
+    "testing/sim-host",
   ],
   // A cluster inside a test: simulated machines, real clients.
-  testing: [
-    ...["base", "world", "host", "sim-host", "protocol", "records", "metadata", "log", "security", "coordination"],
-    ...[
-      "controller",
-      "replication",
-      "shards",
-      "transactions",
-      "share",
-      "groups",
-      "broker",
-      "app",
-      "simulator",
-      "cluster-file",
-    ],
+  "testing/kit": [
+    ...[...WIRE, HOST, RECORDS, SECURITY, "controller/quorum", ...BROKER, "node", "tools/cluster-file"],
+    ...["testing/sim-host", "testing/simulator"],
   ],
   // Comparisons and demonstrations.
-  lab: [
-    ...["base", "world", "host", "protocol", "client", "records", "metadata", "coordination", "zookeeper", "app"],
-    ...["views", "drawings"],
+  "testing/lab": [
+    ...WIRE,
+    HOST,
+    RECORDS,
+    REPORTS,
+    "client/connection",
+    ...METADATA,
+    "controller/zookeeper",
+    "node",
+    "console/drawings",
   ],
+
   cli: [
-    "base",
-    "world",
-    "host",
-    "protocol",
-    "client",
-    "records",
-    "security",
-    "app",
-    "simulator",
-    "testing",
-    "lab",
-    "cluster-file",
-    "views",
-    "drawings",
+    ...[
+      ...WIRE,
+      HOST,
+      RECORDS,
+      SECURITY,
+      REPORTS,
+      ...CLIENT,
+      "node",
+      "tools",
+      "tools/cluster-file",
+      "console/drawings",
+    ],
+    ...["testing/simulator", "testing/kit", "testing/lab"],
   ],
-  // A client of the cluster, on a thread of its own: nothing imports it.
-  console: ["base", "world", "host", "protocol", "client", "security", "app", "views", "cli"],
 };
 
 /** In sim-host/ one file may touch the real world: it gives the simulation its turns between real macrotasks, and makes the globals throw meanwhile. */
-export const SIM_OUTSIDE = "src/sim-host/real-world.ts";
+export const SIM_OUTSIDE = "src/testing/sim-host/real-world.ts";
 
 /** Who may touch the real world. */
-const isHost = (path: string) => path.startsWith("src/host/") || path === SIM_OUTSIDE;
+const isHost = (path: string) => path.startsWith("src/platform/host/") || path === SIM_OUTSIDE;
 
 /** Runs in a browser, which is its world. */
-const isPage = (path: string) => path.startsWith("src/page/");
+const isPage = (path: string) => path.startsWith("src/console/page/");
 
+/** @returns its key in INWARD; null for src/main.ts and the entry points, which join everything */
 export function folderOf(path: string): string | null {
-  return /^src\/([^/]+)\/.+/.exec(path)?.[1] ?? null; // null: src/main.ts and src/index.ts, which join everything
+  const [, folder, inner] = /^src\/([^/]+)\/(?:([^/]+)\/)?/.exec(path) ?? [];
+  if (folder === undefined) return null;
+  return `${folder}/${inner}` in INWARD ? `${folder}/${inner}` : folder;
 }
 
 export function checkDirections(sources: readonly Source[]): string[] {
@@ -128,17 +166,18 @@ export function checkDirections(sources: readonly Source[]): string[] {
 
 /** Who speaks Kafka's protocol: brokers, and clients of any kind. The rest of the server speaks in plain items and outcomes. */
 const SPEAKS_KAFKA = [
-  "src/protocol/",
-  "src/client/",
-  "src/broker/",
-  "src/replication/follower/fetch-messages.ts",
-  "src/replication/follower/replica-client.ts",
-  "src/app/probe-listener.ts", // a client of other brokers
-  "src/queue/",
-  "src/cli/",
-  "src/simulator/",
-  "src/testing/",
-  "src/lab/",
+  "src/protocol/wire/",
+  "src/client/connection/",
+  "src/broker/server/",
+  "src/broker/replication/follower/fetch-messages.ts",
+  "src/broker/replication/follower/replica-client.ts",
+  "src/node/probe-listener.ts", // a client of other brokers
+  "src/client/queue/",
+  "src/client/cluster/",
+  "src/tools/",
+  "src/testing/simulator/",
+  "src/testing/kit/",
+  "src/testing/lab/",
 ];
 
 export function checkSpeakers(sources: readonly Source[]): string[] {
@@ -154,7 +193,7 @@ export function silentSpeakers(sources: readonly Source[]): readonly string[] {
 }
 
 function messageImports(sources: readonly Source[]) {
-  return sources.flatMap(importsOf).filter(({ module }) => module.startsWith("src/protocol/messages/"));
+  return sources.flatMap(importsOf).filter(({ module }) => module.startsWith("src/protocol/wire/messages/"));
 }
 
 /** Cycles between files, through what exists at run time. (Types may refer to each other: they are gone by then.) */
@@ -195,7 +234,7 @@ export function checkReach(sources: readonly Source[], from: string, without: re
 }
 
 /** Who gives out metadata positions and broker epochs, and who looks into that one. */
-const KNOWS_ORDER = /^src\/(controller|zookeeper|metadata|simulator|testing)\//;
+const KNOWS_ORDER = /^src\/(controller\/(quorum|zookeeper|metadata)|testing\/(simulator|kit))\//;
 const OPAQUE = /(^|\.)(\w*[bB]rokerEpoch|replicaEpoch|image\.position)$/;
 const ORDERING = new Set([
   ts.SyntaxKind.LessThanToken,
@@ -302,7 +341,7 @@ const GLOBALS = new Set([
   "Function",
 ]);
 /** The one file that compiles code: it is made of declarations alone, and is given by name whatever it uses. */
-const MAKES_CODE = "src/protocol/generated-code.ts";
+const MAKES_CODE = "src/protocol/wire/generated-code.ts";
 const NOT_IN_PAGE = /^(eval|Function|process|global|setImmediate|clearImmediate)$/;
 const LOCALE = /^(toLocale\w+|localeCompare)$/;
 
@@ -338,7 +377,7 @@ const BUILT_IN_CLASS =
 /** `instanceof` on a built-in class is false for a value of another context, as under Jest. */
 export function checkInstanceOf(sources: readonly Source[]): string[] {
   return sources
-    .filter((file) => file.path !== "src/base/realm.ts" && !isPage(file.path))
+    .filter((file) => file.path !== "src/platform/base/realm.ts" && !isPage(file.path))
     .flatMap((file) =>
       globalsUsed(file, { has: (name) => BUILT_IN_CLASS.test(name) })
         .filter(({ node }) => ts.isBinaryExpression(node.parent) && node.parent.right === node)
@@ -368,7 +407,7 @@ const FAKED = /^((set|clear)(Timeout|Interval|Immediate)|queueMicrotask|performa
 /** What a test may have faked comes from host/real-timers.ts. */
 export function checkTimers(sources: readonly Source[]): string[] {
   return sources
-    .filter((file) => file.path.startsWith("src/host/") && file.path !== "src/host/real-timers.ts")
+    .filter((file) => file.path.startsWith("src/platform/host/") && file.path !== "src/platform/host/real-timers.ts")
     .flatMap((file) =>
       [
         ...globalsUsed(file, { has: (name) => FAKED.test(name) }).map(({ name }) => name),

@@ -16,11 +16,11 @@ import { RawClient } from "./raw-client.mjs";
 
 const require = (path) => createRequire(import.meta.url)(join(DIST, path));
 const { withCluster } = require("cli/run-command.js");
-const { fetchCommitted } = require("cli/copy/requests.js");
-const { AbortedRecords } = require("records/aborted.js");
-const { readBatchHeader, splitBatches } = require("records/batch.js");
-const { buildBatch } = require("records/builder.js");
-const { eachRecord } = require("records/record.js");
+const { fetchCommitted } = require("tools/copy/requests.js");
+const { AbortedRecords } = require("protocol/records/aborted.js");
+const { readBatchHeader, splitBatches } = require("protocol/records/batch.js");
+const { buildBatch } = require("protocol/records/builder.js");
+const { eachRecord } = require("protocol/records/record.js");
 
 const { values: options } = parseArgs({
   options: {

@@ -9,8 +9,8 @@ import { createRequire } from "node:module";
 import { table } from "./table.mjs";
 
 const require = createRequire(import.meta.url);
-const load = (module) => require(`../../dist/lab/compare/${module}.js`);
-const { wrapped } = require("../../dist/base/wrapped.js");
+const load = (module) => require(`../../dist/testing/lab/compare/${module}.js`);
+const { wrapped } = require("../../dist/platform/base/wrapped.js");
 const { readResults } = load("report/read-results");
 const { DECIDING_ROUNDS, summarize } = load("summary");
 const { outcomeNotes } = load("table");

@@ -1,15 +1,15 @@
 // How long the console's first page of records and a search through a whole topic take. After `npm run build`:
 //   node test/bench/console-records.mjs HOST:PORT [partitions] [records] [records per batch] [codec]
 // It creates a topic in that cluster, and deletes it again.
-import { KafkaClient } from "../../dist/cli/client/kafka-client.js";
-import { TopicLeaders } from "../../dist/cli/client/topic-leaders.js";
-import { createTopic, deleteTopic } from "../../dist/cli/cluster/topics.js";
+import { KafkaClient } from "../../dist/client/cluster/kafka-client.js";
+import { TopicLeaders } from "../../dist/client/cluster/topic-leaders.js";
+import { createTopic, deleteTopic } from "../../dist/tools/cluster/topics.js";
 import { addresses } from "../../dist/cli/options.js";
-import { recordsStep } from "../../dist/cli/views/records.js";
-import { makeClientWorld } from "../../dist/host/client-world.js";
-import { ProduceRequest, ProduceResponse } from "../../dist/protocol/messages/00-produce.js";
-import { buildBatch } from "../../dist/records/builder.js";
-import { initCodecs } from "../../dist/records/codecs.js";
+import { recordsStep } from "../../dist/tools/overview/records.js";
+import { makeClientWorld } from "../../dist/platform/host/client-world.js";
+import { ProduceRequest, ProduceResponse } from "../../dist/protocol/wire/messages/00-produce.js";
+import { buildBatch } from "../../dist/protocol/records/builder.js";
+import { initCodecs } from "../../dist/protocol/records/codecs.js";
 
 const [bootstrap, ...words] = process.argv.slice(2);
 const [partitions = 12, records = 1_000_000, batchRecords = 100] = words.slice(0, 3).map(Number);

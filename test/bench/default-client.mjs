@@ -5,12 +5,12 @@ import { DIST, sleep } from "./processes.mjs";
 import { Link } from "./raw-client.mjs";
 
 const require = createRequire(import.meta.url);
-const { crc32c } = require(join(DIST, "base/crc32c.js"));
-const { CHECKSUM_FROM, FIELD_AT, readBatchHeader, splitBatches } = require(join(DIST, "records/batch.js"));
-const { buildBatch } = require(join(DIST, "records/builder.js"));
-const { ProduceRequest, ProduceResponse } = require(join(DIST, "protocol/messages/00-produce.js"));
-const { FetchRequest, FetchResponse } = require(join(DIST, "protocol/messages/01-fetch.js"));
-const { MetadataRequest, MetadataResponse } = require(join(DIST, "protocol/messages/03-metadata.js"));
+const { crc32c } = require(join(DIST, "platform/base/crc32c.js"));
+const { CHECKSUM_FROM, FIELD_AT, readBatchHeader, splitBatches } = require(join(DIST, "protocol/records/batch.js"));
+const { buildBatch } = require(join(DIST, "protocol/records/builder.js"));
+const { ProduceRequest, ProduceResponse } = require(join(DIST, "protocol/wire/messages/00-produce.js"));
+const { FetchRequest, FetchResponse } = require(join(DIST, "protocol/wire/messages/01-fetch.js"));
+const { MetadataRequest, MetadataResponse } = require(join(DIST, "protocol/wire/messages/03-metadata.js"));
 
 const VERSIONS = { produce: 13, fetch: 17, metadata: 12 };
 const IN_FLIGHT = 5;

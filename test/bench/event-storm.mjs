@@ -2,15 +2,15 @@
 import { createRequire } from "node:module";
 
 const require = createRequire(import.meta.url);
-const { select } = require("../../dist/broker/events/select.js");
-const brokers = require("../../dist/coordination/decide/brokers.js");
-const { START } = require("../../dist/coordination/decide/partition-change.js");
-const { decideCreateTopics } = require("../../dist/coordination/decide/topics.js");
-const { noteMetadata } = require("../../dist/coordination/events/metadata-events.js");
-const { ChangeLog } = require("../../dist/metadata/changes.js");
-const { ClusterImage } = require("../../dist/metadata/cluster-image.js");
-const { replay } = require("../../dist/metadata/replay.js");
-const { EventRing } = require("../../dist/world/event-ring.js");
+const { select } = require("../../dist/broker/server/events/select.js");
+const brokers = require("../../dist/controller/coordination/decide/brokers.js");
+const { START } = require("../../dist/controller/coordination/decide/partition-change.js");
+const { decideCreateTopics } = require("../../dist/controller/coordination/decide/topics.js");
+const { noteMetadata } = require("../../dist/controller/coordination/events/metadata-events.js");
+const { ChangeLog } = require("../../dist/controller/metadata/changes.js");
+const { ClusterImage } = require("../../dist/controller/metadata/cluster-image.js");
+const { replay } = require("../../dist/controller/metadata/replay.js");
+const { EventRing } = require("../../dist/platform/world/event-ring.js");
 
 const PARTITIONS = 100_000;
 const BLOCK = 1_500;

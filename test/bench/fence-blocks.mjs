@@ -8,19 +8,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const require = createRequire(import.meta.url);
-const { makeWorld } = require("../../dist/host/world.js");
-const { openLog } = require("../../dist/host/logger.js");
-const { RpcHub } = require("../../dist/host/rpc-hub.js");
-const { startQuorum } = require("../../dist/raft/driver.js");
-const { MetadataMachine } = require("../../dist/controller/machine.js");
-const { walkPartitions } = require("../../dist/coordination/lifecycle/partition-walk.js");
+const { makeWorld } = require("../../dist/platform/host/world.js");
+const { openLog } = require("../../dist/platform/host/logging/logger.js");
+const { RpcHub } = require("../../dist/platform/host/rpc/hub.js");
+const { startQuorum } = require("../../dist/controller/raft/driver.js");
+const { MetadataMachine } = require("../../dist/controller/quorum/machine.js");
+const { walkPartitions } = require("../../dist/controller/coordination/lifecycle/partition-walk.js");
 const {
   decideRegister,
   fenceBlock,
   unfenceBlock,
   REGISTER_START,
-} = require("../../dist/coordination/decide/brokers.js");
-const { decideCreateTopics } = require("../../dist/coordination/decide/topics.js");
+} = require("../../dist/controller/coordination/decide/brokers.js");
+const { decideCreateTopics } = require("../../dist/controller/coordination/decide/topics.js");
 
 const PARTITIONS = 100_000;
 const BLOCK = 1_500;

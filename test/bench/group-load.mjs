@@ -9,14 +9,14 @@ import { join } from "node:path";
 
 const require = createRequire(import.meta.url);
 const ours = (file) => require(join(import.meta.dirname, "../../dist", file));
-const { offset, epoch, uuid } = ours("base/ids.js");
-const { GroupCoordinatorShard } = ours("groups/group-shard.js");
-const { offsetRecord } = ours("groups/group-records.js");
-const { AbortedData } = ours("log/compact/batch-fate.js");
-const { Compactor } = ours("log/compact/compactor.js");
-const { CoordinatorContext } = ours("shards/context.js");
-const { buildBatch } = ours("records/builder.js");
-const { lastOffsetAt, stampBase } = ours("records/batch.js");
+const { offset, epoch, uuid } = ours("platform/base/ids.js");
+const { GroupCoordinatorShard } = ours("broker/groups/group-shard.js");
+const { offsetRecord } = ours("broker/groups/group-records.js");
+const { AbortedData } = ours("broker/log/compact/batch-fate.js");
+const { Compactor } = ours("broker/log/compact/compactor.js");
+const { CoordinatorContext } = ours("broker/shards/context.js");
+const { buildBatch } = ours("protocol/records/builder.js");
+const { lastOffsetAt, stampBase } = ours("protocol/records/batch.js");
 
 const COMMITS = 1_000_000;
 const GROUPS = 1_000;

@@ -17,7 +17,7 @@ import { Link, makeBatch, RawClient } from "./raw-client.mjs";
 import { joinGroup } from "./raw-group.mjs";
 
 const require = createRequire(import.meta.url);
-const { ApiVersionsRequest, ApiVersionsResponse } = require(join(DIST, "protocol/messages/18-api-versions.js"));
+const { ApiVersionsRequest, ApiVersionsResponse } = require(join(DIST, "protocol/wire/messages/18-api-versions.js"));
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,

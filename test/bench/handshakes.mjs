@@ -81,9 +81,9 @@ function bystander() {
 async function main() {
   const [, , kind = "ec"] = process.argv;
   const require = createRequire(import.meta.url);
-  const { makeWorld } = require("../../dist/host/world.js");
-  const { openLog } = require("../../dist/host/logger.js");
-  const { RpcHub } = require("../../dist/host/rpc-hub.js");
+  const { makeWorld } = require("../../dist/platform/host/world.js");
+  const { openLog } = require("../../dist/platform/host/logging/logger.js");
+  const { RpcHub } = require("../../dist/platform/host/rpc/hub.js");
   const folder = mkdtempSync(join(tmpdir(), "kontiki-handshakes-"));
   const [keyFile, file] = [join(folder, "key"), join(folder, "certificate")];
   const made = [

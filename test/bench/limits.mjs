@@ -19,9 +19,9 @@ import { sharesOf } from "./shares.mjs";
 import { short, table } from "./table.mjs";
 
 const ours = createRequire(join(DIST, "main.js"));
-const { crc32c } = ours("./base/crc32c.js");
-const { FileBytes } = ours("./host/kernel-send.js");
-const { FileSender } = ours("./host/file-sender.js");
+const { crc32c } = ours("./platform/base/crc32c.js");
+const { FileBytes } = ours("./platform/host/network/kernel-send.js");
+const { FileSender } = ours("./platform/host/network/file-sender.js");
 const KIB = 1024;
 const MIB = 1024 * KIB;
 const GIB = 1024 * MIB;

@@ -7,8 +7,8 @@ import { join } from "node:path";
 
 export const DIST = join(import.meta.dirname, "../../dist");
 const require = createRequire(import.meta.url);
-const { nodeSettings } = require(join(DIST, "app/dev-settings.js"));
-const { freePorts } = require(join(DIST, "host/free-ports.js"));
+const { nodeSettings } = require(join(DIST, "node/dev-settings.js"));
+const { freePorts } = require(join(DIST, "platform/host/network/free-ports.js"));
 
 const TICKS_PER_SECOND = 100; // of the kernel's account of CPU time
 

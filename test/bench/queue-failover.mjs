@@ -13,14 +13,14 @@ import { RawClient } from "./raw-client.mjs";
 
 const load = (file) => createRequire(import.meta.url)(join(DIST, file));
 const { openQueue } = load("queue.js");
-const { buildBatch } = load("records/builder.js");
-const { ProduceRequest, ProduceResponse } = load("protocol/messages/00-produce.js");
-const { MetadataRequest, MetadataResponse } = load("protocol/messages/03-metadata.js");
-const { FindCoordinatorRequest, FindCoordinatorResponse } = load("protocol/messages/10-find-coordinator.js");
-const { DescribeQuorumRequest, DescribeQuorumResponse } = load("protocol/messages/55-describe-quorum.js");
-const { ElectLeadersRequest, ElectLeadersResponse } = load("protocol/messages/43-elect-leaders.js");
+const { buildBatch } = load("protocol/records/builder.js");
+const { ProduceRequest, ProduceResponse } = load("protocol/wire/messages/00-produce.js");
+const { MetadataRequest, MetadataResponse } = load("protocol/wire/messages/03-metadata.js");
+const { FindCoordinatorRequest, FindCoordinatorResponse } = load("protocol/wire/messages/10-find-coordinator.js");
+const { DescribeQuorumRequest, DescribeQuorumResponse } = load("protocol/wire/messages/55-describe-quorum.js");
+const { ElectLeadersRequest, ElectLeadersResponse } = load("protocol/wire/messages/43-elect-leaders.js");
 const { AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse } = load(
-  "protocol/messages/45-alter-partition-reassignments.js",
+  "protocol/wire/messages/45-alter-partition-reassignments.js",
 );
 
 const rounds = Number(process.argv[2] ?? 6);

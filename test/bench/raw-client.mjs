@@ -5,13 +5,13 @@ import { join } from "node:path";
 import { DIST, sleep } from "./processes.mjs";
 
 const require = createRequire(import.meta.url);
-const { encodeRequestFrame, decodeResponse, FrameSplitter } = require(join(DIST, "protocol/frame.js"));
-const { buildBatch } = require(join(DIST, "records/builder.js"));
-const { MetadataRequest, MetadataResponse } = require(join(DIST, "protocol/messages/03-metadata.js"));
-const { CreateTopicsRequest, CreateTopicsResponse } = require(join(DIST, "protocol/messages/19-create-topics.js"));
-const { ProduceRequest, ProduceResponse } = require(join(DIST, "protocol/messages/00-produce.js"));
-const { ListOffsetsRequest, ListOffsetsResponse } = require(join(DIST, "protocol/messages/02-list-offsets.js"));
-const { FetchRequest, FetchResponse } = require(join(DIST, "protocol/messages/01-fetch.js"));
+const { encodeRequestFrame, decodeResponse, FrameSplitter } = require(join(DIST, "protocol/wire/frame.js"));
+const { buildBatch } = require(join(DIST, "protocol/records/builder.js"));
+const { MetadataRequest, MetadataResponse } = require(join(DIST, "protocol/wire/messages/03-metadata.js"));
+const { CreateTopicsRequest, CreateTopicsResponse } = require(join(DIST, "protocol/wire/messages/19-create-topics.js"));
+const { ProduceRequest, ProduceResponse } = require(join(DIST, "protocol/wire/messages/00-produce.js"));
+const { ListOffsetsRequest, ListOffsetsResponse } = require(join(DIST, "protocol/wire/messages/02-list-offsets.js"));
+const { FetchRequest, FetchResponse } = require(join(DIST, "protocol/wire/messages/01-fetch.js"));
 
 /** The last that name topics, which every build speaks. */
 const VERSIONS = { produce: 9, fetch: 12, listOffsets: 5, metadata: 9, createTopics: 5 };

@@ -2,9 +2,9 @@
 import { createRequire } from "node:module";
 
 const load = createRequire(import.meta.url);
-const { HostMeter } = load("../../dist/host/meter.js");
-const { prometheusText } = load("../../dist/host/prometheus.js");
-const { observePartitions } = load("../../dist/observe/partition-metrics.js");
+const { HostMeter } = load("../../dist/platform/host/metrics/meter.js");
+const { prometheusText } = load("../../dist/platform/host/metrics/prometheus.js");
+const { observePartitions } = load("../../dist/node/metrics/partition-metrics.js");
 
 /** Of the processor, not of the wall: others may have it meanwhile. */
 const spentMs = () => {

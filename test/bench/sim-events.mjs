@@ -5,7 +5,7 @@ import * as path from "node:path";
 
 const dist = path.resolve(process.argv[2] ?? path.join(import.meta.dirname, "../../dist"));
 const require = createRequire(import.meta.url);
-const { Simulation } = require(`${dist}/sim-host/simulation.js`);
+const { Simulation } = require(`${dist}/testing/sim-host/simulation.js`);
 
 const cpuMs = () => {
   const { user, system } = process.cpuUsage();
@@ -94,11 +94,11 @@ async function syncs() {
 
 /** Combined nodes as `kontiki dev` has them, with the intervals of production. */
 async function cluster(count) {
-  const { startController } = require(`${dist}/app/controller-role.js`);
-  const { startBroker } = require(`${dist}/app/broker-role.js`);
-  const { nodeConfig } = require(`${dist}/app/config.js`);
-  const { readSettings } = require(`${dist}/app/settings.js`);
-  await require(`${dist}/records/codecs.js`).initCodecs();
+  const { startController } = require(`${dist}/node/controller-role.js`);
+  const { startBroker } = require(`${dist}/node/broker-role.js`);
+  const { nodeConfig } = require(`${dist}/node/config.js`);
+  const { readSettings } = require(`${dist}/node/settings.js`);
+  await require(`${dist}/protocol/records/codecs.js`).initCodecs();
   const sim = new Simulation({ seed: 1 });
   const names = Array.from({ length: count }, (_, i) => `n${i + 1}`);
   await sim.drive(() =>

@@ -15,9 +15,9 @@ const { values: options } = parseArgs({
 });
 const require = createRequire(import.meta.url);
 const dist = path.join(import.meta.dirname, "../../dist");
-const { runPlan } = require(`${dist}/simulator/run-plan.js`);
-const { drawPlan } = require(`${dist}/simulator/plan-draw.js`);
-const { PARTS } = require(`${dist}/simulator/parts.js`);
+const { runPlan } = require(`${dist}/testing/simulator/run-plan.js`);
+const { drawPlan } = require(`${dist}/testing/simulator/plan/draw.js`);
+const { PARTS } = require(`${dist}/testing/simulator/parts.js`);
 
 const REST_MS = 7_200_000;
 const WARM_REST_MS = 1_800_000;

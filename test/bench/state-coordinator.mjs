@@ -4,11 +4,11 @@
 import { createRequire } from "node:module";
 
 const dist = (file) => createRequire(import.meta.url)(`../../dist/${file}.js`);
-const { buildBatch } = dist("records/builder");
-const { replayBatch } = dist("shards/replay");
-const { stateRecord } = dist("share/state/state-records");
-const { PRUNE_LEAST_BYTES } = dist("share/state/state-shard");
-const { StateLoader } = dist("share/state/state-loader");
+const { buildBatch } = dist("protocol/records/builder");
+const { replayBatch } = dist("broker/shards/replay");
+const { stateRecord } = dist("broker/share/state/state-records");
+const { PRUNE_LEAST_BYTES } = dist("broker/share/state/state-shard");
+const { StateLoader } = dist("broker/share/state/state-loader");
 
 const count = Number(process.argv[2] ?? 8);
 const key = { groupId: "workers", topicId: "PmRb93rASta9p6pybINxSg", partition: 0 };

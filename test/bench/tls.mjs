@@ -18,8 +18,8 @@ import { DIST, sleep } from "./processes.mjs";
 import { RawClient } from "./raw-client.mjs";
 
 const require = createRequire(import.meta.url);
-const { freePorts } = require(join(DIST, "host/free-ports.js"));
-const { MetadataRequest, MetadataResponse } = require(join(DIST, "protocol/messages/03-metadata.js"));
+const { freePorts } = require(join(DIST, "platform/host/network/free-ports.js"));
+const { MetadataRequest, MetadataResponse } = require(join(DIST, "protocol/wire/messages/03-metadata.js"));
 const { values: options } = parseArgs({
   options: {
     mb: { type: "string", default: "500" },

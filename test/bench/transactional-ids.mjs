@@ -8,13 +8,13 @@ import { join } from "node:path";
 
 const require = createRequire(import.meta.url);
 const ours = (file) => require(join(import.meta.dirname, "../../dist", file));
-const { offset, epoch } = ours("base/ids.js");
-const { buildBatch } = ours("records/builder.js");
-const { lastOffsetAt, stampBase } = ours("records/batch.js");
-const { CoordinatorContext } = ours("shards/context.js");
-const { matches } = ours("transactions/describe.js");
-const { transactionRecord } = ours("transactions/transaction-records.js");
-const { TransactionShard } = ours("transactions/transaction-shard.js");
+const { offset, epoch } = ours("platform/base/ids.js");
+const { buildBatch } = ours("protocol/records/builder.js");
+const { lastOffsetAt, stampBase } = ours("protocol/records/batch.js");
+const { CoordinatorContext } = ours("broker/shards/context.js");
+const { matches } = ours("broker/transactions/describe.js");
+const { transactionRecord } = ours("broker/transactions/transaction-records.js");
+const { TransactionShard } = ours("broker/transactions/transaction-shard.js");
 
 const IDS = Number(process.argv[2] ?? 1_000_000);
 const READ_BYTES = 1024 * 1024;

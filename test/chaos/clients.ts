@@ -2,25 +2,25 @@
  * The simulator's clients on real connections, and its oracle over what they see. Each client has a World of its own, so that it can die and come back with
  * nothing of what it knew.
  */
-import { NO_RPC } from "../../src/host/rpc-none.js";
-import { openLog } from "../../src/host/logger.js";
-import { type HostWorld, makeWorld } from "../../src/host/world.js";
-import type { FinalPosition, Partition } from "../../src/simulator/oracle/history.js";
-import { Oracle } from "../../src/simulator/oracle/oracle.js";
-import type { Allowances } from "../../src/simulator/oracle/rule.js";
-import type { ClientPlan, TopicPlan } from "../../src/simulator/plan.js";
-import type { Counts } from "../../src/simulator/run.js";
-import type { SeededRandom } from "../../src/sim-host/seeded-random.js";
-import { Admin, adminTopics } from "../../src/simulator/workload/admin.js";
-import { type Actor, type ClientProcess, Context, type Site } from "../../src/simulator/workload/context.js";
-import { FinalReader } from "../../src/simulator/workload/final-reader.js";
-import { GroupMember } from "../../src/simulator/workload/group-member.js";
-import { Onlooker } from "../../src/simulator/workload/onlooker.js";
-import { Producer } from "../../src/simulator/workload/producer.js";
-import { Reader } from "../../src/simulator/workload/reader.js";
-import { Reassigner } from "../../src/simulator/workload/reassigner.js";
-import { Setup } from "../../src/simulator/workload/setup.js";
-import { drawVersions, NEWEST, type Versions } from "../../src/simulator/workload/versions.js";
+import { NO_RPC } from "../../src/platform/host/rpc/none.js";
+import { openLog } from "../../src/platform/host/logging/logger.js";
+import { type HostWorld, makeWorld } from "../../src/platform/host/world.js";
+import type { FinalPosition, Partition } from "../../src/testing/simulator/oracle/history.js";
+import { Oracle } from "../../src/testing/simulator/oracle/oracle.js";
+import type { Allowances } from "../../src/testing/simulator/oracle/rule.js";
+import type { ClientPlan, TopicPlan } from "../../src/testing/simulator/plan/plan.js";
+import type { Counts } from "../../src/testing/simulator/run.js";
+import type { SeededRandom } from "../../src/testing/sim-host/seeded-random.js";
+import { Admin, adminTopics } from "../../src/testing/simulator/workload/admin.js";
+import { type Actor, type ClientProcess, Context, type Site } from "../../src/testing/simulator/workload/context.js";
+import { FinalReader } from "../../src/testing/simulator/workload/final-reader.js";
+import { GroupMember } from "../../src/testing/simulator/workload/group-member.js";
+import { Onlooker } from "../../src/testing/simulator/workload/onlooker.js";
+import { Producer } from "../../src/testing/simulator/workload/producer.js";
+import { Reader } from "../../src/testing/simulator/workload/reader.js";
+import { Reassigner } from "../../src/testing/simulator/workload/reassigner.js";
+import { Setup } from "../../src/testing/simulator/workload/setup.js";
+import { drawVersions, NEWEST, type Versions } from "../../src/testing/simulator/workload/versions.js";
 
 export const TOPICS: readonly TopicPlan[] = [
   { name: "ledger", partitions: 8, replicas: 3, configs: {} },

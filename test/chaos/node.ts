@@ -5,7 +5,7 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { createWriteStream, type WriteStream, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { nodeSettings } from "../../src/app/dev-settings.js";
+import { nodeSettings } from "../../src/node/dev-settings.js";
 import { sleep, within } from "./commands.js";
 import type { Disk } from "./disk.js";
 

@@ -4,9 +4,9 @@
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { JOURNAL_HALVES } from "../../src/log/files/file-names.js";
-import { decodeJournal, type Redo } from "../../src/log/journal/journal-format.js";
-import { isIntact, readBatchHeader, splitBatches } from "../../src/records/batch.js";
+import { JOURNAL_HALVES } from "../../src/broker/log/files/file-names.js";
+import { decodeJournal, type Redo } from "../../src/broker/log/journal/journal-format.js";
+import { isIntact, readBatchHeader, splitBatches } from "../../src/protocol/records/batch.js";
 
 /** Batches of one replica: base offset → what it is, in one line. */
 type Batches = ReadonlyMap<number, string>;

@@ -5,7 +5,7 @@
 import { createWriteStream } from "node:fs";
 import { join } from "node:path";
 import { once } from "node:events";
-import { SeededRandom } from "../../src/sim-host/seeded-random.js";
+import { SeededRandom } from "../../src/testing/sim-host/seeded-random.js";
 import { DamageTracker } from "./damage-tracker.js";
 import { Clients, clientWorld, TOPICS } from "./clients.js";
 import { Cluster } from "./cluster.js";

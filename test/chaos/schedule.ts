@@ -1,5 +1,5 @@
 /** What will happen in a run: drawn from the seed alone, before anything runs. */
-import { SeededRandom } from "../../src/sim-host/seeded-random.js";
+import { SeededRandom } from "../../src/testing/sim-host/seeded-random.js";
 import type { FileSystem } from "./disk.js";
 import { DAMAGE_FAULTS } from "./faults/damage.js";
 import type { Fault, FaultInjector, Lane } from "./faults/fault-injector.js";

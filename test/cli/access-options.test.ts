@@ -4,12 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
 import { afterAll, describe, expect, test } from "vitest";
-import { ACCESS } from "../broker/access-table.js";
-import { adviceFor, allowedBy, FIRST_RIGHTS, missingRight } from "../../src/cli/access/missing-right.js";
-import { errorCode } from "../../src/protocol/errors.js";
-import { newPassword, typedTwice } from "../../src/cli/access/new-password.js";
-import { filtersOf, operations, rulesOf, type RuleWords } from "../../src/cli/access/rules.js";
-import { UsageError } from "../../src/cli/errors.js";
+import { ACCESS } from "../broker/server/access-table.js";
+import { adviceFor, allowedBy, FIRST_RIGHTS, missingRight } from "../../src/client/cluster/missing-right.js";
+import { errorCode } from "../../src/protocol/wire/errors.js";
+import { newPassword, typedTwice } from "../../src/cli/new-password.js";
+import { filtersOf, operations, rulesOf, type RuleWords } from "../../src/tools/access/rules.js";
+import { UsageError } from "../../src/client/cluster/errors.js";
 
 test("the advice for a refused user names the first right of its kind that brokers require", () => {
   for (const [api, right] of Object.entries(FIRST_RIGHTS)) {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { readClientConfig } from "../../src/cli/client/client-config.js";
+import { readClientConfig } from "../../src/cli/connect/client-config.js";
 
 const folder = mkdtempSync(join(tmpdir(), "kontiki-client-config-"));
 afterAll(() => rmSync(folder, { recursive: true }));

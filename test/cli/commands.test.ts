@@ -1,13 +1,13 @@
 /** `kontiki topics` and `kontiki status` against a cluster in this process: words for people, data for programs. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { startCluster, type Cluster } from "../../src/app/cluster.js";
-import type { KafkaClient } from "../../src/cli/client/kafka-client.js";
-import { clientImpact, reasonsTable, whyUnhealthy } from "../../src/cli/cluster/health.js";
-import { status } from "../../src/cli/cluster/status.js";
-import { alterTopic, createTopic, deleteTopic, describeTopic, listTopics } from "../../src/cli/cluster/topics.js";
-import { laggingVoters, learnerNotes, type QuorumMember } from "../../src/cli/voters/members.js";
-import type { CommandResult } from "../../src/cli/output/result.js";
-import { portOf, withClient } from "../broker/client.js";
+import { startCluster, type Cluster } from "../../src/node/cluster.js";
+import type { KafkaClient } from "../../src/client/cluster/kafka-client.js";
+import { clientImpact, reasonsTable, whyUnhealthy } from "../../src/tools/cluster/health.js";
+import { status } from "../../src/tools/cluster/status.js";
+import { alterTopic, createTopic, deleteTopic, describeTopic, listTopics } from "../../src/tools/cluster/topics.js";
+import { laggingVoters, learnerNotes, type QuorumMember } from "../../src/tools/voters/members.js";
+import type { CommandResult } from "../../src/tools/common/result.js";
+import { portOf, withClient } from "../broker/server/client.js";
 
 let cluster: Cluster;
 let port = 0;

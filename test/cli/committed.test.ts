@@ -1,15 +1,15 @@
 /** `kontiki consume --isolation-level read_committed` shows what applications see that read so. */
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { startCluster, type Cluster } from "../../src/app/cluster.js";
-import { createTopic } from "../../src/cli/cluster/topics.js";
-import { AbortedRecords } from "../../src/records/aborted.js";
-import { consume, textOf } from "../../src/cli/records/consume.js";
-import { readBatchHeader } from "../../src/records/batch.js";
-import { buildBatch } from "../../src/records/builder.js";
-import { buildMarker } from "../../src/records/control.js";
-import { eachRecord } from "../../src/records/record.js";
-import { portOf, withClient } from "../broker/client.js";
+import { startCluster, type Cluster } from "../../src/node/cluster.js";
+import { createTopic } from "../../src/tools/cluster/topics.js";
+import { AbortedRecords } from "../../src/protocol/records/aborted.js";
+import { consume, textOf } from "../../src/tools/records/consume.js";
+import { readBatchHeader } from "../../src/protocol/records/batch.js";
+import { buildBatch } from "../../src/protocol/records/builder.js";
+import { buildMarker } from "../../src/protocol/records/control.js";
+import { eachRecord } from "../../src/protocol/records/record.js";
+import { portOf, withClient } from "../broker/server/client.js";
 
 let cluster: Cluster;
 beforeAll(async () => {

@@ -4,11 +4,11 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import type { Coordinator } from "../../src/app/coordinator-settings.js";
-import { readyText, runDev } from "../../src/cli/dev.js";
+import type { Coordinator } from "../../src/node/coordinator-settings.js";
+import { readyText, runDev } from "../../src/cli/dev/dev.js";
 import { bootstrapOption } from "../../src/cli/command-line.js";
-import { lockFile } from "../../src/host/disk-lock.js";
-import { freePorts } from "../../src/host/free-ports.js";
+import { lockFile } from "../../src/platform/host/disk/lock.js";
+import { freePorts } from "../../src/platform/host/network/free-ports.js";
 
 const data = mkdtempSync(join(tmpdir(), "kontiki-dev-"));
 afterAll(() => rmSync(data, { recursive: true, force: true }));

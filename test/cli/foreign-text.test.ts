@@ -4,11 +4,11 @@ import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { parse } from "yaml";
 import { LiveLine } from "../../src/cli/output/live-line.js";
-import { quoted } from "../../src/cli/output/sizes.js";
-import { forPeople, rememberForeign } from "../../src/host/foreign-text.js";
-import { NodeEvents } from "../../src/host/node-events.js";
+import { quoted } from "../../src/platform/format/text.js";
+import { forPeople, rememberForeign } from "../../src/platform/host/foreign-text.js";
+import { NodeEvents } from "../../src/platform/host/process/node-events.js";
 import { startTestCluster } from "../../src/testing.js";
-import { typed } from "./backup/shell.js";
+import { typed } from "../tools/backup/shell.js";
 
 const hostile = (what: string) => `${what}\u001b[31m\u009b2J\r\u0007\nforged ${what}`;
 

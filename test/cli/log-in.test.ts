@@ -1,12 +1,15 @@
 /** A command logs in before it sends a request, and reports a refused login in one line. The test's own server can fail in every way. */
 import { afterAll, expect, test } from "vitest";
-import { CliError, KafkaClient, Retriable } from "../../src/cli/client/kafka-client.js";
-import type { ClientSecurity } from "../../src/cli/client/security.js";
-import { errorCode } from "../../src/protocol/errors.js";
-import { MetadataRequest, MetadataResponse } from "../../src/protocol/messages/03-metadata.js";
-import { SaslHandshakeRequest, SaslHandshakeResponse } from "../../src/protocol/messages/17-sasl-handshake.js";
-import { SaslAuthenticateRequest, SaslAuthenticateResponse } from "../../src/protocol/messages/36-sasl-authenticate.js";
-import { clientWorld } from "../broker/client.js";
+import { CliError, KafkaClient, Retriable } from "../../src/client/cluster/kafka-client.js";
+import type { ClientSecurity } from "../../src/client/cluster/security.js";
+import { errorCode } from "../../src/protocol/wire/errors.js";
+import { MetadataRequest, MetadataResponse } from "../../src/protocol/wire/messages/03-metadata.js";
+import { SaslHandshakeRequest, SaslHandshakeResponse } from "../../src/protocol/wire/messages/17-sasl-handshake.js";
+import {
+  SaslAuthenticateRequest,
+  SaslAuthenticateResponse,
+} from "../../src/protocol/wire/messages/36-sasl-authenticate.js";
+import { clientWorld } from "../broker/server/client.js";
 import { answering, fakeBroker } from "./fake-broker.js";
 
 const world = clientWorld();

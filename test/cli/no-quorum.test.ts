@@ -1,16 +1,22 @@
 /** Without a quorum or a broker, a command reports it within 3 s, with the missing nodes; requests that need a decision are not sent. */
 import { afterAll, afterEach, expect, test } from "vitest";
-import { createTopic } from "../../src/cli/cluster/topics.js";
-import { KafkaClient } from "../../src/cli/client/kafka-client.js";
-import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../../src/cli/client/quorum.js";
-import { status } from "../../src/cli/cluster/status.js";
-import { errorCode } from "../../src/protocol/errors.js";
-import { MetadataRequest, MetadataResponse } from "../../src/protocol/messages/03-metadata.js";
-import { DescribeConfigsRequest, DescribeConfigsResponse } from "../../src/protocol/messages/32-describe-configs.js";
-import { DescribeQuorumRequest, DescribeQuorumResponse } from "../../src/protocol/messages/55-describe-quorum.js";
-import { DescribeClusterRequest, DescribeClusterResponse } from "../../src/protocol/messages/60-describe-cluster.js";
-import { LiveSimulation } from "../sim-host/live-simulation.js";
-import { NetworkFault, type Network } from "../../src/world/network.js";
+import { createTopic } from "../../src/tools/cluster/topics.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
+import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../../src/client/cluster/quorum.js";
+import { status } from "../../src/tools/cluster/status.js";
+import { errorCode } from "../../src/protocol/wire/errors.js";
+import { MetadataRequest, MetadataResponse } from "../../src/protocol/wire/messages/03-metadata.js";
+import {
+  DescribeConfigsRequest,
+  DescribeConfigsResponse,
+} from "../../src/protocol/wire/messages/32-describe-configs.js";
+import { DescribeQuorumRequest, DescribeQuorumResponse } from "../../src/protocol/wire/messages/55-describe-quorum.js";
+import {
+  DescribeClusterRequest,
+  DescribeClusterResponse,
+} from "../../src/protocol/wire/messages/60-describe-cluster.js";
+import { LiveSimulation } from "../testing/sim-host/live-simulation.js";
+import { NetworkFault, type Network } from "../../src/platform/world/network.js";
 import { answering, fakeBroker, type FakeBroker } from "./fake-broker.js";
 
 const MOST_MS = 2_700; // and the start of a process

@@ -2,7 +2,7 @@
 import { Command } from "../../src/cli/command-line.js";
 import { expect, test } from "vitest";
 import { devCommand } from "../../src/cli/commands/dev.js";
-import { intendedCommand } from "../../src/cli/npm-start.js";
+import { intendedCommand } from "../../src/cli/dev/npm-start.js";
 
 const program = new Command();
 devCommand(program);

@@ -1,14 +1,17 @@
 /** An operator's commands in a simulated cluster whose clients write: in virtual time, on a machine of their own, and the history of all clients is judged at the end. */
 import { expect } from "vitest";
-import { ClusterClient } from "../../src/cli/client/cluster-client.js";
-import { KafkaClient } from "../../src/cli/client/kafka-client.js";
-import { DescribeConfigsRequest, DescribeConfigsResponse } from "../../src/protocol/messages/32-describe-configs.js";
-import { watchInvariants } from "../../src/simulator/invariants/all.js";
-import type { Plan } from "../../src/simulator/plan.js";
-import type { Run } from "../../src/simulator/run.js";
-import { runPlan } from "../../src/simulator/run-plan.js";
-import { Workload } from "../../src/simulator/workload/workload.js";
-import type { SimWorld } from "../../src/sim-host/world.js";
+import { ClusterClient } from "../../src/client/cluster/cluster-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
+import {
+  DescribeConfigsRequest,
+  DescribeConfigsResponse,
+} from "../../src/protocol/wire/messages/32-describe-configs.js";
+import { watchInvariants } from "../../src/testing/simulator/invariants/all.js";
+import type { Plan } from "../../src/testing/simulator/plan/plan.js";
+import type { Run } from "../../src/testing/simulator/run.js";
+import { runPlan } from "../../src/testing/simulator/run-plan.js";
+import { Workload } from "../../src/testing/simulator/workload/workload.js";
+import type { SimWorld } from "../../src/testing/sim-host/world.js";
 
 type ClientPlan = Plan["clients"][number];
 

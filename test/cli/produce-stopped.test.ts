@@ -1,11 +1,11 @@
 /** `kontiki produce` that is stopped while a response is pending: it ends soon, and reports what is known of each line. */
 import { afterAll, expect, test } from "vitest";
-import { KafkaClient } from "../../src/cli/client/kafka-client.js";
-import { produce } from "../../src/cli/records/produce.js";
-import { ProduceRequest, ProduceResponse } from "../../src/protocol/messages/00-produce.js";
-import { MetadataRequest, MetadataResponse } from "../../src/protocol/messages/03-metadata.js";
-import { InitProducerIdRequest, InitProducerIdResponse } from "../../src/protocol/messages/22-init-producer-id.js";
-import { LiveSimulation } from "../sim-host/live-simulation.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
+import { produce } from "../../src/tools/records/produce.js";
+import { ProduceRequest, ProduceResponse } from "../../src/protocol/wire/messages/00-produce.js";
+import { MetadataRequest, MetadataResponse } from "../../src/protocol/wire/messages/03-metadata.js";
+import { InitProducerIdRequest, InitProducerIdResponse } from "../../src/protocol/wire/messages/22-init-producer-id.js";
+import { LiveSimulation } from "../testing/sim-host/live-simulation.js";
 import { answering, fakeBroker } from "./fake-broker.js";
 
 const SOON_MS = 1_500;

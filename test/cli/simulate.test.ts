@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { CliError } from "../../src/cli/client/kafka-client.js";
+import { CliError } from "../../src/client/cluster/kafka-client.js";
 import { drawOptions, replayCommand, simulate, type SimulateOptions } from "../../src/cli/simulate/simulate.js";
 import { LiveLine } from "../../src/cli/output/live-line.js";
 

@@ -3,11 +3,11 @@ import { mkdtemp, mkdir, rm, writeFile, readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { startCluster } from "../../src/app/cluster.js";
-import { createTopic } from "../../src/cli/cluster/topics.js";
-import { status } from "../../src/cli/cluster/status.js";
-import { withClient } from "../broker/client.js";
-import { expectVerdictOfStatus } from "./views/stage.js";
+import { startCluster } from "../../src/node/cluster.js";
+import { createTopic } from "../../src/tools/cluster/topics.js";
+import { status } from "../../src/tools/cluster/status.js";
+import { withClient } from "../broker/server/client.js";
+import { expectVerdictOfStatus } from "../tools/overview/stage.js";
 
 test("status names a folder that was set aside", async () => {
   const data = await mkdtemp(join(tmpdir(), "kontiki-strays-"));

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
-import { FEATURE_LEVEL } from "../../src/metadata/records.js";
+import { FEATURE_LEVEL } from "../../src/controller/metadata/records.js";
 import { PARTS } from "./written.js";
 
 const ROOT = resolve(__dirname, "../..");

@@ -1,13 +1,13 @@
 /** The parts of the pages in docs/ that are written from the code, each a function that gives its text. `pages.test.ts` puts them in. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { BROKER_SETTINGS } from "../../src/metadata/broker-settings.js";
-import { GROUP_SETTINGS } from "../../src/metadata/group-settings.js";
-import { TOPIC_SETTINGS } from "../../src/metadata/topic-settings.js";
-import { ADVERTISED, APIS } from "../../src/protocol/apis.js";
-import { EVENTS } from "../../src/world/events.js";
-import { INVARIANTS } from "../../src/simulator/invariants/all.js";
-import { RULES } from "../../src/simulator/oracle/oracle.js";
+import { BROKER_SETTINGS } from "../../src/controller/metadata/broker-settings.js";
+import { GROUP_SETTINGS } from "../../src/controller/metadata/group-settings.js";
+import { TOPIC_SETTINGS } from "../../src/controller/metadata/topic-settings.js";
+import { ADVERTISED, APIS } from "../../src/protocol/wire/apis.js";
+import { EVENTS } from "../../src/platform/world/events.js";
+import { INVARIANTS } from "../../src/testing/simulator/invariants/all.js";
+import { RULES } from "../../src/testing/simulator/oracle/oracle.js";
 import { INWARD } from "../architecture/rules.js";
 import { kafkaDeclarations } from "../golden.js";
 
@@ -43,12 +43,12 @@ const NO_BREAK = "\u00a0";
 /** Each folder of src/ in the order of the import rule. What a folder is for is written by hand, and kept. */
 function folders(before: string): string {
   const words = new Map(
-    [...before.matchAll(/^([\w-]+)\/ +([^]*?)\n +imports\b/gm)].map(([, folder, text]) => [folder, text]),
+    [...before.matchAll(/^([\w/-]+)\/ +([^]*?)\n +imports\b/gm)].map(([, folder, text]) => [folder, text]),
   );
-  const indent = " ".repeat(15);
+  const indent = " ".repeat(26);
   const entries = Object.entries(INWARD).filter(([folder]) => sourceHas(folder));
   const lines = entries.flatMap(([folder, imports]) => [
-    wrapped(words.get(folder)?.replaceAll(/\s+/g, " ") ?? "(say here what it is for)", `${folder}/`.padEnd(15), indent),
+    wrapped(words.get(folder)?.replaceAll(/\s+/g, " ") ?? "(say here what it is for)", `${folder}/`.padEnd(26), indent),
     wrapped(`imports ${imports.filter(sourceHas).join(" ") || "nothing"}`, indent, indent),
   ]);
   return ["```text", ...lines, "```"].join("\n");
@@ -62,7 +62,7 @@ function sourceHas(folder: string): boolean {
 
 /** By the headings that stand between them in all.ts. */
 function invariants(): string {
-  const source = read("src/simulator/invariants/all.ts");
+  const source = read("src/testing/simulator/invariants/all.ts");
   const list = /INVARIANTS: [^=]*= \[\n([^]*?)\n\];/.exec(source)?.[1] ?? "";
   const left = [...INVARIANTS];
   return list
@@ -129,10 +129,10 @@ function range(min: number, max: number): string {
 
 /** The sentence that begins with "Left out:" in the opening comment of an API's file. */
 function leftOut(): string {
-  const files = readdirSync(join(ROOT, "src/broker/api"));
+  const files = readdirSync(join(ROOT, "src/broker/server/api"));
   return APIS.flatMap(({ name, request }) => {
     const file = files.find((one) => Number(/^\d+/.exec(one)?.[0]) === request.key) ?? "";
-    const comment = /\/\*\*([^]*?)\*\//.exec(read(`src/broker/api/${file}`))?.[1] ?? "";
+    const comment = /\/\*\*([^]*?)\*\//.exec(read(`src/broker/server/api/${file}`))?.[1] ?? "";
     const words = comment.replaceAll(/\s*\n \*\s*/g, " ");
     const sentence = /Left out: ([^]*?\.)(?=\s+[A-Z]|\s*$)/.exec(words)?.[1];
     return sentence === undefined ? [] : [wrapped(`${name}: ${sentence}`, "- ", "  ")];

@@ -3,9 +3,9 @@ import { execFile, spawn, type ChildProcess, type ChildProcessWithoutNullStreams
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Coordinator } from "../../src/app/coordinator-settings.js";
-import { nodeSettings, OWN_TICK_MS } from "../../src/app/dev-settings.js";
-import { freePorts, isPortFree } from "../../src/host/free-ports.js";
+import type { Coordinator } from "../../src/node/coordinator-settings.js";
+import { nodeSettings, OWN_TICK_MS } from "../../src/node/dev-settings.js";
+import { freePorts, isPortFree } from "../../src/platform/host/network/free-ports.js";
 
 const MAIN = join(__dirname, "../../dist/main.js");
 const READY_MS = 60_000;

@@ -3,9 +3,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel, type Consumer } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { stampBase } from "../../src/records/batch.js";
-import { buildBatch } from "../../src/records/builder.js";
-import { emptyBatch } from "../log/world.js";
+import { stampBase } from "../../src/protocol/records/batch.js";
+import { buildBatch } from "../../src/protocol/records/builder.js";
+import { emptyBatch } from "../broker/log/world.js";
 import { ProcessCluster, until } from "./cluster.js";
 
 const TOPIC = "compacted";

@@ -4,8 +4,8 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test } from "vitest";
-import { procFile } from "../../src/host/process-signals.js";
-import type { Results } from "../../src/lab/compare/results.js";
+import { procFile } from "../../src/platform/host/process/signals.js";
+import type { Results } from "../../src/testing/lab/compare/results.js";
 import { until } from "./cluster.js";
 
 const MAIN = join(__dirname, "../../dist/main.js");

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
-import { freePorts } from "../../src/host/free-ports.js";
+import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { until } from "./cluster.js";
 
 const MAIN = join(__dirname, "../../dist/main.js");

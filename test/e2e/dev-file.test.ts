@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { SAMPLE } from "../cluster-file/sample.js";
+import { SAMPLE } from "../tools/cluster-file/sample.js";
 import { freeRow, until } from "./cluster.js";
 
 const MAIN = join(__dirname, "../../dist/main.js");

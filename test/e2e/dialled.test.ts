@@ -2,13 +2,19 @@
 import { connect as connectTls } from "node:tls";
 import { once } from "node:events";
 import { afterEach, expect, test } from "vitest";
-import { KafkaClient } from "../../src/cli/client/kafka-client.js";
-import { check } from "../../src/cli/cluster/check.js";
-import { machineName } from "../../src/host/machine-name.js";
-import { FindCoordinatorRequest, FindCoordinatorResponse } from "../../src/protocol/messages/10-find-coordinator.js";
-import { DescribeClusterRequest, DescribeClusterResponse } from "../../src/protocol/messages/60-describe-cluster.js";
-import { clientWorld } from "../broker/client.js";
-import { Authority } from "../security/certificates.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
+import { check } from "../../src/tools/cluster/check.js";
+import { machineName } from "../../src/platform/host/process/machine-name.js";
+import {
+  FindCoordinatorRequest,
+  FindCoordinatorResponse,
+} from "../../src/protocol/wire/messages/10-find-coordinator.js";
+import {
+  DescribeClusterRequest,
+  DescribeClusterResponse,
+} from "../../src/protocol/wire/messages/60-describe-cluster.js";
+import { clientWorld } from "../broker/server/client.js";
+import { Authority } from "../protocol/security/certificates.js";
 import { ProcessCluster } from "./cluster.js";
 
 const closing: (() => unknown)[] = [];

@@ -1,12 +1,12 @@
 /**
  * Real nodes 200 ms apart, by real sockets: HTTP/2's windows and all that comes before a message. What takes longer there, and elections under it, is in
- * test/simulator/scenarios/distance.test.ts, where no busy machine can spoil the time.
+ * test/testing/simulator/scenarios/distance.test.ts, where no busy machine can spoil the time.
  */
 import { Kafka, logLevel } from "kafkajs";
 import { afterEach, expect, test } from "vitest";
-import type { KafkaClient } from "../../src/cli/client/kafka-client.js";
-import { createRules, setQuotas } from "../broker/bulk-requests.js";
-import { withClient } from "../broker/client.js";
+import type { KafkaClient } from "../../src/client/cluster/kafka-client.js";
+import { createRules, setQuotas } from "../broker/server/bulk-requests.js";
+import { withClient } from "../broker/server/client.js";
 import { startFarCluster, type FarCluster } from "./far-cluster.js";
 
 const ITEMS = 5_000;

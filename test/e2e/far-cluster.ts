@@ -5,8 +5,8 @@
  *     node 2 ──┼── a relay for each port of ──┼── node 2
  *     node 3 ──┘                              └── node 3
  */
-import { freePorts } from "../../src/host/free-ports.js";
-import { FarRelay, type Link } from "../host/far-relay.js";
+import { freePorts } from "../../src/platform/host/network/free-ports.js";
+import { FarRelay, type Link } from "../platform/host/far-relay.js";
 import { ProcessCluster } from "./cluster.js";
 
 const NODES = [1, 2, 3];

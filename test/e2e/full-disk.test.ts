@@ -1,6 +1,6 @@
 /** Real nodes on real file systems that fill up or fail. The first test always runs; the others with KONTIKI_DISKS=all. They print how soon writes return. */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { listTopics } from "../../src/cli/cluster/topics.js";
+import { listTopics } from "../../src/tools/cluster/topics.js";
 import { COORDINATORS, until } from "./cluster.js";
 import { type Layout, MIB, SmallCluster, whyNoSmallDisks } from "./small-disks.js";
 

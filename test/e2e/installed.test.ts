@@ -4,7 +4,7 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { freePorts } from "../../src/host/free-ports.js";
+import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { until } from "./cluster.js";
 
 const REPOSITORY = resolve(__dirname, "../..");

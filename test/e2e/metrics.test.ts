@@ -3,9 +3,9 @@ import * as fs from "node:fs";
 import * as path from "node:path";
 import { ConfigResourceTypes, Kafka, logLevel, Partitioners } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freePorts, isPortFree } from "../../src/host/free-ports.js";
-import { KNOWN, LEFT_OUT } from "../observe/known-names.js";
-import { metricsIn, parseScrape, type Sample, type Scrape } from "../observe/prometheus.js";
+import { freePorts, isPortFree } from "../../src/platform/host/network/free-ports.js";
+import { KNOWN, LEFT_OUT } from "../node/metrics/known-names.js";
+import { metricsIn, parseScrape, type Sample, type Scrape } from "../node/metrics/prometheus.js";
 import { ProcessCluster, until } from "./cluster.js";
 
 const RECORDS = 60;

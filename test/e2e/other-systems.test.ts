@@ -4,7 +4,7 @@ import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { freePorts } from "../../src/host/free-ports.js";
+import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { until } from "./cluster.js";
 
 const MAIN = path.resolve(__dirname, "../../dist/main.js");

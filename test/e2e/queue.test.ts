@@ -5,11 +5,11 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { applyFile } from "../../src/cli/apply/apply.js";
-import { describeGroup } from "../../src/cli/groups/show.js";
-import { loadClusterFile } from "../../src/cluster-file/load.js";
-import { withClient } from "../broker/client.js";
-import { jobs, numbers, put, QUICK } from "../queue/stage.js";
+import { applyFile } from "../../src/tools/apply/apply.js";
+import { describeGroup } from "../../src/tools/groups/show.js";
+import { loadClusterFile } from "../../src/tools/cluster-file/load.js";
+import { withClient } from "../broker/server/client.js";
+import { jobs, numbers, put, QUICK } from "../client/queue/stage.js";
 import { ProcessCluster, until } from "./cluster.js";
 
 const ROOT = join(__dirname, "../..");

@@ -5,8 +5,8 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { nodeSettings } from "../../src/app/dev-settings.js";
-import { freePorts } from "../../src/host/free-ports.js";
+import { nodeSettings } from "../../src/node/dev-settings.js";
+import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { goldenFile } from "../golden.js";
 import { freeRow, ProcessCluster } from "./cluster.js";
 

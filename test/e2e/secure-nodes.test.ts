@@ -6,9 +6,9 @@ import { join } from "node:path";
 import * as tls from "node:tls";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { afterEach, expect, test } from "vitest";
-import { encodeRequestFrame } from "../../src/protocol/frame.js";
-import { ApiVersionsRequest } from "../../src/protocol/messages/18-api-versions.js";
-import { Authority, type Identity } from "../security/certificates.js";
+import { encodeRequestFrame } from "../../src/protocol/wire/frame.js";
+import { ApiVersionsRequest } from "../../src/protocol/wire/messages/18-api-versions.js";
+import { Authority, type Identity } from "../protocol/security/certificates.js";
 import { check, type Sent } from "./checker.js";
 import { freeRow, ProcessCluster, until } from "./cluster.js";
 

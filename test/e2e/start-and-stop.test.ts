@@ -4,11 +4,11 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { nodeSettings } from "../../src/app/dev-settings.js";
+import { nodeSettings } from "../../src/node/dev-settings.js";
 import { withCluster } from "../../src/cli/run-command.js";
-import { freePorts } from "../../src/host/free-ports.js";
-import { machineName } from "../../src/host/machine-name.js";
-import { MetadataRequest, MetadataResponse } from "../../src/protocol/messages/03-metadata.js";
+import { freePorts } from "../../src/platform/host/network/free-ports.js";
+import { machineName } from "../../src/platform/host/process/machine-name.js";
+import { MetadataRequest, MetadataResponse } from "../../src/protocol/wire/messages/03-metadata.js";
 import { freeRow, until } from "./cluster.js";
 
 const MAIN = join(__dirname, "../../dist/main.js");

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freePorts } from "../../src/host/free-ports.js";
+import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { ProcessCluster, until } from "./cluster.js";
 
 const PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required";

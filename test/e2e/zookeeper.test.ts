@@ -2,7 +2,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freePorts } from "../../src/host/free-ports.js";
+import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { ProcessCluster, until } from "./cluster.js";
 
 let cluster: ProcessCluster;

@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { withCluster } from "../../dist/cli/run-command.js";
-import { errorName } from "../../dist/protocol/errors.js";
-import * as alter from "../../dist/protocol/messages/34-alter-replica-log-dirs.js";
-import * as describe from "../../dist/protocol/messages/35-describe-log-dirs.js";
-import * as settings from "../../dist/protocol/messages/44-incremental-alter-configs.js";
+import { errorName } from "../../dist/protocol/wire/errors.js";
+import * as alter from "../../dist/protocol/wire/messages/34-alter-replica-log-dirs.js";
+import * as describe from "../../dist/protocol/wire/messages/35-describe-log-dirs.js";
+import * as settings from "../../dist/protocol/wire/messages/44-incremental-alter-configs.js";
 import { ended, java, Nodes, pause, until } from "./nodes.mjs";
 
 process.stdout.setMaxListeners(0); // each client adds one

@@ -10,7 +10,7 @@ import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } f
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import kafkajs from "kafkajs";
-import { isPortFree } from "../../dist/host/free-ports.js";
+import { isPortFree } from "../../dist/platform/host/network/free-ports.js";
 import { nodeSettings, writeSettings } from "../node-files.mjs";
 
 const KAFKA = process.env.KONTIKI_FOREIGN_NODES === "kafka";

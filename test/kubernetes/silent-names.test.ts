@@ -1,6 +1,6 @@
 /** A name server that takes questions and gives no answer, on a machine of the test's own: its look-ups hang in the system for seconds, and syncs must not wait for them. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { buildHost, type Built } from "../host/built.js";
+import { buildHost, type Built } from "../platform/host/built.js";
 import { lacksMachines, Machines } from "./machines.js";
 
 const why = lacksMachines();
@@ -8,12 +8,12 @@ if (why !== null) console.warn(`a silent name server is not tried: ${why}`);
 
 /** Re-dials seven nodes by name for a while in two threads, as a broker and a controller do, holds as many data syncs as may run at once, and times syncs of the quorum's log. */
 const SCRIPT = `
-require("./host/launch.js");
+require("./host/process/launch.js");
 const { Worker, isMainThread, workerData } = require("node:worker_threads");
 const dgram = require("node:dgram");
 const fs = require("node:fs");
-const { nameResolver } = require("./host/name-resolver.js");
-const { dataGate } = require("./host/thread-pool.js");
+const { nameResolver } = require("./host/network/name-resolver.js");
+const { dataGate } = require("./host/threads/thread-pool.js");
 const { execFileSync } = require("node:child_process");
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const until = performance.now() + 4000;
@@ -78,9 +78,9 @@ test.runIf(why === null)(
 
 /** Says that no name exists, and notes what it was asked for. */
 const ASKED = `
-require("./host/launch.js");
+require("./host/process/launch.js");
 const dgram = require("node:dgram");
-const { nameResolver } = require("./host/name-resolver.js");
+const { nameResolver } = require("./host/network/name-resolver.js");
 const asked = [];
 const nameIn = (message) => {
   const labels = [];

@@ -3,8 +3,8 @@ import * as fs from "node:fs";
 import * as path from "node:path";
 import ts from "typescript";
 import { describe, expect, test } from "vitest";
-import { INVARIANTS } from "../../src/simulator/invariants/all.js";
-import { readPlan } from "../../src/simulator/plan-read.js";
+import { INVARIANTS } from "../../src/testing/simulator/invariants/all.js";
+import { readPlan } from "../../src/testing/simulator/plan/read.js";
 import { applyHunks, changedLines, parsePatch, readMeasured, readMutants, type Mutant } from "./patch.mjs";
 
 const root = path.resolve(__dirname, "../..");
@@ -64,21 +64,23 @@ describe("mutants", () => {
 
 describe("patches", () => {
   const text = (diff: string) =>
-    `Breaks: a rule.\nSeen by: an-invariant.\n\n--- a/src/log/a.ts\n+++ b/src/log/a.ts\n@@ -1,2 +1,2 @@\n${diff}\n`;
+    `Breaks: a rule.\nSeen by: an-invariant.\n\n--- a/src/broker/log/a.ts\n+++ b/src/broker/log/a.ts\n@@ -1,2 +1,2 @@\n${diff}\n`;
 
   test("are found wherever their lines have gone", () => {
     const { files } = parsePatch("one", text(" a\n-b\n+c"));
-    expect(applyHunks("a.ts", "x\ny\na\nb\nz\n", files.get("src/log/a.ts") ?? [])).toBe("x\ny\na\nc\nz\n");
+    expect(applyHunks("a.ts", "x\ny\na\nb\nz\n", files.get("src/broker/log/a.ts") ?? [])).toBe("x\ny\na\nc\nz\n");
   });
 
   test("that no longer apply, or apply twice, are failures", () => {
-    const hunks = parsePatch("one", text(" a\n-b\n+c")).files.get("src/log/a.ts") ?? [];
+    const hunks = parsePatch("one", text(" a\n-b\n+c")).files.get("src/broker/log/a.ts") ?? [];
     expect(() => applyHunks("a.ts", "a\nd\n", hunks)).toThrow("no longer has");
     expect(() => applyHunks("a.ts", "a\nb\na\nb\n", hunks)).toThrow("more than once");
   });
 
   test("leave the simulator alone, and say what they break", () => {
-    expect(() => parsePatch("one", text("-a").replaceAll("src/log", "src/simulator"))).toThrow("not the simulator");
+    expect(() => parsePatch("one", text("-a").replaceAll("src/broker/log", "src/testing/simulator"))).toThrow(
+      "not the simulator",
+    );
     expect(() => parsePatch("one", text("-a").replace("Seen by", "Seen"))).toThrow("Seen by");
   });
 });

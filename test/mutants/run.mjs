@@ -174,7 +174,7 @@ async function unchanged(seed, faults = "swarm", on = ON_RAFT) {
 
 /** What is broken of the coordination by ZooKeeper is played on clusters that have it, and what has a plan of its own on that, with each seed anew. */
 function stageOf({ files, plan }) {
-  const isOfZooKeeper = [...files.keys()].some((file) => file.startsWith("src/zookeeper/"));
+  const isOfZooKeeper = [...files.keys()].some((file) => file.startsWith("src/controller/zookeeper/"));
   return { ...(isOfZooKeeper ? { coordination: "zookeeper" } : {}), plan };
 }
 

@@ -5,7 +5,7 @@ import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 
-const built = async (file) => (await import(pathToFileURL(resolve("dist/protocol", file)).href)).default;
+const built = async (file) => (await import(pathToFileURL(resolve("dist/protocol/wire", file)).href)).default;
 const { messagesOf } = await built("apis.js");
 const { errorName } = await built("errors.js");
 const { decodeResponse, encodeRequestFrame, FrameSplitter } = await built("frame.js");

@@ -19,15 +19,15 @@ import { playMutants } from "./mutants.mjs";
 import { Players } from "./players.mjs";
 
 const ROOT = resolve(import.meta.dirname, "../..");
-const PLANS = join(ROOT, "test/simulator/plans");
+const PLANS = join(ROOT, "test/testing/simulator/plans");
 const TELL_EVERY_MS = 30_000;
-const NOT_JUDGED = ["sim-host", "simulator", "host", "cli"]; // the judge, and what the real world alone has
+const NOT_JUDGED = ["testing/sim-host", "testing/simulator", "platform/host", "tools", "cli"]; // the judge, and what the real world alone has
 const NEWEST_PLANS = 6; // these always; of the others a share that goes round with the salt
 const load = createRequire(join(ROOT, "package.json"));
-const { drawPlan } = load("./dist/simulator/plan-draw.js");
-const { FOLDER_KINDS, ROOM_KINDS, SWARM_KINDS } = load("./dist/simulator/faults/fault-injectors.js");
-const { POINTS } = load("./dist/simulator/coverage/points.js");
-const { listed, Tally } = load("./dist/simulator/tally.js");
+const { drawPlan } = load("./dist/testing/simulator/plan/draw.js");
+const { FOLDER_KINDS, ROOM_KINDS, SWARM_KINDS } = load("./dist/testing/simulator/faults/fault-injectors.js");
+const { POINTS } = load("./dist/testing/simulator/coverage/points.js");
+const { listed, Tally } = load("./dist/testing/simulator/tally.js");
 
 const { values: flags } = parseArgs({
   options: {
@@ -205,14 +205,14 @@ function stop(code) {
 function treeHash() {
   const hash = createHash("sha256");
   try {
-    const folders = execFileSync("git", ["ls-tree", "HEAD", "src/"], {
+    const files = execFileSync("git", ["ls-tree", "-r", "HEAD", "src/"], {
       cwd: ROOT,
       encoding: "utf8",
       stdio: ["ignore", "pipe", "ignore"],
     })
       .trimEnd()
       .split("\n");
-    for (const line of folders) if (!NOT_JUDGED.some((folder) => line.endsWith(`src/${folder}`))) hash.update(line);
+    for (const line of files) if (!NOT_JUDGED.some((folder) => line.includes(`\tsrc/${folder}/`))) hash.update(line);
   } catch {
     // No git here: by the sources themselves.
     for (const path of readdirSync(join(ROOT, "src"), { recursive: true }).sort())

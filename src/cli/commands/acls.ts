@@ -1,7 +1,7 @@
 /** `kontiki acls`. */
-import { filtersOf, operations, rulesOf, type RuleWords } from "../access/rules.js";
+import { filtersOf, operations, rulesOf, type RuleWords } from "../../tools/access/rules.js";
 import { type Command, offering, parsed, repeatable } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 import { confirmation } from "../output/confirm.js";
 
 const OPERATIONS = [
@@ -27,7 +27,7 @@ export function aclsCommands(program: Command): void {
     .examples("kontiki acls list --topic orders", "kontiki acls list --principal alice")
     .preparedOnCluster("knowledge", (words: RuleWords) => {
       const filters = filtersOf(words, "match");
-      return async (client) => (await import("../access/acls.js")).listAcls(client, filters);
+      return async (client) => (await import("../../tools/access/acls.js")).listAcls(client, filters);
     });
 
   withRule(acls.command("add").description("Add ACLs that allow or deny an operation; deny takes precedence"))
@@ -38,7 +38,7 @@ export function aclsCommands(program: Command): void {
     )
     .preparedOnCluster("decision", (words: RuleWords) => {
       const rules = rulesOf(words);
-      return async (client) => (await import("../access/acls.js")).addAcls(client, rules);
+      return async (client) => (await import("../../tools/access/acls.js")).addAcls(client, rules);
     });
 
   withRule(acls.command("delete").description("Delete the ACLs that match all options"))
@@ -49,7 +49,8 @@ export function aclsCommands(program: Command): void {
       const filters = filtersOf(words, "literal");
       if (filters.every((one) => one.type === null && one.principal === null && one.host === null))
         throw new UsageError("missing the ACLs to delete: --principal USER or --topic NAME, for instance");
-      return async (client) => (await import("../access/acls.js")).deleteAcls(client, filters, confirmation(words.yes));
+      return async (client) =>
+        (await import("../../tools/access/acls.js")).deleteAcls(client, filters, confirmation(words.yes));
     });
 }
 

@@ -1,7 +1,7 @@
 /** `kontiki apply` and `kontiki export`. */
-import type { ApplyGiven } from "../apply/run.js";
+import type { ApplyGiven } from "../runs/apply.js";
 import { type Command, count, InvalidArgumentError, throttleOption, timeOption } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 import { note } from "../output/note.js";
 
 /** With the last of several, --delete-topics would delete the topics of the others. */
@@ -36,7 +36,7 @@ export function applyCommands(program: Command): void {
     .clusterOptions()
     .action(async (given: ApplyGiven) => {
       if (given.preflight === true && given.brokers === undefined) throw new UsageError("--preflight needs --brokers");
-      await (await import("../apply/run.js")).runApply(given);
+      await (await import("../runs/apply.js")).runApply(given);
     });
 
   program
@@ -46,5 +46,7 @@ export function applyCommands(program: Command): void {
       "Print the topics, groups, users, ACLs, quotas and settings of a cluster, as a file for kontiki apply.",
     )
     .examples("kontiki export > cluster.yaml")
-    .onCluster("knowledge", async (client) => (await import("../apply/export.js")).exportCluster(client, note));
+    .onCluster("knowledge", async (client) =>
+      (await import("../../tools/apply/export.js")).exportCluster(client, note),
+    );
 }

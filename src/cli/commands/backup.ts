@@ -1,12 +1,12 @@
 /** `kontiki backup`. */
-import { type Part, PARTS } from "../backup/parts.js";
-import type * as Run from "../backup/run.js";
-import { addStoreOptions } from "../backup/store/options.js";
+import { type Part, PARTS } from "../../tools/backup/parts.js";
+import type * as Run from "../runs/backup.js";
+import { addStoreOptions } from "../../tools/backup/store/options.js";
 import { type Command, count, offering, Option, parsed, repeatable } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 import { byteCount, longDuration, oneOf } from "../options.js";
 
-const implementation = () => import("../backup/run.js");
+const implementation = () => import("../runs/backup.js");
 type Given<Name extends keyof typeof Run> = Omit<Parameters<(typeof Run)[Name]>[0], "topics"> & {
   readonly topic?: readonly string[];
 };

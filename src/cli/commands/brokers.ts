@@ -1,5 +1,5 @@
 /** `kontiki brokers`. */
-import type { AlterOptions } from "../cluster/topics.js";
+import type { AlterOptions } from "../../tools/cluster/topics.js";
 import {
   type Command,
   numberFromZero,
@@ -12,8 +12,8 @@ import {
 import { nodeIds } from "../options.js";
 import { withProgress } from "../output/live-line.js";
 import { note } from "../output/note.js";
-import type { BalanceOptions } from "../reassign/balance.js";
-import type { DrainOptions } from "../reassign/drain.js";
+import type { BalanceOptions } from "../../tools/reassign/balance.js";
+import type { DrainOptions } from "../../tools/reassign/drain.js";
 import { settings } from "./topics.js";
 
 export function brokersCommands(program: Command): void {
@@ -23,7 +23,9 @@ export function brokersCommands(program: Command): void {
     .command("list", { isDefault: true })
     .description("List brokers, with their state and number of replicas")
     .examples("kontiki brokers list")
-    .onCluster("knowledge", async (client) => (await import("../cluster/brokers.js")).listBrokers(client, note));
+    .onCluster("knowledge", async (client) =>
+      (await import("../../tools/cluster/brokers.js")).listBrokers(client, note),
+    );
 
   brokers
     .command("alter")
@@ -35,7 +37,7 @@ export function brokersCommands(program: Command): void {
     .option("--remove-config <name>", "Setting to reset to its default; repeatable", repeatable)
     .examples("kontiki brokers alter --config kontiki.retention.under.pressure=keep")
     .onCluster("decision", async (client, options: AlterOptions) =>
-      (await import("../cluster/alter-brokers.js")).alterBrokers(client, options),
+      (await import("../../tools/cluster/alter-brokers.js")).alterBrokers(client, options),
     );
 
   brokers
@@ -51,7 +53,7 @@ export function brokersCommands(program: Command): void {
     .overrides("--cancel", "--throttle", "--no-wait")
     .examples("kontiki brokers drain 3-5 --throttle 50MiB")
     .onCluster("decision", async (client, ids: readonly number[], options: DrainOptions) => {
-      const { drainBrokers } = await import("../reassign/drain.js");
+      const { drainBrokers } = await import("../../tools/reassign/drain.js");
       return withProgress((line) => drainBrokers(client, ids, { ...line, ...options }));
     });
 
@@ -68,7 +70,7 @@ export function brokersCommands(program: Command): void {
     .clusterOptions()
     .action((options: ClusterOptions & BalanceOptions) =>
       runOnCluster(options, options.dryRun ? "knowledge" : "decision", async (client) => {
-        const { balanceBrokers } = await import("../reassign/balance.js");
+        const { balanceBrokers } = await import("../../tools/reassign/balance.js");
         return withProgress((line) => balanceBrokers(client, { ...line, ...options }));
       }),
     );
@@ -82,6 +84,6 @@ export function brokersCommands(program: Command): void {
     .argument("<broker>", "Id of the broker", numberFromZero)
     .examples("kontiki brokers unregister 3")
     .onCluster("decision", async (client, broker: number) =>
-      (await import("../cluster/brokers.js")).unregisterBroker(client, broker),
+      (await import("../../tools/cluster/brokers.js")).unregisterBroker(client, broker),
     );
 }

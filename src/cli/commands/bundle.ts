@@ -1,5 +1,5 @@
 /** `kontiki bundle`. */
-import type { BundleOptions } from "../bundle/run.js";
+import type { BundleOptions } from "../runs/bundle.js";
 import { type Command, integerBetween, timeOption } from "../command-line.js";
 import { positiveDuration } from "../options.js";
 
@@ -23,5 +23,5 @@ It has names and addresses, but no records, passwords, keys or tokens. Nothing i
       "kontiki bundle --out - | less",
     )
     .clusterOptions()
-    .action(async (options: BundleOptions) => (await import("../bundle/run.js")).runBundle(options));
+    .action(async (options: BundleOptions) => (await import("../runs/bundle.js")).runBundle(options));
 }

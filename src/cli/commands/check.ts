@@ -17,7 +17,7 @@ export function checkCommand(program: Command): void {
     .examples("kontiki check --bootstrap kafka.example.com:9092", "kontiki check --test")
     .onCluster("nothing", async (client, { test }: { test?: boolean }) =>
       test
-        ? (await import("../cluster/test-cluster.js")).testCluster(client, note)
-        : (await import("../cluster/check.js")).check(client),
+        ? (await import("../../tools/cluster/test-cluster.js")).testCluster(client, note)
+        : (await import("../../tools/cluster/check.js")).check(client),
     );
 }

@@ -1,8 +1,8 @@
 /** `kontiki compare`. */
 import { type Command, Option, parsed } from "../command-line.js";
-import type { Outputs } from "../compare.js";
-import type { CompareGiven } from "../compare-options.js";
-import { UsageError } from "../errors.js";
+import type { Outputs } from "../runs/compare.js";
+import type { CompareGiven } from "../runs/compare-options.js";
+import { UsageError } from "../../client/cluster/errors.js";
 
 export function compareCommand(program: Command): void {
   program
@@ -39,9 +39,9 @@ export function compareCommand(program: Command): void {
       "kontiki compare --replay results.json --report compare.html",
     )
     .action(async (given: CompareGiven & Outputs & { replay?: string }) => {
-      const { replay, runCompare } = await import("../compare.js");
+      const { replay, runCompare } = await import("../runs/compare.js");
       if (given.replay !== undefined) return replay(given.replay, given);
-      const { compareOptions } = await import("../compare-options.js");
+      const { compareOptions } = await import("../runs/compare-options.js");
       await runCompare(compareOptions(given), given);
     });
 }

@@ -1,5 +1,5 @@
 /** `kontiki completion`, and the hidden command that its scripts call at each Tab. */
-import { print } from "../../host/process.js";
+import { print } from "../../platform/host/process/process.js";
 import { type Command, parsed } from "../command-line.js";
 import type { Shell } from "../completion/shells.js";
 import { oneOf } from "../options.js";

@@ -1,5 +1,5 @@
 /** `kontiki consume`. */
-import { exit, onStopSignal, printBytes } from "../../host/process.js";
+import { exit, onStopSignal, printBytes } from "../../platform/host/process/process.js";
 import {
   type ClusterOptions,
   type Command,
@@ -11,7 +11,7 @@ import {
 } from "../command-line.js";
 import { oneOf, separator, startAt } from "../options.js";
 import { printLine } from "../output/note.js";
-import type { Consumed, ConsumeOptions } from "../records/consume.js";
+import type { Consumed, ConsumeOptions } from "../../tools/records/consume.js";
 
 interface Given extends ClusterOptions, ConsumeOptions {
   readonly keySeparator?: string;
@@ -69,7 +69,7 @@ export function consumeCommand(program: Command): void {
     .clusterOptions()
     .action(async (topic: string, options: Given) => {
       const { withCluster } = await import("../run-command.js");
-      const { consume, jsonOf, textOf } = await import("../records/consume.js");
+      const { consume, jsonOf, textOf } = await import("../../tools/records/consume.js");
       const committed = options.isolationLevel === "read_committed";
       const lineOf = (record: Consumed) => {
         if (options.json) return jsonOf(topic, record);

@@ -1,6 +1,6 @@
 /** `kontiki copy`. */
 import { type ClusterOptions, type Command, Option, parsed, repeatable, replicaCount } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 import { addresses, byteCount } from "../options.js";
 
 interface Given extends ClusterOptions {
@@ -63,7 +63,7 @@ export function copyCommand(program: Command): void {
         bootstrap: given.from,
         ...(given.fromConfig !== undefined && { commandConfig: given.fromConfig }),
       };
-      const { runCopy } = await import("../copy/run.js");
+      const { runCopy } = await import("../runs/copy.js");
       await runCopy(from, given, { ...given, topics, groups });
     });
 }

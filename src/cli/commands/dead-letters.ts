@@ -1,6 +1,6 @@
 /** `kontiki dead-letters`. */
 import { type Command, integerBetween, repeatable } from "../command-line.js";
-import type { ListOptions } from "../dead-letters/list.js";
+import type { ListOptions } from "../../tools/dead-letters/list.js";
 import { confirmation } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
 
@@ -30,7 +30,7 @@ export function deadLettersCommands(program: Command): void {
     .option("--from <topic>", FROM)
     .examples("kontiki dead-letters list mailers", "kontiki dead-letters list mailers --all --json")
     .onCluster("knowledge", async (client, group: string, options: ListOptions) => {
-      const { listLetters } = await import("../dead-letters/list.js");
+      const { listLetters } = await import("../../tools/dead-letters/list.js");
       return withProgress((line) => listLetters(client, group, options, line));
     });
 
@@ -54,7 +54,7 @@ export function deadLettersCommands(program: Command): void {
     .onCluster(
       "leaders",
       async (client, group: string, { topic: topics = [], dryRun = false, yes, ...given }: RedriveGiven) => {
-        const { redrive } = await import("../dead-letters/redrive.js");
+        const { redrive } = await import("../../tools/dead-letters/redrive.js");
         return withProgress((line) =>
           redrive(client, group, { ...given, topics, dryRun, ask: confirmation(yes) }, line),
         );
@@ -69,6 +69,6 @@ export function deadLettersCommands(program: Command): void {
     )
     .examples("kontiki dead-letters dismiss mailers")
     .onCluster("leaders", async (client, group: string) =>
-      (await import("../dead-letters/dismiss.js")).dismissGivenUp(client, group),
+      (await import("../../tools/dead-letters/dismiss.js")).dismissGivenUp(client, group),
     );
 }

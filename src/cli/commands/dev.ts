@@ -1,10 +1,10 @@
 /** `kontiki dev`. */
-import { environment, printError } from "../../host/process.js";
+import { environment, printError } from "../../platform/host/process/process.js";
 import { type Command, count, integerBetween, offering, Option, parsed } from "../command-line.js";
-import type { ControlledOptions } from "../dev-controlled.js";
-import type { DevOptions } from "../dev.js";
-import { UsageError } from "../errors.js";
-import { intendedCommand } from "../npm-start.js";
+import type { ControlledOptions } from "../dev/controlled.js";
+import type { DevOptions } from "../dev/dev.js";
+import { UsageError } from "../../client/cluster/errors.js";
+import { intendedCommand } from "../dev/npm-start.js";
 import { duration, oneOf } from "../options.js";
 import { oneFile } from "./apply.js";
 
@@ -75,11 +75,11 @@ export function devCommand(program: Command): void {
       if (advice() !== "") printError(`note: ${advice()}`);
       if ("control" in options) {
         const hasData = dev.getOptionValueSource("data") === "cli";
-        return (await import("../dev-controlled.js")).runControlled(options, { hasData });
+        return (await import("../dev/controlled.js")).runControlled(options, { hasData });
       }
       for (const name of ["clock", "host", "idle"])
         if (name in options) throw new UsageError(`--${name}: only a test cluster has it: add --control PORT`);
-      await (await import("../dev.js")).runDev(options);
+      await (await import("../dev/dev.js")).runDev(options);
     });
 }
 

@@ -1,10 +1,10 @@
 /** `kontiki explain`. */
-import type { Subject } from "../../views/explanation.js";
-import type { KafkaClient } from "../client/kafka-client.js";
+import type { Subject } from "../../protocol/reports/explanation.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { ClusterOptions, Command } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 import { INT32_MOST } from "../options.js";
-import type { TopicPartition } from "../topic-partition.js";
+import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 
 const EXIT_CODES =
   "The exit code is 0 if it is healthy, 2 if it is not, and 1 if it does not exist, no broker answers or the command line is wrong.";
@@ -43,8 +43,8 @@ export function explainCommands(program: Command): void {
 
 async function explained(client: KafkaClient, subject: Subject, bootstrap: string) {
   const [{ advised }, { explanationResult }] = await Promise.all([
-    import("../explain/advised.js"),
-    import("../explain/text.js"),
+    import("../../tools/explain/advised.js"),
+    import("../../tools/explain/text.js"),
   ]);
   return explanationResult(await advised(client, subject, bootstrap));
 }

@@ -1,10 +1,10 @@
 /** `kontiki topics give-up`. */
 import { type Command, integerBetween } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 import { numberRanges } from "../options.js";
 import { type Ask, typedYes } from "../output/confirm.js";
 import { printLine } from "../output/note.js";
-import { partitionKey, type TopicPartition } from "../topic-partition.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 
 interface Given {
   readonly firstOffset?: number;
@@ -34,7 +34,7 @@ export function giveUpCommand(topics: Command): void {
         firstOffset: firstOffset ?? null,
         ask: dryRun === true ? null : yes === true ? shown : typedYes,
       };
-      return async (client) => (await import("../give-up/give-up.js")).giveUp(client, partitions, options);
+      return async (client) => (await import("../../tools/give-up/give-up.js")).giveUp(client, partitions, options);
     });
 }
 

@@ -1,10 +1,10 @@
 /** `kontiki groups`. */
-import { forPeople } from "../../host/foreign-text.js";
-import { printBytes } from "../../host/process.js";
+import { forPeople } from "../../platform/host/foreign-text.js";
+import { printBytes } from "../../platform/host/process/process.js";
 import { type Command, offering, Option, parsed, repeatable, repeated } from "../command-line.js";
-import { UsageError } from "../errors.js";
-import type { AlterGroupOptions } from "../groups/alter.js";
-import { readPlan, type TopicChoice, topicChoice } from "../groups/reset-plan.js";
+import { UsageError } from "../../client/cluster/errors.js";
+import type { AlterGroupOptions } from "../../tools/groups/alter.js";
+import { readPlan, type TopicChoice, topicChoice } from "../../tools/groups/reset-plan.js";
 import { readFileOf } from "../input.js";
 import { startAt, type StartAt } from "../options.js";
 import { typedYes } from "../output/confirm.js";
@@ -49,7 +49,7 @@ export function groupsCommands(program: Command): void {
     .command("list")
     .description("List consumer groups, share groups and streams groups")
     .examples("kontiki groups list")
-    .onCluster("knowledge", async (client) => (await import("../groups/show.js")).listGroups(client, note));
+    .onCluster("knowledge", async (client) => (await import("../../tools/groups/show.js")).listGroups(client, note));
   groups
     .command("describe <group>")
     .summary("Show committed offsets, lag and members of a group")
@@ -58,7 +58,7 @@ export function groupsCommands(program: Command): void {
     )
     .examples("kontiki groups describe billing")
     .onCluster("knowledge", async (client, group: string) =>
-      (await import("../groups/show.js")).describeGroup(client, group),
+      (await import("../../tools/groups/show.js")).describeGroup(client, group),
     );
 
   groups
@@ -69,7 +69,7 @@ export function groupsCommands(program: Command): void {
     .option("--remove-config <name>", "Setting to reset to its default; repeatable", repeatable)
     .examples("kontiki groups alter mailers --config share.auto.offset.reset=earliest")
     .onCluster("decision", async (client, group: string, options: AlterGroupOptions) =>
-      (await import("../groups/alter.js")).alterGroup(client, group, options),
+      (await import("../../tools/groups/alter.js")).alterGroup(client, group, options),
     );
 
   const reset = groups
@@ -107,7 +107,7 @@ export function groupsCommands(program: Command): void {
         return true;
       };
       return async (client) =>
-        (await import("../groups/reset.js")).resetGroup(client, group, {
+        (await import("../../tools/groups/reset.js")).resetGroup(client, group, {
           ...{ goal, topics, share, dryRun, note },
           ask: yes === true ? show : typedYes,
         });
@@ -122,7 +122,7 @@ export function groupsCommands(program: Command): void {
     .option("--dry-run", "Show what would be deleted, and delete nothing")
     .examples("kontiki groups delete billing-test billing-old --dry-run")
     .onCluster("leaders", async (client, names: readonly string[], { dryRun = false }: { dryRun?: boolean }) =>
-      (await import("../groups/delete.js")).deleteGroups(client, names, { dryRun }),
+      (await import("../../tools/groups/delete.js")).deleteGroups(client, names, { dryRun }),
     );
 }
 
@@ -134,7 +134,7 @@ function shift(text: string): number {
 }
 
 /** @throws UsageError unless exactly one of the options is given */
-function goalOf(group: string, options: ResetGiven): import("../groups/reset.js").ResetOptions["goal"] {
+function goalOf(group: string, options: ResetGiven): import("../../tools/groups/reset.js").ResetOptions["goal"] {
   const { shiftBy, fromFile, undo } = options;
   const places: readonly StartAt[] = [
     options.to,

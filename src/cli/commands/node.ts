@@ -1,9 +1,9 @@
 /** `kontiki node`. */
-import { environment } from "../../host/process.js";
-import { logFormat } from "../../host/log-format.js";
-import type { LogLevel } from "../../host/logger.js";
+import { environment } from "../../platform/host/process/process.js";
+import { logFormat } from "../../platform/host/logging/log-format.js";
+import type { LogLevel } from "../../platform/host/logging/logger.js";
 import { type Command, repeatable } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 
 export function nodeCommand(program: Command): void {
   program
@@ -15,8 +15,8 @@ export function nodeCommand(program: Command): void {
     .option("--config <file>", "File with name=value lines; repeatable, later files override earlier ones", repeatable)
     .examples("kontiki node --config server.properties")
     .action(async ({ config }: { config?: readonly string[] }) => {
-      const { loadSettings } = await import("../../app/load-settings.js");
-      const { runNode } = await import("../../app/run-node.js");
+      const { loadSettings } = await import("../../node/load-settings.js");
+      const { runNode } = await import("../../node/run-node.js");
       const { settings, warnings } = loadSettings(config ?? null, environment());
       checkLogFormat();
       await runNode(settings, logLevel(), warnings);

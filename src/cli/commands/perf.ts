@@ -12,7 +12,7 @@ import {
   timeOption,
 } from "../command-line.js";
 import { byteCount, oneOf, positiveDuration } from "../options.js";
-import { acks, type PerfOptions, rate, recordCount, size, testName, TESTS } from "../perf/options.js";
+import { acks, type PerfOptions, rate, recordCount, size, testName, TESTS } from "../../tools/perf/options.js";
 import { settings } from "./topics.js";
 
 const sizeOption = (flags: string, description: string, usual: string) =>
@@ -70,6 +70,6 @@ At a fixed rate, latency counts from when a record was due, so that a pause of t
     .clusterOptions()
     .action(async (named: readonly string[], given: ClusterOptions & Omit<PerfOptions, "tests">) => {
       const tests = TESTS.filter((one) => named.length === 0 || named.includes("all") || named.includes(one));
-      await (await import("../perf/run.js")).runPerf(given, { ...given, tests });
+      await (await import("../runs/perf.js")).runPerf(given, { ...given, tests });
     });
 }

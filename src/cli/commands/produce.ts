@@ -1,7 +1,7 @@
 /** `kontiki produce`. */
 import { type Command, Option, parsed, repeatable } from "../command-line.js";
 import { separator } from "../options.js";
-import type { ProduceWords } from "../records/produce-terminal.js";
+import type { ProduceWords } from "../runs/produce.js";
 
 export function produceCommand(program: Command): void {
   program
@@ -32,6 +32,6 @@ export function produceCommand(program: Command): void {
       "kontiki produce pictures --key logo --file logo.png",
     )
     .onCluster("leaders", async (client, topic: string, words: ProduceWords) =>
-      (await import("../records/produce-terminal.js")).produceFromInput(client, topic, words),
+      (await import("../runs/produce.js")).produceFromInput(client, topic, words),
     );
 }

@@ -42,7 +42,7 @@ export function quorumCommands(program: Command): void {
     )
     .action(async (given: Given) => {
       const { config = null, data = null, dryRun = false, yes = false, json = false } = given;
-      const { recoverFromTerminal } = await import("../voters/recover-quorum.js");
+      const { recoverFromTerminal } = await import("../../tools/voters/recover-quorum.js");
       const { show } = await import("../run-command.js");
       await show({ json }, await recoverFromTerminal({ config, data, dryRun, yes }));
     });

@@ -1,7 +1,7 @@
 /** `kontiki quotas`. */
-import type { Entity } from "../access/quotas.js";
+import type { Entity } from "../../tools/access/quotas.js";
 import { type Command, Option, parsed } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 import { byteCount } from "../options.js";
 
 interface Given {
@@ -28,7 +28,7 @@ export function quotasCommands(program: Command): void {
     .command("list", { isDefault: true })
     .description("List quotas")
     .examples("kontiki quotas list")
-    .onCluster("knowledge", async (client) => (await import("../access/quotas.js")).listQuotas(client));
+    .onCluster("knowledge", async (client) => (await import("../../tools/access/quotas.js")).listQuotas(client));
 
   forWhom(quotas.command("set").description("Set quotas; those that are not named stay as they are"))
     .option("--produce <size>", "Bytes per second that may be written to a broker, such as 10MiB", parsed(byteCount))
@@ -50,7 +50,7 @@ export function quotasCommands(program: Command): void {
         connection_creation_rate: options.connections,
       });
       if (Object.keys(rates).length === 0) throw new UsageError("missing a quota: --produce 10MiB, for instance");
-      return async (client) => (await import("../access/quotas.js")).alterQuotas(client, entity, rates);
+      return async (client) => (await import("../../tools/access/quotas.js")).alterQuotas(client, entity, rates);
     });
 
   forWhom(
@@ -59,7 +59,7 @@ export function quotasCommands(program: Command): void {
     .examples("kontiki quotas delete --user alice")
     .preparedOnCluster("decision", (options: Given) => {
       const entity = entityOf(options);
-      return async (client) => (await import("../access/quotas.js")).deleteQuotas(client, entity);
+      return async (client) => (await import("../../tools/access/quotas.js")).deleteQuotas(client, entity);
     });
 }
 

@@ -1,9 +1,9 @@
 /** `kontiki restore`. */
-import { PARTS } from "../backup/parts.js";
-import type { runRestore } from "../backup/restore/run.js";
-import { addStoreOptions } from "../backup/store/options.js";
+import { PARTS } from "../../tools/backup/parts.js";
+import type { runRestore } from "../runs/restore.js";
+import { addStoreOptions } from "../../tools/backup/store/options.js";
 import { type Command, parsed, repeatable, replicaCount } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 import { byteCount, moment } from "../options.js";
 import { fromStore, partsOf, topicsOf } from "./backup.js";
 
@@ -48,6 +48,6 @@ export function restoreCommand(program: Command): void {
       if (given.as !== undefined && topics?.length !== 1) throw new UsageError("--as needs exactly one --topic");
       const both = given.with?.find((part) => given.without?.includes(part));
       if (both !== undefined) throw new UsageError(`--with and --without both name ${both}`);
-      await (await import("../backup/restore/run.js")).runRestore({ ...given, topics });
+      await (await import("../runs/restore.js")).runRestore({ ...given, topics });
     });
 }

@@ -14,7 +14,7 @@ export function reviveCommand(program: Command): void {
     .json()
     .examples("kontiki revive", "kontiki revive 2 --bootstrap localhost:19092")
     .action(async (nodes: readonly number[] | undefined, options: ClusterOptions) => {
-      const { revive } = await import("../revive.js");
+      const { revive } = await import("../dev/revive.js");
       const { show } = await import("../run-command.js");
       await show(options, await revive(options.bootstrap, nodes ?? null));
     });

@@ -1,5 +1,5 @@
 /** `kontiki scale`. */
-import type { Address } from "../client/kafka-client.js";
+import type { Address } from "../../client/cluster/kafka-client.js";
 import {
   type ClusterOptions,
   type Command,
@@ -9,10 +9,10 @@ import {
   throttleOption,
   waitForNodesOption,
 } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 import { addresses, nodeIds } from "../options.js";
 import { printLine } from "../output/note.js";
-import type { WantedFolders } from "../scale/dropped-folders.js";
+import type { WantedFolders } from "../../tools/scale/dropped-folders.js";
 
 interface Given extends ClusterOptions {
   readonly before?: boolean;
@@ -83,11 +83,11 @@ export function scaleCommand(program: Command): void {
     .action(async (given: Given) => {
       if ((given.before === true) === (given.after === true)) throw new UsageError("give either --before or --after");
       if (given.settings !== undefined) {
-        const { checkSettings } = await import("../../app/load-settings.js");
+        const { checkSettings } = await import("../../node/load-settings.js");
         for (const text of given.settings) checkSettings(text);
       }
       const { runUnconnected } = await import("../run-command.js");
-      const { scale } = await import("../scale/scale.js");
+      const { scale } = await import("../../tools/scale/scale.js");
       const options = {
         ...given,
         waitMs: given.wait,

@@ -13,7 +13,7 @@ export function statusCommand(program: Command): void {
     .option("--all", "List each unhealthy partition, not only the reasons")
     .examples("kontiki status", "kontiki status --bootstrap kafka-1:9092 --all --json")
     .onCluster("nothing", async (client, { all = false, bootstrap }: ClusterOptions & { all?: boolean }) => {
-      const revive = await (await import("../revive.js")).reviveAdvice(bootstrap);
-      return (await import("../cluster/status.js")).status(client, { all, note, revive, bootstrap });
+      const revive = await (await import("../dev/revive.js")).reviveAdvice(bootstrap);
+      return (await import("../../tools/cluster/status.js")).status(client, { all, note, revive, bootstrap });
     });
 }

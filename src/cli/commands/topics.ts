@@ -1,7 +1,7 @@
 /** `kontiki topics`. */
-import type { AlterOptions } from "../cluster/topics.js";
+import type { AlterOptions } from "../../tools/cluster/topics.js";
 import { type Command, count, parsed, repeatable, repeated, replicaCount, throttleOption } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 import { nodeIds, numberRanges } from "../options.js";
 import { confirmationOnTerminal } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
@@ -38,7 +38,7 @@ export function topicsCommands(program: Command): void {
     .onCluster(
       "knowledge",
       async (client, { internal = false, size = false }: { internal?: boolean; size?: boolean }) =>
-        (await import("../cluster/topics.js")).listTopics(client, { internal, size }),
+        (await import("../../tools/cluster/topics.js")).listTopics(client, { internal, size }),
     );
 
   topics
@@ -54,7 +54,11 @@ export function topicsCommands(program: Command): void {
     .examples("kontiki topics create orders --partitions 6 --config retention.ms=86400000")
     .onCluster("decision", async (client, name: string, options: CreateGiven) => {
       const { partitions = -1, replicas = -1, config: configs = [] } = options;
-      return (await import("../cluster/topics.js")).createTopic(client, name, { partitions, replicas, configs });
+      return (await import("../../tools/cluster/topics.js")).createTopic(client, name, {
+        partitions,
+        replicas,
+        configs,
+      });
     });
 
   topics
@@ -62,7 +66,7 @@ export function topicsCommands(program: Command): void {
     .description("Show the settings, partitions and replicas of a topic")
     .examples("kontiki topics describe orders")
     .onCluster("knowledge", async (client, name: string) =>
-      (await import("../cluster/topics.js")).describeTopic(client, name),
+      (await import("../../tools/cluster/topics.js")).describeTopic(client, name),
     );
 
   topics
@@ -73,7 +77,7 @@ export function topicsCommands(program: Command): void {
     .option("--yes", "Do not ask for confirmation")
     .examples("kontiki topics delete orders --dry-run", "kontiki topics delete orders")
     .onCluster("decision", async (client, name: string, given: CautionGiven) =>
-      (await import("../apply/one-topic.js")).deleteAfterAsking(client, name, cautionOf(given)),
+      (await import("../../tools/apply/one-topic.js")).deleteAfterAsking(client, name, cautionOf(given)),
     );
 
   topics
@@ -89,7 +93,7 @@ export function topicsCommands(program: Command): void {
       "kontiki topics alter prices --config cleanup.policy=compact",
     )
     .onCluster("decision", async (client, name: string, given: AlterOptions & CautionGiven) =>
-      (await import("../apply/one-topic.js")).alterAfterAsking(client, name, given, cautionOf(given)),
+      (await import("../../tools/apply/one-topic.js")).alterAfterAsking(client, name, given, cautionOf(given)),
     );
 
   topics
@@ -121,7 +125,7 @@ export function topicsCommands(program: Command): void {
         throw new UsageError("--disk cannot be used with --to, --replicas or --cancel");
       if (folder !== null)
         return async (client) => {
-          const { moveToDisk } = await import("../disks/move.js");
+          const { moveToDisk } = await import("../../tools/disks/move.js");
           return withProgress((line) =>
             moveToDisk(client, name, { ...line, folder, brokers, partitions, throttle, wait }),
           );
@@ -129,7 +133,7 @@ export function topicsCommands(program: Command): void {
       if ((to === null) !== cancel)
         throw new UsageError("give either the new brokers, as in --to 1,2,3, or --cancel; or --disk for another disk");
       return async (client) => {
-        const { moveTopic } = await import("../reassign/move-topic.js");
+        const { moveTopic } = await import("../../tools/reassign/move-topic.js");
         return withProgress((line) => moveTopic(client, name, { ...line, to, replicas, partitions, throttle, wait }));
       };
     });

@@ -1,6 +1,6 @@
 /** `kontiki trace`. */
 import { type Command, timeOption } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 import { duration } from "../options.js";
 import { withProgress } from "../output/live-line.js";
 
@@ -40,7 +40,7 @@ GC and WORK show how long the node was busy meanwhile with garbage collection an
     .addOption(timeOption("--for <time>", "How long to watch", "30s", traceTime))
     .examples("kontiki trace slow", "kontiki trace slow --over 50ms --for 2m")
     .onCluster("nothing", async (client, { over: overMs, for: forMs }: { over: number; for: number }) => {
-      const { traceSlow } = await import("../trace/slow.js");
+      const { traceSlow } = await import("../../tools/trace/slow.js");
       return traceSlow(client, { overMs, forMs }, (run) => withProgress(run));
     });
 }

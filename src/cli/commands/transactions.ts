@@ -1,9 +1,9 @@
 /** `kontiki transactions`. */
 import { type Command, integerBetween, numberFromZero, parsed, repeatable, repeated } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 import { duration } from "../options.js";
 import { confirmation } from "../output/confirm.js";
-import type { Filters } from "../transactions/coordinated.js";
+import type { Filters } from "../../tools/transactions/coordinated.js";
 
 /** Producer ids and offsets are longs. */
 const longFromZero = integerBetween(0, Number.MAX_SAFE_INTEGER);
@@ -26,7 +26,7 @@ export function transactionsCommands(program: Command): void {
     .option("--pattern <regex>", "Only those whose whole id matches this regular expression")
     .examples("kontiki transactions list --open-for 5m")
     .onCluster("knowledge", async (client, filters: Filters) =>
-      (await import("../transactions/list.js")).listAll(client, filters),
+      (await import("../../tools/transactions/list.js")).listAll(client, filters),
     );
 
   transactions
@@ -34,7 +34,7 @@ export function transactionsCommands(program: Command): void {
     .description("Show the state, the producer and the partitions of a transactional id")
     .examples("kontiki transactions describe copy-orders-3")
     .onCluster("knowledge", async (client, id: string) =>
-      (await import("../transactions/list.js")).describeOne(client, id),
+      (await import("../../tools/transactions/list.js")).describeOne(client, id),
     );
 
   transactions
@@ -55,11 +55,16 @@ export function transactionsCommands(program: Command): void {
       const ask = confirmation(yes);
       const isNamed = topic !== undefined || partition !== undefined || startOffset !== undefined;
       if (id !== undefined && !isNamed)
-        return async (client) => (await import("../transactions/abort.js")).abortById(client, id, ask);
+        return async (client) => (await import("../../tools/transactions/abort.js")).abortById(client, id, ask);
       if (id !== undefined || topic === undefined || partition === undefined || startOffset === undefined)
         throw new UsageError("give either a transactional id, or --topic, --partition and --start-offset");
       return async (client) =>
-        (await import("../transactions/abort.js")).abortHanging(client, { topic, partition }, startOffset, ask);
+        (await import("../../tools/transactions/abort.js")).abortHanging(
+          client,
+          { topic, partition },
+          startOffset,
+          ask,
+        );
     });
 }
 

@@ -1,6 +1,6 @@
 /** `kontiki users`. */
-import { ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from "../../security/scram.js";
-import type { PasswordSource } from "../access/new-password.js";
+import { ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from "../../protocol/security/scram.js";
+import type { PasswordSource } from "../new-password.js";
 import { type Command, integerBetween, parsed } from "../command-line.js";
 import { oneOf } from "../options.js";
 
@@ -19,7 +19,7 @@ export function usersCommands(program: Command): void {
     .command("list", { isDefault: true })
     .description("List users, and how their passwords are stored")
     .examples("kontiki users list")
-    .onCluster("knowledge", async (client) => (await import("../access/users.js")).listUsers(client));
+    .onCluster("knowledge", async (client) => (await import("../../tools/access/users.js")).listUsers(client));
 
   withPassword(users.command("add <name>").description("Add a user"), "new").examples(
     "kontiki users add alice",
@@ -35,7 +35,7 @@ export function usersCommands(program: Command): void {
     .description("Delete a user, who can then no longer log in")
     .examples("kontiki users delete alice")
     .onCluster("decision", async (client, name: string) =>
-      (await import("../access/users.js")).deleteUser(client, name),
+      (await import("../../tools/access/users.js")).deleteUser(client, name),
     );
 }
 
@@ -56,8 +56,8 @@ function withPassword(command: Command, user: "new" | "known"): Command {
     )
     .overrides("--insecure-password", "--password-file")
     .onCluster("decision", async (client, name: string, { mechanism, iterations, ...source }: PasswordGiven) => {
-      const { setPassword } = await import("../access/users.js");
-      const { newPassword } = await import("../access/new-password.js");
+      const { setPassword } = await import("../../tools/access/users.js");
+      const { newPassword } = await import("../new-password.js");
       return setPassword(client, name, {
         user,
         mechanism: mechanism ?? null,

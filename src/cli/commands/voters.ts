@@ -1,7 +1,7 @@
 /** `kontiki voters`. */
-import type { Address } from "../client/kafka-client.js";
+import type { Address } from "../../client/cluster/kafka-client.js";
 import { type Command, numberFromZero, parsed, waitForNodesOption } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 import { addresses, directoryId, nodeIds } from "../options.js";
 import { note } from "../output/note.js";
 
@@ -18,7 +18,9 @@ export function votersCommands(program: Command): void {
       "List voters and learners, with their lag and state.\n\nThe exit code is 0 if the quorum has a leader and every voter keeps up, 2 if not, and 1 if no broker answers.",
     )
     .examples("kontiki voters list")
-    .onCluster("nothing", async (client) => (await import("../voters/list-voters.js")).listVoters(client, note));
+    .onCluster("nothing", async (client) =>
+      (await import("../../tools/voters/list-voters.js")).listVoters(client, note),
+    );
 
   voters
     .command("set")
@@ -30,7 +32,7 @@ export function votersCommands(program: Command): void {
     .addOption(waitForNodesOption())
     .examples("kontiki voters set 0-2")
     .onCluster("decision", async (client, nodes: readonly number[], { wait: waitMs }: { wait: number }) =>
-      (await import("../voters/set-voters.js")).setVoters(client, nodes, { waitMs, note }),
+      (await import("../../tools/voters/set-voters.js")).setVoters(client, nodes, { waitMs, note }),
     );
 
   voters
@@ -49,7 +51,7 @@ export function votersCommands(program: Command): void {
       if ((at === undefined) !== (directory === undefined))
         throw new UsageError("--at and --directory must be given together");
       const known = at === undefined || directory === undefined ? null : { at, directory };
-      return async (client) => (await import("../voters/change-voters.js")).addVoter(client, node, known);
+      return async (client) => (await import("../../tools/voters/change-voters.js")).addVoter(client, node, known);
     });
 
   voters
@@ -59,6 +61,6 @@ export function votersCommands(program: Command): void {
     .argument("<node>", "Id of the node", numberFromZero)
     .examples("kontiki voters remove 4")
     .onCluster("decision", async (client, node: number) =>
-      (await import("../voters/change-voters.js")).removeVoter(client, node),
+      (await import("../../tools/voters/change-voters.js")).removeVoter(client, node),
     );
 }

@@ -1,7 +1,7 @@
 /** `kontiki zookeeper`. */
-import type { ZooKeeperProcess } from "../../app/zookeeper-process.js";
+import type { ZooKeeperProcess } from "../../node/zookeeper-process.js";
 import { type Command, count, integerBetween, numberFromZero, parsed } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 
 const WHAT = `Run a server that speaks ZooKeeper's protocol, without Java. It is made for
 development, tests and comparisons: sessions, ephemeral and sequential nodes,
@@ -44,7 +44,7 @@ export function zookeeperCommand(program: Command): void {
     )
     .action(async (options: Options) => {
       const ensemble = ensembleOf(options);
-      const { runZooKeeper } = await import("../../app/zookeeper-process.js");
+      const { runZooKeeper } = await import("../../node/zookeeper-process.js");
       const { port, data, id, tick: tickMs, election: electionMs } = options;
       const host = options.host ?? (ensemble.length === 0 ? "localhost" : "");
       await runZooKeeper({ host, port, data, id, ensemble, tickMs, electionMs, level: "warn" });

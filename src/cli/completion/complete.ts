@@ -1,5 +1,5 @@
 /** Answers one Tab of a shell. */
-import { environment, exit, homePath, pause, printBytes } from "../../host/process.js";
+import { environment, exit, homePath, pause, printBytes } from "../../platform/host/process/process.js";
 import type { Command } from "../command-line.js";
 import { type Candidate, type Place, placeOf } from "./expected.js";
 import { candidateLines, type Request } from "./shells.js";

@@ -6,7 +6,7 @@ export function namesInCluster(options: ClusterOptions, kind: "topics" | "groups
   return withCluster(options, "nothing", async (client) => {
     if (kind === "topics")
       return (await client.metadata(null)).topics.flatMap((one) => (one.isInternal ? [] : (one.name ?? []))).sort();
-    const { allGroups } = await import("../groups/show.js");
+    const { allGroups } = await import("../../tools/groups/show.js");
     return (await allGroups(client)).groups.map(({ group }) => group);
   });
 }

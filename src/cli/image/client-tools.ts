@@ -1,12 +1,12 @@
 /** Stand-ins for Kafka's tools, as far as health checks and containers that create topics use them. Exit codes are Kafka's; of the output only lists of topics are. */
-import { environment } from "../../host/process.js";
-import { ITERATIONS } from "../../security/scram.js";
-import { addressText } from "../../world/address.js";
-import { type KafkaClient, Retriable } from "../client/kafka-client.js";
-import { retryFor } from "../client/retry.js";
-import * as topics from "../cluster/topics.js";
+import { environment } from "../../platform/host/process/process.js";
+import { ITERATIONS } from "../../protocol/security/scram.js";
+import { addressText } from "../../platform/world/address.js";
+import { type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import { retryFor } from "../../client/cluster/retry.js";
+import * as topics from "../../tools/cluster/topics.js";
 import { type ClusterOptions, Command, configureHelp } from "../command-line.js";
-import { CliError } from "../errors.js";
+import { CliError } from "../../client/cluster/errors.js";
 import { INT32_MOST, wholeNumber } from "../options.js";
 import { note } from "../output/note.js";
 import { runUnconnected } from "../run-command.js";
@@ -99,7 +99,10 @@ export async function kafkaConfigs(given: readonly string[]): Promise<void> {
   const line = read(given, { valued: ["entity-type", "entity-name", "add-config"], flags: ["alter"], instead });
   const added = line.one("add-config") ?? "";
   if (line.one("entity-type") !== "users" || !added.startsWith("SCRAM")) throw line.unsupported();
-  const [{ readScram }, users] = await Promise.all([import("./start-scripts.js"), import("../access/users.js")]);
+  const [{ readScram }, users] = await Promise.all([
+    import("./start-scripts.js"),
+    import("../../tools/access/users.js"),
+  ]);
   const [name, credentials] = [line.required("entity-name"), added.split(/(?<=\]),/).map(readScram)];
   return onBroker(line, async (client) => {
     for (const { mechanism, fields } of credentials) {

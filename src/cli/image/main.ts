@@ -1,8 +1,8 @@
 /** What the image's scripts run: `main.js TOOL ARGUMENTS`. deploy/image-root.mjs writes them. */
-import "../../host/launch.js";
-import { commandLine } from "../../host/process.js";
+import "../../platform/host/process/launch.js";
+import { commandLine } from "../../platform/host/process/process.js";
 import { fail } from "../command-line.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 
 const INSTEAD: { readonly [tool: string]: string } = { "kafka-acls": "acls", "kafka-consumer-groups": "groups" };
 

@@ -1,14 +1,14 @@
 /** Stand-ins for the scripts that prepare and start Kafka and ZooKeeper in other images. */
-import { imageSettings } from "../../app/image/image-settings.js";
-import { createInitialState } from "../../app/image/initial-state.js";
-import type { InitialUser } from "../../app/image/initial-users.js";
-import { readProperties } from "../../app/properties.js";
-import { runNode } from "../../app/run-node.js";
-import { exists, mountPoints, takePrivateFile, appendPrivateFile } from "../../host/container.js";
-import { environment, print, readTextFile } from "../../host/process.js";
-import { isScram } from "../../security/scram.js";
+import { imageSettings } from "../../node/image/image-settings.js";
+import { createInitialState } from "../../node/image/initial-state.js";
+import type { InitialUser } from "../../node/image/initial-users.js";
+import { readProperties } from "../../node/properties.js";
+import { runNode } from "../../node/run-node.js";
+import { exists, mountPoints, takePrivateFile, appendPrivateFile } from "../../platform/host/process/container.js";
+import { environment, print, readTextFile } from "../../platform/host/process/process.js";
+import { isScram } from "../../protocol/security/scram.js";
 import { checkLogFormat, logLevel } from "../commands/node.js";
-import { UsageError } from "../errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
 import { ToolArguments } from "./tool-arguments.js";
 
 /** Users of `kafka-storage format --add-scram`, a line each, until the node starts. */
@@ -82,7 +82,7 @@ export async function startZooKeeper([file = ""]: readonly string[]): Promise<vo
     throw new UsageError(
       `${file}: only a single server without logins starts this way: see "kontiki zookeeper --help"`,
     );
-  const { runZooKeeper } = await import("../../app/zookeeper-process.js");
+  const { runZooKeeper } = await import("../../node/zookeeper-process.js");
   await runZooKeeper({
     host: values.get("clientPortAddress")?.trim() ?? "",
     port: Number(values.get("clientPort") ?? 2181),

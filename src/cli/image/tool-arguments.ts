@@ -1,6 +1,6 @@
 /** The command lines of Kafka's tools. */
-import type { Environment } from "../../app/image/defaults.js";
-import { UsageError } from "../errors.js";
+import type { Environment } from "../../node/image/defaults.js";
+import { UsageError } from "../../client/cluster/errors.js";
 
 export interface Syntax {
   /** Options with a value. */

@@ -1,7 +1,7 @@
 /** Asks for confirmation before something is destroyed. */
-import { printError } from "../../host/process.js";
-import { standardInput } from "../../host/standard-input.js";
-import { CliError } from "../errors.js";
+import { printError } from "../../platform/host/process/process.js";
+import { standardInput } from "../../platform/host/terminal/standard-input.js";
+import { CliError } from "../../client/cluster/errors.js";
 
 /** Shows the text. @returns whether the user agrees */
 export type Ask = (text: string) => Promise<boolean>;

@@ -1,7 +1,7 @@
 /** Progress of something that takes long: one line that is overwritten on a terminal, a new line now and then elsewhere. */
-import { oneLine } from "../../base/terminal-text.js";
-import { errorColumns, overwriteLine, printError, uptimeMs } from "../../host/process.js";
-import type { Clock } from "../../world/clock.js";
+import { oneLine } from "../../platform/base/terminal-text.js";
+import { errorColumns, overwriteLine, printError, uptimeMs } from "../../platform/host/process/process.js";
+import type { Clock } from "../../platform/world/clock.js";
 import { note as printNote } from "./note.js";
 
 const TERMINAL_EVERY_MS = 100;

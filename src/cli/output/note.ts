@@ -1,5 +1,5 @@
 /** Lines for a person, on standard error: standard output has the result alone. */
-import { printError } from "../../host/process.js";
+import { printError } from "../../platform/host/process/process.js";
 
 export const printLine = (text: string): void => printError(`${text}\n`);
 export const note = (text: string): void => printLine(`note: ${text}`);

@@ -1,7 +1,7 @@
 /** `kontiki simulate`: runs a simulated cluster with faults from one seed or many, and prints how to replay a violation. */
-import { SettingsError } from "../../app/settings.js";
-import { decodeText } from "../../base/text-file.js";
-import { startNodeProcess, type Child } from "../../host/child.js";
+import { SettingsError } from "../../node/settings.js";
+import { decodeText } from "../../platform/base/text-file.js";
+import { startNodeProcess, type Child } from "../../platform/host/process/child.js";
 import {
   absolutePath,
   pathBeside,
@@ -14,25 +14,25 @@ import {
   uptimeMs,
   writeTextFile,
   writeTextLines,
-} from "../../host/process.js";
-import { FAULT_INJECTORS, ZOOKEEPER_KINDS } from "../../simulator/faults/fault-injectors.js";
-import { drawPlan, type DrawOptions } from "../../simulator/plan-draw.js";
-import { PARTS } from "../../simulator/parts.js";
-import type { Plan } from "../../simulator/plan.js";
-import { PlanFault, readPlan } from "../../simulator/plan-read.js";
-import type { RunResult, Violation } from "../../simulator/run.js";
-import { type Parts, type Progress, runPlan, type Watcher } from "../../simulator/run-plan.js";
-import { shrink } from "../../simulator/shrink.js";
-import { Tally } from "../../simulator/tally.js";
-import { LESSON_TITLE, lessonPlan, requestTopics } from "../../simulator/watch/lesson.js";
-import { Recorder } from "../../simulator/watch/recorder.js";
-import { Workload } from "../../simulator/workload/workload.js";
-import { counted } from "../../base/counted.js";
-import { errorMessage } from "../../base/realm.js";
-import { CliError, UsageError } from "../errors.js";
+} from "../../platform/host/process/process.js";
+import { FAULT_INJECTORS, ZOOKEEPER_KINDS } from "../../testing/simulator/faults/fault-injectors.js";
+import { drawPlan, type DrawOptions } from "../../testing/simulator/plan/draw.js";
+import { PARTS } from "../../testing/simulator/parts.js";
+import type { Plan } from "../../testing/simulator/plan/plan.js";
+import { PlanFault, readPlan } from "../../testing/simulator/plan/read.js";
+import type { RunResult, Violation } from "../../testing/simulator/run.js";
+import { type Parts, type Progress, runPlan, type Watcher } from "../../testing/simulator/run-plan.js";
+import { shrink } from "../../testing/simulator/shrink.js";
+import { Tally } from "../../testing/simulator/tally.js";
+import { LESSON_TITLE, lessonPlan, requestTopics } from "../../testing/simulator/watch/lesson.js";
+import { Recorder } from "../../testing/simulator/watch/recorder.js";
+import { Workload } from "../../testing/simulator/workload/workload.js";
+import { counted } from "../../platform/base/counted.js";
+import { errorMessage } from "../../platform/base/realm.js";
+import { CliError, UsageError } from "../../client/cluster/errors.js";
 import { readFileOf } from "../input.js";
 import { LiveLine } from "../output/live-line.js";
-import { quoted } from "../output/sizes.js";
+import { quoted } from "../../platform/format/text.js";
 import { clock, describeViolation, progressText, seedsProgress, seedsTable } from "./view.js";
 
 /** As the command line has them. */

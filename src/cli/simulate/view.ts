@@ -1,10 +1,10 @@
 /** What `kontiki simulate` shows: progress, a violation's timeline, a table over many seeds. */
-import { groupBy } from "../../base/group-by.js";
-import type { Violation } from "../../simulator/run.js";
-import type { Progress } from "../../simulator/run-plan.js";
-import type { Tally } from "../../simulator/tally.js";
-import { table } from "../../base/table.js";
-import { counted, thousands } from "../../base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import type { Violation } from "../../testing/simulator/run.js";
+import type { Progress } from "../../testing/simulator/run-plan.js";
+import type { Tally } from "../../testing/simulator/tally.js";
+import { table } from "../../platform/base/table.js";
+import { counted, thousands } from "../../platform/base/counted.js";
 
 const BAR_WIDTH = 24;
 

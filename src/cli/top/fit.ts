@@ -1,5 +1,5 @@
 /** Text, graphs and tables in so many columns. All that passes here is free of control characters. */
-import { type Cell, cellText, table, width } from "../../base/table.js";
+import { type Cell, cellText, table, width } from "../../platform/base/table.js";
 import type { Graph, Row, Table } from "./page.js";
 
 const BARS = "▁▂▃▄▅▆▇█";

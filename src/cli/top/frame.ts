@@ -1,7 +1,7 @@
 /** A page as the lines of a terminal, or as plain text. */
-import { thousands } from "../../base/counted.js";
-import { width } from "../../base/table.js";
-import { forPeople } from "../../host/foreign-text.js";
+import { thousands } from "../../platform/base/counted.js";
+import { width } from "../../platform/base/table.js";
+import { forPeople } from "../../platform/host/foreign-text.js";
 import { cut, graphLines, tableLines, wrap } from "./fit.js";
 import { type Page, type Table, type Tone, totalOf } from "./page.js";
 import { isSearchable, type Selection, selectionOf, type Shown, type State } from "./state.js";

@@ -1,7 +1,7 @@
 /** What `kontiki top` shows, before it is fitted to a terminal. */
-import type { Cell } from "../../base/table.js";
-import type { Subject } from "../../views/explanation.js";
-import type { Series } from "../../views/live.js";
+import type { Cell } from "../../platform/base/table.js";
+import type { Subject } from "../../protocol/reports/explanation.js";
+import type { Series } from "../../protocol/reports/live.js";
 
 export type Place =
   | { readonly kind: "cluster" | "topics" | "groups" | "help" }

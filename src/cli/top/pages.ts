@@ -1,14 +1,14 @@
 /** The views as lines, graphs and tables. */
-import { counted, thousands } from "../../base/counted.js";
-import type { Cell } from "../../base/table.js";
-import type { GroupRow, GroupsView, GroupView, MemberRow } from "../../views/groups.js";
-import type { Live, Paged, Traffic } from "../../views/live.js";
-import type { Overview } from "../../views/overview.js";
-import type { Rebalances } from "../../views/rebalances.js";
-import type { PartitionHealth, TopicRow, TopicsView, TopicView } from "../../views/topics.js";
-import { AWAITED_TEXTS } from "../explain/rebalances.js";
-import { durationText, sizeText } from "../output/sizes.js";
-import { partitionKey } from "../topic-partition.js";
+import { counted, thousands } from "../../platform/base/counted.js";
+import type { Cell } from "../../platform/base/table.js";
+import type { GroupRow, GroupsView, GroupView, MemberRow } from "../../protocol/reports/groups.js";
+import type { Live, Paged, Traffic } from "../../protocol/reports/live.js";
+import type { Overview } from "../../protocol/reports/overview.js";
+import type { Rebalances } from "../../protocol/reports/rebalances.js";
+import type { PartitionHealth, TopicRow, TopicsView, TopicView } from "../../protocol/reports/topics.js";
+import { AWAITED_TEXTS } from "../../tools/explain/rebalances.js";
+import { durationText, sizeText } from "../../platform/format/text.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { Graph, Page, Row, Table, Tone } from "./page.js";
 
 const TONES: { readonly [health in PartitionHealth]: Tone } = {

@@ -1,5 +1,5 @@
 /** Where `kontiki top` is, and what each key does. */
-import type { Span } from "../../views/live.js";
+import type { Span } from "../../protocol/reports/live.js";
 import { type Page, type Place, type Row, type Table, totalOf } from "./page.js";
 
 export interface Position {

@@ -3,15 +3,15 @@
  *
  *   key ──▶ state.ts ──▶ load.ts ──▶ pages.ts ──▶ frame.ts ──▶ screen
  */
-import { environment, exit, terminalColumns } from "../../host/process.js";
-import { hasScreen, openScreen, type Screen } from "../../host/screen.js";
-import type { Timer } from "../../world/clock.js";
-import { type Address, CliError, KafkaClient, type Reach } from "../client/kafka-client.js";
-import { ConnectionPool, type Lease } from "../client/pool.js";
+import { environment, exit, terminalColumns } from "../../platform/host/process/process.js";
+import { hasScreen, openScreen, type Screen } from "../../platform/host/terminal/screen.js";
+import type { Timer } from "../../platform/world/clock.js";
+import { type Address, CliError, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import { ConnectionPool, type Lease } from "../../client/cluster/pool.js";
 import type { TopOptions } from "../commands/top.js";
 import { addresses } from "../options.js";
 import { show, withCluster } from "../run-command.js";
-import { ViewMemory } from "../views/activity/memory.js";
+import { ViewMemory } from "../../tools/overview/activity/memory.js";
 import { type Content, frame, plainText } from "./frame.js";
 import { HELP_PAGE, load, requestOf } from "./load.js";
 import type { Place } from "./page.js";

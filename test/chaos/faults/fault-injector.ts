@@ -1,5 +1,5 @@
 /** A fault injector does the faults of one kind. Their nodes, times and details are drawn beforehand; injecting it tells what was seen of it. */
-import type { SeededRandom } from "../../../src/sim-host/seeded-random.js";
+import type { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
 import type { DamageTracker } from "../damage-tracker.js";
 import type { Cluster } from "../cluster.js";
 import type { Need } from "../machine.js";

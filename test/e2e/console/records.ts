@@ -10,7 +10,7 @@ import {
 } from "kafkajs";
 import type { Locator, Page } from "playwright-core";
 import { expect, test } from "vitest";
-import { startConsole } from "../../console/serve.js";
+import { startConsole } from "../../console/server/serve.js";
 import { logIn, type Stage } from "./stage.js";
 
 const MARKUP = `<script>alert(1)</script><img src=x onerror=alert(2)><svg onload=alert(3)></svg>`;

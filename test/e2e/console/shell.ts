@@ -1,7 +1,7 @@
 /** What all views share: size, policy, keyboard, polling, logins. */
 import type { Response } from "playwright-core";
 import { expect, test } from "vitest";
-import { startConsole } from "../../console/serve.js";
+import { startConsole } from "../../console/server/serve.js";
 import { focusOf, link, row, rowsOf, sentenceOf, SOON, textOf } from "./seen.js";
 import { logIn, type Stage } from "./stage.js";
 

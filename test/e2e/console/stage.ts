@@ -7,7 +7,7 @@ import axe from "axe-core";
 import { type Admin, Kafka, logLevel, Partitioners, type Producer } from "kafkajs";
 import type { Browser, BrowserContext, BrowserContextOptions, Cookie, Page } from "playwright-core";
 import { expect } from "vitest";
-import { freePorts } from "../../../src/host/free-ports.js";
+import { freePorts } from "../../../src/platform/host/network/free-ports.js";
 import { ProcessCluster } from "../cluster.js";
 import { launchBrowser } from "./browser.js";
 

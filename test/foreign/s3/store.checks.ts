@@ -2,12 +2,20 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { Semaphore } from "../../../src/base/semaphore.js";
-import type { StoreOptions } from "../../../src/cli/backup/store/options.js";
-import { openBucket, type Tuning } from "../../../src/cli/backup/store/s3/bucket.js";
-import type { Environment } from "../../../src/cli/backup/store/s3/profile.js";
-import { HttpClient, type HttpRequest } from "../../../src/host/http-client.js";
-import { bytesOf, digest, inChunks, keysOf, MIB, PART_BYTES, storeContract } from "../../cli/backup/store/contract.js";
+import { Semaphore } from "../../../src/platform/base/semaphore.js";
+import type { StoreOptions } from "../../../src/tools/backup/store/options.js";
+import { openBucket, type Tuning } from "../../../src/tools/backup/store/s3/bucket.js";
+import type { Environment } from "../../../src/tools/backup/store/s3/profile.js";
+import { HttpClient, type HttpRequest } from "../../../src/platform/host/http/client.js";
+import {
+  bytesOf,
+  digest,
+  inChunks,
+  keysOf,
+  MIB,
+  PART_BYTES,
+  storeContract,
+} from "../../tools/backup/store/contract.js";
 import { every, type Harm, Proxy } from "./proxy.js";
 import { BUCKET, IS_ALL, IS_MINIO, REGION, startServer } from "./server.js";
 

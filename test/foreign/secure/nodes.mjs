@@ -20,8 +20,8 @@ const SHORT_S = 30;
 const folder = resolve(process.argv[2]);
 const file = (name) => join(folder, name);
 
-const { Authority } = await typed("test/security/certificates.ts");
-const { publicJwk, signedToken } = await typed("test/security/sasl/tokens.ts");
+const { Authority } = await typed("test/protocol/security/certificates.ts");
+const { publicJwk, signedToken } = await typed("test/protocol/security/sasl/tokens.ts");
 
 mkdirSync(folder, { recursive: true });
 const authority = Authority.create("Ours");

@@ -1,10 +1,10 @@
 /** One broker of a comparison, and members of streams groups that say what they are told to. Answers are reduced to what both brokers have to agree on. */
-import { KafkaClient } from "../../../dist/cli/client/kafka-client.js";
-import { openLog } from "../../../dist/host/logger.js";
-import { NO_RPC } from "../../../dist/host/rpc-none.js";
-import { makeWorld } from "../../../dist/host/world.js";
-import { APIS } from "../../../dist/protocol/apis.js";
-import { errorName } from "../../../dist/protocol/errors.js";
+import { KafkaClient } from "../../../dist/client/cluster/kafka-client.js";
+import { openLog } from "../../../dist/platform/host/logging/logger.js";
+import { NO_RPC } from "../../../dist/platform/host/rpc/none.js";
+import { makeWorld } from "../../../dist/platform/host/world.js";
+import { APIS } from "../../../dist/protocol/wire/apis.js";
+import { errorName } from "../../../dist/protocol/wire/errors.js";
 import { pause, until } from "../nodes.mjs";
 
 const GROUP_RESOURCE = 32;

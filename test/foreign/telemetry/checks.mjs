@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "../../../dist/host/free-ports.js";
+import { freePorts } from "../../../dist/platform/host/network/free-ports.js";
 import { Nodes, until } from "../nodes.mjs";
 
 const { KONTIKI_FOREIGN_JARS: jars, KONTIKI_FOREIGN_PYTHON: python } = process.env;

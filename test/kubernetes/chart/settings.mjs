@@ -61,9 +61,9 @@ function saveSettings(folder, set, objects, placed = (text) => text) {
 
 /** Reads the settings of every pod as it would. @returns one line a complaint, those of `look` among them */
 export function asEachPod(objects, look) {
-  const { loadSettings } = require(join(repository, "dist/app/load-settings.js"));
-  const { nodeConfig } = require(join(repository, "dist/app/config.js"));
-  const { consoleConfig } = require(join(repository, "dist/app/console/config.js"));
+  const { loadSettings } = require(join(repository, "dist/node/load-settings.js"));
+  const { nodeConfig } = require(join(repository, "dist/node/config.js"));
+  const { consoleConfig } = require(join(repository, "dist/node/console/config.js"));
   const folder = mkdtempSync(join(tmpdir(), "kontiki-settings-"));
   const placed = withSecrets(folder);
   try {

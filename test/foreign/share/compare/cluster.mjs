@@ -1,8 +1,8 @@
 /** One side of the comparison: a cluster, spoken to with raw requests. */
 import net from "node:net";
-import { messagesOf } from "../../../../dist/protocol/apis.js";
-import { errorName } from "../../../../dist/protocol/errors.js";
-import { decodeResponse, encodeRequestFrame, FrameSplitter } from "../../../../dist/protocol/frame.js";
+import { messagesOf } from "../../../../dist/protocol/wire/apis.js";
+import { errorName } from "../../../../dist/protocol/wire/errors.js";
+import { decodeResponse, encodeRequestFrame, FrameSplitter } from "../../../../dist/protocol/wire/frame.js";
 
 export { errorName };
 

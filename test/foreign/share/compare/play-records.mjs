@@ -1,5 +1,5 @@
 /** Steps of share sessions: ShareFetch and ShareAcknowledge. */
-import { baseOffsetAt, lastOffsetAt, splitBatches } from "../../../../dist/records/batch.js";
+import { baseOffsetAt, lastOffsetAt, splitBatches } from "../../../../dist/protocol/records/batch.js";
 import { errorName, pause } from "./cluster.mjs";
 import { merged, offsetsOf, parseRanges, rangesText } from "./ranges.mjs";
 import { byTopic, newId } from "./scene.mjs";

@@ -1,0 +1,229 @@
+/**
+ * Drives the classic groups of one partition: finds the group, has the rules decide, and carries out their effects. Everything is synchronous, so the requests of a group
+ * are handled one at a time, in order.
+ */
+import { unreachable } from "../../../platform/base/assert.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import type { Deadlines } from "../../shards/deadlines.js";
+import type { World } from "../../../platform/world/world.js";
+import { groupRecord } from "../group-records.js";
+import type { GroupEntry, GroupStore } from "../group-store.js";
+import type { GroupWatch } from "../history/watch.js";
+import type { Caller, MemberName, Waiter } from "../member.js";
+import { postponeClassic, type Postponement } from "../postpone.js";
+import { checkCommit } from "./commit.js";
+import {
+  checkGroup,
+  joinError,
+  newGroup,
+  syncError,
+  type GroupResponse,
+  type Effect,
+  type Group,
+  type GroupLimits,
+  type JoinResponse,
+  type Member,
+  type StoredGroup,
+  type SyncResponse,
+  type Turn,
+} from "./group.js";
+import { join, type JoinRequest } from "./join.js";
+import { beginSessions, heartbeat, leave, onLoaded, onWake } from "./membership.js";
+import { checkCommon } from "./protocols.js";
+import { prepareRebalance } from "./rebalance.js";
+import { replay } from "./stored-group.js";
+import { onWritten, sync, type SyncRequest } from "./sync.js";
+
+/** Pending requests in one partition. */
+const WAITERS_MAX = 100_000;
+
+/** Members checked for each event, on average. Smaller groups are checked after each event. */
+export const CHECKED_MEMBERS = 32;
+
+type ClassicEntry = GroupEntry & { readonly group: Group };
+
+export function isClassic(entry: GroupEntry): entry is ClassicEntry {
+  return entry.group.kind === "classic";
+}
+
+export class ClassicGroups {
+  readonly #waiters = new Map<Waiter, (response: GroupResponse) => void>();
+  #nextWaiter = 1;
+  #toCheck = 0;
+
+  constructor(
+    readonly world: World,
+    readonly store: GroupStore,
+    readonly deadlines: Deadlines,
+    readonly limits: GroupLimits,
+    readonly watch: GroupWatch,
+  ) {}
+
+  get waiters(): number {
+    return this.#waiters.size;
+  }
+
+  join(groupId: string, request: Omit<JoinRequest, "waiter">, reply: (response: JoinResponse) => void): void {
+    let entry = this.store.flushed(groupId);
+    if (entry === null) {
+      if (request.memberId !== "") return reply(joinError("UNKNOWN_MEMBER_ID", request.memberId));
+      entry = this.store.create(groupId);
+    }
+    if (!isClassic(entry)) return reply(joinError("INCONSISTENT_GROUP_PROTOCOL", request.memberId));
+    const waiter = this.#addWaiter((response) => response.api === "join" && reply(response));
+    if (waiter === null) return reply(joinError("COORDINATOR_LOAD_IN_PROGRESS", request.memberId));
+    this.#turn(entry, (group, turn) => join(group, { ...request, waiter }, turn));
+  }
+
+  sync(groupId: string, request: Omit<SyncRequest, "waiter">, reply: (response: SyncResponse) => void): void {
+    const entry = this.#find(groupId);
+    if (entry === null) return reply(syncError("UNKNOWN_MEMBER_ID"));
+    const waiter = this.#addWaiter((response) => response.api === "sync" && reply(response));
+    if (waiter === null) return reply(syncError("COORDINATOR_LOAD_IN_PROGRESS"));
+    this.#turn(entry, (group, turn) => sync(group, { ...request, waiter }, turn));
+  }
+
+  heartbeat(groupId: string, caller: Caller): ErrorName {
+    const entry = this.#find(groupId);
+    return entry === null ? "UNKNOWN_MEMBER_ID" : this.#turn(entry, (group, turn) => heartbeat(group, caller, turn));
+  }
+
+  leave(groupId: string, member: MemberName): ErrorName {
+    const entry = this.#find(groupId);
+    return entry === null ? "UNKNOWN_MEMBER_ID" : this.#turn(entry, (group, turn) => leave(group, member, turn));
+  }
+
+  /** May this caller commit offsets now? The entry stays even if it is vacant: the offsets are written next. */
+  checkCommit(groupId: string, caller: Caller): ErrorName {
+    const entry = this.store.find(groupId);
+    if (entry === null || !isClassic(entry)) return "UNKNOWN_MEMBER_ID";
+    return this.#decide(entry, (group, turn) => checkCommit(group, caller, turn));
+  }
+
+  /** The group is of another kind from now on: pending requests have to be retried. */
+  rejectWaiting(group: Group): void {
+    for (const { id, joining, syncing } of group.members.values()) {
+      if (joining !== null) this.#reply(joining, joinError("REBALANCE_IN_PROGRESS", id));
+      if (syncing !== null) this.#reply(syncing, syncError("REBALANCE_IN_PROGRESS"));
+    }
+  }
+
+  /** The group was of another kind until this record: all members have to rejoin. */
+  takeOver(entry: GroupEntry, value: StoredGroup, members: Iterable<Member>): void {
+    const group = newGroup(entry.group.id);
+    replay(group, value);
+    this.#turn(Object.assign(entry, { group }), (_, turn) => {
+      beginSessions(group, members, turn);
+      prepareRebalance(group, turn);
+    });
+  }
+
+  postpone(entry: ClassicEntry, postponement: Postponement): void {
+    this.#decide(entry, (group, turn) => postponeClassic(group, postponement, turn));
+  }
+
+  onLoaded(entry: ClassicEntry): void {
+    if (entry.group.stored.members.size > 0) this.#turn(entry, onLoaded);
+  }
+
+  onClosed(): void {
+    const waiters = [...this.#waiters.values()];
+    this.#waiters.clear();
+    for (const reply of waiters) {
+      reply(joinError("NOT_COORDINATOR", ""));
+      reply(syncError("NOT_COORDINATOR"));
+    }
+  }
+
+  // ---- one event: the rules decide, then their effects are carried out
+
+  /** The group, if it is of this kind. */
+  #find(groupId: string): ClassicEntry | null {
+    const entry = this.store.flushed(groupId);
+    return entry !== null && isClassic(entry) ? entry : null;
+  }
+
+  #reply(to: Waiter, response: GroupResponse): void {
+    const reply = this.#waiters.get(to);
+    if (reply === undefined) return; // the write was late, and the reply has been sent
+    this.#waiters.delete(to);
+    if (this.store.log.leading) return reply(response);
+    reply(response.api === "join" ? joinError("NOT_COORDINATOR", "") : syncError("NOT_COORDINATOR"));
+  }
+
+  #addWaiter(reply: (response: GroupResponse) => void): Waiter | null {
+    if (this.#waiters.size >= WAITERS_MAX) return null;
+    const waiter = this.#nextWaiter++;
+    this.#waiters.set(waiter, reply);
+    return waiter;
+  }
+
+  #turn<Result>(entry: ClassicEntry, decide: (group: Group, turn: Turn) => Result): Result {
+    const result = this.#decide(entry, decide);
+    this.store.dropIfVacant(entry);
+    return result;
+  }
+
+  #decide<Result>(entry: ClassicEntry, decide: (group: Group, turn: Turn) => Result): Result {
+    const turn: Turn = {
+      nowMs: this.deadlines.clock.nowMs(),
+      wallMs: this.world.clock.wallMs(),
+      limits: this.limits,
+      effects: [],
+    };
+    const result = decide(entry.group, turn);
+    for (const effect of turn.effects) this.#perform(entry, effect);
+    this.#check(entry.group);
+    return result;
+  }
+
+  /** A check visits every member, so larger groups are checked less often: a heartbeat must cost the same in a group of ten thousand members as in one of ten. */
+  #check(group: Group): void {
+    this.#toCheck += CHECKED_MEMBERS;
+    if (this.#toCheck < group.members.size) return;
+    this.#toCheck = Math.max(0, this.#toCheck - group.members.size);
+    checkGroup(group);
+    checkCommon(group);
+  }
+
+  #logTooLarge({ id, members }: Group): void {
+    this.world.logger.warn(
+      { group: id, members: members.size },
+      "group record is too large: members get no assignment until there are fewer of them, or their metadata is smaller",
+    );
+  }
+
+  #perform(entry: ClassicEntry, effect: Effect): void {
+    switch (effect.do) {
+      case "respond":
+        return this.#reply(effect.to, effect.response);
+      case "wake": {
+        const { id } = entry.group;
+        this.deadlines.at(effect.atMs, () => {
+          const woken = this.store.log.leading ? this.#find(id) : null;
+          if (woken === null) return;
+          const { memberId } = effect;
+          this.watch.timer(woken, memberId, () => this.#turn(woken, (group, turn) => onWake(group, memberId, turn)));
+        });
+        return;
+      }
+      case "write": {
+        const { group } = entry;
+        return this.store.writeGroup(entry, [groupRecord(group.id, effect.value)], (written) => {
+          if (written.outcome === "refused" && written.error === "MESSAGE_TOO_LARGE") this.#logTooLarge(group);
+          const { then } = effect;
+          if (entry.group !== group) {
+            // Upgraded meanwhile: nothing but this record knows of the static member that waits for it.
+            if (then.kind === "replaced") this.#reply(then.waiter, joinError("REBALANCE_IN_PROGRESS", then.after.id));
+            return;
+          }
+          if (written.outcome === "appended") replay(group, effect.value);
+          this.#turn(entry, (_, turn) => onWritten(group, then, written, turn));
+          if (written.outcome === "committed") this.watch.settle(entry);
+        });
+      }
+      default:
+        return unreachable(effect);
+    }
+  }
+}

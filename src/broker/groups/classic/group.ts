@@ -1,0 +1,272 @@
+/**
+ * A classic group as plain data, and what several rules need of it. The rules are in join.ts, sync.ts, membership.ts and rebalance.ts; each takes the group and one event, changes
+ * what is volatile, and adds what has to happen to `turn.effects`. What is stored changes by `replay` alone, once its record is appended (stored-group.ts).
+ *
+ *   Empty ──join──▶ PreparingRebalance ──all joined, or time──▶ CompletingRebalance ──leader's assignment committed──▶ Stable
+ *     ▲                    ▲  └─────no members left─────▶ Empty            │ member joins, leaves, expires              │
+ *     └────────────────────┴───────────────────────────────────────────────┴─────────────────────────────────────────────┘
+ *
+ * As in Kafka, a rebalance is in no record until the leader has sent the assignments: a new coordinator continues with the generation before it.
+ *
+ * A group is Stable only once its record is committed, so a coordinator that has lost its partition cannot send an assignment that its successor does not know. Otherwise two
+ * members could own one partition.
+ */
+import { assert } from "../../../platform/base/assert.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import type { Client, Waiter } from "../member.js";
+
+export type GroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" | "Stable";
+
+export interface Generation {
+  readonly protocolType: string; // "" before the first member
+  readonly generation: number;
+  readonly protocol: string | null;
+  readonly leader: string | null;
+  readonly currentStateTimestamp: number; // wall time, -1 unknown; offset expiry counts from it
+}
+
+/** The content of a record, by the names of Kafka's GroupMetadataValue. */
+export interface StoredGroup extends Generation {
+  readonly members: ReadonlyMap<string, StoredMember>; // by id, in order of joining
+}
+
+export interface StoredMember extends Client {
+  readonly memberId: string;
+  readonly groupInstanceId: string | null;
+  readonly rebalanceTimeout: number;
+  readonly sessionTimeout: number;
+  readonly subscription: Uint8Array;
+  readonly assignment: Uint8Array;
+}
+
+export interface Protocol {
+  readonly name: string;
+  readonly metadata: Uint8Array;
+}
+
+/** What a member sends of itself with JoinGroup. */
+export interface Profile extends Client {
+  readonly sessionTimeoutMs: number;
+  readonly rebalanceTimeoutMs: number;
+  readonly protocols: readonly Protocol[]; // in order of preference
+}
+
+export interface Member {
+  readonly id: string;
+  readonly instanceId: string | null; // static membership, KIP-345
+  profile: Profile;
+  joining: Waiter | null;
+  syncing: Waiter | null;
+  isNew: boolean; // has not been through a rebalance yet
+  deadlineMs: number; // of its session, on the monotonic clock
+  armedMs: number; // when its next timer fires; Infinity without one
+}
+
+export interface Group {
+  readonly kind: "classic";
+  readonly id: string;
+  readonly stored: StoredGroup; // its newest record, or NO_RECORD: only `replay` sets it
+
+  // Volatile: the next coordinator begins with `stored` alone.
+  current: Generation; // `stored`, unless a rebalance has changed it since
+  state: GroupState;
+  members: Map<string, Member>; // in order of joining
+  readonly instances: Map<string, string>; // instance id to member id
+  readonly pending: Map<string, number>; // member ids that were assigned and not used yet (KIP-394), with their deadlines
+  readonly unsynced: Set<string>; // members that have joined this generation and not sent SyncGroup
+  joinDeadlineMs: number; // while PreparingRebalance
+  common: ReadonlySet<string> | null; // protocols that all members support; null: to be computed
+  awaited: Member | null; // a member that had not joined when all were last checked
+  /** While the first rebalance after Empty is held open for more joiners, KIP-134. */
+  delay: { remainingMs: number; joined: boolean } | null;
+  syncDeadlineMs: number; // while `unsynced` is not empty
+  subscribed: ReadonlySet<string> | null; // topics; null when not known
+}
+
+export interface GroupLimits {
+  readonly membersMax: number;
+  readonly initialDelayMs: number;
+}
+
+/** What the rules need to handle one event, and the effects that they decide on. */
+export interface Turn {
+  readonly nowMs: number;
+  readonly wallMs: number;
+  readonly limits: GroupLimits;
+  readonly effects: Effect[];
+}
+
+export type Effect =
+  | { readonly do: "respond"; readonly to: Waiter; readonly response: GroupResponse }
+  /** Call onWake at `atMs`, for this member or, with null, for the group itself. */
+  | { readonly do: "wake"; readonly atMs: number; readonly memberId: string | null }
+  /** Append the group's record, replay it, and call onWritten with each outcome. */
+  | { readonly do: "write"; readonly value: StoredGroup; readonly then: Continuation };
+
+export type Continuation =
+  | { readonly kind: "emptied" }
+  | { readonly kind: "assigned"; readonly generation: number }
+  /** A static member came back under a new id. */
+  | {
+      readonly kind: "replaced";
+      readonly before: Member;
+      readonly after: Member;
+      readonly waiter: Waiter;
+      readonly response: JoinResponse;
+    };
+
+export type GroupResponse = JoinResponse | SyncResponse;
+
+export interface JoinResponse {
+  readonly api: "join";
+  readonly error: ErrorName;
+  readonly memberId: string; // with MEMBER_ID_REQUIRED: the id to rejoin with
+  readonly generation: number;
+  readonly protocolType: string | null;
+  readonly protocolName: string | null;
+  readonly leader: string;
+  readonly skipAssignment: boolean; // KIP-814
+  /** For the leader only. */
+  readonly members: readonly {
+    readonly memberId: string;
+    readonly groupInstanceId: string | null;
+    readonly metadata: Uint8Array;
+  }[];
+}
+
+export interface SyncResponse {
+  readonly api: "sync";
+  readonly error: ErrorName;
+  readonly protocolType: string | null;
+  readonly protocolName: string | null;
+  readonly assignment: Uint8Array;
+}
+
+export const NO_BYTES = new Uint8Array(0);
+
+export const NO_RECORD: StoredGroup = {
+  protocolType: "",
+  generation: 0,
+  protocol: null,
+  leader: null,
+  currentStateTimestamp: -1,
+  members: new Map(),
+};
+
+export function newGroup(id: string): Group {
+  return {
+    kind: "classic",
+    id,
+    stored: NO_RECORD,
+    current: NO_RECORD,
+    state: "Empty",
+    members: new Map(),
+    instances: new Map(),
+    pending: new Map(),
+    unsynced: new Set(),
+    joinDeadlineMs: Infinity,
+    common: null,
+    awaited: null,
+    delay: null,
+    syncDeadlineMs: Infinity,
+    subscribed: null,
+  };
+}
+
+export function newMember(id: string, from: Profile & Pick<Member, "instanceId">): Member {
+  return {
+    id,
+    instanceId: from.instanceId,
+    profile: from,
+    joining: null,
+    syncing: null,
+    isNew: false,
+    deadlineMs: Infinity,
+    armedMs: Infinity,
+  };
+}
+
+/** Has it no state? Then it can be dropped from memory. */
+export function isVacant(group: Group): boolean {
+  return group.members.size === 0 && group.pending.size === 0 && group.state === "Empty" && group.stored === NO_RECORD;
+}
+
+export function addMember(group: Group, member: Member): void {
+  assert(!group.members.has(member.id), "a member joins once");
+  for (const name of group.common ?? [])
+    if (!member.profile.protocols.some((protocol) => protocol.name === name)) group.common = null;
+  group.members.set(member.id, member);
+  if (member.instanceId !== null) group.instances.set(member.instanceId, member.id);
+}
+
+/** Removes a member without a response to it. */
+export function dropMember(group: Group, { id, instanceId }: Member): void {
+  group.common = null;
+  group.members.delete(id);
+  group.unsynced.delete(id);
+  if (instanceId !== null && group.instances.get(instanceId) === id) group.instances.delete(instanceId);
+}
+
+export function rebalanceTimeoutMs(group: Group): number {
+  let longest = 0;
+  for (const { profile } of group.members.values()) longest = Math.max(longest, profile.rebalanceTimeoutMs);
+  return longest;
+}
+
+/** Restarts the session timeout, and its timer. */
+export function extendSession(member: Member, turn: Turn, timeoutMs: number = member.profile.sessionTimeoutMs): void {
+  member.deadlineMs = turn.nowMs + timeoutMs;
+  arm(member, turn);
+}
+
+export function arm(member: Member, turn: Turn): void {
+  if (member.armedMs <= member.deadlineMs) return; // the armed timer arms the next one
+  member.armedMs = member.deadlineMs;
+  turn.effects.push({ do: "wake", atMs: member.deadlineMs, memberId: member.id });
+}
+
+export function respond(to: Waiter, response: GroupResponse, turn: Turn): void {
+  turn.effects.push({ do: "respond", to, response });
+}
+
+export function joinError(error: ErrorName, memberId: string): JoinResponse {
+  return {
+    api: "join",
+    error,
+    memberId,
+    generation: -1,
+    protocolType: null,
+    protocolName: null,
+    leader: "",
+    skipAssignment: false,
+    members: [],
+  };
+}
+
+export function syncError(error: ErrorName): SyncResponse {
+  return { api: "sync", error, protocolType: null, protocolName: null, assignment: NO_BYTES };
+}
+
+/** Holds between any two events. */
+export function checkGroup(group: Group): void {
+  const { state, stored, current, members, unsynced } = group;
+  const [preparing, completing] = [state === "PreparingRebalance", state === "CompletingRebalance"];
+  const says = (what: string) => `group ${group.id}: ${what}`;
+  assert(state !== "Empty" || members.size === 0, says("Empty has no members"));
+  assert(state === "Empty" || preparing || members.size > 0, says(`${state} has members`));
+  assert(!preparing || group.joinDeadlineMs < Infinity, says("a rebalance has a deadline"));
+  assert(!completing || members.has(current.leader ?? ""), says("its leader is one of its members"));
+  const isStored = current === stored && members.size === stored.members.size;
+  assert(state !== "Stable" || isStored, says("a stable generation is in the log"));
+  for (const [instanceId, id] of group.instances)
+    assert(members.get(id)?.instanceId === instanceId, says("an instance id belongs to a member"));
+  const [joins, syncs] = [
+    says("a joining member waits for a rebalance"),
+    says("a syncing member waits for the leader"),
+  ];
+  for (const { joining, syncing } of members.values()) {
+    assert(joining === null || preparing, joins);
+    assert(syncing === null || completing, syncs);
+  }
+  for (const id of unsynced) assert(members.has(id), says("unsynced members are members"));
+}

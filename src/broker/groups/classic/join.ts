@@ -1,0 +1,166 @@
+/** A member joins. KIP-394 (member ids), KIP-345 (static members), KIP-389 (group size), KIP-814 (skipped assignments). */
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import { findMember, type Client, type MemberName, type Waiter } from "../member.js";
+import {
+  addMember,
+  extendSession,
+  joinError,
+  newMember,
+  respond,
+  type Group,
+  type JoinResponse,
+  type Member,
+  type Profile,
+  type Turn,
+} from "./group.js";
+import { acceptsProtocols, electProtocol, sameNames, sameProtocols } from "./protocols.js";
+import { respondToJoin, respondToSync, generationFor, memberList, rebalance } from "./rebalance.js";
+import { toStored } from "./stored-group.js";
+
+/** JoinGroup. */
+export interface JoiningMember extends MemberName, Omit<Profile, keyof Client> {
+  readonly protocolType: string;
+  /** A member without an id gets one, and has to rejoin with it: so a lost response leaves no member without a client (KIP-394). Old clients do not support that. */
+  readonly needsId: boolean;
+  /** The client supports `skipAssignment` (KIP-814). */
+  readonly maySkipAssignment: boolean;
+  /** In the client's own words (KIP-800). */
+  readonly reason?: string | null;
+}
+
+export interface JoinRequest extends JoiningMember, Client {
+  readonly waiter: Waiter;
+  readonly newMemberId: string; // for a member without an id
+}
+
+/** Until a new member has its first response. Its client may be gone, and it would remain a member for ever. */
+const NEW_MEMBER_TIMEOUT_MS = 300_000;
+/** Member ids that were assigned and not used yet, in one group. */
+export const PENDING_MEMBERS_MAX = 10_000;
+
+export function join(group: Group, request: JoinRequest, turn: Turn): void {
+  if (isFull(group, request, turn)) return refuse(request, "GROUP_MAX_SIZE_REACHED", turn);
+  if (!acceptsProtocols(group, request)) return refuse(request, "INCONSISTENT_GROUP_PROTOCOL", turn);
+  if (request.memberId === "") joinNew(group, request, turn);
+  else joinAgain(group, request, turn);
+}
+
+function isFull({ state, members, instances }: Group, request: JoinRequest, { limits }: Turn): boolean {
+  if (state === "Empty" || members.size < limits.membersMax) return false;
+  if (request.instanceId !== null && instances.has(request.instanceId)) return false;
+  const known = members.get(request.memberId);
+  if (state !== "PreparingRebalance") return known === undefined;
+  // Members that do not rejoin are dropped, so only those that have joined count.
+  if (known?.joining != null) return false;
+  let joined = 0;
+  for (const { joining } of members.values()) if (joining !== null) joined++;
+  return joined >= limits.membersMax;
+}
+
+function joinNew(group: Group, request: JoinRequest, turn: Turn): void {
+  if (request.instanceId !== null) {
+    const before = group.members.get(group.instances.get(request.instanceId) ?? "");
+    if (before === undefined) return admit(group, request, request.newMemberId, turn);
+    return replaceStatic(group, request, before, turn);
+  }
+  if (!request.needsId) return admit(group, request, request.newMemberId, turn);
+  if (group.pending.size >= PENDING_MEMBERS_MAX) return refuse(request, "COORDINATOR_LOAD_IN_PROGRESS", turn); // retriable
+  const deadlineMs = turn.nowMs + request.sessionTimeoutMs;
+  group.pending.set(request.newMemberId, deadlineMs);
+  turn.effects.push({ do: "wake", atMs: deadlineMs, memberId: request.newMemberId });
+  respond(request.waiter, joinError("MEMBER_ID_REQUIRED", request.newMemberId), turn);
+}
+
+function joinAgain(group: Group, request: JoinRequest, turn: Turn): void {
+  if (group.pending.has(request.memberId)) {
+    if (request.instanceId !== null) return refuse(request, "UNKNOWN_MEMBER_ID", turn); // static members are never pending
+    return admit(group, request, request.memberId, turn);
+  }
+  const found = findMember(group, request);
+  if (!found.ok) return refuse(request, found.error, turn);
+  const { member } = found;
+  const unchanged = sameProtocols(member.profile.protocols, request.protocols);
+  // The response was lost, so it is sent again. A changed subscription, or a leader that rejoins, starts a new generation.
+  const isRetry =
+    group.state === "CompletingRebalance"
+      ? unchanged
+      : group.state === "Stable" && unchanged && member.id !== group.current.leader;
+  if (isRetry) {
+    extendSession(member, turn);
+    return respond(request.waiter, generationFor(group, member), turn);
+  }
+  update(group, member, request, turn);
+  rebalance(group, turn);
+}
+
+function admit(group: Group, request: JoinRequest, id: string, turn: Turn): void {
+  group.pending.delete(id);
+  if (group.members.size === 0) group.current = { ...group.current, protocolType: request.protocolType };
+  const member: Member = { ...newMember(id, request), joining: request.waiter, isNew: true };
+  if (group.delay !== null) group.delay.joined = true;
+  addMember(group, member);
+  extendSession(member, turn, NEW_MEMBER_TIMEOUT_MS);
+  // checkGroup: a joining member waits for a rebalance, so there has to be one.
+  rebalance(group, turn);
+}
+
+/** Takes over the new request. A pending one of the same member came on a connection that is gone. */
+function update(group: Group, member: Member, request: JoinRequest, turn: Turn): void {
+  respondToJoin(member, joinError("REBALANCE_IN_PROGRESS", member.id), turn);
+  if (!sameNames(member.profile.protocols, request.protocols)) group.common = null;
+  member.profile = request;
+  member.joining = request.waiter;
+  extendSession(member, turn, member.isNew ? NEW_MEMBER_TIMEOUT_MS : request.sessionTimeoutMs);
+}
+
+/** A static member rejoins without its member id: it gets a new one, and the old one is fenced. */
+function replaceStatic(group: Group, request: JoinRequest, before: Member, turn: Turn): void {
+  const { state, current, stored } = group;
+  const after: Member = { ...newMember(request.newMemberId, request), isNew: before.isNew };
+  const members = state === "Stable" ? withReplaced(group.members, before, after) : null;
+  if (members === null || electProtocol({ members, common: null }) !== current.protocol) {
+    respondToJoin(before, joinError("FENCED_INSTANCE_ID", before.id), turn);
+    respondToSync(before, "FENCED_INSTANCE_ID", turn);
+    replaceMember(group, before, after, turn);
+    after.joining = request.waiter;
+    return rebalance(group, turn);
+  }
+  // No rebalance: once the new id is in the log, it has the assignment of the old one.
+  const leads = current.leader === before.id;
+  const generation = leads ? { ...current, leader: after.id } : current;
+  const assignmentOf = (id: string) => stored.members.get(id === after.id ? before.id : id)?.assignment;
+  const response: JoinResponse = {
+    ...generationFor(group, after),
+    // A leader older than KIP-814 would compute a new assignment, so the response names its old member id as leader.
+    ...(leads &&
+      request.maySkipAssignment && {
+        leader: after.id,
+        skipAssignment: true,
+        members: memberList(members, generation),
+      }),
+  };
+  turn.effects.push({
+    do: "write",
+    value: toStored(generation, members, assignmentOf),
+    then: { kind: "replaced", before, after, waiter: request.waiter, response },
+  });
+}
+
+/** Puts a member in the place of another. */
+export function replaceMember(group: Group, before: Member, after: Member, turn: Turn): void {
+  group.members = withReplaced(group.members, before, after);
+  group.common = null;
+  if (after.instanceId !== null) group.instances.set(after.instanceId, after.id);
+  if (group.unsynced.delete(before.id)) group.unsynced.add(after.id);
+  if (group.current.leader === before.id) group.current = { ...group.current, leader: after.id };
+  extendSession(after, turn);
+}
+
+/** At the same place in the order of joining. */
+function withReplaced(members: Group["members"], before: Member, after: Member): Map<string, Member> {
+  return new Map([...members.values()].map((one) => (one === before ? after : one)).map((one) => [one.id, one]));
+}
+
+function refuse(request: JoinRequest, error: ErrorName, turn: Turn): void {
+  respond(request.waiter, joinError(error, request.memberId), turn);
+}

@@ -1,0 +1,123 @@
+/** SyncGroup: the leader sends the assignments, and each member gets its own. And what follows when the group's record is written. */
+import { unreachable } from "../../../platform/base/assert.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import { CLIENT_ERRORS } from "../../shards/pending-replies.js";
+import { findMember, type Caller, type Waiter, type Written } from "../member.js";
+import {
+  extendSession,
+  joinError,
+  NO_BYTES,
+  respond,
+  syncError,
+  type Continuation,
+  type Group,
+  type Member,
+  type SyncResponse,
+  type Turn,
+} from "./group.js";
+import { replaceMember } from "./join.js";
+import { respondToSync, respondToSyncs, prepareRebalance } from "./rebalance.js";
+import { toStored } from "./stored-group.js";
+
+/** Before the record of an empty group is written again. */
+const RETRY_MS = 5_000;
+
+export interface SyncingMember extends Caller {
+  readonly protocolType: string | null; // null: not checked (KIP-559)
+  readonly protocolName: string | null;
+  /** Of a leader; empty from the others. */
+  readonly assignments: ReadonlyMap<string, Uint8Array>;
+}
+
+export interface SyncRequest extends SyncingMember {
+  readonly waiter: Waiter;
+}
+
+export function sync(group: Group, request: SyncRequest, turn: Turn): void {
+  const { current } = group;
+  const refuse = (error: ErrorName) => respond(request.waiter, syncError(error), turn);
+  const found = findMember(group, request);
+  if (!found.ok) return refuse(found.error);
+  if (request.generation !== current.generation) return refuse("ILLEGAL_GENERATION");
+  if (
+    (request.protocolType !== null && request.protocolType !== current.protocolType) ||
+    (request.protocolName !== null && request.protocolName !== current.protocol)
+  )
+    return refuse("INCONSISTENT_GROUP_PROTOCOL");
+  const { member } = found;
+  switch (group.state) {
+    case "Empty":
+      return refuse("UNKNOWN_MEMBER_ID");
+    case "PreparingRebalance":
+      return refuse("REBALANCE_IN_PROGRESS");
+    case "Stable":
+      group.unsynced.delete(member.id);
+      extendSession(member, turn);
+      return respond(request.waiter, assigned(group, member), turn);
+    case "CompletingRebalance":
+      respondToSync(member, "REBALANCE_IN_PROGRESS", turn); // an earlier attempt, on a connection that is gone
+      extendSession(member, turn);
+      group.unsynced.delete(member.id);
+      member.syncing = request.waiter;
+      if (member.id !== current.leader || current === group.stored) return; // if the leader retries, its first assignment counts: that is in the log
+      turn.effects.push({
+        do: "write",
+        value: toStored(current, group.members, (id) => request.assignments.get(id)),
+        then: { kind: "assigned", generation: current.generation },
+      });
+      return;
+    default:
+      return unreachable(group.state);
+  }
+}
+
+function assigned({ current, stored }: Group, { id }: Member): SyncResponse {
+  return {
+    api: "sync",
+    error: "NONE",
+    protocolType: current.protocolType,
+    protocolName: current.protocol,
+    assignment: stored.members.get(id)?.assignment ?? NO_BYTES,
+  };
+}
+
+/** The outcome of a write. A refused record is not in the log; a late one may still be committed, and takes effect then. */
+export function onWritten(group: Group, then: Continuation, written: Written, turn: Turn): void {
+  const { outcome } = written;
+  if (outcome === "appended") {
+    if (then.kind === "replaced") replaceMember(group, then.before, then.after, turn);
+    return;
+  }
+  const error = outcome === "refused" ? groupError(written.error) : "COORDINATOR_NOT_AVAILABLE";
+  switch (then.kind) {
+    case "emptied":
+      // Until it is in the log, memory is ahead by a generation that no member has seen.
+      if (outcome === "refused") turn.effects.push({ do: "wake", atMs: turn.nowMs + RETRY_MS, memberId: null });
+      return;
+    case "replaced":
+      return respond(then.waiter, outcome === "committed" ? then.response : joinError(error, ""), turn);
+    case "assigned":
+      if (group.state !== "CompletingRebalance" || group.current.generation !== then.generation) return; // the group has moved on to its next rebalance
+      if (outcome === "committed") return sendAssignments(group, turn);
+      respondToSyncs(group, error, turn); // if it is late, they retry and wait again
+      if (outcome === "refused") prepareRebalance(group, turn);
+      return;
+    default:
+      return unreachable(then);
+  }
+}
+
+function sendAssignments(group: Group, turn: Turn): void {
+  group.state = "Stable";
+  for (const member of group.members.values()) {
+    if (member.syncing === null) continue;
+    extendSession(member, turn);
+    respond(member.syncing, assigned(group, member), turn);
+    member.syncing = null;
+  }
+}
+
+/** The error for a member whose group record the log has refused. */
+export function groupError(error: ErrorName): ErrorName {
+  return CLIENT_ERRORS[error] ?? error;
+}

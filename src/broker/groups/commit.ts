@@ -1,0 +1,67 @@
+/** Which offsets of a commit are stored. Whether the member may commit is up to the kind of group. */
+import type { MetadataImage } from "../../controller/metadata/image.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import type { CommitItem } from "./group-store.js";
+import type { TopicPartition } from "./offsets.js";
+
+export interface OffsetToCommit extends TopicPartition {
+  readonly offset: bigint;
+  readonly leaderEpoch: number; // of the last record that was read, -1 unknown
+  readonly metadata: string;
+}
+
+export interface CommitPlan {
+  readonly items: readonly CommitItem[];
+  /** The error of each offset, in the order of the request; null for those in `items`. */
+  readonly refusals: readonly (ErrorName | null)[];
+}
+
+export interface CommitOptions {
+  readonly wallMs: number;
+  readonly expireMs: number; // -1 for the broker's own retention
+  /** Kafka's setting is named for bytes, but its brokers count UTF-16 code units, and so does this one. */
+  readonly metadataMaxLength: number;
+  /** Without topic ids, as in Kafka. */
+  readonly inTransaction: boolean;
+}
+
+/** Each offset is checked by itself: an error does not affect the others. */
+export function planCommit(
+  offsets: readonly OffsetToCommit[],
+  image: MetadataImage,
+  options: CommitOptions,
+): CommitPlan {
+  const items: CommitItem[] = [];
+  const refusals = offsets.map(({ topic: name, partition, offset, leaderEpoch, metadata }): ErrorName | null => {
+    const topic = image.topic(name);
+    if (topic === null || topic.partition(partition) === null) return "UNKNOWN_TOPIC_OR_PARTITION";
+    if (metadata.length > options.metadataMaxLength) return "OFFSET_METADATA_TOO_LARGE";
+    const { wallMs: commitMs, expireMs, inTransaction } = options;
+    const topicId = inTransaction ? null : topic.id;
+    items.push({
+      topic: name,
+      partition,
+      value: { offset, leaderEpoch, metadata, commitMs, expireMs, topicId },
+    });
+    return null;
+  });
+  return { items, refusals };
+}
+
+/** The error for a client whose transaction could not be verified, as in Kafka. */
+export function verificationError(error: ErrorName, { addsGroup }: { readonly addsGroup: boolean }): ErrorName {
+  switch (error) {
+    case "PRODUCER_FENCED":
+      return "INVALID_PRODUCER_EPOCH";
+    case "CONCURRENT_TRANSACTIONS":
+      return addsGroup ? error : "COORDINATOR_NOT_AVAILABLE";
+    case "COORDINATOR_LOAD_IN_PROGRESS":
+    case "NOT_COORDINATOR":
+    case "NOT_ENOUGH_REPLICAS":
+    case "NETWORK_EXCEPTION":
+    case "REQUEST_TIMED_OUT":
+      return "COORDINATOR_NOT_AVAILABLE";
+    default:
+      return error;
+  }
+}

@@ -1,0 +1,133 @@
+/**
+ * The assignor `uniform`: all members get the same number of partitions, give or take one, as far as their subscriptions allow, and as few partitions as possible move.
+ *
+ * First each class of members gets its share of each topic (shares.ts), then that is divided among its members. With equal subscriptions there is one class, and the time is
+ * linear in members and partitions.
+ */
+import { assert } from "../../../../platform/base/assert.js";
+import type { Uuid } from "../../../../platform/base/ids.js";
+import type { Partitions } from "../partitions.js";
+import type { AssignedMember, AssignorInput } from "./assignor.js";
+import { Board, UNASSIGNED } from "./board.js";
+import { balanceShares } from "./shares.js";
+
+/** The partitions of a member during the assignment. The last is taken away first: it is of the topic that the member has most of. */
+interface Hand {
+  readonly member: AssignedMember;
+  readonly held: number[]; // partitions by their number on the board
+  changed: boolean;
+}
+
+export function uniform(input: AssignorInput): ReadonlyMap<string, Partitions> {
+  const board = new Board(input);
+  const hands = input.classes.map(({ members }, i) => {
+    const wanted = new Uint8Array(board.topicIds.length);
+    for (const topic of board.wants[i] ?? []) wanted[topic] = 1;
+    return members.map((member, nth) => takeBefore(member, nth, board, wanted, i));
+  });
+  if (input.classes.length > 1) {
+    const shares = balanceShares(input.classes, board);
+    hands.forEach((some, i) => giveBack(some, shares.surplus(i), board));
+    shares.fill();
+  } else for (const topic of board.wants[0] ?? []) board.place.fill(0, board.first[topic], board.first[topic + 1]);
+  const targets = new Map<string, Partitions>();
+  const free = freeByClass(hands, board);
+  hands.forEach((some, i) => {
+    divide(some, free[i] ?? []);
+    for (const hand of some) targets.set(hand.member.id, hand.changed ? targetOf(hand, board) : hand.member.before);
+  });
+  return targets;
+}
+
+/** Each member begins with its last target, without partitions that no longer exist or that it is not subscribed to. */
+function takeBefore(member: AssignedMember, nth: number, board: Board, wanted: Uint8Array, place: number): Hand {
+  const hand: Hand = { member, held: [], changed: false };
+  const topics = [...member.before];
+  let most = 0;
+  for (const [, partitions] of topics) most = Math.max(most, partitions.length);
+  for (let i = 0; i < most; i++) {
+    for (let j = 0; j < topics.length; j++) {
+      const [topicId, partitions] = topics[(nth + j) % topics.length] as (typeof topics)[0]; // members begin with different topics, so that not all lose partitions of the same one
+      const partition = partitions[i];
+      if (partition === undefined) continue;
+      const number = board.numberOf(topicId, partition);
+      if (board.place[number] === UNASSIGNED && wanted[board.topicOf[number] as number] === 1) {
+        board.place[number] = place;
+        hand.held.push(number);
+      } else hand.changed = true;
+    }
+  }
+  return hand;
+}
+
+/** Takes away what a class has above its share of a topic, first from the members with the most partitions. */
+function giveBack(hands: readonly Hand[], surplus: Int32Array, board: Board): void {
+  let left = surplus.reduce((sum, count) => sum + count, 0);
+  if (left === 0) return;
+  const largest = [...hands].sort((a, b) => b.held.length - a.held.length);
+  for (let level = largest[0]?.held.length ?? 0; level > 0 && left > 0; level--) {
+    for (const hand of largest) {
+      if (hand.held.length < level || left === 0) break;
+      const at = hand.held.findLastIndex((number) => (surplus[board.topicOf[number] as number] as number) > 0);
+      const [number] = at < 0 ? [] : hand.held.splice(at, 1);
+      if (number === undefined) continue;
+      hand.changed = true;
+      left--;
+      (surplus[board.topicOf[number] as number] as number)--;
+      board.place[number] = UNASSIGNED;
+    }
+  }
+}
+
+/** Partitions that are assigned to a class, but to none of its members yet. */
+function freeByClass(hands: readonly (readonly Hand[])[], board: Board): readonly number[][] {
+  const held = new Uint8Array(board.place.length);
+  for (const some of hands) for (const hand of some) for (const number of hand.held) held[number] = 1;
+  const free = hands.map((): number[] => []);
+  board.place.forEach((place, number) => held[number] === 0 && free[place]?.push(number));
+  return free;
+}
+
+/** Each member of a class keeps partitions up to its part, and the rest is assigned round robin, which spreads each topic too. */
+function divide(hands: readonly Hand[], free: number[]): void {
+  const total = hands.reduce((sum, { held }) => sum + held.length, free.length);
+  const least = Math.floor(total / hands.length);
+  let larger = total % hands.length; // so many members get one more, first those that have it already
+  const parts = hands.map(({ held }) => (held.length > least && larger > 0 ? (larger--, least + 1) : least));
+  let short: { readonly hand: Hand; readonly part: number }[] = [];
+  hands.forEach((hand, i) => {
+    const part =
+      parts[i] === least && hand.held.length <= least && larger > 0 ? (larger--, least + 1) : (parts[i] ?? least);
+    if (hand.held.length > part) {
+      free.push(...hand.held.splice(part));
+      hand.changed = true;
+    } else if (hand.held.length < part) short.push({ hand, part });
+  });
+  free.sort((a, b) => a - b);
+  let next = 0;
+  for (const number of free) {
+    if (next === short.length) {
+      short = short.filter(({ hand, part }) => hand.held.length < part);
+      next = 0;
+    }
+    const hand = short[next++]?.hand;
+    assert(hand !== undefined, "parts add up to what the class has");
+    hand.held.push(number);
+    hand.changed = true;
+  }
+}
+
+function targetOf({ held }: Hand, { topicIds, topicOf, first }: Board): Partitions {
+  held.sort((a, b) => a - b);
+  const target = new Map<Uuid, number[]>();
+  let topic = UNASSIGNED;
+  let partitions: number[] = [];
+  for (const number of held) {
+    if (topicOf[number] !== topic) {
+      topic = topicOf[number] as number;
+      target.set(topicIds[topic] as Uuid, (partitions = []));
+    }
+    partitions.push(number - (first[topic] as number));
+  }
+  return target;
+}

@@ -1,0 +1,65 @@
+/** Offsets of groups with the consumer protocol: who may commit and fetch them, which may be deleted, and when they expire. */
+import type { MetadataImage } from "../../../controller/metadata/image.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import type { Caller } from "../member.js";
+import type { Committed, TopicPartition } from "../offsets.js";
+import { readsTopic, type ConsumerGroup, type Member } from "./group.js";
+import { givenIn } from "./partitions.js";
+
+/**
+ * May this member commit offsets of these partitions? With its current epoch it may commit any. With an older one, those that it was assigned by then and still owns, so that a
+ * commit in flight survives a rebalance that does not move its partition (KIP-1251).
+ */
+export function checkCommit(
+  group: ConsumerGroup,
+  caller: Caller,
+  items: readonly TopicPartition[],
+  topics: Pick<MetadataImage, "topic">,
+): ErrorName {
+  if (caller.generation < 0 && group.members.size === 0) return "NONE"; // from a simple consumer, which assigns its partitions itself
+  const member = group.members.get(caller.memberId);
+  if (member === undefined) return "UNKNOWN_MEMBER_ID";
+  const error = checkEpoch(member, caller.generation);
+  if (error !== "STALE_MEMBER_EPOCH" || caller.generation > member.current.epoch) return error;
+  const { assigned, revoking } = member.current;
+  const mayCommit = items.every(({ topic, partition }) => {
+    const id = topics.topic(topic)?.id;
+    const since = id === undefined ? null : (givenIn(assigned, id, partition) ?? givenIn(revoking, id, partition));
+    return since !== null && since <= caller.generation;
+  });
+  return mayCommit ? "NONE" : "STALE_MEMBER_EPOCH";
+}
+
+/** The same in a producer's transaction, where clients know only the errors of generations. */
+export function checkTransactionalCommit(
+  group: ConsumerGroup,
+  caller: Caller,
+  items: readonly TopicPartition[],
+  topics: Pick<MetadataImage, "topic">,
+): ErrorName {
+  if (caller.generation < 0 && caller.memberId === "" && caller.instanceId === null) return "NONE"; // before KIP-447: the producer is fenced by its epoch
+  const error = checkCommit(group, caller, items, topics);
+  return error === "STALE_MEMBER_EPOCH" ? "ILLEGAL_GENERATION" : error;
+}
+
+/** OffsetFetch: a request without a member id is always allowed. */
+export function checkFetch(group: ConsumerGroup, memberId: string | null, epoch: number): ErrorName {
+  if (memberId === null && epoch < 0) return "NONE";
+  const member = group.members.get(memberId ?? "");
+  return member === undefined ? "UNKNOWN_MEMBER_ID" : checkEpoch(member, epoch);
+}
+
+function checkEpoch({ current, profile }: Member, epoch: number): ErrorName {
+  if (epoch === current.epoch) return "NONE";
+  return profile.classic === null ? "STALE_MEMBER_EPOCH" : "ILLEGAL_GENERATION";
+}
+
+export function checkOffsetDelete(group: ConsumerGroup, topic: string): ErrorName {
+  return readsTopic(group, topic) ? "GROUP_SUBSCRIBED_TO_TOPIC" : "NONE";
+}
+
+/** From when an offset's retention counts; null while the group is subscribed to the topic. */
+export function expiryBase(group: ConsumerGroup): (topic: string, value: Committed) => number | null {
+  if (group.members.size > 0) return (topic, value) => (readsTopic(group, topic) ? null : value.commitMs);
+  return (_, value) => Math.max(group.targetMs, value.commitMs); // targetMs is set when the last member leaves
+}

@@ -1,0 +1,294 @@
+/**
+ * Drives the groups of the consumer protocol of one partition: finds the group, has the rules decide, and appends their records at once, so that the next decision sees the
+ * outcome. Everything is synchronous; replies leave when all that they rest on is committed.
+ */
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import type { Deadlines } from "../../shards/deadlines.js";
+import type { CoordinatorRecord } from "../../shards/shard.js";
+import type { World } from "../../../platform/world/world.js";
+import type { ClassicGroups } from "../classic/classic-groups.js";
+import {
+  joinError,
+  NO_RECORD,
+  syncError,
+  type Group as ClassicGroup,
+  type JoinResponse,
+  type SyncResponse,
+} from "../classic/group.js";
+import type { JoinRequest } from "../classic/join.js";
+import type { SyncRequest } from "../classic/sync.js";
+import { groupRecord } from "../group-records.js";
+import type { GroupEntry, GroupStore } from "../group-store.js";
+import { findLeaving, NOT_WRITTEN, refuse, type Caller, type MemberName } from "../member.js";
+import type { DriverParts, ModernDriver } from "../modern/driver.js";
+import { fitsOneAppend, type GroupWriter } from "../modern/writer.js";
+import { postponeConsumer, type Postponement } from "../postpone.js";
+import { heartbeatClassic, joinClassic, syncClassic } from "./classic-member.js";
+import { describeConsumerGroup, type ConsumerGroupDescription } from "./describe.js";
+import { newConsumerGroup, readsTopic, type ConsumerGroup } from "./group.js";
+import { onHeartbeat, type HeartbeatResponse, type Heartbeat } from "./heartbeat.js";
+import { beginSessions, onWake, removeMembers } from "./membership.js";
+import { downgrade, isClassicAgain, upgrade } from "./migration.js";
+import { recordOf, removalOf } from "./records.js";
+import { rulesFrom, rulesOfGroup } from "./settings.js";
+import { decide, replayTurn, type ConsumerGroupRules, type Turn } from "./turn.js";
+
+const PATTERNS_INTERVAL_MS = 1_000;
+
+type ConsumerEntry = GroupEntry & { readonly group: ConsumerGroup };
+
+export function isConsumer(entry: GroupEntry): entry is ConsumerEntry {
+  return entry.group.kind === "consumer";
+}
+
+export class ConsumerGroups implements ModernDriver {
+  readonly world: World;
+  readonly store: GroupStore;
+  readonly writer: GroupWriter;
+  readonly deadlines: Deadlines;
+  readonly #rules: ConsumerGroupRules;
+
+  constructor(
+    readonly parts: DriverParts,
+    readonly classic: ClassicGroups,
+  ) {
+    this.world = parts.world;
+    this.store = parts.store;
+    this.writer = parts.writer;
+    this.deadlines = parts.deadlines;
+    this.#rules = rulesFrom(parts.settings);
+  }
+
+  // ---- members of the consumer protocol
+
+  /** Regular expressions to resolve before this heartbeat is handled: a new one of the member, and all of the group from time to time. */
+  patternsToResolve(groupId: string, pattern: string | null): ReadonlySet<string> {
+    const group = this.store.find(groupId)?.group;
+    const patterns = new Set<string>();
+    const known = group?.kind === "consumer" ? group.patterns : null;
+    if (pattern !== null && pattern !== "" && known?.has(pattern) !== true) patterns.add(pattern);
+    if (group?.kind !== "consumer" || group.patterns.size === 0) return patterns;
+    const sinceMs = this.world.clock.nowMs() - group.patternsMs;
+    const { patternRefreshMs } = this.#rules;
+    if (sinceMs < PATTERNS_INTERVAL_MS || (!group.topicsCame && sinceMs < patternRefreshMs)) return patterns;
+    group.patternsMs = this.world.clock.nowMs();
+    group.topicsCame = false;
+    for (const one of group.patterns.keys()) patterns.add(one);
+    return patterns;
+  }
+
+  heartbeat(groupId: string, request: Heartbeat, reply: (response: HeartbeatResponse) => void): void {
+    this.parts.watch.request(groupId, request, () => this.#heartbeat(groupId, request, reply));
+  }
+
+  #heartbeat(groupId: string, request: Heartbeat, reply: (response: HeartbeatResponse) => void): void {
+    const { assignors } = this.#rules;
+    if (request.assignor !== null && !assignors.includes(request.assignor))
+      return reply(
+        refuse("UNSUPPORTED_ASSIGNOR", `There is no assignor ${request.assignor}, but: ${assignors.join(", ")}.`),
+      );
+    const known = this.store.flushed(groupId);
+    if (request.epoch !== 0 && (known === null || known.group.kind === "classic"))
+      return reply(
+        refuse(
+          request.epoch > 0 ? "UNKNOWN_MEMBER_ID" : "GROUP_ID_NOT_FOUND",
+          `There is no consumer group ${groupId}.`,
+        ),
+      );
+    const entry = known ?? this.store.create(groupId);
+    const before = entry.group;
+    if (before.kind === "classic") return this.#upgrade(entry, before, request, reply);
+    if (before.kind !== "consumer")
+      return reply(refuse("GROUP_ID_NOT_FOUND", `Group ${groupId} is not a consumer group.`));
+    const turn = this.#turn(groupId);
+    const response = decide(before, turn, (group) => onHeartbeat(group, request, turn));
+    if (response.ok) {
+      this.#finish(entry, before, turn, (error) => reply(error === null ? response : notTaken(error)));
+      return;
+    }
+    if (request.resolvedPatterns.size > 0) before.topicsCame = true; // the matches are not stored: the next heartbeat resolves them again
+    replayTurn(before, turn, 0);
+    this.#arm(before, turn);
+    this.store.dropIfVacant(entry);
+    reply(response);
+  }
+
+  /** The first member with the consumer protocol upgrades a classic group. */
+  #upgrade(
+    entry: GroupEntry,
+    before: ClassicGroup,
+    request: Heartbeat,
+    reply: (response: HeartbeatResponse) => void,
+  ): void {
+    const turn = this.#turn(before.id);
+    const group = newConsumerGroup(before.id);
+    const response = decide(group, turn, () => {
+      const refusal = upgrade(before, group, turn);
+      if (refusal !== null) return refusal;
+      const response = onHeartbeat(group, request, turn);
+      if (before.members.size > 0) beginSessions(group, turn);
+      return response;
+    });
+    if (!response.ok) {
+      this.store.dropIfVacant(entry);
+      return reply(response);
+    }
+    const took = before.stored !== NO_RECORD ? [groupRecord(before.id, null)] : [];
+    const { refusal } = this.writer.append(entry, [...took, ...recordsOf(group.id, turn)]);
+    if (refusal !== null) {
+      this.store.dropIfVacant(entry);
+      return reply(notTaken(refusal));
+    }
+    replayTurn(group, turn);
+    entry.group = group;
+    this.#arm(group, turn);
+    this.writer.whenCommitted(entry, (error) => reply(error === null ? response : notTaken(error)));
+    this.classic.rejectWaiting(before);
+    if (before.members.size > 0)
+      this.world.logger.info(
+        { group: group.id, members: group.members.size },
+        "group upgraded to the consumer protocol",
+      );
+  }
+
+  /** Topics were created, deleted, or have more partitions. The groups that subscribe to them react at the next heartbeat of any member. */
+  noteTopics(names: ReadonlySet<string>, some: { readonly areNew: boolean }): void {
+    for (const { group } of this.store.groups.values()) {
+      if (group.kind !== "consumer") continue;
+      if (some.areNew) group.topicsCame = true;
+      if (!group.topicsChanged) for (const name of names) if (readsTopic(group, name)) group.topicsChanged = true;
+    }
+  }
+
+  // ---- members of the classic protocol
+
+  join(entry: ConsumerEntry, request: Omit<JoinRequest, "waiter">, reply: (response: JoinResponse) => void): void {
+    this.#handle(
+      entry,
+      (group, turn) => joinClassic(group, request, turn),
+      (response, error) => reply(error === null ? response : joinError(error, request.memberId)),
+    );
+  }
+
+  sync(entry: ConsumerEntry, request: Omit<SyncRequest, "waiter">, reply: (response: SyncResponse) => void): void {
+    this.#handle(
+      entry,
+      (group, turn) => syncClassic(group, request, turn),
+      (response, error) => reply(error === null ? response : syncError(error)),
+    );
+  }
+
+  heartbeatClassic(entry: ConsumerEntry, caller: Caller): ErrorName {
+    return this.#handle(entry, (group, turn) => heartbeatClassic(group, caller, turn)).reply;
+  }
+
+  leaveClassic(entry: ConsumerEntry, name: MemberName): ErrorName {
+    const found = findLeaving(entry.group, name);
+    if (!found.ok) return found.error;
+    return this.#handle(entry, (group, turn) => removeMembers(group, [found.member.id], turn)).refusal ?? "NONE";
+  }
+
+  /** Null for a group that does not exist, or is of another kind. */
+  describe(groupId: string): ConsumerGroupDescription | null {
+    const group = this.store.flushed(groupId)?.group;
+    return group?.kind === "consumer" ? describeConsumerGroup(group, this.parts.image(), this.#rules.assignors) : null;
+  }
+
+  postpone({ group }: ConsumerEntry, postponement: Postponement): void {
+    postponeConsumer(group, postponement, this.#turn(group.id).rules.sessionTimeoutMs);
+  }
+
+  // ---- the log's side
+
+  onLoaded(entry: ConsumerEntry): void {
+    const turn = this.#turn(entry.group.id);
+    beginSessions(entry.group, turn);
+    this.#arm(entry.group, turn);
+  }
+
+  #turn(groupId: string): Turn {
+    const image = this.parts.image();
+    return {
+      nowMs: this.deadlines.clock.nowMs(),
+      wallMs: this.world.clock.wallMs(),
+      topics: image,
+      rules: rulesOfGroup(this.#rules, image.config("group", groupId), this.parts.settings),
+      changes: new Map(),
+      topicsChanged: false,
+      wakes: [],
+    };
+  }
+
+  /** Has a rule decide. Its reply leaves when the records are committed, or with the error if the log refuses them. */
+  #handle<Result>(
+    entry: ConsumerEntry,
+    rule: (group: ConsumerGroup, turn: Turn) => Result,
+    respond: (reply: Result, error: ErrorName | null) => void = () => undefined,
+  ): { readonly reply: Result; readonly refusal: ErrorName | null } {
+    const { group } = entry;
+    const turn = this.#turn(group.id);
+    const reply = decide(group, turn, rule);
+    return { reply, refusal: this.#finish(entry, group, turn, (error) => respond(reply, error)) };
+  }
+
+  /** Appends the records of a turn, and replays those that were appended. @returns the error if the log has refused them */
+  #finish(
+    entry: GroupEntry,
+    group: ConsumerGroup,
+    turn: Turn,
+    respond: (error: ErrorName | null) => void,
+  ): ErrorName | null {
+    this.#arm(group, turn);
+    const { refusal, appended } = this.writer.append(entry, recordsOf(group.id, turn));
+    replayTurn(group, turn, appended);
+    if (refusal === null) {
+      this.writer.whenCommitted(entry, respond);
+      if (group.classicCount > 0) this.#downgradeIfClassic(entry, group);
+      return null;
+    }
+    this.#rearm(group);
+    this.store.dropIfVacant(entry);
+    respond(refusal);
+    return refusal;
+  }
+
+  #arm(group: ConsumerGroup, turn: Turn): void {
+    for (const { atMs, memberId } of turn.wakes) this.deadlines.at(atMs, () => this.#wake(group, memberId));
+  }
+
+  #rearm(group: ConsumerGroup): void {
+    const turn = this.#turn(group.id);
+    beginSessions(group, turn);
+    this.#arm(group, turn);
+  }
+
+  #wake(group: ConsumerGroup, memberId: string): void {
+    if (!this.store.log.leading) return;
+    const entry = this.store.flushed(group.id);
+    if (entry?.group !== group) return; // it was deleted, or is of another kind
+    const turn = this.#turn(group.id);
+    const why = decide(group, turn, () => onWake(group, memberId, turn));
+    if (why !== null)
+      this.world.logger.info({ group: group.id, member: memberId, why }, "removed member from consumer group");
+    this.parts.watch.timer(entry, memberId, () => this.#finish(entry, group, turn, () => undefined));
+  }
+
+  #downgradeIfClassic(entry: GroupEntry, group: ConsumerGroup): void {
+    const turn = this.#turn(group.id);
+    if (!isClassicAgain(group, turn)) return;
+    const { value, members } = downgrade(group, turn);
+    const records = [...removalOf(group).map((change) => recordOf(group.id, change)), groupRecord(group.id, value)];
+    if (!fitsOneAppend(records)) return; // both kinds must not be in the log together: a group that needs several appends is not downgraded
+    if (this.writer.append(entry, records).refusal !== null) return; // the next event tries again
+    this.classic.takeOver(entry, value, members.values());
+    this.world.logger.info({ group: group.id, members: members.size }, "group downgraded to the classic protocol");
+  }
+}
+
+function notTaken(error: ErrorName): HeartbeatResponse {
+  return refuse(error, NOT_WRITTEN);
+}
+
+function recordsOf(groupId: string, turn: Turn): readonly CoordinatorRecord[] {
+  return [...turn.changes.values()].map(({ change }) => recordOf(groupId, change));
+}

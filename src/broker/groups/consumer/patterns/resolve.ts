@@ -1,0 +1,51 @@
+/** Resolves the regular expressions of a group against all topics, a few milliseconds at a time, so that other requests are served meanwhile. */
+import type { MetadataImage } from "../../../../controller/metadata/image.js";
+import type { Clock } from "../../../../platform/world/clock.js";
+import type { ResolvedPattern } from "../group.js";
+import { Matcher } from "./matcher.js";
+import { PatternError } from "./parse.js";
+
+const YIELD_AFTER_MS = 5;
+
+/**
+ * @param may  which topics the member that sends the heartbeat may describe
+ * @returns no entry for an invalid pattern, which only the log of another implementation can have
+ */
+export async function resolvePatterns(
+  patterns: Iterable<string>,
+  image: Pick<MetadataImage, "topics">,
+  may: (topic: string) => boolean,
+  clock: Clock,
+): Promise<ReadonlyMap<string, ResolvedPattern>> {
+  const atMs = clock.wallMs();
+  const found = new Map<string, { readonly topics: Set<string>; readonly atMs: number }>();
+  let sinceMs = clock.nowMs();
+  for (const pattern of patterns) {
+    const matcher = tryOut(pattern);
+    if (matcher instanceof PatternError) continue;
+    const topics = new Set<string>();
+    for (const { name } of image.topics()) {
+      if (matcher.matches(name) && may(name)) topics.add(name);
+      if (clock.nowMs() - sinceMs < YIELD_AFTER_MS) continue;
+      await clock.yield();
+      sinceMs = clock.nowMs();
+    }
+    found.set(pattern, { topics, atMs });
+  }
+  return found;
+}
+
+/** The message for the client. */
+export function whyInvalid(pattern: string): string {
+  const read = tryOut(pattern);
+  return read instanceof PatternError ? `Invalid regular expression: ${read.message}.` : "";
+}
+
+function tryOut(pattern: string): Matcher | PatternError {
+  try {
+    return new Matcher(pattern);
+  } catch (error) {
+    if (error instanceof PatternError) return error;
+    throw error;
+  }
+}

@@ -1,0 +1,381 @@
+/**
+ * The entry to `groups/`: the requests that a group coordinator serves, as plain data. The API files of `broker/` translate from and to Kafka's protocol.
+ * Each request goes to the shard of its group; when its reply may leave is up to `shards/runtime.ts`.
+ *
+ *   group-shard.ts           the groups of one partition, and what all kinds share: offsets, expiry, deletion
+ *   classic/                 the classic protocol: rules over a group as plain data, and a driver for what they decide
+ *   consumer/                the same for the consumer protocol (KIP-848), which group.ts there explains
+ *   share/                   share groups (KIP-932), likewise
+ *   streams/                 streams groups (KIP-1071), likewise
+ *   modern/                  what all kinds but the classic one share, and how a kind plugs in
+ *   history/                 rebalances with their causes, and what members have done last
+ *   kinds.ts                 what the shared parts need of a group of any kind
+ *   group-store.ts           the state of the groups in the log; group-records.ts has its format
+ *
+ * An outcome is an error, or one for each item in the order of the request. The bytes of a request are only borrowed: what is kept is copied.
+ */
+import { boundedDelayMs } from "../../platform/base/bounded-delay.js";
+import type { Coordination } from "../../controller/coordination/coordination.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import type { TransactionalProducer } from "../replication/transaction-verifier.js";
+import { findCoordinator, coordinatorUnknown, type CoordinatorLocation } from "../shards/find-coordinator.js";
+import { InternalTopicCreation } from "../shards/internal-topic.js";
+import { CoordinatorRuntime, type CoordinatorReplicas, type Outcome } from "../shards/runtime.js";
+import { expiryOf } from "../../platform/world/expiry.js";
+import type { World } from "../../platform/world/world.js";
+import { joinError, syncError, type JoinResponse, type SyncResponse } from "./classic/group.js";
+import type { JoiningMember } from "./classic/join.js";
+import type { SyncingMember } from "./classic/sync.js";
+import { planCommit, verificationError, type CommitOptions, type CommitPlan, type OffsetToCommit } from "./commit.js";
+import type { ConsumerGroupDescription } from "./consumer/describe.js";
+import type { HeartbeatResponse } from "./consumer/heartbeat.js";
+import { serveHeartbeat, type ConsumerHeartbeat } from "./consumer/service.js";
+import { changedTopics } from "./consumer/topics.js";
+import {
+  describeGroup,
+  listGroups,
+  summariesOf,
+  summarize,
+  type GroupDescription,
+  type GroupFilter,
+  type GroupSummary,
+  type ListedGroup,
+} from "./describe.js";
+import { expireGroups } from "./expiry.js";
+import { GroupCoordinatorShard } from "./group-shard.js";
+import { describeHistory, type HistoryDescription } from "./history/describe.js";
+import { BrokerHistory } from "./history/history.js";
+import type { Sender } from "./history/watch.js";
+import { checkFetch } from "./kinds.js";
+import type { Caller, Client, MemberName } from "./member.js";
+import type { GroupSettings } from "./modern/driver.js";
+import { OFFSETS_TOPIC } from "./offsets-topic.js";
+import type { TopicPartition } from "./offsets.js";
+import type { Postponement } from "./postpone.js";
+import { readOffsets, type TopicOffsets, type TopicPartitions } from "./read-offsets.js";
+import { ShareGroupService, type ShareParts } from "./share/service.js";
+import { StreamsGroupService } from "./streams/service.js";
+
+const LOAD_BYTES = 1024 * 1024;
+/** Below the default max.message.bytes of a topic, with room for a header. */
+const BATCH_MAX_BYTES = 1_000_000;
+/** A classic group is one record with all its members and their assignments: ten thousand take some 2 MiB. */
+const GROUP_MAX_BYTES = 16 * 1024 * 1024;
+const EXPIRY_INTERVAL_LEAST_MS = 10;
+
+export interface ReadOptions {
+  readonly requireStable: boolean;
+  /** The member that sends the request, if it speaks the consumer protocol; null and -1 otherwise. */
+  readonly member: { readonly memberId: string | null; readonly epoch: number };
+}
+
+/** One error for the group; if that is NONE, one for each item in the order of the request. */
+export interface GroupOutcome {
+  readonly error: ErrorName;
+  readonly each: readonly ErrorName[];
+}
+
+export interface GroupParts extends ShareParts {
+  readonly replicas: CoordinatorReplicas;
+  readonly settings: GroupSettings;
+}
+
+export class GroupCoordinator {
+  readonly share: ShareGroupService;
+  readonly streams: StreamsGroupService;
+  readonly #world: World;
+  readonly #coordination: Coordination;
+  readonly #runtime: CoordinatorRuntime<GroupCoordinatorShard>;
+  readonly #offsetsTopic: InternalTopicCreation;
+  readonly #sessionMinMs: number;
+  readonly #sessionMaxMs: number;
+  readonly #metadataMaxLength: number;
+  #closed = false;
+
+  constructor(world: World, parts: GroupParts) {
+    const { replicas, coordination, settings } = parts;
+    this.#world = world;
+    this.#coordination = coordination;
+    this.#sessionMinMs = settings.number("group.min.session.timeout.ms");
+    this.#sessionMaxMs = settings.number("group.max.session.timeout.ms");
+    this.#metadataMaxLength = settings.number("offset.metadata.max.bytes");
+    const limits = {
+      membersMax: settings.number("group.max.size"),
+      initialDelayMs: Math.max(0, settings.number("group.initial.rebalance.delay.ms")),
+    };
+    const options = { image: () => coordination.image, settings };
+    const history = new BrokerHistory();
+    this.#runtime = new CoordinatorRuntime(world, replicas, coordination, {
+      topic: OFFSETS_TOPIC,
+      shard: () => new GroupCoordinatorShard(world, limits, options, history),
+      loadBytes: LOAD_BYTES,
+      batchMaxBytes: BATCH_MAX_BYTES,
+      recordMaxBytes: GROUP_MAX_BYTES,
+      commitTimeoutMs: settings.number("offsets.commit.timeout.ms"),
+    });
+    this.share = new ShareGroupService(this.#runtime, parts);
+    this.streams = new StreamsGroupService(world, this.#runtime, coordination);
+    this.#offsetsTopic = new InternalTopicCreation(world, coordination, {
+      name: OFFSETS_TOPIC,
+      contents: "committed offsets",
+      consequence: "groups have no coordinator",
+      partitions: settings.number("offsets.topic.num.partitions"),
+      replicationFactor: settings.number("offsets.topic.replication.factor"),
+      factorSetting: "offsets.topic.replication.factor",
+      brokersExpected: settings.number("kontiki.brokers.expected"),
+      segmentBytes: settings.number("offsets.topic.segment.bytes"),
+    });
+    coordination.onImage((image, previous, changes) => {
+      if (this.#closed) return;
+      const names = changedTopics(image, previous, changes);
+      if (names.size > 0 && previous !== null) history.noteTopics(names, world.clock.wallMs());
+      if (names.size > 0)
+        for (const { shard } of this.#runtime.contexts())
+          shard.consumer.noteTopics(names, { areNew: changes.topicsCreated.size > 0 });
+      if (changes.topicsDeleted.size === 0) return;
+      for (const { shard } of this.#runtime.contexts()) shard.forgetTopics(changes.topicsDeleted);
+    });
+    const expiry = {
+      retentionMs: settings.number("offsets.retention.minutes") * 60_000,
+      intervalMs: boundedDelayMs(settings.number("offsets.retention.check.interval.ms"), EXPIRY_INTERVAL_LEAST_MS),
+    };
+    world.own(this.#expire(expiry), "expiry of committed offsets");
+  }
+
+  /** The broker that coordinates a group, on the listener that the client connected to. The first call creates the topic of groups. */
+  find(groupId: string, listener: string): CoordinatorLocation {
+    const place = findCoordinator(this.#coordination.image, OFFSETS_TOPIC, groupId, listener);
+    return place ?? coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", this.#offsetsTopic.begin());
+  }
+
+  // ---- members
+
+  /** Enters the next generation of the group; resolves when that is complete. */
+  async join(groupId: string, member: JoiningMember, client: Client): Promise<JoinResponse> {
+    const { memberId, instanceId, sessionTimeoutMs } = member;
+    if (groupId === "") return joinError("INVALID_GROUP_ID", memberId);
+    if (sessionTimeoutMs < this.#sessionMinMs || sessionTimeoutMs > this.#sessionMaxMs)
+      return joinError("INVALID_SESSION_TIMEOUT", memberId);
+    const found = this.#runtime.find(groupId);
+    if (!found.ok) return joinError(found.error, memberId);
+    const request = {
+      ...member,
+      ...client,
+      protocols: member.protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) })),
+      newMemberId: `${instanceId ?? client.clientId}-${this.#world.random.uuidLong()}`,
+    };
+    return await new Promise((resolve) => found.context.shard.join(groupId, request, resolve));
+  }
+
+  /** Brings the leader's assignment; resolves with the member's own once it is committed. */
+  async sync(groupId: string, member: SyncingMember): Promise<SyncResponse> {
+    if (groupId === "") return syncError("INVALID_GROUP_ID");
+    const found = this.#runtime.find(groupId);
+    // As in Kafka, a member that syncs while the group is loading has to rejoin.
+    if (!found.ok)
+      return syncError(found.error === "COORDINATOR_LOAD_IN_PROGRESS" ? "REBALANCE_IN_PROGRESS" : found.error);
+    const assignments = new Map([...member.assignments].map(([memberId, bytes]) => [memberId, Buffer.from(bytes)]));
+    return await new Promise((resolve) => found.context.shard.sync(groupId, { ...member, assignments }, resolve));
+  }
+
+  /** Keeps a member's session; REBALANCE_IN_PROGRESS asks it to rejoin. */
+  heartbeat(groupId: string, member: Caller): ErrorName {
+    if (groupId === "") return "INVALID_GROUP_ID";
+    const found = this.#runtime.find(groupId);
+    if (found.ok) return found.context.shard.heartbeat(groupId, member);
+    // Sessions begin once the group is loaded, so no heartbeat can be late before.
+    return found.error === "COORDINATOR_LOAD_IN_PROGRESS" ? "NONE" : found.error;
+  }
+
+  leave(groupId: string, members: readonly (MemberName & Sender)[]): GroupOutcome {
+    if (groupId === "") return refused("INVALID_GROUP_ID");
+    const found = this.#runtime.find(groupId);
+    if (!found.ok) return refused(found.error);
+    return { error: "NONE", each: members.map((member) => found.context.shard.leave(groupId, member)) };
+  }
+
+  /**
+   * A member of the consumer protocol joins, stays or leaves.
+   * @param mayDescribe  which topics its patterns may match
+   */
+  async consumerHeartbeat(
+    groupId: string,
+    request: ConsumerHeartbeat,
+    mayDescribe: (topic: string) => boolean,
+  ): Promise<HeartbeatResponse> {
+    return await serveHeartbeat(this.#runtime, groupId, request, mayDescribe);
+  }
+
+  // ---- offsets
+
+  /** Resolves when the offsets are committed. `retentionMs` is null for the broker's own; `notFound` is the error for a member of a group that does not exist. */
+  async commitOffsets(
+    groupId: string,
+    member: Caller,
+    offsets: readonly OffsetToCommit[],
+    { retentionMs, notFound }: { readonly retentionMs: number | null; readonly notFound: ErrorName },
+  ): Promise<readonly ErrorName[]> {
+    const expireMs = retentionMs === null ? -1 : this.#world.clock.wallMs() + retentionMs;
+    const { items, refusals } = this.#plan(offsets, { expireMs, inTransaction: false });
+    const found = this.#runtime.find(groupId);
+    const error = found.ok
+      ? await new Promise<ErrorName>((resolve) =>
+          found.context.shard.commitOffsets(groupId, member, { items, notFound }, resolve),
+        )
+      : found.error;
+    return refusals.map((refusal) => refusal ?? error);
+  }
+
+  /**
+   * The same in a producer's transaction: resolves when the offsets are in the log. They take effect when it commits.
+   * @param addsGroup  the client leaves it to the broker to add the group to its transaction (KIP-890)
+   */
+  async commitInTransaction(
+    groupId: string,
+    member: Caller,
+    offsets: readonly OffsetToCommit[],
+    { producer, addsGroup }: { readonly producer: TransactionalProducer; readonly addsGroup: boolean },
+  ): Promise<readonly ErrorName[]> {
+    if (groupId === "") return offsets.map(() => "INVALID_GROUP_ID");
+    const { items, refusals } = this.#plan(offsets, { expireMs: -1, inTransaction: true });
+    const all = (error: ErrorName) => refusals.map((refusal) => refusal ?? error);
+    if (items.length === 0) return all("NONE");
+    const found = this.#runtime.find(groupId);
+    if (!found.ok) return all(found.error);
+    const { context } = found;
+    const verified = await context.verify(producer, { add: addsGroup });
+    if (!verified.ok) return all(verificationError(verified.error, { addsGroup }));
+    if (!context.leading) return all("NOT_COORDINATOR");
+    const { producerId, producerEpoch } = producer;
+    const transaction = { producerId, producerEpoch, guard: verified.value };
+    return await new Promise((resolve) =>
+      context.shard.commitInTransaction(groupId, member, { items, transaction }, (error) => resolve(all(error))),
+    );
+  }
+
+  #plan(offsets: readonly OffsetToCommit[], options: Pick<CommitOptions, "expireMs" | "inTransaction">): CommitPlan {
+    return planCommit(offsets, this.#coordination.image, {
+      expireMs: Math.min(options.expireMs, Number.MAX_SAFE_INTEGER), // clients send the longest retention for "never"
+      inTransaction: options.inTransaction,
+      wallMs: this.#world.clock.wallMs(),
+      metadataMaxLength: this.#metadataMaxLength,
+    });
+  }
+
+  /** `topics` is null for all that the group has. `requireStable` refuses offsets that an open transaction may still change. */
+  async fetchOffsets(
+    groupId: string,
+    topics: readonly TopicPartitions[] | null,
+    { requireStable, member }: ReadOptions,
+  ): Promise<Outcome<readonly TopicOffsets[]>> {
+    const read = await this.#runtime.read(groupId, ({ store }) => {
+      const group = store.find(groupId)?.group;
+      const error = group === undefined ? "NONE" : checkFetch(group, member.memberId, member.epoch);
+      return error === "NONE"
+        ? readOffsets(store, groupId, topics, { image: this.#coordination.image, requireStable })
+        : error;
+    });
+    if (!read.ok) return read;
+    return typeof read.value === "string" ? { ok: false, error: read.value } : { ok: true, value: read.value };
+  }
+
+  async deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<GroupOutcome> {
+    if (groupId === "") return refused("INVALID_GROUP_ID");
+    const found = this.#runtime.find(groupId);
+    if (!found.ok) return refused(found.error);
+    const { image } = this.#coordination;
+    const exists = partitions.map(
+      ({ topic, partition }) => (image.topic(topic)?.partition(partition) ?? null) !== null,
+    );
+    const items = partitions.filter((_, i) => exists[i]);
+    return await new Promise((resolve) => {
+      found.context.shard.deleteOffsets(groupId, items, (error, errors) => {
+        if (error !== "NONE") return resolve(refused(error));
+        const next = errors.values();
+        const each = exists.map((there) => (there ? (next.next().value ?? "NONE") : "UNKNOWN_TOPIC_OR_PARTITION"));
+        resolve({ error, each });
+      });
+    });
+  }
+
+  // ---- groups
+
+  /** Null for a group that does not exist. */
+  async describe(groupId: string): Promise<Outcome<GroupDescription | null>> {
+    return await this.#runtime.read(groupId, ({ store }) => describeGroup(store, groupId));
+  }
+
+  /** Null for a group that does not exist, or is of another kind. */
+  async describeConsumer(groupId: string): Promise<Outcome<ConsumerGroupDescription | null>> {
+    return await this.#runtime.read(groupId, ({ consumer }) => consumer.describe(groupId));
+  }
+
+  /** Null for a group that does not exist. Nothing rests on it, so it need not be confirmed. */
+  history(groupId: string): Outcome<HistoryDescription | null> {
+    const found = this.#runtime.find(groupId);
+    return found.ok ? { ok: true, value: describeHistory(found.context.shard.watch, groupId) } : found;
+  }
+
+  /** The groups that are coordinated here. */
+  async list(filter: GroupFilter): Promise<Outcome<readonly ListedGroup[]>> {
+    const read = await this.#runtime.readAll(({ store }) => listGroups(store, filter));
+    return read.ok ? { ok: true, value: read.value.flat() } : read;
+  }
+
+  /** Deletes a group without members, with its offsets. */
+  async delete(groupId: string): Promise<ErrorName> {
+    const found = this.#runtime.find(groupId);
+    if (!found.ok) return found.error;
+    const { context } = found;
+    if (context.shard.store.find(groupId)?.group.kind === "share") return await this.share.delete(groupId);
+    const error = await new Promise<ErrorName>((resolve) => context.shard.delete(groupId, resolve));
+    return (await this.#runtime.confirm(context)) ?? error; // a refusal is a read too: it may rest on a deletion that is not committed yet
+  }
+
+  /** Before the time of sessions jumps: the deadlines of members that are alive move along. */
+  postpone(postponement: Postponement): void {
+    for (const context of this.#runtime.contexts())
+      if (context.loaded && context.leading) context.shard.postpone(postponement);
+  }
+
+  // ---- for metrics and status
+
+  /** Plain data, by partition led here. */
+  inspect(): readonly (ReturnType<GroupCoordinatorShard["inspect"]> & {
+    readonly partition: number;
+    readonly loaded: boolean;
+  })[] {
+    return this.#runtime.contexts().map(({ partition, loaded, shard }) => ({ partition, loaded, ...shard.inspect() }));
+  }
+
+  /** The groups that are coordinated here, for metrics. */
+  *summaries(): Iterable<GroupSummary> {
+    for (const context of this.#runtime.contexts())
+      if (context.loaded && context.leading) yield* summariesOf(context.shard.store);
+  }
+
+  /** One of them; null if it is not here. */
+  summary(groupId: string): GroupSummary | null {
+    const found = this.#runtime.find(groupId);
+    const entry = found.ok ? found.context.shard.store.find(groupId) : null;
+    return found.ok && entry !== null ? summarize(found.context.shard.store, entry) : null;
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#runtime.close();
+  }
+
+  // ---- inside
+
+  async #expire({ retentionMs, intervalMs }: { readonly retentionMs: number; readonly intervalMs: number }) {
+    while (!this.#closed) {
+      await expiryOf(this.#world).checks.sleep(intervalMs);
+      await expireGroups(this.#world.clock, this.#runtime, retentionMs);
+    }
+  }
+}
+
+function refused(error: ErrorName): GroupOutcome {
+  return { error, each: [] };
+}

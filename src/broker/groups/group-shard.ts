@@ -1,0 +1,313 @@
+/**
+ * All groups of one partition of `__consumer_offsets`. Members are handled by the kind of their group, offsets here. Everything is synchronous, so the requests of a
+ * group are handled one at a time, in order.
+ */
+import type { Uuid } from "../../platform/base/ids.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import { Deadlines } from "../shards/deadlines.js";
+import type { CoordinatorLog, CoordinatorShard, WritingTransaction } from "../shards/shard.js";
+import type { StoredRecord } from "../shards/stored-record.js";
+import { expiryOf } from "../../platform/world/expiry.js";
+import type { World } from "../../platform/world/world.js";
+import { ClassicGroups, isClassic } from "./classic/classic-groups.js";
+import {
+  joinError,
+  newGroup,
+  syncError,
+  type GroupLimits,
+  type JoinResponse,
+  type SyncResponse,
+} from "./classic/group.js";
+import type { JoinRequest } from "./classic/join.js";
+import { groupError, type SyncRequest } from "./classic/sync.js";
+import { ConsumerGroups, isConsumer } from "./consumer/consumer-groups.js";
+import { emptyClassic } from "./consumer/migration.js";
+import { expiredOffsets, type ExpiryOptions } from "./expiry.js";
+import { GroupStore, TOMBSTONES_MAX, type CommitItem, type GroupEntry } from "./group-store.js";
+import { BrokerHistory } from "./history/history.js";
+import { GroupWatch, type Sender } from "./history/watch.js";
+import {
+  checkCommit,
+  checkOffsetDelete,
+  checkOffsetsDelete,
+  checkTransactionalCommit,
+  isAbandoned,
+  isEmpty,
+  isVacant,
+  tombstonesOf,
+} from "./kinds.js";
+import { findLeaving, type Caller, type MemberName } from "./member.js";
+import type { DriverParts, ModernDriver } from "./modern/driver.js";
+import { MODERN_KINDS, type ModernKindName } from "./modern/kinds.js";
+import { GroupWriter } from "./modern/writer.js";
+import { committed, eachKnown, eachOffset, isBlank, isKnown, partitionsOf, type TopicPartition } from "./offsets.js";
+import type { Postponement } from "./postpone.js";
+import { ShareGroups } from "./share/share-groups.js";
+import { StreamsGroups } from "./streams/streams-groups.js";
+
+export type ShardOptions = Pick<DriverParts, "image" | "settings">;
+
+export class GroupCoordinatorShard implements CoordinatorShard {
+  readonly store: GroupStore;
+  readonly classic: ClassicGroups;
+  readonly consumer: ConsumerGroups;
+  readonly share: ShareGroups;
+  readonly streams: StreamsGroups;
+  readonly watch: GroupWatch;
+  readonly #drivers: { readonly [name in ModernKindName]: ModernDriver };
+  readonly #writer: GroupWriter;
+  readonly #deadlines: Deadlines;
+  readonly #deletedWhileLoading = new Map<Uuid, string>();
+
+  constructor(
+    readonly world: World,
+    limits: GroupLimits,
+    readonly options: ShardOptions,
+    history = new BrokerHistory(),
+  ) {
+    this.store = new GroupStore(world);
+    this.#deadlines = new Deadlines(expiryOf(world).sessions);
+    const watch = (this.watch = new GroupWatch(world.clock, this.#deadlines.clock, this.store, history));
+    this.classic = new ClassicGroups(world, this.store, this.#deadlines, limits, watch);
+    this.#writer = new GroupWriter(this.store);
+    const parts = { ...options, world, store: this.store, writer: this.#writer, deadlines: this.#deadlines, watch };
+    this.consumer = new ConsumerGroups(parts, this.classic);
+    this.share = new ShareGroups(parts);
+    this.streams = new StreamsGroups(parts);
+    this.#drivers = { consumer: this.consumer, share: this.share, streams: this.streams };
+  }
+
+  // ---- members that speak the classic protocol, in classic groups and those of the consumer protocol
+
+  join(groupId: string, request: Omit<JoinRequest, "waiter">, reply: (answer: JoinResponse) => void): void {
+    const sender = { memberId: request.memberId || request.newMemberId, reason: request.reason ?? null };
+    this.watch.request(groupId, sender, () => this.#join(groupId, request, reply));
+  }
+
+  #join(groupId: string, request: Omit<JoinRequest, "waiter">, reply: (answer: JoinResponse) => void): void {
+    const entry = this.store.flushed(groupId);
+    if (entry === null || entry.group.kind === "classic") return this.classic.join(groupId, request, reply);
+    if (isConsumer(entry) && !isEmpty(entry.group)) return this.consumer.join(entry, request, reply);
+    if (!isEmpty(entry.group) || !MODERN_KINDS[entry.group.kind].yieldsToClassic)
+      return reply(joinError("INCONSISTENT_GROUP_PROTOCOL", request.memberId));
+    if (this.#becomeClassic(entry)) return this.classic.join(groupId, request, reply);
+    reply(joinError("COORDINATOR_NOT_AVAILABLE", request.memberId));
+  }
+
+  /** @returns false if the log refuses that */
+  #becomeClassic(entry: GroupEntry): boolean {
+    const { group } = entry;
+    if (this.#writer.append(entry, isVacant(group) ? [] : tombstonesOf(group)).refusal !== null) return false;
+    entry.group = group.kind === "consumer" ? emptyClassic(group) : newGroup(group.id);
+    return true;
+  }
+
+  sync(groupId: string, request: Omit<SyncRequest, "waiter">, reply: (answer: SyncResponse) => void): void {
+    const entry = this.store.flushed(groupId);
+    this.watch.request(groupId, request, () => {
+      if (entry !== null && isConsumer(entry)) this.consumer.sync(entry, request, reply);
+      else if (entry === null || isClassic(entry)) this.classic.sync(groupId, request, reply);
+      else reply(syncError("UNKNOWN_MEMBER_ID"));
+    });
+  }
+
+  heartbeat(groupId: string, caller: Caller): ErrorName {
+    const entry = this.store.flushed(groupId);
+    return this.watch.request(groupId, caller, () =>
+      entry !== null && isConsumer(entry)
+        ? this.consumer.heartbeatClassic(entry, caller)
+        : this.classic.heartbeat(groupId, caller),
+    );
+  }
+
+  leave(groupId: string, member: MemberName & Sender): ErrorName {
+    const entry = this.store.flushed(groupId);
+    const found =
+      entry !== null && "instances" in entry.group ? findLeaving<{ readonly id: string }>(entry.group, member) : null;
+    return this.watch.request(groupId, found?.ok ? { ...member, memberId: found.member.id } : member, () =>
+      entry !== null && isConsumer(entry)
+        ? this.consumer.leaveClassic(entry, member)
+        : this.classic.leave(groupId, member),
+    );
+  }
+
+  // ---- offsets
+
+  /** One reply for all items: they are committed together, or not at all. */
+  commitOffsets(
+    groupId: string,
+    caller: Caller,
+    { items, notFound }: { readonly items: readonly CommitItem[]; readonly notFound: ErrorName },
+    reply: (error: ErrorName) => void,
+  ): void {
+    this.#commit(groupId, items, null, {
+      memberId: caller.memberId,
+      notFound: caller.generation >= 0 ? notFound : null, // without one it comes from a simple consumer, whatever its member id
+      check: ({ group }) =>
+        group.kind === "classic"
+          ? this.classic.checkCommit(groupId, caller)
+          : checkCommit(group, caller, items, this.options.image()),
+      reply,
+    });
+  }
+
+  /** The same in a producer's transaction: the offsets take effect when it commits. */
+  commitInTransaction(
+    groupId: string,
+    caller: Caller,
+    { items, transaction }: { readonly items: readonly CommitItem[]; readonly transaction: WritingTransaction },
+    reply: (error: ErrorName) => void,
+  ): void {
+    this.#commit(groupId, items, transaction, {
+      memberId: caller.memberId,
+      notFound: caller.generation >= 0 ? "ILLEGAL_GENERATION" : null,
+      check: (entry) => checkTransactionalCommit(entry.group, caller, items, this.options.image()),
+      reply,
+    });
+  }
+
+  #commit(
+    groupId: string,
+    items: readonly CommitItem[],
+    transaction: WritingTransaction | null,
+    on: {
+      readonly memberId: string;
+      readonly notFound: ErrorName | null;
+      readonly check: (entry: GroupEntry) => ErrorName;
+      readonly reply: (error: ErrorName) => void;
+    },
+  ): void {
+    const waiting = this.store.find(groupId);
+    if (waiting !== null && waiting.queuedGroup > 0) this.store.log.flush(); // queued offsets may stay queued: no decision depends on them
+    let entry = this.store.find(groupId);
+    if (entry === null) {
+      if (on.notFound !== null) return on.reply(on.notFound);
+      if (items.length === 0) return on.reply("NONE");
+      entry = this.store.create(groupId);
+    }
+    const error = on.check(entry);
+    if (error !== "NONE" || items.length === 0) {
+      this.store.dropIfVacant(entry);
+      return on.reply(error);
+    }
+    this.watch.commit(entry, on.memberId, items);
+    this.store.putOffsets(entry, items, transaction, (refusal) =>
+      on.reply(refusal === null ? "NONE" : commitError(refusal)),
+    );
+  }
+
+  /** One error for each item; the others are deleted together. */
+  deleteOffsets(
+    groupId: string,
+    items: readonly TopicPartition[],
+    reply: (error: ErrorName, each: readonly ErrorName[]) => void,
+  ): void {
+    const entry = this.store.flushed(groupId);
+    if (entry === null) return reply("GROUP_ID_NOT_FOUND", []);
+    const { group, book } = entry;
+    const error = checkOffsetsDelete(group);
+    if (error !== "NONE") return reply(error, []);
+    const each = items.map((item) => checkOffsetDelete(group, item.topic));
+    const gone = items.filter((item, i) => each[i] === "NONE" && isKnown(book, item.topic, item.partition));
+    this.store.writeTombstones(entry, gone, false, (refusal) =>
+      refusal === null ? reply("NONE", each) : reply(groupError(refusal), []),
+    );
+  }
+
+  // ---- groups
+
+  delete(groupId: string, reply: (error: ErrorName) => void): void {
+    const entry = this.store.flushed(groupId);
+    if (entry === null) return reply("GROUP_ID_NOT_FOUND");
+    if (!isEmpty(entry.group)) return reply("NON_EMPTY_GROUP");
+    this.store.writeTombstones(entry, [...eachKnown(entry.book)], true, (refusal) =>
+      reply(refusal === null ? "NONE" : groupError(refusal)),
+    );
+  }
+
+  /** Deletes the expired offsets of a group, then the group itself if nothing is left. Between two steps other requests may be served. */
+  *expire(groupId: string, options: ExpiryOptions): Generator<void, void, void> {
+    const book = this.store.find(groupId)?.book;
+    if (book === undefined) return;
+    const offsets = eachOffset(book);
+    for (;;) {
+      const entry = this.store.flushed(groupId);
+      if (entry?.book !== book) return; // deleted meanwhile
+      const expired = expiredOffsets(entry, offsets, { ...options, max: TOMBSTONES_MAX });
+      if (expired === null) {
+        if (isBlank(book) && isAbandoned(entry.group)) this.store.writeTombstones(entry, [], true, () => undefined);
+        return;
+      }
+      this.store.writeTombstones(entry, expired, false, () => undefined);
+      yield;
+    }
+  }
+
+  /** Deletes the offsets of deleted topics: a new topic with the same name must not inherit them. */
+  forgetTopics(deleted: ReadonlyMap<Uuid, string>): void {
+    if (!this.store.isOpen) {
+      for (const [id, topic] of deleted) this.#deletedWhileLoading.set(id, topic);
+      return;
+    }
+    for (const entry of [...this.store.groups.values()]) {
+      this.share.forgetDeletedTopics(entry);
+      const gone: TopicPartition[] = [];
+      for (const [id, topic] of deleted) {
+        for (const partition of partitionsOf(entry.book, topic)) {
+          const topicId = committed(entry.book, topic, partition)?.topicId ?? null;
+          if (topicId === id || topicId === null) gone.push({ topic, partition });
+        }
+      }
+      if (gone.length > 0) this.store.writeTombstones(entry, gone, false, () => undefined);
+    }
+  }
+
+  postpone(postponement: Postponement): void {
+    for (const entry of [...this.store.groups.values()]) {
+      if (isClassic(entry)) this.classic.postpone(entry, postponement);
+      else if (entry.group.kind !== "classic") this.#drivers[entry.group.kind].postpone(entry, postponement);
+    }
+  }
+
+  inspect() {
+    return {
+      groups: this.store.groups.size,
+      waiters: this.classic.waiters + this.#writer.waiters,
+      deadlines: this.#deadlines.count,
+      skipped: this.store.skipped,
+    };
+  }
+
+  // ---- the log's side
+
+  replay(record: StoredRecord, producerId: bigint | null): void {
+    this.store.replay(record, producerId);
+  }
+
+  replayMarker(producerId: bigint, result: "commit" | "abort"): void {
+    this.store.replayMarker(producerId, result);
+  }
+
+  onLoaded(log: CoordinatorLog): void {
+    this.store.open(log);
+    this.forgetTopics(this.#deletedWhileLoading);
+    this.#deletedWhileLoading.clear();
+    for (const entry of [...this.store.groups.values()]) {
+      if (isClassic(entry)) this.classic.onLoaded(entry);
+      else if (entry.group.kind !== "classic") this.#drivers[entry.group.kind].onLoaded(entry);
+    }
+  }
+
+  onClosed(): void {
+    this.#deadlines.close();
+    this.classic.onClosed();
+    this.#writer.close();
+    this.store.close();
+  }
+}
+
+/** The error for a client whose offsets the log has refused. */
+function commitError(error: ErrorName): ErrorName {
+  const clientError = groupError(error);
+  return clientError === "UNKNOWN_SERVER_ERROR" ? "INVALID_COMMIT_OFFSET_SIZE" : clientError;
+}

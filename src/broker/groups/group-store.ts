@@ -1,0 +1,279 @@
+/**
+ * The groups of one partition of `__consumer_offsets`, as its log has them. A change takes effect when its records are appended, never before.
+ */
+import { assert } from "../../platform/base/assert.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import { ProtocolError } from "../../protocol/wire/schema.js";
+import { PendingReplies, type Reply } from "../shards/pending-replies.js";
+import type { CoordinatorLog, CoordinatorRecord, CoordinatorWrite, WritingTransaction } from "../shards/shard.js";
+import type { StoredRecord } from "../shards/stored-record.js";
+import type { World } from "../../platform/world/world.js";
+import { newGroup } from "./classic/group.js";
+import * as classic from "./classic/stored-group.js";
+import { decodeGroupRecord, offsetRecord, type OffsetValue } from "./group-records.js";
+import type { GroupHistory } from "./history/history.js";
+import { isVacant, tombstonesOf, type AnyGroup } from "./kinds.js";
+import type { Written } from "./member.js";
+import type { KeyedChange } from "./modern/kind.js";
+import { MODERN_KINDS, type ModernKindName } from "./modern/kinds.js";
+import { OffsetRecords } from "./offset-records.js";
+import {
+  committed,
+  endTransaction,
+  forget,
+  isBlank,
+  isOpen,
+  newOffsetBook,
+  put,
+  putOpen,
+  writtenAt,
+  type Committed,
+  type OffsetBook,
+  type TopicPartition,
+} from "./offsets.js";
+import { noteCommit, noteTransaction, type Progress } from "./progress.js";
+
+export interface GroupEntry {
+  group: AnyGroup;
+  readonly book: OffsetBook;
+  queuedGroup: number; // queued writes, not yet appended, that change the group or delete offsets
+  queuedOffsets: number;
+  end: number; // offset behind the newest record that this coordinator has appended for the group itself
+  history: GroupHistory | null; // from the first request of a member on
+  progress?: Progress; // from its first commit at this coordinator on
+}
+
+export interface CommitItem extends TopicPartition {
+  readonly value: OffsetValue;
+}
+
+/** Tombstones in one write, so that it fits into a batch. */
+export const TOMBSTONES_MAX = 2_000;
+
+export class GroupStore {
+  readonly groups = new Map<string, GroupEntry>();
+  /** Wall time; 0 while loading. */
+  loadedMs = 0;
+  #offsetRecords: OffsetRecords | null = null; // while loading
+  readonly #openIn = new Map<bigint, Set<string>>(); // groups with offsets in an open transaction, by producer id
+  readonly #replies = new PendingReplies();
+  #log: CoordinatorLog | null = null;
+  #skipped = 0;
+
+  constructor(readonly world: World) {}
+
+  // ---- reads: of replayed records; CoordinatorRuntime.confirm lets the reply out once they are committed
+
+  find(groupId: string): GroupEntry | null {
+    return this.groups.get(groupId) ?? null;
+  }
+
+  /** `open`: a transaction may still change it. */
+  readOffset(
+    groupId: string,
+    topic: string,
+    partition: number,
+  ): { readonly value: Committed | null; readonly open: boolean } {
+    const book = this.groups.get(groupId)?.book;
+    if (book === undefined) return { value: null, open: false };
+    return { value: committed(book, topic, partition), open: book.open.size > 0 && isOpen(book, topic, partition) };
+  }
+
+  /** Unreadable records of the log. */
+  get skipped(): number {
+    return this.#skipped;
+  }
+
+  // ---- the log's side
+
+  replay(record: StoredRecord, producerId: bigint | null): void {
+    let read;
+    try {
+      this.#offsetRecords ??= new OffsetRecords();
+      read = this.#offsetRecords.read(record) ?? decodeGroupRecord(record.key, record.value);
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      this.#skipped++; // a client has produced it to this topic; the groups must load all the same
+      return;
+    }
+    if (read.kind === "other") return;
+    const entry = this.groups.get(read.group) ?? this.create(read.group);
+    if (read.kind === "group") {
+      if (entry.group.kind !== "classic" && read.value !== null) entry.group = newGroup(read.group);
+      if (entry.group.kind === "classic") classic.replay(entry.group, read.value);
+    } else if (read.kind !== "offset") {
+      this.#replayChange(entry, read.kind, read.value);
+      return this.dropIfVacant(entry);
+    } else if (read.value === null) {
+      forget(entry.book, read.topic, read.partition);
+    } else {
+      this.#putOffset(entry, producerId, read, read.value);
+    }
+    if (read.value === null) this.dropIfVacant(entry);
+  }
+
+  /** A group changes its kind in one append that begins with tombstones of the old kind. So tombstones for another kind than the group has now are outdated. */
+  #replayChange(entry: GroupEntry, name: ModernKindName, change: KeyedChange): void {
+    const kind = MODERN_KINDS[name];
+    if (entry.group.kind !== name) {
+      if (change.value === null) return;
+      entry.group = kind.create(entry.group.id);
+    }
+    kind.replay(entry.group, change);
+    if (isVacant(entry.group)) entry.group = newGroup(entry.group.id);
+  }
+
+  #putOffset(entry: GroupEntry, producerId: bigint | null, of: TopicPartition, value: Committed): void {
+    if (producerId === null) return put(entry.book.topics, of.topic, of.partition, value);
+    putOpen(entry.book, producerId, of.topic, of.partition, value);
+    const open = this.#openIn.get(producerId);
+    if (open === undefined) this.#openIn.set(producerId, new Set([entry.group.id]));
+    else open.add(entry.group.id);
+  }
+
+  replayMarker(producerId: bigint, result: "commit" | "abort"): void {
+    for (const groupId of this.#openIn.get(producerId) ?? []) {
+      const entry = this.groups.get(groupId);
+      if (entry === undefined) continue;
+      if (result === "commit" && this.isOpen)
+        noteTransaction(entry, producerId, this.loadedMs, this.world.clock.wallMs());
+      endTransaction(entry.book, producerId, result);
+      this.dropIfVacant(entry);
+    }
+    this.#openIn.delete(producerId);
+  }
+
+  open(log: CoordinatorLog): void {
+    this.#log = log;
+    this.loadedMs = this.world.clock.wallMs();
+    this.#offsetRecords = null;
+    if (this.#skipped === 0) return;
+    this.world.logger.warn({ records: this.#skipped }, "skipped unreadable records of the offsets topic");
+  }
+
+  close(): void {
+    this.#replies.close();
+  }
+
+  // ---- changes
+
+  /** Is the log loaded? */
+  get isOpen(): boolean {
+    return this.#log !== null;
+  }
+
+  get log(): CoordinatorLog {
+    assert(this.#log !== null, "a partition is used once it is loaded");
+    return this.#log;
+  }
+
+  create(groupId: string): GroupEntry {
+    const entry: GroupEntry = {
+      group: newGroup(groupId), // offsets can be committed to it before the first member joins
+      book: newOffsetBook(),
+      queuedGroup: 0,
+      queuedOffsets: 0,
+      end: 0,
+      history: null,
+    };
+    this.groups.set(groupId, entry);
+    return entry;
+  }
+
+  /** The group once its queued writes are appended: decisions rest on what the log has. */
+  flushed(groupId: string): GroupEntry | null {
+    const entry = this.groups.get(groupId);
+    if (entry === undefined) return null;
+    if (entry.queuedGroup + entry.queuedOffsets === 0) return entry;
+    this.log.flush();
+    return this.groups.get(groupId) ?? null;
+  }
+
+  dropIfVacant(entry: GroupEntry): void {
+    if (!isVacant(entry.group) || !isBlank(entry.book) || entry.queuedGroup + entry.queuedOffsets > 0) return;
+    if (this.groups.get(entry.group.id) === entry) this.groups.delete(entry.group.id);
+  }
+
+  /** Appends records of the group itself. The caller applies what they change, once they are appended. */
+  writeGroup(entry: GroupEntry, records: readonly CoordinatorRecord[], on: (written: Written) => void): void {
+    this.#write(entry, "queuedGroup", { records }, (written) => {
+      if (written.outcome === "appended") entry.end = written.base + records.length;
+      on(written);
+    });
+  }
+
+  /**
+   * Commits offsets, all or none. `reply` is called once: with null when they are committed, else with the error.
+   * @param transaction null outside a transaction
+   */
+  putOffsets(
+    entry: GroupEntry,
+    items: readonly CommitItem[],
+    transaction: WritingTransaction | null,
+    reply: Reply,
+  ): void {
+    const records = items.map((item) => offsetRecord(entry.group.id, item.topic, item.partition, item.value));
+    const producerId = transaction?.producerId ?? null;
+    const apply = (base: number) =>
+      items.forEach((item, i) => {
+        const value = writtenAt(base + i, item.value);
+        if (producerId === null) noteCommit(entry, item, value, this.loadedMs);
+        this.#putOffset(entry, producerId, item, value);
+      });
+    this.#write(entry, "queuedOffsets", { records, transaction }, this.#once(entry, apply, reply));
+  }
+
+  /** Deletes offsets, and the group too if `whole`; in several writes if there are many. */
+  writeTombstones(entry: GroupEntry, gone: readonly TopicPartition[], whole: boolean, reply: Reply): void {
+    const { id } = entry.group;
+    if (gone.length === 0 && !whole) return reply(null);
+    let first: ErrorName | null = null;
+    for (let from = 0; ; from += TOMBSTONES_MAX) {
+      const some = gone.slice(from, from + TOMBSTONES_MAX);
+      const last = from + TOMBSTONES_MAX >= gone.length;
+      const records = some.map((item) => offsetRecord(id, item.topic, item.partition, null));
+      if (last && whole) records.push(...tombstonesOf(entry.group));
+      const apply = () => {
+        for (const item of some) forget(entry.book, item.topic, item.partition);
+        if (last && whole && this.groups.get(id) === entry) this.groups.delete(id);
+      };
+      const replyLast = (refusal: ErrorName | null) => {
+        first ??= refusal;
+        if (last) reply(first);
+      };
+      this.#write(entry, "queuedGroup", { records }, this.#once(entry, apply, replyLast));
+      if (last) return;
+    }
+  }
+
+  #write(
+    entry: GroupEntry,
+    queue: "queuedGroup" | "queuedOffsets",
+    write: Pick<CoordinatorWrite, "records" | "transaction">,
+    on: (written: Written) => void,
+  ): void {
+    const leaveQueue = (written: Written) => {
+      entry[queue]--;
+      on(written);
+    };
+    entry[queue]++;
+    this.log.write({
+      ...write,
+      refused: (error) => leaveQueue({ outcome: "refused", error }),
+      appended: (base) => leaveQueue({ outcome: "appended", base }),
+      late: () => on({ outcome: "late" }),
+      committed: () => on({ outcome: "committed" }),
+    });
+  }
+
+  /** Applies records when they are appended, and replies once: with null when they are committed, else with the error. */
+  #once(entry: GroupEntry, apply: (base: number) => void, reply: Reply): (written: Written) => void {
+    const once = this.#replies.add(reply);
+    return (written) => {
+      if (written.outcome === "appended") apply(written.base);
+      else if (written.outcome === "refused") once(written.error);
+      else once(written.outcome === "late" ? "REQUEST_TIMED_OUT" : null);
+      this.dropIfVacant(entry);
+    };
+  }
+}

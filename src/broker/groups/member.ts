@@ -1,0 +1,72 @@
+/** Members of groups of any kind, and their pending requests. */
+import type { ErrorName } from "../../protocol/wire/errors.js";
+
+/** The number of a pending request, by which the driver finds its reply function. */
+export type Waiter = number;
+
+/** The client program of a member. */
+export interface Client {
+  readonly clientId: string;
+  readonly clientHost: string;
+}
+
+export interface MemberName {
+  readonly memberId: string; // "" before it has one
+  readonly instanceId: string | null; // static membership, KIP-345
+}
+
+/** The member that sends a request, with its generation or member epoch: -1 without one. */
+export interface Caller extends MemberName {
+  readonly generation: number;
+}
+
+export interface Refusal {
+  readonly ok: false;
+  readonly error: ErrorName;
+  readonly message: string;
+}
+
+export function refuse(error: ErrorName, message: string): Refusal {
+  return { ok: false, error, message };
+}
+
+export const NO_GROUP_ID = refuse("INVALID_GROUP_ID", "A group id cannot be empty.");
+
+/** Messages for a client that has to look for the coordinator, or wait for it. */
+export const NOT_HERE = "This broker is not the coordinator of the group, or is still loading it.";
+export const NO_LONGER_HERE = "This broker may no longer be the coordinator of the group.";
+export const NOT_WRITTEN = "The change could not be written to the group's log.";
+
+export type Found<Member> = Refusal | { readonly ok: true; readonly member: Member };
+
+/** A group of any kind with static members. */
+interface Members<Member> {
+  readonly members: ReadonlyMap<string, Member>;
+  readonly instances: ReadonlyMap<string, string>; // static members: instance id to member id
+}
+
+/** Finds the member that has sent a request. A static member whose instance id belongs to another process by now is fenced (KIP-345). */
+export function findMember<Member>(group: Members<Member>, { memberId, instanceId }: MemberName): Found<Member> {
+  const holder = instanceId === null ? memberId : group.instances.get(instanceId);
+  if (holder === undefined)
+    return refuse("UNKNOWN_MEMBER_ID", `The group has no member with instance id ${instanceId}.`);
+  if (holder !== memberId)
+    return refuse("FENCED_INSTANCE_ID", `Instance id ${instanceId} belongs to member ${holder}.`);
+  const member = group.members.get(holder);
+  return member === undefined
+    ? refuse("UNKNOWN_MEMBER_ID", `The group has no member ${memberId}.`)
+    : { ok: true, member };
+}
+
+/** The member that LeaveGroup removes. An instance id without a member id comes from an admin client that removes a static member. */
+export function findLeaving<Member>(group: Members<Member>, { memberId, instanceId }: MemberName): Found<Member> {
+  const holder = memberId === "" && instanceId !== null ? group.instances.get(instanceId) : memberId;
+  return findMember(group, { memberId: holder ?? "", instanceId });
+}
+
+/** The outcome of a write: refused (nothing is in the log); or appended, then committed. A late one may still be committed, but the reply has timed out. */
+export type Written =
+  | { readonly outcome: "refused"; readonly error: ErrorName }
+  | { readonly outcome: "appended"; readonly base: number } // offset of the first record
+  | { readonly outcome: "late" }
+  | { readonly outcome: "committed" };

@@ -1,0 +1,94 @@
+/** Appends the records of modern groups at once, so that the next decision sees the outcome. Replies leave when all that they rest on is committed. */
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import { PendingReplies, type Reply } from "../../shards/pending-replies.js";
+import type { CoordinatorRecord } from "../../shards/shard.js";
+import { groupError } from "../classic/sync.js";
+import type { GroupEntry, GroupStore } from "../group-store.js";
+import { isVacant, tombstonesOf } from "../kinds.js";
+import type { Changes } from "./changes.js";
+import type { KeyedChange } from "./kind.js";
+import type { ModernGroup } from "./kinds.js";
+
+/** Size of one append, below the limit of a batch. The targets of a large group take several. */
+const APPEND_BYTES = 500_000;
+const RECORD_OVERHEAD_BYTES = 32;
+
+export interface Appended {
+  /** The error for the client if the log has refused some records; those behind them were not written. */
+  readonly refusal: ErrorName | null;
+  /** How many records the log has taken. */
+  readonly appended: number;
+}
+
+export class GroupWriter {
+  readonly #replies = new PendingReplies();
+
+  constructor(readonly store: GroupStore) {}
+
+  get waiters(): number {
+    return this.#replies.size;
+  }
+
+  /**
+   * Appends the changes; the group keeps those that the log has taken. A group that is not the entry's yet replaces that one, whose tombstones come first.
+   * @returns the error for the client if the log has refused some
+   */
+  write<Group extends ModernGroup, Change extends KeyedChange>(
+    entry: GroupEntry,
+    changes: Changes<Group, Change>,
+  ): ErrorName | null {
+    if (changes.size === 0) return null;
+    const { kind, group } = changes;
+    const made = changes.undo();
+    const replaced = entry.group === group || isVacant(entry.group) ? [] : tombstonesOf(entry.group);
+    const { refusal, appended } = this.append(entry, [...replaced, ...made.map((one) => kind.recordOf(group.id, one))]);
+    const taken = made.slice(0, Math.max(0, appended - replaced.length));
+    for (const one of taken) kind.replay(group, one);
+    if (taken.length > 0) entry.group = group;
+    this.store.dropIfVacant(entry);
+    return refusal;
+  }
+
+  /** In several appends if there is much. The caller applies what the records change. */
+  append(entry: GroupEntry, records: readonly CoordinatorRecord[]): Appended {
+    const done = { refusal: null as ErrorName | null, appended: 0 };
+    for (const piece of cut(records)) {
+      this.store.writeGroup(entry, piece, (written) => {
+        if (written.outcome === "appended") done.appended += piece.length;
+        else if (written.outcome === "refused") done.refusal = groupError(written.error);
+      });
+      this.store.log.flush();
+      if (done.refusal !== null) break;
+    }
+    return done;
+  }
+
+  /** Replies once all records of the group are committed: a new coordinator must not know less than a member does. */
+  whenCommitted(entry: GroupEntry, respond: Reply): void {
+    const reply = this.#replies.ofWrite((refusal) => respond(refusal && groupError(refusal)));
+    this.store.log.whenCommitted(entry.end, reply);
+  }
+
+  close(): void {
+    this.#replies.close();
+  }
+}
+
+export function fitsOneAppend(records: readonly CoordinatorRecord[]): boolean {
+  return cut(records).length <= 1;
+}
+
+function cut(records: readonly CoordinatorRecord[]): readonly (readonly CoordinatorRecord[])[] {
+  const pieces: CoordinatorRecord[][] = [];
+  let bytes = Infinity;
+  for (const record of records) {
+    const more = record.key.length + (record.value?.length ?? 0) + RECORD_OVERHEAD_BYTES;
+    if (bytes + more > APPEND_BYTES) {
+      pieces.push([]);
+      bytes = 0;
+    }
+    pieces.at(-1)?.push(record);
+    bytes += more;
+  }
+  return pieces;
+}

@@ -1,0 +1,76 @@
+/**
+ * Parses the records of committed offsets by hand, since a coordinator loads millions of them before it serves. Names and topic ids are decoded once and cached.
+ * Tests compare it with the layouts in protocol/internal/ on records that Kafka wrote.
+ */
+import { NO_UUID, uuidFromBytes, type Uuid } from "../../platform/base/ids.js";
+import { OffsetCommitValue } from "../../protocol/wire/internal/offset-commit.js";
+import { LEGACY_OFFSET_COMMIT_KEY, OFFSET_COMMIT_KEY } from "../../protocol/wire/internal/prefix.js";
+import { ProtocolError, Reader } from "../../protocol/wire/schema.js";
+import type { StoredRecord } from "../shards/stored-record.js";
+import { Names } from "./names.js";
+import type { Committed } from "./offsets.js";
+
+const NEWEST = OffsetCommitValue.versions[1];
+const FLEXIBLE_SINCE = OffsetCommitValue.flexibleSince ?? Infinity;
+/** The only version with an expiry. */
+export const OFFSET_VERSION_WITH_EXPIRY = 1;
+const UUID_BYTES = 16;
+
+export interface OffsetRecord {
+  readonly kind: "offset";
+  readonly group: string;
+  readonly topic: string;
+  readonly partition: number;
+  readonly value: Committed | null;
+}
+
+export class OffsetRecords {
+  readonly #names = new Names((bytes) => bytes.toString("utf8"));
+  readonly #topicIds = new Names(uuidFromBytes);
+
+  /** Keeps no reference to the buffer. Null for a record of another kind. @throws ProtocolError */
+  read({ bytes, offset: at, keyAt, keyBytes, valueAt, valueBytes }: StoredRecord): OffsetRecord | null {
+    const reader = new Reader(bytes);
+    reader.position = keyAt;
+    const type = reader.int16();
+    if (type !== OFFSET_COMMIT_KEY && type !== LEGACY_OFFSET_COMMIT_KEY) return null;
+    const group = this.#name(bytes, reader);
+    const topic = this.#name(bytes, reader);
+    const partition = reader.int32();
+    if (reader.position > keyAt + keyBytes) throw new ProtocolError("truncated key");
+    if (valueBytes < 0) return { kind: "offset", group, topic, partition, value: null };
+    reader.position = valueAt;
+    const value = this.#value(bytes, reader, at);
+    if (reader.position > valueAt + valueBytes) throw new ProtocolError("truncated value");
+    return { kind: "offset", group, topic, partition, value };
+  }
+
+  #name(bytes: Buffer, reader: Reader): string {
+    const count = reader.int16();
+    return this.#names.at(bytes, reader.take(count), count);
+  }
+
+  #value(bytes: Buffer, reader: Reader, at: number): Committed {
+    const version = Math.min(reader.int16(), NEWEST);
+    const flexible = version >= FLEXIBLE_SINCE;
+    const offset = reader.int64();
+    const leaderEpoch = version >= 3 ? reader.int32() : -1;
+    const metadata = reader.text(flexible ? reader.uvarint() - 1 : reader.int16());
+    const commitMs = Number(reader.int64());
+    const expireMs = version === OFFSET_VERSION_WITH_EXPIRY ? Number(reader.int64()) : -1;
+    const topicId = flexible ? this.#topicId(bytes, reader) : null;
+    return { offset, leaderEpoch, metadata, commitMs, expireMs, topicId, at };
+  }
+
+  /** Tagged field 0; unknown ones are skipped. */
+  #topicId(bytes: Buffer, reader: Reader): Uuid | null {
+    let id = NO_UUID;
+    for (let left = reader.uvarint(); left > 0; left--) {
+      const tag = reader.uvarint();
+      const count = reader.uvarint();
+      const at = reader.take(tag === 0 ? UUID_BYTES : count);
+      if (tag === 0) id = this.#topicIds.at(bytes, at, UUID_BYTES) as Uuid;
+    }
+    return id === NO_UUID ? null : id;
+  }
+}

@@ -1,0 +1,101 @@
+/**
+ * Kafka's assignor "simple". Every member gets work and every partition a member: with more members than partitions, each partition is shared by equally many. Members
+ * differ by one partition at most, and keep what they had where that allows. If all have the same topics this holds over all partitions, otherwise for each topic.
+ */
+import { assert } from "../../../platform/base/assert.js";
+import { groupBy } from "../../../platform/base/group-by.js";
+import type { Uuid } from "../../../platform/base/ids.js";
+import { partitionsOf, type Partitions } from "../consumer/partitions.js";
+
+export const ASSIGNOR = "simple";
+
+export interface AssignedMember {
+  readonly id: string;
+  /** Without duplicates. */
+  readonly topics: readonly Uuid[];
+  /** Its last target. */
+  readonly before: Partitions;
+}
+
+interface Seat {
+  readonly topicId: Uuid;
+  readonly partition: number;
+  free: number; // how many more members it takes
+}
+
+interface Hand {
+  readonly member: AssignedMember;
+  readonly seats: Seat[];
+}
+
+/** @param assignable  of the topics that some member has */
+export function assignSimple(
+  members: readonly AssignedMember[],
+  assignable: Partitions,
+): ReadonlyMap<string, Partitions> {
+  const hands = members.map((member): Hand => ({ member, seats: [] }));
+  const subscribers = new Map<Uuid, Hand[]>([...assignable.keys()].map((topicId) => [topicId, []]));
+  for (const hand of hands) for (const topicId of hand.member.topics) subscribers.get(topicId)?.push(hand);
+  if ([...subscribers.values()].every((some) => some.length === hands.length)) spread(hands, assignable);
+  else
+    for (const [topicId, partitions] of assignable) {
+      const leastBusyFirst = (subscribers.get(topicId) ?? []).sort((a, b) => a.seats.length - b.seats.length);
+      spread(leastBusyFirst, new Map([[topicId, partitions]]));
+    }
+  return new Map(hands.map(({ member, seats }) => [member.id, targetOf(seats)]));
+}
+
+/** Adds these partitions to the hands. Where some get one more than others, the first do. */
+function spread(hands: readonly Hand[], partitions: Partitions): void {
+  const count = [...partitions.values()].reduce((sum, some) => sum + some.length, 0);
+  if (count === 0 || hands.length === 0) return;
+  const sharing = Math.ceil(hands.length / count);
+  const seats = new Map(
+    [...partitions].map(([topicId, some]) => [
+      topicId,
+      new Map(some.map((partition): [number, Seat] => [partition, { topicId, partition, free: sharing }])),
+    ]),
+  );
+  const least = Math.floor((sharing * count) / hands.length);
+  let extras = (sharing * count) % hands.length;
+  const deals = hands.map((hand) => ({ hand, had: seatsOf(hand.member.before, seats), got: new Set<Seat>() }));
+  const take = (got: Set<Seat>, seat: Seat | undefined) => {
+    assert(seat !== undefined, "there are as many seats as the members need");
+    seat.free--;
+    got.add(seat);
+  };
+
+  for (const { had, got } of deals) for (const seat of had) if (got.size < least && seat.free > 0) take(got, seat);
+  for (const { had, got } of deals) {
+    const seat = extras > 0 ? had.find((one) => one.free > 0 && !got.has(one)) : undefined;
+    if (seat === undefined) continue;
+    take(got, seat);
+    extras--;
+  }
+
+  // One each in turn, so that a topic is spread over the members. If partitions are shared, `least` is 1: nobody gets one twice.
+  const open = [...seats.values()].flatMap((topic) => [...topic.values()].flatMap(timesFree)).values();
+  for (let short = deals; short.length > 0;) {
+    short = short.filter(({ got }) => got.size < least);
+    for (const { got } of short) take(got, open.next().value);
+  }
+  for (const seat of open) {
+    const deal = deals.find(({ got }) => got.size === least && !got.has(seat));
+    assert(deal !== undefined, "more members have the least than share one partition");
+    take(deal.got, seat);
+  }
+  for (const { hand, got } of deals) for (const seat of got) hand.seats.push(seat);
+}
+
+function timesFree(seat: Seat): readonly Seat[] {
+  return new Array<Seat>(seat.free).fill(seat);
+}
+
+function seatsOf(target: Partitions, seats: ReadonlyMap<Uuid, ReadonlyMap<number, Seat>>): readonly Seat[] {
+  return [...seats].flatMap(([topicId, topic]) => (target.get(topicId) ?? []).flatMap((one) => topic.get(one) ?? []));
+}
+
+function targetOf(seats: readonly Seat[]): Partitions {
+  const byTopic = [...groupBy(seats, ({ topicId }) => topicId)];
+  return partitionsOf(byTopic.map(([topicId, some]) => ({ topicId, partitions: some.map((one) => one.partition) })));
+}

@@ -1,0 +1,66 @@
+/** Changes of a share group. Each is the content of one record, and sets one value or deletes it. */
+import { unreachable } from "../../../platform/base/assert.js";
+import type { Partitions } from "../consumer/partitions.js";
+import { put } from "../modern/changes.js";
+import type { CurrentAssignment, Profile, ShareGroup } from "./group.js";
+import type { StatePartitions } from "./state-partitions.js";
+
+export type Change =
+  | { readonly of: "group"; readonly value: { readonly epoch: number; readonly topicsHash: bigint } | null }
+  | { readonly of: "target-epoch"; readonly value: { readonly epoch: number; readonly atMs: number } | null }
+  | { readonly of: "profile"; readonly id: string; readonly value: Profile | null }
+  | { readonly of: "target"; readonly id: string; readonly value: Partitions | null }
+  | { readonly of: "current"; readonly id: string; readonly value: CurrentAssignment | null }
+  | { readonly of: "state-partitions"; readonly value: StatePartitions | null };
+
+/** The only way in which a group changes, for the coordinator that decides and for the next one that reads the log. @returns the change that undoes it */
+export function replay(group: ShareGroup, change: Change): Change {
+  if (change.of !== "current") group.checked = null;
+  switch (change.of) {
+    case "group": {
+      const before = { epoch: group.epoch, topicsHash: group.topicsHash };
+      group.epoch = change.value?.epoch ?? 0;
+      group.topicsHash = change.value?.topicsHash ?? 0n;
+      return { of: "group", value: before };
+    }
+    case "target-epoch": {
+      const before = { epoch: group.targetEpoch, atMs: group.targetMs };
+      group.targetEpoch = change.value?.epoch ?? 0;
+      group.targetMs = change.value?.atMs ?? 0;
+      return { of: "target-epoch", value: before };
+    }
+    case "profile":
+      return { ...change, value: put(group.members, change.id, change.value) };
+    case "target":
+      return { ...change, value: put(group.targets, change.id, change.value) };
+    case "current":
+      return { ...change, value: put(group.assignments, change.id, change.value) };
+    case "state-partitions": {
+      const before = group.statePartitions;
+      group.statePartitions = change.value;
+      return { of: "state-partitions", value: before };
+    }
+    default:
+      return unreachable(change);
+  }
+}
+
+/** The changes that remove a member. Kafka expects the tombstones in this order. */
+export function removalOfMember(id: string): readonly Change[] {
+  return [
+    { of: "current", id, value: null },
+    { of: "target", id, value: null },
+    { of: "profile", id, value: null },
+  ];
+}
+
+/** The changes that delete a group. */
+export function removalOf({ members, targets, assignments }: ShareGroup): readonly Change[] {
+  const ids = new Set([...members.keys(), ...targets.keys(), ...assignments.keys()]);
+  return [
+    ...[...ids].flatMap(removalOfMember),
+    { of: "target-epoch", value: null },
+    { of: "state-partitions", value: null },
+    { of: "group", value: null },
+  ];
+}

@@ -1,0 +1,89 @@
+/** The requests about share groups that a group coordinator serves, as plain data. */
+import type { Uuid } from "../../../platform/base/ids.js";
+import type { Coordination } from "../../../controller/coordination/coordination.js";
+import { NeededFeatures } from "../../../controller/coordination/needed-features.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import type { CoordinatorRuntime } from "../../shards/runtime.js";
+import type { Persister } from "../../share/persister.js";
+import type { GroupCoordinatorShard } from "../group-shard.js";
+import { NO_LONGER_HERE, NOT_HERE, refuse, type Refusal } from "../member.js";
+import type { TopicPartitions } from "../read-offsets.js";
+import type { ShareGroupDescription } from "./describe.js";
+import { JOINS, type ShareHeartbeat, type ShareHeartbeatResponse } from "./heartbeat.js";
+import { StateLifecycle, type Outcomes, type StartOffset } from "./lifecycle.js";
+import { readShareOffsets, type EndOffsetSource, type ShareTopicOffsets } from "./offsets.js";
+
+export interface ShareParts {
+  readonly coordination: Coordination;
+  readonly persister: Pick<Persister, "initialize" | "delete" | "readSummary">;
+  readonly endOffsets: EndOffsetSource;
+}
+
+export class ShareGroupService {
+  readonly #runtime: CoordinatorRuntime<GroupCoordinatorShard>;
+  readonly #parts: ShareParts;
+  readonly #lifecycle: StateLifecycle;
+  /** Only requests that create a group raise the feature level. Below it there is none for the others to find. */
+  readonly #features: NeededFeatures;
+
+  constructor(runtime: CoordinatorRuntime<GroupCoordinatorShard>, parts: ShareParts) {
+    this.#runtime = runtime;
+    this.#parts = parts;
+    this.#lifecycle = new StateLifecycle(runtime, parts.persister);
+    this.#features = new NeededFeatures(runtime.world, parts.coordination, "share groups");
+  }
+
+  /** A member joins, stays or leaves. */
+  async heartbeat(groupId: string, request: ShareHeartbeat): Promise<ShareHeartbeatResponse> {
+    const found = this.#runtime.find(groupId);
+    if (!found.ok) return refuse(found.error, NOT_HERE);
+    if (request.epoch === JOINS) {
+      const missing = this.#features.missing();
+      if (missing !== null) return refuse("COORDINATOR_NOT_AVAILABLE", missing);
+      if (this.#lifecycle.isAdministered(groupId))
+        return refuse("COORDINATOR_LOAD_IN_PROGRESS", "The offsets of the group are being altered or deleted.");
+    }
+    const { context } = found;
+    const response = await new Promise<ShareHeartbeatResponse>((resolve) =>
+      context.shard.share.heartbeat(groupId, request, resolve),
+    );
+    if (response.ok && response.lacksState) this.#lifecycle.beginInitialization(groupId);
+    // A refusal is a read: it may rest on a record that is not committed yet.
+    const error = await (response.ok ? this.#runtime.confirmLeadership(context) : this.#runtime.confirm(context));
+    return error === null ? response : refuse(error, NO_LONGER_HERE);
+  }
+
+  async describe(groupId: string): Promise<Refusal | ({ readonly ok: true } & ShareGroupDescription)> {
+    const read = await this.#runtime.read(groupId, ({ share }) => share.describe(groupId));
+    return read.ok ? read.value : refuse(read.error, NOT_HERE);
+  }
+
+  /** A group that does not exist has no offsets. @param topics  null for all that the group has */
+  async describeOffsets(
+    groupId: string,
+    topics: readonly TopicPartitions[] | null,
+  ): Promise<Refusal | { readonly ok: true; readonly topics: readonly ShareTopicOffsets[] }> {
+    const read = await this.#runtime.read(groupId, ({ share }) => share.statePartitions(groupId));
+    if (!read.ok) return refuse(read.error, NOT_HERE);
+    const { coordination, persister, endOffsets } = this.#parts;
+    const sources = { image: coordination.image, persister, endOffsets };
+    return { ok: true, topics: await readShareOffsets({ groupId, state: read.value }, topics, sources) };
+  }
+
+  /** Sets the start offsets of a group without members, or of a new one. @param offsets  of different partitions */
+  async alterOffsets(groupId: string, offsets: readonly StartOffset[]): Promise<Outcomes> {
+    const missing = offsets.length === 0 ? null : this.#features.missing();
+    if (missing !== null) return refuse("COORDINATOR_NOT_AVAILABLE", missing);
+    return await this.#lifecycle.alter(groupId, offsets);
+  }
+
+  /** A group without members forgets its progress in these topics. */
+  async deleteOffsets(groupId: string, topicIds: readonly Uuid[]): Promise<Outcomes> {
+    return await this.#lifecycle.deleteOffsets(groupId, topicIds);
+  }
+
+  /** Deletes a group without members, with its state. */
+  async delete(groupId: string): Promise<ErrorName> {
+    return await this.#lifecycle.deleteGroup(groupId);
+  }
+}

@@ -1,0 +1,122 @@
+/** A topology on the topics of this cluster: how many tasks it has, which internal topics are to be created, or what keeps it from running. */
+import type { MetadataImage, TopicImage } from "../../../controller/metadata/image.js";
+import { hashTopics } from "../modern/epochs.js";
+import { listed, type Status } from "./status.js";
+import {
+  inputsOf,
+  internalTopicsOf,
+  repartitionCounts,
+  topicsOf,
+  whyInvalid,
+  type InternalTopic,
+  type Subtopology,
+  type Topology,
+} from "./topology.js";
+
+export type Topics = Pick<MetadataImage, "topic">;
+
+export const TASKS_MAX = 100_000;
+
+export interface ConfiguredTopology {
+  /** Null: tasks can be assigned. */
+  readonly problem: Status | null;
+  /** Internal topics to create, with their numbers of partitions. */
+  readonly missing: readonly InternalTopic[];
+  /** By subtopology id. Empty while there is a problem. */
+  readonly taskCounts: ReadonlyMap<string, number>;
+  /** Partitions of each internal topic. Empty while there is a problem. */
+  readonly internalCounts: ReadonlyMap<string, number>;
+  /** The topics that it was computed from: null for one that does not exist. */
+  readonly topics: ReadonlyMap<string, Pick<TopicImage, "id" | "partitionCount"> | null>;
+  readonly topicsHash: bigint;
+}
+
+type Layout = Omit<ConfiguredTopology, "topics" | "topicsHash">;
+type CountOf = (topic: string) => number | undefined;
+
+export function configure(topology: Topology, image: Topics): ConfiguredTopology {
+  const topics = new Map(
+    topicsOf(topology).map((name) => {
+      const topic = image.topic(name);
+      return [name, topic && { id: topic.id, partitionCount: topic.partitionCount }];
+    }),
+  );
+  const topicsHash = hashTopics(new Set(topics.keys()), image);
+  return { ...layOut(topology, (name) => topics.get(name)?.partitionCount), topics, topicsHash };
+}
+
+/** Have none of its topics been created, deleted or enlarged since? */
+export function isCurrent({ topics }: ConfiguredTopology, image: Topics): boolean {
+  for (const [name, before] of topics) {
+    const topic = image.topic(name);
+    if (topic?.id !== before?.id || topic?.partitionCount !== before?.partitionCount) return false;
+  }
+  return true;
+}
+
+function layOut(topology: Topology, existing: CountOf): Layout {
+  const { subtopologies } = topology;
+  const invalid = whyInvalid(topology); // members cannot join with one, but another coordinator may have stored it
+  if (invalid !== null) return misfit(invalid);
+  const absent = subtopologies.flatMap((one) => one.sourceTopics).filter((name) => existing(name) === undefined);
+  if (absent.length > 0)
+    return notReady("MISSING_SOURCE_TOPICS", `Missing source topics: ${listed([...new Set(absent)].sort())}.`);
+
+  const internalCounts = repartitionCounts(topology, (name) => existing(name) ?? 0);
+  const countOf = (name: string) => existing(name) ?? internalCounts.get(name) ?? 0;
+  const unequal = copartition(topology, internalCounts, countOf);
+  if (unequal !== null) return misfit(unequal);
+
+  const taskCounts = new Map<string, number>();
+  for (const one of subtopologies) {
+    const count = Math.max(...inputsOf(one).map(countOf));
+    taskCounts.set(one.subtopologyId, count);
+    for (const { name } of one.stateChangelogTopics) internalCounts.set(name, count);
+  }
+  const total = [...taskCounts.values()].reduce((sum, count) => sum + count, 0);
+  if (total > TASKS_MAX) return misfit(`The topology has ${total} tasks, and a group may have ${TASKS_MAX} at most.`);
+
+  const missing = new Map<string, InternalTopic>();
+  for (const topic of subtopologies.flatMap(internalTopicsOf)) {
+    const [found, partitions] = [existing(topic.name), topic.partitions || (internalCounts.get(topic.name) ?? 0)];
+    if (found === undefined) missing.set(topic.name, { ...topic, partitions });
+    else if (found !== partitions)
+      return misfit(`Internal topic ${topic.name} has ${found} partitions, but the topology needs ${partitions}.`);
+  }
+  if (missing.size === 0) return { problem: null, missing: [], taskCounts, internalCounts };
+  const detail = `Missing internal topics: ${listed([...missing.keys()])}.`;
+  return { ...notReady("MISSING_INTERNAL_TOPICS", detail), missing: [...missing.values()] };
+}
+
+/**
+ * Gives the repartition topics of each join the count of its source topics, or the count that the topology fixes, or else the largest among them.
+ * @returns why that is impossible, or null
+ */
+function copartition({ subtopologies }: Topology, counts: Map<string, number>, countOf: (topic: string) => number) {
+  for (const { sources, repartitions } of subtopologies.flatMap(joinsOf)) {
+    const fixed = [...sources, ...repartitions.filter(({ partitions }) => partitions > 0).map(({ name }) => name)];
+    if (new Set(fixed.map(countOf)).size > 1) {
+      const each = fixed.map((name) => `${name} has ${countOf(name)}`);
+      return `Topics that are joined need the same number of partitions, but ${each.join(", ")}.`;
+    }
+    const deciding = fixed.length > 0 ? fixed : repartitions.map(({ name }) => name);
+    const count = Math.max(...deciding.map(countOf));
+    for (const { name } of repartitions) counts.set(name, count);
+  }
+  return null;
+}
+
+function joinsOf(one: Subtopology) {
+  return one.copartitionGroups.map(({ sourceTopics, repartitionSourceTopics }) => ({
+    sources: sourceTopics.flatMap((i) => one.sourceTopics[i] ?? []),
+    repartitions: repartitionSourceTopics.flatMap((i) => one.repartitionSourceTopics[i] ?? []),
+  }));
+}
+
+function misfit(detail: string): Layout {
+  return notReady("INCORRECTLY_PARTITIONED_TOPICS", detail);
+}
+
+function notReady(code: Status["code"], detail: string): Layout {
+  return { problem: { code, detail }, missing: [], taskCounts: new Map(), internalCounts: new Map() };
+}

@@ -1,0 +1,56 @@
+/** Which instance of the application has the state of which partitions, for interactive queries. */
+import { crc32c } from "../../../platform/base/crc32c.js";
+import type { Topics } from "./configure.js";
+import type { Profile, StreamsGroup } from "./group.js";
+import { eachTask, taskSet, toTaskIds, type Role, type Tasks } from "./tasks.js";
+import { byText, inputsOf } from "./topology.js";
+
+export interface Endpoints {
+  /** Members get the list when they send another epoch. It is a checksum, so that every coordinator has the same; 0 for an empty list. */
+  readonly epoch: number;
+  readonly list: readonly {
+    readonly userEndpoint: NonNullable<Profile["endpoint"]>;
+    readonly activePartitions: readonly TopicPartitions[];
+    readonly standbyPartitions: readonly TopicPartitions[];
+  }[];
+}
+
+interface TopicPartitions {
+  readonly topic: string;
+  readonly partitions: readonly number[];
+}
+
+/** One item for each endpoint, with the tasks of all its threads: clients keep only the last item of an endpoint. */
+export function endpointsOf(group: StreamsGroup, topics: Topics): Endpoints {
+  const instances = new Map<
+    string,
+    { readonly userEndpoint: NonNullable<Profile["endpoint"]>; readonly threads: Tasks[] }
+  >();
+  for (const { profile, current } of group.members.values()) {
+    if (profile.endpoint === null) continue;
+    const { host, port } = profile.endpoint;
+    const instance = instances.get(`${host}:${port}`) ?? { userEndpoint: { host, port }, threads: [] };
+    instances.set(`${host}:${port}`, instance);
+    instance.threads.push(current.assigned);
+  }
+  if (instances.size === 0) return { epoch: 0, list: [] };
+
+  const inputs = new Map(group.topology?.subtopologies.map((one) => [one.subtopologyId, inputsOf(one)]));
+  const partitionsOf = (threads: readonly Tasks[], role: Role) =>
+    toTaskIds(taskSet(threads.flatMap((tasks) => eachTask(tasks[role]))))
+      .flatMap(({ subtopologyId, partitions }) =>
+        (inputs.get(subtopologyId) ?? []).map((topic) => {
+          const count = topics.topic(topic)?.partitionCount ?? 0; // an input may have fewer partitions than there are tasks
+          return { topic, partitions: partitions.filter((partition) => partition < count) };
+        }),
+      )
+      .filter(({ partitions }) => partitions.length > 0);
+  const list = [...instances]
+    .sort(([a], [b]) => byText(a, b))
+    .map(([, { userEndpoint, threads }]) => ({
+      userEndpoint,
+      activePartitions: partitionsOf(threads, "active"),
+      standbyPartitions: partitionsOf(threads, "standby"),
+    }));
+  return { epoch: crc32c(Buffer.from(JSON.stringify(list))) >>> 1 || 1, list };
+}

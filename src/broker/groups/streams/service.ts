@@ -1,0 +1,39 @@
+/** The requests of streams groups, as plain data. Each goes to the shard of its group. */
+import type { Coordination } from "../../../controller/coordination/coordination.js";
+import { NeededFeatures } from "../../../controller/coordination/needed-features.js";
+import type { CoordinatorRuntime, Outcome } from "../../shards/runtime.js";
+import type { World } from "../../../platform/world/world.js";
+import type { GroupCoordinatorShard } from "../group-shard.js";
+import { NO_LONGER_HERE, NOT_HERE, refuse } from "../member.js";
+import type { StreamsGroupDescription } from "./describe.js";
+import type { Heartbeat } from "./heartbeat.js";
+import { InternalTopics } from "./internal-topics.js";
+import type { HeartbeatResponse } from "./streams-groups.js";
+
+export class StreamsGroupService {
+  readonly internalTopics: InternalTopics;
+  readonly #features: NeededFeatures;
+  readonly #runtime: CoordinatorRuntime<GroupCoordinatorShard>;
+
+  constructor(world: World, runtime: CoordinatorRuntime<GroupCoordinatorShard>, coordination: Coordination) {
+    this.internalTopics = new InternalTopics(world, coordination);
+    this.#features = new NeededFeatures(world, coordination, "streams groups");
+    this.#runtime = runtime;
+  }
+
+  async heartbeat(groupId: string, request: Heartbeat): Promise<HeartbeatResponse> {
+    const found = this.#runtime.find(groupId);
+    if (!found.ok) return refuse(found.error, NOT_HERE);
+    const missing = request.epoch === 0 ? this.#features.missing() : null; // only a member that joins can write the first record
+    if (missing !== null) return refuse("COORDINATOR_NOT_AVAILABLE", missing);
+    const { streams } = found.context.shard;
+    const response = await new Promise<HeartbeatResponse>((resolve) => streams.heartbeat(groupId, request, resolve));
+    const error = await this.#runtime.confirmLeadership(found.context);
+    return error === null ? response : refuse(error, NO_LONGER_HERE);
+  }
+
+  /** Null for a group that does not exist, or is of another kind. */
+  async describe(groupId: string): Promise<Outcome<StreamsGroupDescription | null>> {
+    return await this.#runtime.read(groupId, ({ streams }) => streams.describe(groupId));
+  }
+}

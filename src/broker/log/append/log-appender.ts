@@ -1,0 +1,186 @@
+/**
+ * Appends batches to the log. Offsets, leader epochs and producer state are updated at once, since the next batch is checked against them; the bytes go to the
+ * write queue (log-writer.ts).
+ */
+import { assert } from "../../../platform/base/assert.js";
+import { offset, type Epoch, type Offset } from "../../../platform/base/ids.js";
+import { readBatchHeader, stampBase, type BatchHeader } from "../../../protocol/records/batch.js";
+import { buildMarker } from "../../../protocol/records/control.js";
+import type { Timer } from "../../../platform/world/clock.js";
+import type { CheckpointedLog, DirectoryServices } from "../directory/directory-services.js";
+import { markFor } from "../compact/compacted-mark.js";
+import { snapshotFiles, type DerivedFiles } from "../files/derived-files.js";
+import { segmentName } from "../files/file-names.js";
+import type { LogState } from "../log-state.js";
+import type { AppendResult, FollowerAppend, LeaderAppend, TransactionEnd } from "../types.js";
+import type { Marker } from "../producers/producer-state.js";
+import { readMarker } from "../producers/transactions.js";
+import { Segment } from "../segment.js";
+import { checkFetched } from "./fetched-batches.js";
+import type { LogWriter } from "./log-writer.js";
+
+/** Settings at or above it mean never, as Kafka's defaults do. */
+const NEVER = Number.MAX_SAFE_INTEGER;
+
+export class LogAppender {
+  #flushTimer: Timer | null = null;
+
+  constructor(
+    readonly services: DirectoryServices,
+    readonly state: LogState,
+    readonly files: DerivedFiles,
+    readonly writer: LogWriter,
+    readonly log: CheckpointedLog,
+  ) {}
+
+  appendAsLeader(batch: Uint8Array, options: LeaderAppend): AppendResult {
+    this.#checkAppendable();
+    const sent = options.header ?? readBatchHeader(batch);
+    assert(sent.bytes === batch.length, "the leader appends one whole batch at a time");
+    assert(options.epoch >= this.state.epochs.last, "a batch is not of an epoch older than the one that has begun");
+    if (options.origin === "client" && batch.length > this.state.settings.segmentBytes) {
+      return {
+        ok: false,
+        error: "RECORD_LIST_TOO_LARGE",
+        message: `a batch of ${batch.length} bytes does not fit into a segment of ${this.state.settings.segmentBytes} (segment.bytes)`,
+      };
+    }
+    const verdict = this.state.producers.judge(sent, options);
+    if (verdict.kind === "refused") return { ok: false, error: verdict.error, message: verdict.message };
+    if (verdict.kind === "duplicate")
+      return {
+        ok: true,
+        duplicate: true,
+        base: offset(verdict.base),
+        last: offset(verdict.last),
+        appendTimeMs: verdict.timestampMs,
+      };
+
+    return this.#append(batch, sent, options);
+  }
+
+  appendEnd(end: TransactionEnd, options: Pick<LeaderAppend, "epoch" | "nowMs">): AppendResult {
+    this.#checkAppendable();
+    const verdict = this.state.producers.judgeEnd(end);
+    if (verdict.kind === "refused") return { ok: false, error: verdict.error, message: verdict.message };
+    const batch = buildMarker(end, end.decidedMs ?? options.nowMs);
+    return this.#append(batch, readBatchHeader(batch), options, end);
+  }
+
+  #append(
+    batch: Uint8Array,
+    sent: BatchHeader,
+    options: Pick<LeaderAppend, "epoch" | "nowMs" | "awaitsSync">,
+    marker: Marker | null = null,
+  ): AppendResult {
+    const base = this.state.end;
+    stampBase(batch, 0, { offset: base, epoch: options.epoch });
+    const header: BatchHeader = {
+      ...sent,
+      baseOffset: base,
+      lastOffset: base + sent.lastOffsetDelta,
+      leaderEpoch: options.epoch,
+    };
+    this.#accept(header, batch, options.nowMs, marker);
+    if (options.awaitsSync !== true) this.writer.holdNothing();
+    this.#afterAccept();
+    return {
+      ok: true,
+      duplicate: false,
+      base: offset(base),
+      last: offset(header.lastOffset),
+      appendTimeMs: header.logAppendTime ? header.maxTimestamp : -1,
+    };
+  }
+
+  appendAsFollower(batches: Uint8Array, options: FollowerAppend): Offset {
+    this.#checkAppendable();
+    const headers = checkFetched(batches, this.state, options.fetchEpoch);
+    if (headers.length === 0) return offset(this.state.end);
+    this.state.noteCompacted(markFor(headers, this.state.end, options.highWatermark), this.files.compacted);
+    const atOnce = this.writer.isFree;
+    const bytes = atOnce ? batches : new Uint8Array(batches); // the fetcher reuses its buffer once this returns
+    let at = 0;
+    for (const header of headers) {
+      this.#accept(header, bytes.subarray(at, at + header.bytes), options.nowMs);
+      at += header.bytes;
+    }
+    if (options.awaitsSync !== true) this.writer.holdNothing();
+    if (atOnce) this.writer.writeNow();
+    this.#afterAccept();
+    return offset(this.state.end);
+  }
+
+  beginEpoch(epoch: Epoch): void {
+    this.#checkAppendable();
+    if (!this.state.epochs.assign(epoch, this.state.end)) return;
+    // Its first batch records the epoch too, but recovery does not read batches below a checkpoint: the file must have it by then.
+    this.state.epochsDirty = true;
+    this.state.touched = true;
+    this.services.checkpoints.changed(this.log);
+  }
+
+  #accept(header: BatchHeader, bytes: Uint8Array, nowMs: number, knownMarker: Marker | null = null): void {
+    if (this.state.needsRoll(header)) this.roll();
+    const segment = this.state.active;
+    this.services.indexes.pin(segment, this.state.indexIntervalBytes);
+    const position = segment.bytes;
+    segment.firstAppendMs ??= nowMs;
+    segment.lastAppendMs = nowMs;
+    segment.accept(header, this.state.settings.indexIntervalBytes);
+    if (header.leaderEpoch > this.state.epochs.last && this.state.epochs.assign(header.leaderEpoch, header.baseOffset))
+      this.state.epochsDirty = true;
+    if (header.producerId >= 0n) {
+      const marker = knownMarker ?? (header.control ? readMarker(bytes, 0, bytes.length) : null);
+      const aborted = this.state.producers.apply(header, marker, nowMs);
+      if (aborted !== null) {
+        this.state.aborted.push(aborted);
+        this.files.noteAborted(segment);
+      }
+    }
+    const { bytes: size, baseOffset: base, lastOffset: last, recordCount } = header;
+    this.state.tail.push({ segment, position, bytes: size, base, last, isEmpty: recordCount === 0 });
+    this.writer.push({ kind: "batch", segment, position, bytes, next: header.lastOffset + 1 });
+    this.state.end = header.lastOffset + 1;
+    this.state.unsavedBytes += header.bytes;
+    this.state.touched = true;
+  }
+
+  #afterAccept(): void {
+    if (this.state.end - this.state.durableEnd >= this.state.settings.flushMessages) this.writer.requestSync();
+    if (this.state.settings.flushMs < NEVER && this.#flushTimer === null) {
+      this.#flushTimer = this.services.world.clock.after(this.state.settings.flushMs, () => {
+        this.#flushTimer = null;
+        if (!this.state.closed) this.writer.requestSync();
+      });
+    }
+    this.writer.wake();
+  }
+
+  /** Closes the active segment. The files change when the write queue reaches this point. */
+  roll(): void {
+    const sealed = this.state.active;
+    this.services.indexes.pin(sealed, this.state.indexIntervalBytes);
+    sealed.seal();
+    const segment = new Segment(
+      this.state.end,
+      this.services.files.existing(this.files.path(segmentName(this.state.end, "log")), 0),
+      { next: this.state.end, bytes: 0 },
+    );
+    this.state.segments.push(segment);
+    this.writer.push({ kind: "roll", sealed, segment, files: snapshotFiles(this.state.end, this.state.producers) });
+    this.state.touched = true;
+    this.writer.wake();
+  }
+
+  /** Cancels the flush.ms timer: nothing is appended after this. */
+  stop(): void {
+    this.#flushTimer?.cancel();
+    this.#flushTimer = null;
+  }
+
+  #checkAppendable(): void {
+    this.state.checkOpen();
+    assert(!this.state.truncating, "no appends during a truncation");
+  }
+}

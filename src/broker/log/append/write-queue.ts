@@ -1,0 +1,143 @@
+/**
+ * Accepted batches that are not written yet, in order. The queue decides what the next write holds: consecutive batches of one segment,
+ * at most WRITE_MAX_BYTES, so that one call blocks the event loop for a millisecond at most.
+ */
+import { assert } from "../../../platform/base/assert.js";
+import type { Segment } from "../segment.js";
+
+export const WRITE_MAX_BYTES = 256 * 1024;
+/** Senders are held back from here on. Above it the queue holds at most one request of each connection. */
+export const QUEUE_MAX_BYTES = 16 * 1024 * 1024;
+
+const COMPACT_FROM = 256; // taken items at which the array is sliced
+
+export interface QueuedBatch {
+  readonly kind: "batch";
+  readonly segment: Segment;
+  readonly position: number;
+  readonly bytes: Uint8Array;
+  /** Offset after the batch. */
+  readonly next: number;
+}
+
+/** The segment before `segment` is complete. It is synced before the new one's first write, so that only the newest can be torn. */
+export interface QueuedRoll {
+  readonly kind: "roll";
+  readonly sealed: Segment;
+  readonly segment: Segment;
+  readonly files: readonly { readonly name: string; readonly bytes: Uint8Array }[];
+}
+
+export interface NextWrite {
+  readonly kind: "write";
+  readonly segment: Segment;
+  readonly position: number;
+  readonly parts: readonly Uint8Array[];
+  readonly bytes: number;
+  /** Offset after the last batch that is complete with this write; null when the write ends inside the first. */
+  readonly next: number | null;
+  /** End of that batch in the file. */
+  readonly end: number;
+}
+
+export class WriteQueue {
+  #items: (QueuedBatch | QueuedRoll)[] = [];
+  #head = 0;
+  /** Bytes of the first batch that are written already. */
+  #done = 0;
+  #bytes = 0;
+  /** Comes before all items. */
+  #refused: NextWrite | QueuedRoll | null = null;
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get isEmpty(): boolean {
+    return this.#head === this.#items.length && this.#refused === null;
+  }
+
+  push(item: QueuedBatch | QueuedRoll): void {
+    this.#items.push(item);
+    if (item.kind === "batch") this.#bytes += item.bytes.length;
+  }
+
+  /** The roll that comes next, if one does. */
+  get roll(): QueuedRoll | null {
+    const item = this.#refused ?? this.#items[this.#head];
+    return item?.kind === "roll" ? item : null;
+  }
+
+  takeRoll(): QueuedRoll {
+    const roll = this.roll;
+    assert(roll !== null, "a roll comes next");
+    if (this.#refused === null) this.#advance();
+    this.#refused = null;
+    return roll;
+  }
+
+  /** What was taken last has found no room, and comes next again. Its bytes are copied: a follower reuses its buffer. */
+  putBack(taken: NextWrite | QueuedRoll): void {
+    this.#refused = taken.kind === "roll" ? taken : { ...taken, parts: [Buffer.concat(taken.parts)] };
+    if (taken.kind === "write") this.#bytes += taken.bytes;
+  }
+
+  /** Takes the next write out of the queue, at most `room` bytes. Null where nothing, or a roll, comes next. */
+  takeWrite(room: number): NextWrite | null {
+    const first = this.#refused ?? this.#items[this.#head];
+    if (first?.kind === "write") {
+      this.#refused = null;
+      this.#bytes -= first.bytes;
+      return first;
+    }
+    if (first?.kind !== "batch" || room <= 0) return null;
+    const position = first.position + this.#done;
+    const parts: Uint8Array[] = [];
+    let bytes = 0;
+    let next: number | null = null;
+    let end = position;
+    for (;;) {
+      const item = this.#items[this.#head];
+      if (item?.kind !== "batch" || item.segment !== first.segment || bytes >= room) break;
+      const rest = item.bytes.length - this.#done;
+      const some = Math.min(rest, room - bytes);
+      parts.push(some === item.bytes.length ? item.bytes : item.bytes.subarray(this.#done, this.#done + some));
+      bytes += some;
+      if (some < rest) {
+        this.#done += some;
+        break;
+      }
+      this.#done = 0;
+      next = item.next;
+      end = position + bytes;
+      this.#advance();
+    }
+    this.#bytes -= bytes;
+    return { kind: "write", segment: first.segment, position, parts, bytes, next, end };
+  }
+
+  /** Copies the bytes of all queued batches: the caller reuses its buffer. */
+  copyBytes(): void {
+    if (this.isEmpty) return;
+    this.#items = this.#items
+      .slice(this.#head)
+      .map((item) => (item.kind === "batch" ? { ...item, bytes: new Uint8Array(item.bytes) } : item));
+    this.#head = 0;
+  }
+
+  clear(): void {
+    this.#items = [];
+    this.#head = 0;
+    this.#done = 0;
+    this.#bytes = 0;
+    this.#refused = null;
+  }
+
+  #advance(): void {
+    this.#head++;
+    if (this.#head === this.#items.length || this.#head === COMPACT_FROM) {
+      this.#items = this.#items.slice(this.#head);
+      this.#head = 0;
+    }
+  }
+}

@@ -1,0 +1,257 @@
+/**
+ * Decides what compaction keeps of one batch. Offsets, sequences, leader epochs, timestamps and headers never change; records are removed. Batches come in log order,
+ * from the first one on, and each updates the state for those that follow.
+ *
+ *   a value            is kept while it is the newest of its key
+ *   a tombstone        likewise, but only for delete.retention.ms: the batch header has the deadline (KIP-534)
+ *   aborted data       is removed
+ *   a marker           is kept while data of its transaction is left, then as long as a tombstone
+ *   the last record    is kept until another follows, so that readers and new followers reach the log's end
+ *   a batch's header   is kept without records if it has a producer's last sequence number, a segment's last offset, or a leader epoch's first offset that a
+ *                      replica may still need
+ */
+import type { BatchHeader } from "../../../protocol/records/batch.js";
+import { assembleBatch, Section, varintBytes } from "../../../protocol/records/builder.js";
+import { codecName, compress } from "../../../protocol/records/codecs.js";
+import { RecordCursor, recordsSection } from "../../../protocol/records/record.js";
+import type { KeyHash } from "./key-hash.js";
+import type { KeyMap } from "./key-map.js";
+
+export interface FateRules {
+  readonly nowMs: number;
+  readonly deleteRetentionMs: number;
+  /** Tombstones and markers at or above it are kept: a replica may lack them. */
+  readonly forgetBelow: number;
+  /** Records at or above it are kept: their keys were not indexed. */
+  readonly indexedTo: number;
+  /** Log end offset. */
+  readonly logEnd: number;
+  /** Every replica has all of the compacted range: none will ask where an earlier leader epoch ended. */
+  readonly isEverywhere: boolean;
+}
+
+export interface TransactionRange {
+  readonly producerId: bigint;
+  readonly firstOffset: number;
+  /** The marker's. */
+  readonly lastOffset: number;
+}
+
+/** A producer's last batch with data, -1 for none in its epoch. */
+export interface LastRecord {
+  readonly epoch: number;
+  readonly lastOffset: number;
+}
+
+export class BatchFates {
+  /** Records removed since they have no key: the topic was not compacted when they were written. */
+  keyless = 0;
+  /** Expired tombstones and markers that some replica may lack. */
+  awaited = 0;
+  /** When the next tombstone or marker may go, by the wall clock. */
+  dueMs = Infinity;
+  /** Offsets of removed markers: their entries leave the index of aborted transactions. */
+  readonly goneMarkers: number[] = [];
+  #epoch = -1;
+  /** Producers with transactional data whose marker comes later. */
+  readonly #open = new Set<bigint>();
+
+  constructor(
+    readonly rules: FateRules,
+    readonly keys: KeyMap,
+    readonly hash: KeyHash,
+    readonly aborted: AbortedData,
+    readonly lastRecords: ReadonlyMap<bigint, LastRecord>,
+  ) {}
+
+  /**
+   * @param closesSegment it is the last batch of its new segment
+   * @returns the same batch if nothing changes, null if nothing is left. @throws CodecError, RecordFault
+   */
+  of(batch: Uint8Array, header: BatchHeader, closesSegment: boolean): Uint8Array | null {
+    const stays = closesSegment || (header.leaderEpoch !== this.#epoch && !this.rules.isEverywhere);
+    this.#epoch = header.leaderEpoch;
+    if (header.control) return this.#marker(batch, header, stays);
+    if (header.transactional) this.#open.add(header.producerId);
+    if (header.baseOffset >= this.rules.indexedTo) return batch;
+    if (header.recordCount === 0 || (header.transactional && this.aborted.holds(header)))
+      return this.#withoutRecords(batch, header, stays);
+    return this.#data(batch, header, stays);
+  }
+
+  #marker(batch: Uint8Array, header: BatchHeader, stays: boolean): Uint8Array | null {
+    const hasData = this.#open.delete(header.producerId);
+    const { indexedTo, forgetBelow, nowMs, deleteRetentionMs, logEnd } = this.rules;
+    if (!header.transactional || hasData || header.baseOffset >= indexedTo) return batch;
+    if (!header.deleteHorizon) {
+      const kept = { ...this.#whole(batch, header), baseTimestamp: nowMs + deleteRetentionMs, horizon: true };
+      this.#waitsUntil(kept.baseTimestamp);
+      return rebuild(header, kept);
+    }
+    if (this.#isLastRecord(header) || header.lastOffset === logEnd - 1) return batch;
+    if (header.baseTimestamp > nowMs) {
+      this.#waitsUntil(header.baseTimestamp);
+      return batch;
+    }
+    if (header.lastOffset >= forgetBelow) {
+      this.awaited++;
+      return batch;
+    }
+    this.goneMarkers.push(header.lastOffset);
+    return stays ? placeholder(header) : null;
+  }
+
+  #data(batch: Uint8Array, header: BatchHeader, stays: boolean): Uint8Array | null {
+    const kept = this.#whole(batch, header);
+    const isOver = header.deleteHorizon && header.baseTimestamp <= this.rules.nowMs;
+    const cursor = new RecordCursor(kept.section, header.recordCount);
+    let from = 0; // of the current run of kept records
+    let tombstones = false;
+    kept.count = 0;
+    kept.maxTimestamp = -1;
+    while (cursor.next()) {
+      const fate = this.#record(cursor, header.baseOffset + cursor.offsetDelta, isOver);
+      if (fate === "removed") {
+        if (from < cursor.recordAt) kept.runs.push([from, cursor.recordAt]);
+        from = cursor.recordEnd;
+        continue;
+      }
+      if (fate === "tombstone") tombstones = true;
+      kept.count++;
+      kept.maxTimestamp = Math.max(kept.maxTimestamp, header.baseTimestamp + cursor.timestampDelta);
+    }
+    if (from < kept.section.length) kept.runs.push([from, kept.section.length]);
+    const begins = tombstones && !header.deleteHorizon;
+    const horizonMs = begins ? this.rules.nowMs + this.rules.deleteRetentionMs : header.baseTimestamp;
+    if (tombstones && !isOver) this.#waitsUntil(horizonMs);
+    if (kept.count === header.recordCount && !begins) return batch;
+    if (kept.count === 0) return this.#withoutRecords(batch, header, stays);
+    if (header.logAppendTime) kept.maxTimestamp = header.maxTimestamp;
+    if (!begins) return rebuild(header, kept);
+    return rebuild(header, {
+      ...kept,
+      baseTimestamp: horizonMs,
+      horizon: true,
+    });
+  }
+
+  #waitsUntil(ms: number): void {
+    this.dueMs = Math.min(this.dueMs, ms);
+  }
+
+  #record(record: RecordCursor, offset: number, isOver: boolean): "value" | "tombstone" | "removed" {
+    if (offset >= this.rules.indexedTo) return "value"; // also a tombstone: older values may still exist
+    if (offset === this.rules.logEnd - 1) return record.valueBytes < 0 ? "tombstone" : "value";
+    if (record.keyBytes < 0) {
+      this.keyless++;
+      return "removed";
+    }
+    this.hash.of(record.section, record.keyAt, record.keyBytes);
+    if (this.keys.get(this.hash) > offset) return "removed";
+    if (record.valueBytes >= 0) return "value";
+    if (!isOver) return "tombstone";
+    if (offset < this.rules.forgetBelow) return "removed";
+    this.awaited++;
+    return "tombstone";
+  }
+
+  #whole(batch: Uint8Array, header: BatchHeader): Kept {
+    const section = recordsSection(batch, header);
+    const { recordCount: count, maxTimestamp, baseTimestamp, deleteHorizon: horizon } = header;
+    return { section, runs: [], count, maxTimestamp, baseTimestamp, horizon };
+  }
+
+  #withoutRecords(batch: Uint8Array, header: BatchHeader, stays: boolean): Uint8Array | null {
+    if (this.#isLastRecord(header)) return header.recordCount === 0 ? batch : emptied(header);
+    if (!stays) return null;
+    return header.recordCount === 0 && header.producerId < 0n ? batch : placeholder(header);
+  }
+
+  /** Without it, recovery from the first batch would not know the producer. */
+  #isLastRecord({ producerId, producerEpoch, lastOffset, control }: BatchHeader): boolean {
+    const known = producerId < 0n ? undefined : this.lastRecords.get(producerId);
+    if (known === undefined) return false;
+    return known.lastOffset >= 0 ? known.lastOffset === lastOffset : control && known.epoch === producerEpoch;
+  }
+}
+
+/** Looks up aborted data. Transactions of one producer do not overlap. */
+export class AbortedData {
+  readonly #byProducer = new Map<bigint, TransactionRange[]>();
+
+  constructor(ranges: Iterable<TransactionRange>) {
+    for (const range of ranges) {
+      const own = this.#byProducer.get(range.producerId);
+      if (own === undefined) this.#byProducer.set(range.producerId, [range]);
+      else own.push(range);
+    }
+  }
+
+  holds({ producerId, baseOffset }: BatchHeader): boolean {
+    const own = this.#byProducer.get(producerId) ?? [];
+    let low = 0;
+    let high = own.length; // the first whose marker comes after the batch
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((own[middle] as TransactionRange).lastOffset < baseOffset) low = middle + 1;
+      else high = middle;
+    }
+    return (own[low]?.firstOffset ?? Infinity) <= baseOffset;
+  }
+}
+
+interface Kept {
+  readonly section: Uint8Array;
+  /** Byte ranges that are kept; empty: all. */
+  readonly runs: [number, number][];
+  count: number;
+  maxTimestamp: number;
+  readonly baseTimestamp: number;
+  readonly horizon: boolean;
+}
+
+const DELETE_HORIZON = 64;
+const CODEC = 7;
+
+function rebuild(header: BatchHeader, kept: Kept): Uint8Array {
+  const runs = kept.runs.length === 0 ? [kept.section] : kept.runs.map(([from, to]) => kept.section.subarray(from, to));
+  const later = header.baseTimestamp - kept.baseTimestamp;
+  const plain = runs.length === 1 && runs[0] !== undefined ? runs[0] : Buffer.concat(runs);
+  const section = later === 0 ? plain : withTimestamps(plain, kept.count, later);
+  return assembleBatch(compress(codecName(header.codec), section), {
+    ...header,
+    attributes: kept.horizon ? header.attributes | DELETE_HORIZON : header.attributes,
+    baseTimestamp: kept.baseTimestamp,
+    maxTimestamp: kept.maxTimestamp,
+    recordCount: kept.count,
+  });
+}
+
+/** Re-encodes the records for a base timestamp that is `later` lower. */
+function withTimestamps(section: Uint8Array, count: number, later: number): Uint8Array {
+  const out = new Section(section.length + count * 4 + 16);
+  const cursor = new RecordCursor(section, count);
+  while (cursor.next()) {
+    const timestampDelta = cursor.timestampDelta + later;
+    const rest = section.subarray(cursor.restAt, cursor.recordEnd);
+    out.varint(1 + varintBytes(timestampDelta) + varintBytes(cursor.offsetDelta) + rest.length);
+    out.byte(section[cursor.bodyAt] ?? 0);
+    out.varint(timestampDelta);
+    out.varint(cursor.offsetDelta);
+    out.raw(rest);
+  }
+  return out.view();
+}
+
+const NOTHING = new Uint8Array(0);
+
+/** The header alone, with its producer fields. */
+function emptied(header: BatchHeader): Uint8Array {
+  const attributes = header.attributes & ~(CODEC | DELETE_HORIZON);
+  return assembleBatch(NOTHING, { ...header, attributes, baseTimestamp: -1, maxTimestamp: -1, recordCount: 0 });
+}
+
+/** Only offsets and leader epoch: recovery must not restore an expired producer from it. */
+function placeholder(header: BatchHeader): Uint8Array {
+  return emptied({ ...header, producerId: -1n, producerEpoch: -1, baseSequence: -1, attributes: 0 });
+}

@@ -1,0 +1,125 @@
+/**
+ * A compacted segment while it is written beside the log, with its indexes, under names that end in `.cleaned`. Recovery deletes such files. Writes are small and yield after
+ * each, since the same thread serves clients.
+ */
+import { readBatchHeader } from "../../../protocol/records/batch.js";
+import { DiskFault, isFull, type DiskFile } from "../../../platform/world/disk.js";
+import type { DirectoryServices } from "../directory/directory-services.js";
+import type { RoomWatch } from "../directory/room-watch.js";
+import type { DerivedFiles } from "../files/derived-files.js";
+import { SEGMENT_KINDS, segmentName } from "../files/file-names.js";
+import { writeSmallFile } from "../files/small-files.js";
+import { abortedChecksum, encodeAborted, type AbortedTransaction } from "../producers/transactions.js";
+import { Segment } from "../segment.js";
+import { hasRoomToCompact } from "./compaction-room.js";
+import { PassEnded } from "./pass-outcome.js";
+
+const WRITE_BYTES = 256 * 1024;
+/** A sync of a whole segment at the end would delay those of producers. */
+const UNSYNCED_MAX_BYTES = 16 * 1024 * 1024;
+const POSITION_MAX = 0x7fffffff;
+
+/** @param bytes of the new segment so far. @throws PassEnded */
+export function checkRoom(room: RoomWatch, bytes: number): void {
+  if (room.isFull || !hasRoomToCompact(room, bytes))
+    throw new PassEnded("full", "not enough disk space for a new segment beside the old ones");
+}
+
+export class CleanedSegment {
+  /** Has the indexes. The log gets a Segment of its own, for the file's final name. */
+  readonly segment: Segment;
+  readonly #file: DiskFile;
+  #unsynced = 0;
+  #closed = false;
+
+  constructor(
+    readonly services: DirectoryServices,
+    readonly files: DerivedFiles,
+    readonly base: number,
+    readonly indexIntervalBytes: number,
+  ) {
+    const path = this.#path("log");
+    this.#file = services.disk.open(path, { create: true });
+    if (this.#file.size() > 0) this.#file.truncate(0);
+    this.segment = new Segment(base, services.files.existing(path, 0), { next: base, bytes: 0 });
+  }
+
+  async write(batches: Uint8Array): Promise<void> {
+    for (let from = 0; from < batches.length;) {
+      let to = from;
+      while (to < batches.length && to - from < WRITE_BYTES) {
+        const header = readBatchHeader(batches, to);
+        this.segment.accept(header, this.indexIntervalBytes);
+        to += header.bytes;
+      }
+      if (this.segment.bytes > POSITION_MAX)
+        throw new PassEnded("large batch", `a segment from ${this.base} on would pass 2 GiB`, this.base);
+      await this.#append(batches.subarray(from, to));
+      from = to;
+    }
+  }
+
+  async #append(batches: Uint8Array): Promise<void> {
+    const end = this.segment.bytes;
+    for (let at = 0; at < batches.length; at += WRITE_BYTES) {
+      const piece = batches.subarray(at, at + WRITE_BYTES);
+      const { room } = this.services;
+      const position = end - batches.length + at;
+      checkRoom(room, position);
+      this.#file.writeAt(position, [piece]);
+      room.take(piece.length);
+      room.written(piece.length);
+      await this.services.world.clock.yield();
+    }
+    this.#unsynced += batches.length;
+    if (this.#unsynced >= UNSYNCED_MAX_BYTES) await this.#sync(this.#file.path, this.#file.sync());
+  }
+
+  /** Durable when it resolves, still under names that recovery deletes. */
+  async finish(aborted: readonly AbortedTransaction[]): Promise<void> {
+    const indexes = this.segment.seal();
+    await this.#sync(this.#file.path, this.#file.sync());
+    await this.#writeSynced("index", indexes.offsets.encode());
+    await this.#writeSynced("timeindex", indexes.times.encode());
+    if (aborted.length === 0) return;
+    const entries = encodeAborted(aborted);
+    await this.#writeSynced("txnindex", entries);
+    await this.#writeSynced("txnsum", abortedChecksum(entries));
+  }
+
+  async #writeSynced(kind: string, bytes: Uint8Array): Promise<void> {
+    const { disk } = this.services;
+    writeSmallFile(disk, this.#path(kind), bytes);
+    const file = disk.open(this.#path(kind)); // it may be missing, if the folder was just moved away: that is no failed sync
+    const synced = file.sync();
+    file.close(); // at once: Windows moves no folder with an open file
+    await this.#sync(file.path, synced);
+  }
+
+  /** A full disk ends the pass. Any other failed sync is final for this directory. */
+  async #sync(path: string, synced: Promise<void>): Promise<void> {
+    this.#unsynced = 0;
+    try {
+      await synced;
+    } catch (error) {
+      if (error instanceof DiskFault && isFull(error.cause)) throw error.cause; // the file is removed, so nothing rests on it
+      if (error instanceof DiskFault && error.code === "closed") throw error;
+      this.services.syncFailed(path, error);
+      await new Promise<never>(() => undefined);
+    }
+  }
+
+  close(): void {
+    if (!this.#closed) this.#file.close();
+    this.#closed = true;
+  }
+
+  async discard(): Promise<void> {
+    this.close();
+    for (const kind of SEGMENT_KINDS) await this.services.disk.unlink(this.#path(kind));
+  }
+
+  #path(kind: string): string {
+    return this.files.path(`${segmentName(this.base, kind)}.cleaned`);
+  }
+}

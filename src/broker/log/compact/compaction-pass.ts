@@ -1,0 +1,242 @@
+/**
+ * One pass over a log: indexes the keys of the dirty segments, then rewrites segments one by one and swaps each in. Reads and appends continue meanwhile. Segments are
+ * replaced in order, so that no tombstone is removed before the values it deletes, and no marker before its data.
+ */
+import { HEADER_BYTES } from "../../../protocol/records/batch.js";
+import { unpackOutput } from "../../../protocol/records/job-output.js";
+import { DiskFault, isFull } from "../../../platform/world/disk.js";
+import type { OffloadParameters, OwnWorker } from "../../../platform/world/world.js";
+import { LogError } from "../types.js";
+import type { Segment } from "../segment.js";
+import { ChunkBuffers, ChunkReader, type Chunk } from "./chunk-reader.js";
+import { checkRoom, CleanedSegment } from "./cleaned-segment.js";
+import { COMPACT_JOB, writeFacts } from "./compact-job.js";
+import { segmentLimitBytes } from "./compaction-room.js";
+import type { Damage, Indexed, Rewritten } from "./compactor.js";
+import type { CompactionLimits, CompactionParts, CompactionTools } from "./log-compaction.js";
+import { PassEnded, type PassReport } from "./pass-outcome.js";
+import { groupSegments, type SegmentView } from "./plan-pass.js";
+import { swapIn } from "./swap.js";
+
+const NOTHING = new Uint8Array(0);
+
+export interface PassPlan {
+  /** The oldest of the log, all sealed. */
+  readonly segments: readonly (SegmentView & { readonly segment: Segment })[];
+  readonly dirtyFrom: number;
+}
+
+export class CompactionPass {
+  readonly #worker: OwnWorker;
+  readonly #buffers = new ChunkBuffers();
+  readonly #cuts: number;
+  readonly #report: { -readonly [Field in keyof PassReport]: PassReport[Field] };
+
+  constructor(
+    readonly parts: CompactionParts,
+    readonly plan: PassPlan,
+    readonly limits: CompactionLimits,
+    readonly tools: CompactionTools,
+  ) {
+    this.#worker = parts.services.world.worker();
+    this.#cuts = parts.state.cuts;
+    this.#report = {
+      ended: null,
+      indexedFrom: plan.dirtyFrom,
+      indexedTo: plan.dirtyFrom,
+      keys: 0,
+      keysFilled: 0,
+      bytesBefore: 0,
+      bytesAfter: 0,
+      segmentsBefore: 0,
+      segmentsAfter: 0,
+      keyless: 0,
+      awaited: 0,
+      dueMs: null,
+    };
+  }
+
+  async run(): Promise<PassReport> {
+    try {
+      await this.#index();
+      await this.#rewrite();
+    } catch (error) {
+      const ended = this.#endOf(error);
+      if (ended === null) throw error;
+      this.#report.ended = { reason: ended.reason, detail: ended.message, at: ended.at };
+    } finally {
+      this.#worker.end();
+    }
+    return this.#report;
+  }
+
+  /** Failures that end the pass and leave the node running; null for others. */
+  #endOf(error: unknown): PassEnded | null {
+    if (error instanceof PassEnded) return error;
+    if (error instanceof LogError && error.code === "corrupt-batch")
+      return new PassEnded("damage", error.message, error.at);
+    if (!(error instanceof DiskFault)) return null;
+    if (error.code === "full") return new PassEnded("full", error.message);
+    const isGone = error.code === "closed" || error.code === "missing";
+    return isGone && !this.#isUnchanged() ? new PassEnded("changed", "the log was truncated or closed") : null;
+  }
+
+  async #index(): Promise<void> {
+    const { world } = this.parts.services;
+    const { aborted, producers } = this.parts.state;
+    const hash = world.random.bytes(16);
+    const words = new DataView(hash.buffer, hash.byteOffset, hash.length);
+    const lastRecords = [...producers.entries()].map(
+      ([id, { epoch, batches }]) => [id, { epoch, lastOffset: batches.at(-1)?.lastOffset ?? -1 }] as const,
+    );
+    await this.#run(writeFacts(aborted, lastRecords), {
+      step: "begin",
+      aborted: aborted.length,
+      keysMaxBytes: this.tools.keysMaxBytes,
+      ...{ hash0: words.getInt32(0), hash1: words.getInt32(4), hash2: words.getInt32(8), hash3: words.getInt32(12) },
+    });
+    const { dirtyFrom } = this.plan;
+    for (const { segment } of this.plan.segments) {
+      if (segment.next <= dirtyFrom) continue;
+      const isWhole = await this.#each(segment, { step: "index", dirtyFrom }, (answer) => {
+        const { facts } = unpackOutput<Indexed>(answer);
+        this.#check(facts.damage);
+        this.#report.indexedTo = Math.max(this.#report.indexedTo, facts.indexedTo);
+        this.#report.keys = facts.keys;
+        this.#report.keysFilled = facts.keysBytes / this.tools.keysMaxBytes;
+        return Promise.resolve(!facts.full);
+      });
+      if (!isWhole) return;
+      this.#report.indexedTo = segment.next;
+    }
+  }
+
+  async #rewrite(): Promise<void> {
+    const { state, files, alone, services } = this.parts;
+    const { nowMs, forgetBelow } = this.limits;
+    const indexedTo = this.#report.indexedTo;
+    const { deleteRetentionMs } = state.settings;
+    const isEverywhere = forgetBelow >= (this.plan.segments.at(-1)?.next ?? Infinity);
+    const rules = { nowMs, deleteRetentionMs, forgetBelow, indexedTo, logEnd: state.end, isEverywhere };
+    await this.#run(NOTHING, { step: "decide", ...rules });
+    // Durable before a segment is replaced: values below may be removed.
+    await alone(async () => {
+      if (!this.#isUnchanged()) throw new PassEnded("changed", "the log was truncated or closed");
+      state.noteCompacted(indexedTo, files.compacted);
+      files.compacted.write();
+      await files.compacted.sync();
+    });
+    const touched = this.plan.segments.filter(({ base }) => base < indexedTo);
+    const segmentBytes = segmentLimitBytes(state.settings, services.room);
+    for (const group of groupSegments(touched, { ...state.settings, segmentBytes }))
+      await this.#replace(group.map(({ segment }) => segment));
+  }
+
+  /** Rewrites consecutive segments as one. */
+  async #replace(old: readonly Segment[]): Promise<void> {
+    const { services, files, state } = this.parts;
+    const before = old.reduce((sum, one) => sum + one.written, 0);
+    await services.room.measure();
+    checkRoom(services.room, 0);
+    const cleaned = new CleanedSegment(services, files, old[0]?.base ?? 0, state.indexIntervalBytes);
+    const open = { retire: () => cleaned.close() };
+    state.leaving.add(open);
+    const goneMarkers = new Set<number>();
+    let changed = old.length > 1;
+    try {
+      const last = old.findLast((one) => one.written > 0);
+      for (const segment of old) {
+        await this.#each(segment, { step: "rewrite", closesSegment: segment === last }, async (answer) => {
+          const { facts, bytes: batches } = unpackOutput<Rewritten>(answer);
+          this.#check(facts.damage);
+          changed ||= facts.changed;
+          this.#report.keyless += facts.keyless;
+          this.#report.awaited += facts.awaited;
+          this.#report.dueMs = facts.dueMs;
+          for (const marker of facts.goneMarkers) goneMarkers.add(marker);
+          await cleaned.write(batches);
+          return this.#pace(batches.length);
+        });
+      }
+      if (changed && cleaned.segment.bytes >= HEADER_BYTES) await this.#swap(old, cleaned, goneMarkers);
+      else await cleaned.discard();
+    } catch (error) {
+      cleaned.close();
+      if (this.#endOf(error) !== null && !state.abandoned) await cleaned.discard();
+      throw error;
+    } finally {
+      state.leaving.delete(open);
+    }
+    this.#report.bytesBefore += before;
+    this.#report.bytesAfter += changed ? cleaned.segment.bytes : before;
+    this.#report.segmentsBefore += old.length;
+    this.#report.segmentsAfter++;
+  }
+
+  async #swap(old: readonly Segment[], cleaned: CleanedSegment, goneMarkers: ReadonlySet<number>): Promise<void> {
+    const { state, alone, services } = this.parts;
+    const { base } = cleaned;
+    const next = old.at(-1)?.next ?? base;
+    await cleaned.finish(
+      state.aborted.filter(({ lastOffset }) => lastOffset >= base && lastOffset < next && !goneMarkers.has(lastOffset)),
+    );
+    cleaned.close();
+    await alone(async () => {
+      if (!this.#isUnchanged() || old.some((one) => !state.segments.includes(one)))
+        throw new PassEnded("changed", "the log was truncated, or its oldest segments were deleted");
+      for (const segment of old) services.indexes.pin(segment, state.indexIntervalBytes);
+      try {
+        await swapIn(this.parts, old, cleaned, goneMarkers);
+      } catch (cause) {
+        if (isFull(cause)) throw cause; // nothing has changed
+        if (cause instanceof LogError && state.abandoned) throw new PassEnded("full", cause.message);
+        const what = `interrupted while a segment of ${state.key} was replaced: recovery finishes it at the next start`;
+        services.world.halt(what, cause); // this directory alone, if its disk has failed and there are others
+        throw new Error(what, { cause });
+      }
+    });
+  }
+
+  #isUnchanged(): boolean {
+    const { state } = this.parts;
+    return !state.closed && state.cuts === this.#cuts;
+  }
+
+  /** Sends a segment's batches to the worker, and reads the next chunk while it works. @returns false when `take` has enough */
+  async #each(
+    segment: Segment,
+    step: { readonly step: string; readonly dirtyFrom?: number; readonly closesSegment?: boolean },
+    take: (answer: Uint8Array) => Promise<boolean>,
+  ): Promise<boolean> {
+    const reader = new ChunkReader(segment, this.#buffers);
+    const send = ({ bytes, from, isLast }: Chunk) => {
+      const { closesSegment, ...rest } = step;
+      const answer = this.#run(bytes, { ...rest, from, end: segment.next, closes: isLast && closesSegment === true });
+      answer.catch(() => undefined); // the failure surfaces where it is awaited
+      return answer;
+    };
+    let before: Promise<Uint8Array> | null = null;
+    for (let chunk = await reader.next(); chunk !== null; chunk = await reader.next()) {
+      if (!this.#isUnchanged()) throw new PassEnded("changed", "the log was truncated or closed");
+      const answer = send(chunk);
+      const more = before === null || (await take(await before));
+      if (!more) return false;
+      before = answer;
+      await this.#pace(chunk.bytes.length);
+    }
+    return before === null || (await take(await before));
+  }
+
+  #run(input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array> {
+    return this.#worker.run(COMPACT_JOB, input, parameters);
+  }
+
+  async #pace(bytes: number): Promise<boolean> {
+    if (!(await this.tools.pace(bytes))) throw new PassEnded("stopped", "stopped by the broker");
+    return true;
+  }
+
+  #check(damage: Damage | null): void {
+    if (damage !== null) throw new PassEnded("damage", damage.detail, damage.at);
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * The computation of a pass: indexes the keys of dirty batches, then rewrites every batch. It gets complete batches in log order, twice: first the dirty ones, then all. Its
+ * memory is the key map and one decompressed batch.
+ */
+import { assert } from "../../../platform/base/assert.js";
+import { crc32c } from "../../../platform/base/crc32c.js";
+import {
+  CHECKSUM_FROM,
+  HEADER_BYTES,
+  MAGIC,
+  readBatchHeader,
+  type BatchHeader,
+} from "../../../protocol/records/batch.js";
+import { CodecError } from "../../../protocol/records/codec-error.js";
+import { RecordCursor, RecordFault, recordsSection } from "../../../protocol/records/record.js";
+import { AbortedData, BatchFates, type FateRules, type LastRecord } from "./batch-fate.js";
+import { KeyHash } from "./key-hash.js";
+import { KeyMap } from "./key-map.js";
+
+/** Where batches lie: none begins below `from`, none ends at or above `end`. */
+export interface ChunkPlace {
+  readonly from: number;
+  readonly end: number;
+}
+
+export interface Damage {
+  readonly at: number;
+  readonly detail: string;
+}
+
+export interface Indexed {
+  /** The keys of all records below it are in the map. */
+  readonly indexedTo: number;
+  /** The key map has no room for another key. */
+  readonly full: boolean;
+  readonly keys: number;
+  readonly keysBytes: number;
+  readonly damage: Damage | null;
+}
+
+export interface Rewritten {
+  readonly damage: Damage | null;
+  readonly keyless: number;
+  readonly awaited: number;
+  /** When the next tombstone or marker expires, of all so far; null without one. */
+  readonly dueMs: number | null;
+  readonly goneMarkers: readonly number[];
+  readonly changed: boolean;
+}
+
+export class Compactor {
+  readonly #keys: KeyMap;
+  readonly #hash: KeyHash;
+  #fates: BatchFates | null = null;
+  #full = false;
+
+  constructor(
+    readonly aborted: AbortedData,
+    readonly lastRecords: ReadonlyMap<bigint, LastRecord>,
+    options: { readonly keysMaxBytes: number; readonly hashStart: ArrayLike<number> },
+  ) {
+    this.#keys = new KeyMap(options.keysMaxBytes);
+    this.#hash = new KeyHash(options.hashStart);
+  }
+
+  /** @param dirtyFrom records below it were indexed by an earlier pass */
+  index(chunk: Uint8Array, place: ChunkPlace, dirtyFrom: number): Indexed {
+    let indexedTo = place.from;
+    const visit = (batch: Uint8Array, header: BatchHeader): boolean => {
+      const holdsKeys = !header.control && header.recordCount > 0 && header.lastOffset >= dirtyFrom;
+      const stoppedAt = holdsKeys && !this.aborted.holds(header) ? this.#indexBatch(batch, header, dirtyFrom) : null;
+      indexedTo = stoppedAt ?? header.lastOffset + 1;
+      this.#full = stoppedAt !== null;
+      return !this.#full;
+    };
+    const damage = this.#full ? null : eachBatch(chunk, place, visit); // known keys must not get offsets beyond indexedTo
+    return { indexedTo, full: this.#full, keys: this.#keys.count, keysBytes: this.#keys.bytes, damage };
+  }
+
+  /** @returns the first record whose key did not fit, or null */
+  #indexBatch(batch: Uint8Array, header: BatchHeader, dirtyFrom: number): number | null {
+    const section = recordsSection(batch, header);
+    const cursor = new RecordCursor(section, header.recordCount);
+    while (cursor.next()) {
+      const offset = header.baseOffset + cursor.offsetDelta;
+      if (cursor.keyBytes < 0 || offset < dirtyFrom) continue;
+      this.#hash.of(section, cursor.keyAt, cursor.keyBytes);
+      if (!this.#keys.put(this.#hash, offset)) return offset;
+    }
+    return null;
+  }
+
+  /** Ends indexing. `rewrite` gets every batch of the log next, from the first one on. */
+  begin(rules: FateRules): void {
+    this.#fates = new BatchFates(rules, this.#keys, this.#hash, this.aborted, this.lastRecords);
+  }
+
+  /**
+   * @param closes the last batch of the chunk is the last of its new segment
+   * @param take gets each batch that is kept; some are views of the chunk
+   */
+  rewrite(chunk: Uint8Array, place: ChunkPlace, closes: boolean, take: (batch: Uint8Array) => void): Rewritten {
+    const fates = this.#fates;
+    assert(fates !== null, "keys are indexed before batches are rewritten");
+    const before = { keyless: fates.keyless, awaited: fates.awaited, markers: fates.goneMarkers.length };
+    let changed = false;
+    let seen = 0;
+    const damage = eachBatch(chunk, place, (batch, header) => {
+      seen += batch.length;
+      const left = fates.of(batch, header, closes && seen === chunk.length);
+      if (left !== batch) changed = true;
+      if (left !== null) take(left);
+      return true;
+    });
+    return {
+      damage,
+      changed,
+      keyless: fates.keyless - before.keyless,
+      awaited: fates.awaited - before.awaited,
+      dueMs: fates.dueMs === Infinity ? null : fates.dueMs,
+      goneMarkers: fates.goneMarkers.slice(before.markers),
+    };
+  }
+}
+
+/** Visits intact batches until one is damaged, or until `visit` has enough. */
+function eachBatch(
+  chunk: Uint8Array,
+  place: ChunkPlace,
+  visit: (batch: Uint8Array, header: BatchHeader) => boolean,
+): Damage | null {
+  let next = place.from;
+  for (let at = 0; at < chunk.length;) {
+    const left = chunk.length - at;
+    if (left < HEADER_BYTES) return { at: next, detail: "incomplete batch" };
+    const header = readBatchHeader(chunk, at);
+    if (header.magic !== MAGIC || header.bytes < HEADER_BYTES || header.bytes > left)
+      return { at: next, detail: "invalid batch header" };
+    const batch = chunk.subarray(at, at + header.bytes);
+    if (crc32c(batch.subarray(CHECKSUM_FROM)) !== header.crc) return { at: next, detail: "batch has a wrong checksum" };
+    if (header.baseOffset < next || header.lastOffsetDelta < 0 || header.lastOffset >= place.end)
+      return { at: next, detail: "batch has impossible offsets" };
+    try {
+      if (!visit(batch, header)) return null;
+    } catch (error) {
+      if (!(error instanceof CodecError || error instanceof RecordFault)) throw error;
+      return { at: header.baseOffset, detail: error.message };
+    }
+    next = header.lastOffset + 1;
+    at += header.bytes;
+  }
+  return null;
+}

@@ -1,0 +1,148 @@
+/**
+ * Compaction of one log: keeps the newest value of each key, at its offset. The replica decides when (replication/compaction/).
+ *
+ *   plan-pass.ts         which segments, and how urgently          compactor.ts, batch-fate.ts   rewrites each batch, in a worker thread
+ *   compaction-pass.ts   reads and writes, beside the log in use   swap.ts                       crash-safe replacement of segments
+ *
+ * Two offsets are kept on the disk. Below that of `compacted`, a file in the log's folder, values may have been removed: a follower that truncates its log below it has to copy
+ * the whole log again. Below that of `compacted-offset-checkpoint`, in the log directory, a pass is complete: the next one indexes keys from there on.
+ */
+import { expiryOf } from "../../../platform/world/expiry.js";
+import { ifRoom } from "../../../platform/world/full-disk.js";
+import type { LogWriter } from "../append/log-writer.js";
+import type { DirectoryServices } from "../directory/directory-services.js";
+import type { DerivedFiles } from "../files/derived-files.js";
+import type { LogLane } from "../log-lane.js";
+import type { LogState } from "../log-state.js";
+import { LogError } from "../types.js";
+import type { Segment } from "../segment.js";
+import { CompactionPass } from "./compaction-pass.js";
+import type { PassReport } from "./pass-outcome.js";
+import { compactable, type Compactable, type HeldBy, type SegmentView } from "./plan-pass.js";
+
+export interface CompactionLimits {
+  /** By the wall clock. */
+  readonly nowMs: number;
+  /** Nothing at or above it is compacted: the last stable offset. */
+  readonly upTo: number;
+  /** Every replica has all below it: only there may tombstones and markers be removed. */
+  readonly forgetBelow: number;
+}
+
+export interface CompactionTools {
+  /** For the key map. A log with more keys takes several passes. */
+  readonly keysMaxBytes: number;
+  /** Called with the bytes read or written; resolves when the pass may go on, with false to end it. */
+  pace(bytes: number): Promise<boolean>;
+}
+
+export interface CompactionBacklog {
+  readonly cleanBytes: number;
+  readonly dirtyBytes: number;
+  /** Behind them, and not to be compacted yet. */
+  readonly heldBytes: number;
+  readonly heldBy: HeldBy;
+  /** A tombstone or marker has expired, so a pass pays although nothing is dirty. Known for logs that were compacted since the start. */
+  readonly forgets: boolean;
+  /** For how long a record has waited beyond max.compaction.lag.ms; 0 without one. */
+  readonly overdueMs: number;
+}
+
+export interface CompactionParts {
+  readonly services: DirectoryServices;
+  readonly state: LogState;
+  readonly files: DerivedFiles;
+  readonly writer: LogWriter;
+  /** One change of the log's shape at a time. */
+  readonly alone: (work: () => Promise<void>) => Promise<void>;
+  readonly lane: LogLane;
+}
+
+/** An offline replica may stay so for long, and each pass reads the whole log. */
+const RETRY_MS = 10 * 60_000;
+
+type View = SegmentView & { readonly segment: Segment };
+
+export class LogCompaction {
+  /** When the next tombstone or marker expires, by the wall clock. */
+  #dueMs = Infinity;
+  /** Resolves when the last pass has ended. */
+  idle: Promise<unknown> = Promise.resolve();
+
+  constructor(readonly parts: CompactionParts) {}
+
+  /** How much of the log could be compacted now; null where its policy does not ask for that. */
+  backlog(limits: CompactionLimits): CompactionBacklog | null {
+    const { state } = this.parts;
+    if (!state.settings.cleanupCompact || state.closed) return null;
+    const dirtyFrom = this.#dirtyFrom();
+    const { segments, heldBy } = this.#compactable(limits, dirtyFrom);
+    const bytesOf = (some: readonly View[]) => some.reduce((sum, { bytes }) => sum + bytes, 0);
+    const dirtyBytes = bytesOf(segments.filter(({ next }) => next > dirtyFrom));
+    const cleanBytes = bytesOf(segments) - dirtyBytes;
+    const heldBytes = state.bytes - cleanBytes - dirtyBytes;
+    const overdueMs = this.#overdueMs(segments, dirtyFrom, limits.nowMs);
+    return { cleanBytes, dirtyBytes, heldBytes, heldBy, forgets: this.#dueMs <= limits.nowMs, overdueMs };
+  }
+
+  /** Compacts once; null if there is nothing to do. Crash-safe: the next start finishes or undoes an interrupted pass. One at a time. */
+  async run(limits: CompactionLimits, tools: CompactionTools): Promise<PassReport | null> {
+    const { state, services } = this.parts;
+    if (!state.settings.cleanupCompact || state.closed) return null;
+    const dirtyFrom = this.#dirtyFrom();
+    const { segments } = this.#compactable(limits, dirtyFrom);
+    if ((segments.at(-1)?.next ?? 0) <= dirtyFrom && this.#dueMs > limits.nowMs) return null;
+    const { cuts } = state;
+    const pass = new CompactionPass(this.parts, { segments, dirtyFrom }, limits, tools).run();
+    this.idle = pass.catch(() => undefined); // the caller has the failure
+    const report = await pass;
+    this.#dueMs = report.awaited > 0 || report.ended !== null ? limits.nowMs + RETRY_MS : (report.dueMs ?? Infinity);
+    if (report.ended === null && !state.closed && state.cuts === cuts)
+      await ifRoom(() => services.checkpoints.saveCleaned(state.key, report.indexedTo)); // else a pass after a restart indexes more than it must
+    return report;
+  }
+
+  /** First offset that no pass has indexed. */
+  #dirtyFrom(): number {
+    const { state, services } = this.parts;
+    const cleaned = services.checkpoints.cleanedTo(state.key) ?? 0;
+    const first = state.segments[0]?.base ?? 0;
+    return cleaned > state.end || cleaned > state.compactedTo ? first : Math.max(first, cleaned); // the checkpoint may be of an earlier log of this name
+  }
+
+  #compactable({ nowMs, upTo }: CompactionLimits, dirtyFrom: number): Compactable<View> {
+    const { state, services, writer } = this.parts;
+    const { minCompactionLagMs } = state.settings;
+    const expiry = expiryOf(services.world);
+    const views = state.segments.map((segment): View => {
+      const { base, next, bytes, sealed, indexed, written } = segment;
+      const isYoungest = next > dirtyFrom && minCompactionLagMs > 0; // otherwise its time does not matter
+      const max = isYoungest && sealed ? services.indexes.maxOf(segment, state.indexIntervalBytes) : null;
+      return {
+        segment,
+        ...{ base, next, bytes },
+        closed: sealed && indexed && written === bytes && next <= state.durableEnd && segment !== writer.writing,
+        maxTimestampMs: segment.timeMs(max, expiry),
+      };
+    });
+    const damagedFrom = state.damaged.find((place) => place.next > (state.segments[0]?.base ?? 0))?.base ?? Infinity;
+    return compactable(views, { upTo, dirtyFrom, damagedFrom, nowMs, minCompactionLagMs });
+  }
+
+  /** Measured from the first dirty batch, as in Kafka. */
+  #overdueMs(segments: readonly View[], dirtyFrom: number, nowMs: number): number {
+    const { state, services } = this.parts;
+    const { maxCompactionLagMs } = state.settings;
+    const first = segments.find(({ next }) => next > dirtyFrom)?.segment;
+    if (first === undefined || maxCompactionLagMs >= Number.MAX_SAFE_INTEGER) return 0;
+    if (first.firstTimestampMs < 0) {
+      try {
+        if (services.walk.begin(first.file, 0, first.written))
+          first.firstTimestampMs = services.walk.header.maxTimestamp;
+      } catch (error) {
+        if (!(error instanceof LogError)) throw error; // a damaged batch: the pass reports it
+      }
+    }
+    return first.firstTimestampMs < 0 ? 0 : Math.max(0, nowMs - first.firstTimestampMs - maxCompactionLagMs);
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * Replaces segments by the compacted one. If a crash interrupts this, recovery finishes it (recover/finish-swaps.ts): whichever names are on the disk by then, the log has either
+ * the old segments or the new one.
+ *
+ *   X.log.cleaned ─▶ X.log.swap ┃ old segments are removed, indexes become X.*.swap ┃ X.log.swap ─▶ X.log ┃ X.*.swap ─▶ X.*        ┃ folder is synced
+ *                               └ from here on the new one counts
+ *
+ * The old files are kept for `file.delete.delay.ms`, for reads in progress, unless room is short. Apache Kafka uses the same names in the same order.
+ */
+import { assert } from "../../../platform/base/assert.js";
+import { INDEX_KINDS, segmentName } from "../files/file-names.js";
+import { Segment } from "../segment.js";
+import type { CleanedSegment } from "./cleaned-segment.js";
+import type { CompactionParts } from "./log-compaction.js";
+
+/**
+ * Runs while nothing else changes the log's shape. A rename may need room: the first throws DiskFault "full", the others wait.
+ *
+ * @param old consecutive segments of the log, with their indexes pinned, for reads in progress
+ * @param goneMarkers offsets of markers that the new segment lacks
+ */
+export async function swapIn(
+  { services, state, files, lane }: CompactionParts,
+  old: readonly Segment[],
+  cleaned: CleanedSegment,
+  goneMarkers: ReadonlySet<number>,
+): Promise<void> {
+  const { disk } = services;
+  const rename = (from: string, to: string) => lane.patiently(() => disk.rename(from, to));
+  const move = ({ file }: Segment, to: string) => lane.patiently(() => file.moveTo(to, disk));
+  const { base } = cleaned;
+  const unique = ++state.swaps;
+  const path = (kind: string, suffix = "") => files.path(`${segmentName(base, kind)}${suffix}`);
+  await disk.rename(path("log", ".cleaned"), path("log", ".swap"));
+  await disk.syncDirectory(files.folder);
+
+  // In memory within one turn.
+  const fresh = segmentOf(services.files.existing(path("log", ".swap"), cleaned.segment.bytes), old, cleaned);
+  const at = state.segments.indexOf(old[0] as Segment);
+  assert(at >= 0 && state.segments[at + old.length - 1] === old.at(-1), "the replaced segments are in the log");
+  state.segments.splice(at, old.length, fresh);
+  state.aborted = state.aborted.filter((entry) => !goneMarkers.has(entry.lastOffset));
+  state.tail.clear(); // it may have positions in the old ones
+  state.touched = true;
+
+  const found = new Set((await disk.list(files.folder)).map((entry) => entry.name));
+  const has = (kind: string, suffix: string) => found.has(`${segmentName(base, kind)}${suffix}`);
+  for (const kind of INDEX_KINDS) if (has(kind, ".cleaned")) await rename(path(kind, ".cleaned"), path(kind, ".swap"));
+  for (const segment of [...old].reverse()) {
+    await move(segment, files.path(`${segmentName(segment.base, "log")}.${unique}.deleted`));
+    for (const kind of INDEX_KINDS) await disk.unlink(files.path(segmentName(segment.base, kind)));
+  }
+  await disk.syncDirectory(files.folder);
+  await move(fresh, path("log"));
+  await disk.syncDirectory(files.folder);
+  for (const kind of INDEX_KINDS) if (has(kind, ".cleaned")) await rename(path(kind, ".swap"), path(kind));
+  fresh.pinned = null;
+
+  for (const { file } of old) state.leaving.add(file);
+  const remove = async () => {
+    for (const { file } of old) {
+      file.retire();
+      state.leaving.delete(file);
+      if (!state.abandoned) await disk.unlink(file.path); // else the folder may belong to another log by now
+    }
+  };
+  if (services.room.level === "ample") services.removeLater(remove, state.settings.fileDeleteDelayMs);
+  else await remove(); // the next new segment needs their room
+}
+
+function segmentOf(file: Segment["file"], old: readonly Segment[], { segment, base }: CleanedSegment): Segment {
+  const next = old.at(-1)?.next ?? segment.next;
+  const fresh = new Segment(base, file, { next, bytes: segment.bytes });
+  fresh.max = segment.max ?? null;
+  fresh.firstTimestampMs = segment.firstTimestampMs;
+  fresh.lastAppendMs = Math.max(...old.map((one) => one.lastAppendMs));
+  fresh.pinned = segment.pinned;
+  fresh.sealed = true;
+  return fresh;
+}

@@ -1,0 +1,169 @@
+/**
+ * Deletes from the beginning of a log: DeleteRecords and retention raise the log start offset, and segments wholly below it are removed. A raised start is
+ * durable before it is acknowledged, since deleted records must not come back.
+ *
+ * If there is no room to save it, the segments go first, which makes room: a log never starts below its oldest segment.
+ */
+import type { Timer } from "../../../platform/world/clock.js";
+import { expiryOf } from "../../../platform/world/expiry.js";
+import { FULL_RETRY_MS, ifRoom } from "../../../platform/world/full-disk.js";
+import type { LogWriter } from "../append/log-writer.js";
+import type { DirectoryServices } from "../directory/directory-services.js";
+import type { DerivedFiles } from "../files/derived-files.js";
+import { parseFolderName } from "../files/file-names.js";
+import type { LogLane } from "../log-lane.js";
+import type { LogState } from "../log-state.js";
+import { LogError } from "../types.js";
+import type { Segment } from "../segment.js";
+import { deletions, expiredSegments } from "./retention.js";
+
+export class LogStart {
+  /** Segments that left the log and are still on the disk. */
+  readonly #dropped = new Set<Segment>();
+  /** Removals run one at a time, the oldest segment first, so that a crash leaves no hole. */
+  #removing: Promise<void> = Promise.resolve();
+  #retry: Timer | null = null;
+
+  constructor(
+    readonly services: DirectoryServices,
+    readonly state: LogState,
+    readonly files: DerivedFiles,
+    readonly writer: LogWriter,
+    readonly lane: LogLane,
+  ) {}
+
+  /** Durable when it resolves, unless the disk stays full: then `durableStart` follows later. */
+  async raise(to: number): Promise<void> {
+    if (to <= this.state.start) return;
+    if (to > this.state.end)
+      throw new LogError("offset-out-of-range", `the start cannot pass the end, ${this.state.end}`, to);
+    if (await ifRoom(() => this.#raise(to))) return;
+    this.dropSegments();
+    await this.removeDropped();
+    await this.#saveAgain();
+  }
+
+  async #saveAgain(): Promise<void> {
+    const { state } = this;
+    if (state.durableStart < state.start && !(await ifRoom(() => this.#raise(state.start)))) this.#saveLater();
+  }
+
+  #saveLater(): void {
+    const { world } = this.services;
+    this.#retry?.cancel();
+    this.#retry = world.clock.after(FULL_RETRY_MS, () => {
+      const again = async () => (this.state.closed ? undefined : this.#saveAgain());
+      world.own(this.lane.run(again), "saving the start of a log");
+    });
+  }
+
+  async #raise(to: number): Promise<void> {
+    this.state.start = to;
+    if (this.state.epochs.truncateFromStart(to)) this.state.epochsDirty = true;
+    this.state.touched = true;
+    this.writer.notify();
+    await this.services.checkpoints.saveLogStart(this.state.key, to);
+    this.state.durableStart = to;
+    this.writer.notify();
+    this.dropSegments();
+  }
+
+  /** Segments wholly below the start leave the log now, and the disk after `file.delete.delay.ms`, for reads in progress. */
+  dropSegments(): void {
+    const { segments, start } = this.state;
+    const stays = (segment: Segment, i: number) =>
+      (segments[i + 1]?.base ?? Infinity) > start ||
+      segment.written < segment.bytes ||
+      !segment.indexed ||
+      segment === this.writer.writing;
+    const gone = segments.splice(0, segments.findIndex(stays)); // the newest always stays
+    if (gone.length === 0) return;
+    for (const segment of gone) {
+      this.services.indexes.forget(segment);
+      this.#dropped.add(segment);
+      this.state.leaving.add(segment.file);
+    }
+    const first = this.state.segments[0]?.base ?? 0;
+    this.state.aborted = this.state.aborted.filter((entry) => entry.lastOffset >= first);
+    this.services.removeLater(() => this.#remove(gone), this.state.settings.fileDeleteDelayMs);
+  }
+
+  async closeSegment(roll: () => void): Promise<void> {
+    if (this.state.active.bytes === 0) return;
+    roll();
+    await ifRoom(() => this.writer.settle());
+  }
+
+  async deleteBelow(to: number): Promise<void> {
+    await this.raise(Math.min(to, this.state.end));
+    this.dropSegments();
+    await this.removeDropped();
+  }
+
+  /** Removes them at once, without the delay. */
+  removeDropped(): Promise<void> {
+    return this.#remove([...this.#dropped]);
+  }
+
+  #remove(gone: readonly Segment[]): Promise<void> {
+    return (this.#removing = this.#removing.then(() => this.#removeNow(gone)));
+  }
+
+  /** Skips files that are no longer this log's: the folder may belong to another log by now, and a reset may have created a new segment of the same name. */
+  async #removeNow(gone: readonly Segment[]): Promise<void> {
+    for (const segment of gone) {
+      if (!this.#dropped.delete(segment)) continue;
+      segment.file.retire();
+      this.state.leaving.delete(segment.file);
+      if (this.state.abandoned) continue;
+      await this.files.removeSegment(segment.base);
+      // No checkpoint has it below the start: if it came back without the next one, the log would have a hole.
+      if (segment.next > this.state.durableStart && !this.state.abandoned) await this.#syncFolder();
+    }
+    const first = this.state.segments[0]?.base ?? 0;
+    if (!this.state.abandoned) await this.files.removeSnapshots((at) => at < first);
+  }
+
+  async #syncFolder(): Promise<void> {
+    await this.services.disk.syncDirectory(this.files.folder).catch((error: unknown) => {
+      if (!this.state.abandoned) throw error; // else it may just have been moved away
+    });
+  }
+
+  /** Deletes segments beyond `retention.ms` and `retention.bytes`. @param roll seals the active segment, which may have expired too */
+  async applyRetention(options: { readonly nowMs: number; readonly upTo: number }, roll: () => void): Promise<void> {
+    const { retentionMs, retentionBytes, indexIntervalBytes } = this.state.settings;
+    const { indexes } = this.services;
+    const expiry = expiryOf(this.services.world);
+    const timeOf = (segment: Segment) => segment.timeMs(indexes.maxOf(segment, indexIntervalBytes), expiry);
+    const facts = this.state.segments.map((segment) => ({
+      base: segment.base,
+      next: segment.next,
+      bytes: segment.bytes,
+      maxTimestampMs: retentionMs < 0 || segment.written < segment.bytes ? -1 : timeOf(segment),
+    }));
+    const { start: before } = this.state;
+    const expired = expiredSegments(facts, { ...options, retentionMs, retentionBytes, start: before });
+    const count = expired.length;
+    if (count === 0) return;
+    const doubted = this.state.segments.slice(0, count).filter((segment, i) => {
+      if (expired[i] !== "retention.ms" || !segment.sealed) return false;
+      indexes.confirmMax(segment, indexIntervalBytes);
+      return timeOf(segment) !== facts[i]?.maxTimestampMs;
+    });
+    if (doubted.length > 0) return this.applyRetention(options, roll);
+    if (count === this.state.segments.length) await this.closeSegment(roll);
+    const start = this.state.segments[count]?.base ?? this.state.end;
+    if (start <= this.state.start) return this.dropSegments();
+    await this.raise(start);
+    const where = parseFolderName(this.state.key);
+    for (const { limit, ...gone } of deletions(facts, expired, before)) {
+      const { events, logger } = this.services.world;
+      const allowed = limit === "retention.ms" ? retentionMs : retentionBytes;
+      logger.info({ log: this.state.key, ...gone, limit, allowed }, "retention deleted the oldest segments");
+      const { from, to } = gone;
+      if (where !== null)
+        events.notePartition(where, { kind: "log-start-moved", from, to, cause: limit, limit: allowed });
+    }
+  }
+}

@@ -1,0 +1,200 @@
+/**
+ * Truncates a follower's log where it diverges from its leader's, or empties it. The order of steps lets a crash leave a shorter log, but no holes. If the truncated part has a
+ * damaged range, it is kept beside the log. A step that writes waits for room.
+ */
+import { assert } from "../../../platform/base/assert.js";
+import type { DerivedFiles } from "../files/derived-files.js";
+import type { LogLane } from "../log-lane.js";
+import type { LogState } from "../log-state.js";
+import type { LogWriter } from "../append/log-writer.js";
+import { segmentName, SUSPECT } from "../files/file-names.js";
+import { markFolder } from "../files/small-files.js";
+import { scanStart, segmentOf } from "../read/place.js";
+import { scanIntact } from "../recover/intact-scan.js";
+import { rebuildProducers, resumeSegment } from "../recover/rebuild.js";
+import type { LogStart } from "./log-start.js";
+import { Segment } from "../segment.js";
+import { quarantine, unusedName } from "../recover/quarantine.js";
+import type { DirectoryServices } from "../directory/directory-services.js";
+
+/** The batches that stay end at `position` of `segment`, and at `end`, which is at most `to`. */
+interface CutPoint {
+  readonly to: number;
+  readonly segment: Segment;
+  readonly position: number;
+  readonly end: number;
+}
+
+export class Truncation {
+  constructor(
+    readonly services: DirectoryServices,
+    readonly state: LogState,
+    readonly files: DerivedFiles,
+    readonly writer: LogWriter,
+    readonly logStart: LogStart,
+    readonly lane: LogLane,
+  ) {}
+
+  /** If it finds damage below `wanted` that was not known, it only marks that: the controller has to hear of it before committed records go. */
+  async truncateTo(wanted: number): Promise<void> {
+    const state = this.state;
+    await this.lane.patiently(() => this.writer.settle());
+    const point = await this.#cutPoint(wanted);
+    const { to } = point;
+    if (to < wanted && !this.#damagedFrom(state.start)) {
+      state.markDamaged(to);
+      return this.lane.patiently(() => markFolder(this.services.disk, this.files.folder, SUSPECT));
+    }
+    const copiesAgain = this.#mustCopyAgain(to);
+    if (to < state.end) await (copiesAgain || point.end <= state.start ? this.#empty(state.start) : this.#cut(point));
+    if (state.epochs.truncateFromEnd(copiesAgain ? state.end : to)) state.epochsDirty = true; // also when nothing was cut (KAFKA-10706)
+    await this.lane.patiently(() => this.files.saveEpochs(state));
+  }
+
+  /** Verifies the batches that a cut relies on: those since the last snapshot of producers. If one is damaged, the cut is made there. */
+  async #cutPoint(to: number): Promise<CutPoint> {
+    const { segments, start, end, active } = this.state;
+    if (to >= end) return { to, segment: active, position: active.written, end };
+    if (to <= start) return { to, segment: active, position: 0, end: start };
+    const from = Math.min(to - 1, Math.max(-1, ...this.files.snapshots.filter((at) => at <= to)));
+    for (let i = segmentOf(segments, from); ; i++) {
+      const segment = segments[i] as Segment;
+      const begin = scanStart(this.state, segment, from);
+      const stop = await scanIntact(this.state, segment, begin, ({ lastOffset }) => lastOffset < to);
+      if (stop.isDamaged && stop.base < to) return this.#cutPoint(Math.max(stop.base, start));
+      if (i === segmentOf(segments, to)) return { to, segment, position: stop.position, end: stop.base };
+    }
+  }
+
+  async resetTo(start: number): Promise<void> {
+    await this.lane.patiently(() => this.writer.settle());
+    this.state.epochs.clear();
+    this.state.epochsDirty = true;
+    await this.#empty(start);
+    await this.lane.patiently(() => this.files.saveEpochs(this.state));
+  }
+
+  /**
+   * Whether the rest would be useless without the truncated part, so that the log has to be copied again from its start. After an unclean election, compaction may have removed
+   * values below `to` whose newer ones are truncated now. And if a compacted log is damaged, the other replicas may have removed tombstones that this one never applied: deleted
+   * keys would come back.
+   */
+  #mustCopyAgain(to: number): boolean {
+    const { compactedTo, end, key, settings } = this.state;
+    if (to >= end) return false;
+    const isDamaged = settings.cleanupCompact && this.#damagedFrom(to);
+    if (to >= compactedTo && !isDamaged) return false;
+    this.services.world.logger.warn(
+      { log: key, to, compactedTo },
+      isDamaged
+        ? "compacted log is damaged: copying all of it again"
+        : "log truncated below its compacted offset: copying all of it again",
+    );
+    return true;
+  }
+
+  async #cut(point: CutPoint): Promise<void> {
+    const { to } = point;
+    const { indexes, disk } = this.services;
+    const quarantined = this.#damagedFrom(to);
+    await this.lane.patiently(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, point.segment.base));
+    // In memory within one turn, so that no reader sees a part of the change.
+    const { segment, gone } = this.#cutMemory(point);
+    // On disk the newest segment first: a crash leaves a shorter log without holes.
+    await this.files.removeSnapshots((at) => at > this.state.end);
+    segment.file.removePlaceholders(segment.written);
+    const rest = { file: segment.file, from: segment.written, to: segment.file.size() };
+    if (quarantined && rest.from < rest.to)
+      await this.lane.patiently(() =>
+        quarantine(this.services, this.files.path(segmentName(this.state.end, "damaged")), rest),
+      );
+    await this.#removeSegments(gone, quarantined);
+    await disk.syncDirectory(this.files.folder);
+    if (segment.file.size() > segment.written) await this.lane.patiently(() => segment.file.truncate(segment.written));
+    await segment.file.sync();
+    await this.lane.patiently(() => indexes.write(segment));
+    await indexes.sync(segment); // entries of truncated batches must not come back and point at new ones
+    this.state.aborted = this.state.aborted.filter((entry) => entry.lastOffset < this.state.end);
+    await this.lane.patiently(() => this.files.replaceAborted(segment, this.state.aborted));
+    const at = {
+      folder: this.files.folder,
+      snapshots: this.files.snapshots,
+      segments: this.state.segments,
+      indexIntervalBytes: this.state.indexIntervalBytes,
+      upTo: this.state.end,
+      nowMs: this.services.world.clock.wallMs(),
+    };
+    this.state.producers = await rebuildProducers(this.services, at);
+    this.state.touched = true;
+  }
+
+  /** Keeps complete batches below `to`. */
+  #cutMemory({ to, segment, position: size }: CutPoint): { readonly segment: Segment; readonly gone: Segment[] } {
+    const { indexes, walk } = this.services;
+    const keep = this.state.segments.indexOf(segment);
+    const known = indexes.of(segment, this.state.settings.indexIntervalBytes);
+    indexes.forget(segment);
+    segment.sealed = false;
+    segment.indexed = true;
+    const from = resumeSegment(segment, known, walk, { from: to, size });
+    segment.saved = { offsets: 0, times: 0 }; // what was in memory may be in no file
+    for (let more = walk.begin(segment.file, from, size); more; more = walk.next())
+      segment.accept(walk.header, this.state.settings.indexIntervalBytes);
+    assert(segment.bytes === size, "the walk ends where the cut is made");
+    segment.written = size;
+    const gone = this.state.segments.splice(keep + 1);
+    assert(segment.next > this.state.start, "a cut that leaves nothing empties the log instead");
+    this.state.cutAt(segment.next);
+    this.writer.restart(segment);
+    return { segment, gone };
+  }
+
+  /** Removes all batches; the next one begins at `start`. */
+  async #empty(start: number): Promise<void> {
+    const quarantined = this.#damagedFrom(this.state.start);
+    await this.lane.patiently(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, 0));
+    // First: with it a crash from here on leads to the same empty log.
+    await this.lane.patiently(() => this.services.checkpoints.saveLogStart(this.state.key, start));
+    this.logStart.dropSegments(); // one that was still being sealed when the start passed it
+    await this.logStart.removeDropped(); // without delay: after a crash they would seem to be part of the new log, with a hole between
+    const gone = this.state.segments.splice(0);
+    const segment = new Segment(start, this.services.files.existing(this.files.path(segmentName(start, "log")), 0), {
+      next: start,
+      bytes: 0,
+    });
+    this.state.segments.push(segment);
+    this.state.start = this.state.durableStart = start;
+    this.state.cutAt(start);
+    this.state.producers.clear();
+    this.state.aborted = [];
+    this.state.touched = true;
+    this.writer.restart(segment);
+    await this.files.removeSnapshots(() => true);
+    await this.#removeSegments(gone, quarantined);
+    await this.services.disk.syncDirectory(this.files.folder);
+    await this.files.compacted.remove(); // when no compacted segment is left
+    this.state.compactedTo = 0;
+    if (this.services.checkpoints.cleanedTo(this.state.key) !== null)
+      await this.lane.patiently(() => this.services.checkpoints.saveCleaned(this.state.key, 0));
+    await this.lane.patiently(() => this.services.files.create(segment.file));
+    await this.services.disk.syncDirectory(this.files.folder);
+  }
+
+  #damagedFrom(from: number): boolean {
+    return this.state.damaged.some((place) => place.next > from);
+  }
+
+  /** The newest first. */
+  async #removeSegments(gone: readonly Segment[], quarantined: boolean): Promise<void> {
+    const { indexes, disk } = this.services;
+    for (const segment of [...gone].reverse()) {
+      indexes.forget(segment);
+      segment.file.retire();
+      const { path } = segment.file;
+      if (quarantined && segment.written > 0)
+        await this.lane.patiently(async () => disk.rename(path, await unusedName(disk, `${path}.damaged`)));
+      await this.files.removeSegment(segment.base);
+      if (segment !== gone[0]) await disk.syncDirectory(this.files.folder); // or a power loss may bring this one back, and not the one before
+    }
+  }
+}

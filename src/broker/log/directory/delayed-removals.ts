@@ -1,0 +1,45 @@
+/** Deletes files `file.delete.delay.ms` after they left their log, since reads may be in progress; at once while room is short, and at the latest when the directory closes. */
+import type { Timer } from "../../../platform/world/clock.js";
+import type { World } from "../../../platform/world/world.js";
+import type { Room } from "./room.js";
+
+export class DelayedRemovals {
+  readonly #waiting = new Map<() => Promise<void>, Timer>();
+  readonly #running = new Set<Promise<void>>();
+
+  constructor(
+    readonly world: World,
+    readonly room: Room,
+  ) {
+    room.onChange(() => {
+      if (room.level !== "ample") for (const remove of [...this.#waiting.keys()]) this.#begin(remove);
+    });
+  }
+
+  get size(): number {
+    return this.#waiting.size;
+  }
+
+  add(remove: () => Promise<void>, delayMs: number): void {
+    const timer = this.world.clock.after(this.room.level === "ample" ? delayMs : 0, () => this.#begin(remove));
+    this.#waiting.set(remove, timer);
+  }
+
+  /** Removes all waiting files now. */
+  async finish(): Promise<void> {
+    for (const remove of this.#waiting.keys()) await this.#run(remove);
+    await Promise.all(this.#running);
+  }
+
+  #begin(remove: () => Promise<void>): void {
+    this.world.own(this.#run(remove), "removing files");
+  }
+
+  #run(remove: () => Promise<void>): Promise<void> {
+    this.#waiting.get(remove)?.cancel();
+    this.#waiting.delete(remove);
+    const running = remove().finally(() => this.#running.delete(running));
+    this.#running.add(running);
+    return running;
+  }
+}

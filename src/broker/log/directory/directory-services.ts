@@ -1,0 +1,38 @@
+/** Services that the logs of a directory share: checkpoints, files, buffers and syncs. */
+import type { World } from "../../../platform/world/world.js";
+import type { BufferPool } from "../../../platform/base/buffer-pool.js";
+import type { Disk } from "../../../platform/world/disk.js";
+import type { FilePool } from "../files/file-pool.js";
+import type { Journal } from "../journal/journal.js";
+import type { HeaderWalk } from "../read/header-walk.js";
+import type { IndexFiles } from "../read/index-files.js";
+import type { Checkpoints } from "./checkpoints.js";
+import type { RoomWatch } from "./room-watch.js";
+import type { SyncScheduler } from "../append/sync-scheduler.js";
+
+export interface DirectoryServices {
+  readonly world: World;
+  readonly disk: Disk;
+  readonly files: FilePool;
+  readonly buffers: BufferPool;
+  readonly indexes: IndexFiles;
+  readonly walk: HeaderWalk;
+  readonly syncs: SyncScheduler;
+  readonly journal: Journal;
+  readonly checkpoints: Checkpoints;
+  readonly room: RoomWatch;
+  /** Writes a small file and awaits its sync. Only some run at a time: each keeps a file open, and a stopping node writes one for every log. */
+  inTurn(write: () => Promise<void>): Promise<void>;
+  /** Removes files after a delay, or when the directory closes. */
+  removeLater(remove: () => Promise<void>, delayMs: number): void;
+  /** False once the node stops: nothing may wait for room any more. */
+  mayWait(): boolean;
+  /** An fdatasync failed: leaves a marker and halts the process. */
+  syncFailed(path: string, cause: unknown): void;
+}
+
+export interface CheckpointedLog {
+  readonly key: string;
+  /** Makes durable what the next checkpoint relies on, then records its offset. */
+  saveForCheckpoint(): Promise<void>;
+}

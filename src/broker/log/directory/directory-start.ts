@@ -1,0 +1,138 @@
+/** Checks before a log directory opens its logs: which node owns it, whether it was closed cleanly, whether its disk failed. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import { override } from "../../../platform/base/override.js";
+import { makeDirectoryDurably, unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
+import { DiskFault, type Disk, type DiskLock } from "../../../platform/world/disk.js";
+import { ifRoom, untilRoom } from "../../../platform/world/full-disk.js";
+import type { World } from "../../../platform/world/world.js";
+import { decodeCheckpoint } from "./checkpoint-file.js";
+import { readCheckpoints, type FoundCheckpoints } from "./checkpoints.js";
+import { LogDirectoryRefused } from "./folder-owner.js";
+import { readMetaProperties, writeMetaProperties, type MetaProperties } from "./meta-properties.js";
+import { CLEAN_SHUTDOWN, SYNC_FAILED, UNSYNCED, parseFolderName } from "../files/file-names.js";
+import { markFolder } from "../files/small-files.js";
+import { redoJournal } from "../journal/redo.js";
+import { DEFAULT_RESERVE, type Reserve } from "./room.js";
+import { RoomWatch } from "./room-watch.js";
+import { removeSpareIndexes } from "./spare-indexes.js";
+import { logFolders, Unrecovered } from "./unrecovered.js";
+
+const LOCK = ".lock";
+const BOOT_ID = "boot-id";
+
+export interface DirectoryOwner {
+  readonly path: string;
+  readonly nodeId: NodeId;
+  readonly clusterId: string | null;
+  readonly reserve?: () => Reserve;
+}
+
+export interface DirectoryState {
+  readonly room: RoomWatch;
+  readonly lock: DiskLock;
+  readonly meta: MetaProperties;
+  readonly clean: boolean;
+  readonly previousBrokerEpoch: bigint;
+  readonly sameBoot: boolean;
+  readonly unrecovered: Unrecovered;
+  readonly checkpoints: FoundCheckpoints;
+}
+
+export async function startDirectory(world: World, options: DirectoryOwner): Promise<DirectoryState> {
+  const { disk } = world;
+  const { path } = options;
+  if (!(await disk.exists(path))) await patiently(world, () => makeDirectoryDurably(disk, path));
+  const lock = await patiently(world, () => disk.lock(`${path}/${LOCK}`));
+  if (lock === null) throw new LogDirectoryRefused(`${path} is in use by another process`);
+  try {
+    const room = new RoomWatch(world, path, options.reserve ?? (() => DEFAULT_RESERVE));
+    return { lock, room, ...(await readDirectory(override(world, { disk: room.disk }), options, room)) };
+  } catch (error) {
+    if (!(error instanceof DiskFault)) await lock.release(); // on a disk fault the process ends, which releases the lock
+    throw error;
+  }
+}
+
+async function readDirectory(world: World, options: DirectoryOwner, room: RoomWatch) {
+  const { disk } = world;
+  const { path } = options;
+  const meta = await patiently(world, () => settleMeta(world, options));
+  await room.measure();
+  const { bytes, wantedBytes } = room.ballast;
+  if (room.isFull && bytes + (await disk.freeBytes(path)) < wantedBytes / 4)
+    await removeSpareIndexes(world, path, wantedBytes);
+  const clean = await takeCleanShutdown(world, path);
+  const bootId = await disk.bootId();
+  const before = await disk.readFile(`${path}/${BOOT_ID}`);
+  const sameBoot = before !== null && bootId !== "unknown" && Buffer.from(before).toString("utf8") === bootId;
+  await patiently(world, () => redoJournal(world, path));
+  await patiently(world, () => spreadSyncFailure(world, path));
+  const saveBootId = async () => {
+    // Without it, the next start takes the end of this process for a power failure.
+    if (!sameBoot) await ifRoom(() => writeFileAtomically(disk, `${path}/${BOOT_ID}`, Buffer.from(bootId)));
+  };
+  const unrecovered = new Unrecovered(clean === null ? await logFolders(disk, path) : [], saveBootId);
+  if (unrecovered.count === 0) await saveBootId();
+  const checkpoints = await readCheckpoints(world, path);
+  const isClean = clean !== null && checkpoints.recoveryPoints !== null;
+  return { meta, clean: isClean, previousBrokerEpoch: clean ?? -1n, sameBoot, unrecovered, checkpoints };
+}
+
+function patiently<T>({ clock, logger }: World, step: () => Promise<T>): Promise<T> {
+  return untilRoom(clock, step, ({ message }, first) => {
+    if (first) logger.error({ detail: message }, "disk is full: the start goes on when there is room");
+    return true;
+  });
+}
+
+async function settleMeta(world: World, options: DirectoryOwner): Promise<MetaProperties> {
+  const { path, nodeId, clusterId } = options;
+  const found = await readMetaProperties(world.disk, path);
+  if (found === null) {
+    const meta = { clusterId, nodeId, directoryId: world.random.uuid() };
+    await writeMetaProperties(world.disk, path, meta);
+    return meta;
+  }
+  if (found.nodeId !== nodeId)
+    throw new LogDirectoryRefused(
+      `${path} belongs to node ${found.nodeId}, this is node ${nodeId}: use another directory or that node.id`,
+    );
+  if (clusterId !== null && found.clusterId !== null && found.clusterId !== clusterId) {
+    throw new LogDirectoryRefused(
+      `${path} belongs to cluster ${found.clusterId}, this node is in cluster ${clusterId}: use another directory`,
+    );
+  }
+  if (found.clusterId !== null || clusterId === null) return found;
+  const meta = { ...found, clusterId };
+  await writeMetaProperties(world.disk, path, meta);
+  return meta;
+}
+
+export function writeCleanShutdown(disk: Disk, path: string, brokerEpoch: bigint): Promise<void> {
+  const text = `{"version":0,"brokerEpoch":${brokerEpoch}}`;
+  return writeFileAtomically(disk, `${path}/${CLEAN_SHUTDOWN}`, Buffer.from(text));
+}
+
+/** The broker epoch of a clean stop, or null. The clean-shutdown file is removed, durably, before any log is opened. */
+async function takeCleanShutdown(world: World, path: string): Promise<bigint | null> {
+  const bytes = await world.disk.readFile(`${path}/${CLEAN_SHUTDOWN}`);
+  if (bytes === null) return null;
+  await unlinkDurably(world.disk, `${path}/${CLEAN_SHUTDOWN}`);
+  const match = /"brokerEpoch"\s*:\s*(-?\d+)/.exec(Buffer.from(bytes).toString("utf8"));
+  return match?.[1] === undefined ? -1n : BigInt(match[1]);
+}
+
+/** Copies the markers of failed syncs to every log. Each keeps its own until its recovery is complete. */
+async function spreadSyncFailure(world: World, path: string): Promise<void> {
+  const { disk } = world;
+  for (const name of [SYNC_FAILED, UNSYNCED]) {
+    const bytes = await disk.readFile(`${path}/${name}`);
+    if (bytes === null) continue;
+    const synced = decodeCheckpoint(bytes.length === 0 ? null : bytes);
+    for (const entry of await disk.list(path)) {
+      if (entry.kind !== "directory" || parseFolderName(entry.name) === null) continue;
+      await markFolder(disk, `${path}/${entry.name}`, name, synced?.get(entry.name)?.toString());
+    }
+    await unlinkDurably(disk, `${path}/${name}`);
+  }
+}

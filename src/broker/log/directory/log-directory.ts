@@ -1,0 +1,399 @@
+/**
+ * One `log.dirs` entry on a disk: opens and keeps partition logs, their shared pools, the sync scheduler and the checkpoints.
+ *
+ *   meta.properties · .lock · .ballast · .kafka_cleanshutdown · kontiki-journal, -2, -room · recovery-point-, log-start-, replication-offset-checkpoint · <topic>-<n>/
+ */
+import { assert } from "../../../platform/base/assert.js";
+import { uuid, uuidToBytes, type NodeId, type Uuid } from "../../../platform/base/ids.js";
+import { unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
+import { DiskFault, type Disk, type DiskLock } from "../../../platform/world/disk.js";
+import { ifRoom, untilRoom } from "../../../platform/world/full-disk.js";
+import type { World } from "../../../platform/world/world.js";
+import { BufferPool } from "../../../platform/base/buffer-pool.js";
+import { HIGH_WATERMARKS, decodeCheckpoint, encodeCheckpoint } from "./checkpoint-file.js";
+import { Checkpoints } from "./checkpoints.js";
+import { READ_MAX_BYTES } from "../read/log-reads.js";
+import { Coalesced } from "../../../platform/base/coalesced.js";
+import { startDirectory, writeCleanShutdown, type DirectoryState } from "./directory-start.js";
+import { PartitionLog } from "../partition-log.js";
+import { FilePool } from "../files/file-pool.js";
+import { DelayedRemovals } from "./delayed-removals.js";
+import { FolderNames } from "./folder-names.js";
+import { LogDirectoryRefused } from "./folder-owner.js";
+import { Journal } from "../journal/journal.js";
+import { IndexFiles } from "../read/index-files.js";
+import { writeMetaProperties, type MetaProperties } from "./meta-properties.js";
+import { SYNC_FAILED, retiredFolderName, folderName, isDeleted, PARTITION_METADATA } from "../files/file-names.js";
+import type { LogSettings } from "../types.js";
+import { recoverLog } from "../recover/recovery.js";
+import { HeaderWalk } from "../read/header-walk.js";
+import { partitionOf, type Unrecovered } from "./unrecovered.js";
+import type { DirectoryServices } from "./directory-services.js";
+import { confirmTopicId, createPartitionFolder, hasRecords, listStrays, readTopicId } from "./partition-folder.js";
+import type { Reserve, Room } from "./room.js";
+import { leavingFor, setAside } from "./set-aside.js";
+import { SyncScheduler } from "../append/sync-scheduler.js";
+import { Semaphore } from "../../../platform/base/semaphore.js";
+
+const SMALL_WRITES_MAX = 16;
+const OPENS_MAX = 16;
+const SYNCS_MAX = 8;
+const READ_BUFFERS_MAX_BYTES = 16 * 1024 * 1024;
+
+export interface LogDirectoryOptions {
+  readonly path: string;
+  readonly nodeId: NodeId;
+  /** Null until this node knows its cluster: see adoptCluster. */
+  readonly clusterId: string | null;
+  readonly openFilesMax?: number; // of .log files
+  readonly checkpointMs?: number; // log.flush.offset.checkpoint.interval.ms
+  /** Asked at each measurement. */
+  readonly reserve?: () => Reserve; // kontiki.disk.reserve.percent
+  readonly journalBytes?: () => number; // kontiki.log.journal.bytes; left out: 0
+  readonly journalHasHalves?: () => boolean; // left out: true
+}
+
+/** An empty folder waits for room. @throws LogDirectoryRefused if another process uses it, or if it belongs to another cluster or node */
+export async function openLogDirectory(world: World, options: LogDirectoryOptions): Promise<LogDirectory> {
+  return new LogDirectory(world, options, await startDirectory(world, options));
+}
+
+export class LogDirectory {
+  readonly path: string;
+  readonly directoryId: Uuid;
+  /** The last process closed all logs. */
+  readonly cleanShutdown: boolean;
+  /** The broker epoch by its clean stop; -1 without. */
+  readonly previousBrokerEpoch: bigint;
+  readonly room: Room;
+  /** For all that is written into this directory: it draws on the ballast, and tells `room` of a full disk. */
+  readonly disk: Disk;
+  readonly #world: World;
+  readonly #lock: DiskLock;
+  readonly #sameBoot: boolean;
+  readonly #unrecovered: Unrecovered;
+  readonly #checkpoints: Checkpoints;
+  readonly services: DirectoryServices;
+  readonly #logs = new Map<string, PartitionLog>();
+  /** Folders created here whose log is not open yet, for lack of file descriptors or room. */
+  readonly #unopened = new Set<string>();
+  readonly #removals: DelayedRemovals;
+  readonly #syncRoot: Coalesced;
+  readonly #opens = new Semaphore(OPENS_MAX);
+  readonly #writes = new Semaphore(SMALL_WRITES_MAX);
+  readonly #folders: FolderNames;
+  #meta: MetaProperties;
+  #foundCount = 0;
+  #mayWait = true;
+  #closed = false;
+
+  constructor(world: World, options: LogDirectoryOptions, state: DirectoryState) {
+    const disk = (this.disk = state.room.disk);
+    this.#world = world;
+    this.path = options.path;
+    this.room = state.room;
+    this.#lock = state.lock;
+    this.#meta = state.meta;
+    this.directoryId = state.meta.directoryId;
+    this.cleanShutdown = state.clean;
+    this.previousBrokerEpoch = state.previousBrokerEpoch;
+    this.#sameBoot = state.sameBoot;
+    this.#unrecovered = state.unrecovered;
+    this.#checkpoints = new Checkpoints(state.room, state.checkpoints, options.checkpointMs ?? 5000);
+    this.#syncRoot = new Coalesced(() => disk.syncDirectory(this.path));
+    this.#removals = new DelayedRemovals(world, state.room);
+    this.#folders = new FolderNames(disk);
+    const walk = new HeaderWalk();
+    const files = new FilePool(disk, { openFilesMax: options.openFilesMax ?? 2048 });
+    const syncs = new SyncScheduler(world, SYNCS_MAX);
+    const { journalBytes = () => 0, journalHasHalves = () => true } = options;
+    const base = { world, disk, files, syncs, room: state.room, syncFailed: this.#syncFailed.bind(this) };
+    this.services = {
+      ...base,
+      buffers: new BufferPool({ keepMaxBytes: READ_BUFFERS_MAX_BYTES, largestBytes: READ_MAX_BYTES }),
+      walk,
+      indexes: new IndexFiles(disk, walk),
+      checkpoints: this.#checkpoints,
+      journal: new Journal(base, { bytes: journalBytes, hasHalves: journalHasHalves }),
+      inTurn: (write) => this.#writes.run(write),
+      removeLater: (remove, delayMs) => this.#removals.add(remove, delayMs),
+      mayWait: () => this.#mayWait,
+    };
+  }
+
+  get clusterId(): string | null {
+    return this.#meta.clusterId;
+  }
+
+  /** Records which cluster this directory belongs to, once that is known. */
+  async adoptCluster(clusterId: string): Promise<void> {
+    if (this.#meta.clusterId === clusterId) return;
+    if (this.#meta.clusterId !== null)
+      throw new LogDirectoryRefused(
+        `${this.path} belongs to cluster ${this.#meta.clusterId}, and the controllers of this node to cluster ${clusterId}: give the node an empty folder with log.dirs, or the controllers of its own cluster with controller.quorum.voters`,
+      );
+    this.#meta = { ...this.#meta, clusterId };
+    await ifRoom(() => this.patiently(() => writeMetaProperties(this.disk, this.path, this.#meta)));
+  }
+
+  /** Repeats a write until it finds room. @throws DiskFault "full" after `stopWaiting` */
+  patiently<T>(step: () => T | Promise<T>): Promise<T> {
+    return untilRoom(this.#world.clock, step, () => this.#mayWait);
+  }
+
+  /** The node stops: see `PartitionLog.stopWaiting`. */
+  stopWaiting(): void {
+    this.#mayWait = false;
+  }
+
+  /**
+   * Opens the folder, or creates it: its topic id is durable before the first append. A folder of another topic id is renamed to `-stray`.
+   * @throws DiskFault "full", "crowded": try again later
+   */
+  async openLog(which: {
+    readonly topic: string;
+    readonly partition: number;
+    readonly topicId: Uuid;
+    readonly settings: LogSettings;
+    readonly durable: boolean;
+  }): Promise<PartitionLog> {
+    assert(!this.#closed, "the directory is open");
+    const key = folderName(which.topic, which.partition);
+    const before = this.#logs.get(key);
+    assert(before === undefined || before.isClosed, `${key} is open already`);
+    const open = async () => {
+      const folder = `${this.path}/${key}`;
+      const isNew = (await this.#settleFolder(key, folder, which.topicId)) || this.#unopened.has(key);
+      if (isNew) this.#unopened.add(key);
+      const recovered = await recoverLog(this.services, {
+        folder,
+        fresh: isNew,
+        recoveryPoint: this.#checkpoints.recoveryPoint(key), // known for a missing folder: its data is lost
+        start: this.#checkpoints.logStart(key),
+        cleanedTo: this.#checkpoints.cleanedTo(key),
+        clean: this.cleanShutdown || isNew || before?.parts.state.abandoned === false,
+        durable: which.durable,
+        sameBoot: this.#sameBoot,
+        settings: which.settings,
+        nowMs: this.#world.clock.wallMs(),
+      });
+      // Nothing is appended before a creation is complete, so only that of an empty log can have been interrupted.
+      const isDoubtful = !isNew && !this.cleanShutdown && before === undefined && recovered.end === 0;
+      if (isDoubtful) await confirmTopicId(this.disk, folder, which.topicId);
+      if (isNew || isDoubtful) await this.#syncRoot.run();
+      this.#unopened.delete(key);
+      if (recovered.report.lostBelowDurable)
+        await ifRoom(() => this.#checkpoints.lowerRecoveryPoint(key, recovered.end)); // its folder has the marker now
+      await this.#unrecovered.settled(key);
+      const log = new PartitionLog(this.services, { ...which, folder }, recovered);
+      this.#logs.set(key, log);
+      if (!recovered.report.clean || recovered.report.cutBytes > 0) this.#checkpoints.changed(log);
+      const { damaged, report, end } = recovered;
+      for (const { base: offset } of damaged.slice(0, 1))
+        this.#world.events.notePartition(which, { kind: "damage-found", offset, hasOtherCopy: null });
+      if (damaged.length > 0)
+        this.#world.logger.error(
+          { log: key, end, damaged },
+          "damaged batches in log: nothing is removed, and another replica's copy replaces them if it leads",
+        );
+      else if (report.cutBytes > 0 || (report.lostBelowDurable && !isNew))
+        this.#world.logger.warn({ log: key, end, ...report }, "log repaired during recovery");
+      return log;
+    };
+    return this.#opens.run(() => this.#folders.use(key, this.#logs.keys(), open));
+  }
+
+  /** Creates the folder if there is none for this topic id. Its name and files are durable after recovery and the sync of the parent folder. */
+  async #settleFolder(key: string, folder: string, topicId: Uuid): Promise<boolean> {
+    const { disk } = this;
+    const id = readTopicId(disk, folder);
+    if (id === topicId) return false;
+    if (await disk.exists(folder)) {
+      const entries = await disk.list(folder);
+      if (leavingFor(disk, folder) !== null) await this.moveAside(key, "stray");
+      else if (id === null && !hasRecords(entries)) {
+        await disk.removeTree(folder); // a crash interrupted its creation
+      } else {
+        this.#world.logger.warn(
+          { log: key, found: id, wanted: topicId },
+          "log folder has another topic id: renamed to -stray",
+        );
+        await this.moveAside(key, "stray");
+      }
+    }
+    if (this.services.room.isFull) throw new DiskFault("full", folder, "no room for a new log");
+    await this.#checkpoints.saveOwed();
+    await createPartitionFolder(disk, folder, topicId);
+    return true;
+  }
+
+  /** Closes it and moves the folder out of the way at once; its files are removed after `fileDeleteDelayMs`. */
+  async deleteLog(log: PartitionLog): Promise<void> {
+    const own = this.#logs.get(folderName(log.topic, log.partition));
+    assert(own === log, "the log is of this directory");
+    await own.abandon();
+    this.#checkpoints.abandon(own);
+    const isAside = await ifRoom(async () => {
+      const aside = await this.moveAside(own.key, "delete");
+      this.#removals.add(() => this.disk.removeTree(`${this.path}/${aside}`), own.fileDeleteDelayMs);
+    });
+    if (!isAside) await this.removeInPlace(own.key);
+    this.#logs.delete(own.key);
+  }
+
+  /** There is no room even for a longer name. Without its topic id, what a crash leaves of the folder is never opened. */
+  async removeInPlace(key: string): Promise<void> {
+    await unlinkDurably(this.disk, `${this.path}/${key}/${PARTITION_METADATA}`);
+    await this.disk.removeTree(`${this.path}/${key}`);
+    await this.#forget(key);
+  }
+
+  /** Renames the folder to `-stray` and removes nothing: the metadata does not know this replica. Without room for the name, a later start does it. */
+  async moveToStray(topic: string, partition: number): Promise<void> {
+    const key = folderName(topic, partition);
+    const open = this.#logs.get(key);
+    if (open !== undefined) {
+      await open.abandon();
+      this.#logs.delete(key);
+      this.#checkpoints.abandon(open);
+    }
+    if (await this.disk.exists(`${this.path}/${key}`)) await ifRoom(() => this.moveAside(key, "stray"));
+  }
+
+  /** @returns the folder's new name. @throws DiskFault "full": it may be called again */
+  async moveAside(key: string, suffix: "delete" | "stray"): Promise<string> {
+    const unique = Buffer.from(uuidToBytes(this.#world.random.uuid())).toString("hex");
+    const aside = await setAside(this.disk, this.path, key, retiredFolderName(key, unique, suffix));
+    await this.#forget(key);
+    return aside;
+  }
+
+  async #forget(key: string): Promise<void> {
+    await this.#syncRoot.run();
+    await this.#checkpoints.forget(key);
+    await this.#unrecovered.settled(key);
+  }
+
+  holds(log: PartitionLog): boolean {
+    return this.#logs.get(log.key) === log;
+  }
+
+  /** The log has moved here from another directory. */
+  adopt(log: PartitionLog): void {
+    this.#logs.set(log.key, log);
+  }
+
+  /** The log has moved to another directory. Its folder stays until `moveAside`. */
+  letGo(log: PartitionLog): void {
+    this.#logs.delete(log.key);
+    this.#checkpoints.abandon(log);
+  }
+
+  /** Folders found at start, for the caller to compare with the metadata. */
+  async found(): Promise<
+    readonly { readonly topic: string; readonly partition: number; readonly topicId: Uuid | null }[]
+  > {
+    const { disk } = this;
+    const found: { topic: string; partition: number; topicId: Uuid | null }[] = [];
+    for (const entry of await disk.list(this.path)) {
+      if (entry.kind !== "directory") continue;
+      if (isDeleted(entry.name)) {
+        await disk.removeTree(`${this.path}/${entry.name}`);
+        continue;
+      }
+      const name = partitionOf(entry.name);
+      if (name === null) continue;
+      const id = readTopicId(disk, `${this.path}/${entry.name}`);
+      const isLeaving = id === null && leavingFor(disk, `${this.path}/${entry.name}`) !== null;
+      if (isLeaving && (await ifRoom(() => this.moveAside(entry.name, "stray")))) continue; // as what it was meant to be
+      found.push({ ...name, topicId: id === null ? null : uuid(id) });
+      if (id === null) await this.#unrecovered.settled(entry.name);
+      if (found.length % 64 === 0) await this.#world.clock.yield();
+    }
+    this.#foundCount = found.filter((one) => one.topicId !== null).length;
+    return found;
+  }
+
+  /** By `<topic>-<partition>`. */
+  async readHighWatermarks(): Promise<ReadonlyMap<string, number>> {
+    return decodeCheckpoint(await this.disk.readFile(`${this.path}/${HIGH_WATERMARKS}`)) ?? new Map<string, number>();
+  }
+
+  /** Left out on a full disk: older marks do no harm. */
+  async writeHighWatermarks(marks: ReadonlyMap<string, number>): Promise<void> {
+    if (this.services.room.isFull) return;
+    await ifRoom(() => writeFileAtomically(this.disk, `${this.path}/${HIGH_WATERMARKS}`, encodeCheckpoint(marks)));
+  }
+
+  /** Free bytes and the strays, for DescribeLogDirs and status. */
+  async usage(): Promise<{
+    readonly freeBytes: number;
+    readonly strays: readonly { readonly name: string; readonly bytes: number }[];
+  }> {
+    return { strays: await listStrays(this.disk, this.path), freeBytes: await this.disk.freeBytes(this.path) };
+  }
+
+  /** Resolves when the files of deleted segments and logs are off the disk, without their delay. */
+  finishRemovals(): Promise<void> {
+    return this.#removals.finish();
+  }
+
+  /** Progress of the start: open logs, of those that were found. */
+  get recovery(): { readonly open: number; readonly found: number } {
+    return { open: Math.min(this.#logs.size, this.#foundCount), found: this.#foundCount };
+  }
+
+  /** For tests and metrics. */
+  inspect() {
+    return {
+      logs: this.#logs.size,
+      openFiles: this.services.files.openFiles,
+      syncsInFlight: this.services.syncs.inFlight,
+      waitingRemovals: this.#removals.size,
+    };
+  }
+
+  /** For tests; otherwise a timer runs it after changes. */
+  checkpoint(): Promise<void> {
+    return this.#checkpoints.run();
+  }
+
+  /** A clean stop; all logs must be closed. `brokerEpoch` goes into the clean-shutdown file. Without room for all that, it counts as a crash. */
+  async close(brokerEpoch: bigint): Promise<void> {
+    assert(
+      [...this.#logs.values()].every((log) => log.isClosed),
+      "all logs are closed before their directory",
+    );
+    this.#closed = true;
+    this.stopWaiting();
+    await this.services.journal.close();
+    await this.#checkpoints.stop();
+    await this.#removals.finish();
+    const isClean = this.#unrecovered.count === 0 && ![...this.#logs.values()].some((log) => log.parts.state.abandoned);
+    await ifRoom(async () => {
+      await this.#checkpoints.saveRecoveryPoints();
+      if (isClean) await writeCleanShutdown(this.disk, this.path, brokerEpoch);
+    });
+    await this.services.room.stop();
+    await this.#lock.release();
+  }
+
+  // ---- for the logs
+
+  /**
+   * A failed fdatasync is never retried: the kernel may have dropped the pages and marked them clean. Data of earlier syncs is on the disk; the marker records how far
+   * that is in each log, for the next start.
+   */
+  #syncFailed(file: string, cause: unknown): void {
+    if (cause instanceof DiskFault && cause.code === "crowded")
+      return this.#world.halt(`${file} could not be opened to be synced`, cause); // no sync was attempted: the pages are still dirty
+    try {
+      const marker = this.disk.open(`${this.path}/${SYNC_FAILED}`, { create: true });
+      marker.writeAt(0, [encodeCheckpoint(new Map([...this.#logs].map(([key, log]) => [key, log.durableEnd])))]);
+      marker.close();
+    } catch {
+      // The disk is failing, and the marker is optional.
+    }
+    this.#world.halt(`fdatasync failed on ${file}`, cause);
+  }
+}

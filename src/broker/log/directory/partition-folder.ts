@@ -1,0 +1,44 @@
+/** A partition's folder says in `partition.metadata` to which topic id its log belongs. */
+import type { Uuid } from "../../../platform/base/ids.js";
+import { isFull, type Disk, type DiskEntry } from "../../../platform/world/disk.js";
+import { decodePartitionMetadata, encodePartitionMetadata, isStray, PARTITION_METADATA } from "../files/file-names.js";
+import { readSmallFile, syncFile, writeSmallFile, writeTail } from "../files/small-files.js";
+
+/** Null without a readable one. */
+export function readTopicId(disk: Disk, folder: string): string | null {
+  const bytes = readSmallFile(disk, `${folder}/${PARTITION_METADATA}`);
+  return bytes === null ? null : decodePartitionMetadata(bytes);
+}
+
+/** @param entries of a partition's folder */
+export function hasRecords(entries: readonly DiskEntry[]): boolean {
+  return entries.some((entry) => entry.name.includes(".log") && entry.bytes > 0);
+}
+
+/** The folder's own name and its list of files are not durable yet. */
+export async function createPartitionFolder(disk: Disk, folder: string, topicId: Uuid): Promise<void> {
+  await disk.makeDirectory(folder);
+  try {
+    writeSmallFile(disk, `${folder}/${PARTITION_METADATA}`, encodePartitionMetadata(topicId));
+  } catch (error) {
+    if (isFull(error)) await disk.removeTree(folder); // without a topic id it would stay for ever, if the replica is moved away meanwhile
+    throw error;
+  }
+  await syncFile(disk, `${folder}/${PARTITION_METADATA}`);
+}
+
+/** For a folder whose creation the end of a process may have interrupted: its topic id may be in the page cache alone. It is written again, in case its sync had failed. */
+export async function confirmTopicId(disk: Disk, folder: string, topicId: Uuid): Promise<void> {
+  writeTail(disk, `${folder}/${PARTITION_METADATA}`, 0, encodePartitionMetadata(topicId));
+  await syncFile(disk, `${folder}/${PARTITION_METADATA}`);
+}
+
+/** The folders of a log directory that were set aside, with their sizes. */
+export async function listStrays(disk: Disk, path: string): Promise<{ name: string; bytes: number }[]> {
+  const strays: { name: string; bytes: number }[] = [];
+  for (const { name } of await disk.list(path, isStray)) {
+    const files = await disk.list(`${path}/${name}`);
+    strays.push({ name, bytes: files.reduce((sum, file) => sum + (file.kind === "file" ? file.bytes : 0), 0) });
+  }
+  return strays;
+}

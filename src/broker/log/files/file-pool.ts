@@ -1,0 +1,244 @@
+/**
+ * Bounds how many files of a log directory are open at once. A PooledFile stands for one path: it opens when used, and the pool may
+ * close it when others need the descriptor, so a read plan stays valid as long as its file exists.
+ */
+import { assert } from "../../../platform/base/assert.js";
+import type { BufferPool } from "../../../platform/base/buffer-pool.js";
+import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
+import { overlayPlaceholders, type Placeholder } from "../recover/damaged-range.js";
+import { HeldBytes } from "./held-bytes.js";
+
+/** Even if the process may open only few files. */
+const LEAST = 8;
+const NOTHING = new Uint8Array(0);
+
+export class FilePool {
+  readonly #disk: Disk;
+  #limit: number;
+  /** Open files, in the order in which they are considered for closing. */
+  readonly #open = new Map<PooledFile, DiskFile>();
+
+  constructor(disk: Disk, options: { readonly openFilesMax: number }) {
+    this.#disk = disk;
+    this.#limit = Math.min(options.openFilesMax, disk.openFilesMax ?? Infinity);
+    disk.onCrowded?.(() => this.#giveBack());
+  }
+
+  get openFiles(): number {
+    return this.#open.size;
+  }
+
+  get limit(): number {
+    return this.#limit;
+  }
+
+  /** A file of known size, opened when first used. */
+  existing(path: string, bytes: number): PooledFile {
+    return new PooledFile(this, path, bytes);
+  }
+
+  /** Creates the file for a PooledFile from `existing`. It is empty, whatever a crash left under its name. */
+  create(file: PooledFile): void {
+    assert(file.size() === 0 && !this.#open.has(file), `${file.path} is new`);
+    const handle = this.#disk.open(file.path, { create: true });
+    if (handle.size() !== 0) handle.truncate(0);
+    this.#makeRoom();
+    this.#open.set(file, handle);
+  }
+
+  handle(file: PooledFile): DiskFile {
+    const open = this.#open.get(file);
+    if (open !== undefined) {
+      file.used = true;
+      return open;
+    }
+    const handle = this.#disk.open(file.path);
+    this.#makeRoom();
+    this.#open.set(file, handle);
+    file.used = true;
+    return handle;
+  }
+
+  drop(file: PooledFile): void {
+    const handle = this.#open.get(file);
+    if (handle === undefined) return;
+    this.#open.delete(file);
+    handle.close();
+  }
+
+  /** Halves the limit for good: the process has run out of descriptors, and other parts may need them again. */
+  #giveBack(): void {
+    this.#limit = Math.min(this.#limit, Math.max(LEAST, Math.floor(this.#open.size / 2)));
+    this.#makeRoom();
+  }
+
+  /** Second chance: a file used since the last look goes to the back. Files with unsynced bytes stay open, so that no write error is missed. */
+  #makeRoom(): void {
+    let looks = this.#open.size >= this.#limit ? this.#open.size * 2 : 0;
+    for (const [file, handle] of this.#open) {
+      if (looks-- <= 0 || this.#open.size < this.#limit) return;
+      this.#open.delete(file);
+      if (file.used || file.dirty) {
+        file.used = false;
+        this.#open.set(file, handle);
+      } else {
+        handle.close();
+      }
+    }
+  }
+}
+
+export class PooledFile implements DiskFile {
+  #pool: FilePool;
+  #bytes: number;
+  #gone = false;
+  /** Returned by reads of damaged ranges. */
+  #placeholders: readonly Placeholder[] = [];
+  #held: HeldBytes | null = null;
+  used = false;
+  /** Written since the last sync began. */
+  dirty = false;
+  /** Bytes below the size change only after a truncation. */
+  truncations = 0;
+
+  constructor(
+    pool: FilePool,
+    public path: string,
+    bytes: number,
+  ) {
+    this.#pool = pool;
+    this.#bytes = bytes;
+  }
+
+  size(): number {
+    return this.#bytes;
+  }
+
+  get heldBytes(): number {
+    return this.#held?.length ?? 0;
+  }
+
+  writeAt(position: number, parts: readonly Uint8Array[]): void {
+    assert(this.#held === null, "held bytes are written first");
+    this.dirty = true;
+    const handle = this.#handle();
+    handle.writeAt(position, parts);
+    let end = position;
+    for (const part of parts) end += part.length;
+    this.#bytes = Math.max(this.#bytes, end);
+  }
+
+  /** Appends in memory, until `writeHeld`. Reads cannot tell. */
+  hold(position: number, parts: readonly Uint8Array[], buffers: BufferPool): void {
+    assert(position === this.#bytes, "only the end of a file is held");
+    this.dirty = true;
+    this.#handle().announce?.(position, parts);
+    const held = (this.#held ??= new HeldBytes(buffers, position));
+    held.append(parts);
+    this.#bytes = held.position + held.length;
+  }
+
+  /** After "full" it may be called again. */
+  writeHeld(): void {
+    const held = this.#held;
+    if (held === null) return;
+    this.dirty = true;
+    this.#handle().writeAt(held.position, [held.bytes]);
+    this.#held = null;
+    held.release();
+  }
+
+  readAt(position: number, into: Uint8Array): number {
+    const inFile = this.#inFile(position, into);
+    const held = this.#held?.copyInto(position, into) ?? 0;
+    if (held === into.length) return held;
+    return this.#shown(position, inFile, this.#handle().readAt(position, inFile), held);
+  }
+
+  read(position: number, into: Uint8Array): Promise<number> {
+    const inFile = this.#inFile(position, into);
+    const held = this.#held?.copyInto(position, into) ?? 0;
+    const reading = this.#handle().read(position, inFile);
+    if (held === 0 && this.#placeholders.length === 0) return reading;
+    return reading.then((count) => this.#shown(position, inFile, count, held));
+  }
+
+  lend(position: number, into: Uint8Array): (() => void) | null {
+    const isPlain = this.#placeholders.length === 0 && this.#inFile(position, into) === into;
+    return isPlain ? (this.#handle().lend?.(position, into) ?? null) : null;
+  }
+
+  /** The part of a read that lies before the held bytes. */
+  #inFile(position: number, into: Uint8Array): Uint8Array {
+    const bytes = (this.#held?.position ?? Infinity) - position;
+    if (bytes <= 0) return NOTHING;
+    return bytes >= into.length ? into : into.subarray(0, bytes);
+  }
+
+  /** @returns the length of a read that has got `count` bytes from the file, and `held` from memory */
+  #shown(position: number, inFile: Uint8Array, count: number, held: number): number {
+    const shown =
+      this.#placeholders.length === 0 ? count : overlayPlaceholders(this.#placeholders, position, inFile, count);
+    return shown < inFile.length ? shown : shown + held;
+  }
+
+  /** Reads return it from now on in place of the bytes on the disk. */
+  addPlaceholder(placeholder: Placeholder): void {
+    this.#placeholders = [...this.#placeholders, placeholder];
+  }
+
+  /** Reads beyond `from` return the bytes on the disk again. */
+  removePlaceholders(from: number): void {
+    this.#placeholders = this.#placeholders.filter((one) => one.position < from);
+  }
+
+  sync(): Promise<void> {
+    assert(this.#held === null, "held bytes are written before a sync");
+    const handle = this.#handle();
+    this.dirty = false;
+    return handle.sync();
+  }
+
+  truncate(bytes: number): void {
+    assert(this.#held === null, "held bytes are written before a truncation");
+    assert(bytes <= this.#bytes, `truncation to ${bytes} would grow ${this.path} from ${this.#bytes} bytes`);
+    this.dirty = true;
+    this.truncations++;
+    this.#handle().truncate(bytes);
+    this.#bytes = bytes;
+  }
+
+  /** Renames it. The handle stays open until then, for reads in progress. */
+  async moveTo(path: string, disk: Disk): Promise<void> {
+    this.#handle();
+    this.dirty = true;
+    await disk.rename(this.path, path);
+    this.path = path;
+    this.dirty = false;
+  }
+
+  /** From now on it stands for its copy in another directory. */
+  relocate(pool: FilePool, path: string): void {
+    this.close();
+    this.#pool = pool;
+    this.path = path;
+    this.dirty = false;
+  }
+
+  /** Frees the descriptor; the next use opens the file again. */
+  close(): void {
+    this.#pool.drop(this);
+  }
+
+  /** Closes it for good: the file is about to be removed. */
+  retire(): void {
+    this.#gone = true;
+    this.dirty = false;
+    this.#pool.drop(this);
+  }
+
+  #handle(): DiskFile {
+    if (this.#gone) throw new DiskFault("closed", this.path, "the segment was removed");
+    return this.#pool.handle(this);
+  }
+}

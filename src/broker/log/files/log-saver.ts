@@ -1,0 +1,76 @@
+/** Saves what a start would else have to read from the batches: indexes, producers, leader epochs, aborted transactions. */
+import { ifRoom, untilRoom } from "../../../platform/world/full-disk.js";
+import type { DirectoryServices } from "../directory/directory-services.js";
+import type { LogLane } from "../log-lane.js";
+import type { LogState } from "../log-state.js";
+import { snapshotFiles, type DerivedFiles } from "./derived-files.js";
+import { SUSPECT } from "./file-names.js";
+import { markFolder } from "./small-files.js";
+
+/** A checkpoint saves producers and indexes once so much was appended since: it bounds what recovery reads beyond the unsynced part. */
+const SAVE_EVERY_BYTES = 1024 * 1024;
+
+export class LogSaver {
+  constructor(
+    readonly services: DirectoryServices,
+    readonly state: LogState,
+    readonly files: DerivedFiles,
+  ) {}
+
+  /** Durable when it resolves, and recorded for the next checkpoint. @throws DiskFault "full" */
+  async saveForCheckpoint(): Promise<void> {
+    const { checkpoints, indexes } = this.services;
+    const { active, durableEnd, end, key, segments } = this.state;
+    const unindexed = segments.find((segment) => segment.sealed && !segment.indexed);
+    const point = Math.min(durableEnd, Math.max(unindexed?.base ?? Infinity, checkpoints.recoveryPoint(key) ?? 0));
+    if (this.state.unsavedBytes >= SAVE_EVERY_BYTES) {
+      if (active.pinned !== null) indexes.write(active);
+      if (!this.files.hasSnapshot(end)) this.#writeSnapshot();
+      this.state.unsavedBytes = 0;
+    }
+    await this.files.saveEpochs(this.state);
+    await this.files.saveAborted(this.state);
+    checkpoints.recordRecoveryPoint(key, point);
+  }
+
+  /**
+   * For a clean stop. Indexes and producers go to the page cache: if power fails before they are on the disk, or it is full, the next start rebuilds them, a little slower.
+   * @throws DiskFault "full"
+   */
+  async saveAll(): Promise<void> {
+    const { indexes, room } = this.services;
+    const { active, end, indexIntervalBytes, segments } = this.state;
+    await this.files.saveAborted(this.state);
+    await this.files.saveEpochs(this.state);
+    if (room.isFull) return; // the next start needs the ballast more
+    indexes.pin(active, indexIntervalBytes);
+    active.noteMaxTimestamp();
+    await ifRoom(() => {
+      indexes.write(active);
+      if (end > (segments[0]?.base ?? 0)) this.#writeSnapshot();
+    });
+  }
+
+  /** Frees the memory of the newest segment's indexes if nothing was appended since the last checkpoint. @throws DiskFault "full" */
+  unpinIdle(): void {
+    const { active, unsavedBytes } = this.state;
+    if (active.pinned === null || active.pinned.offsets.count === 0 || unsavedBytes > 0) return;
+    this.services.indexes.write(active);
+    active.pinned = null;
+  }
+
+  /** Marks the folder, durably; on a full disk once there is room. */
+  async markSuspect(lane: LogLane): Promise<void> {
+    const mark = () => lane.run(() => markFolder(this.services.disk, this.files.folder, SUSPECT));
+    if (await ifRoom(mark)) return;
+    const { world } = this.services;
+    const isOpen = () => !this.state.closed;
+    const again = () => untilRoom(world.clock, () => (isOpen() ? mark() : undefined), isOpen);
+    world.own(ifRoom(again), "marking a damaged log");
+  }
+
+  #writeSnapshot(): void {
+    const { end, producers, segments } = this.state;
+    this.files.writeSnapshot(end, snapshotFiles(end, producers), segments);
+  }
+}

@@ -1,0 +1,57 @@
+/** Small files are read synchronously: a few system calls cost less than the thread pool, which matters when a thousand logs open. */
+import { DiskFault, type Disk } from "../../../platform/world/disk.js";
+
+/** The content, or null if the file does not exist. */
+export function readSmallFile(disk: Disk, path: string): Uint8Array | null {
+  try {
+    const file = disk.open(path, { readOnly: true });
+    try {
+      const bytes = Buffer.allocUnsafe(file.size());
+      return bytes.subarray(0, file.readAt(0, bytes));
+    } finally {
+      file.close();
+    }
+  } catch (error) {
+    if (error instanceof DiskFault && error.code === "missing") return null;
+    throw error;
+  }
+}
+
+/** To the page cache; for derived files that are verified when read. */
+export function writeSmallFile(disk: Disk, path: string, bytes: Uint8Array): void {
+  const file = disk.open(path, { create: true });
+  try {
+    if (file.size() > 0) file.truncate(0);
+    file.writeAt(0, [bytes]);
+  } finally {
+    file.close();
+  }
+}
+
+/** Writes in place from `position` on, and truncates what lies behind. To the page cache; a crash leaves no empty file. */
+export function writeTail(disk: Disk, path: string, position: number, bytes: Uint8Array): void {
+  const file = disk.open(path, { create: true });
+  try {
+    if (bytes.length > 0) file.writeAt(position, [bytes]);
+    if (file.size() > position + bytes.length) file.truncate(position + bytes.length);
+  } finally {
+    file.close();
+  }
+}
+
+/** Makes durable what was written to the page cache. */
+export async function syncFile(disk: Disk, path: string): Promise<void> {
+  const file = disk.open(path);
+  try {
+    await file.sync();
+  } finally {
+    file.close();
+  }
+}
+
+/** Creates a marker file, with an optional text; durable when it resolves. */
+export async function markFolder(disk: Disk, folder: string, name: string, text = ""): Promise<void> {
+  writeSmallFile(disk, `${folder}/${name}`, Buffer.from(text));
+  await syncFile(disk, `${folder}/${name}`);
+  await disk.syncDirectory(folder);
+}

@@ -1,0 +1,48 @@
+/**
+ * Room on the disk for the bytes that logs hold back from their segments. These may be acknowledged, and the journal cannot end before they are written, so they must
+ * fit even after another program has filled the disk: a file keeps as much room as may be held.
+ */
+import { unlinkDurably } from "../../../platform/world/atomic-file.js";
+import { Ballast } from "../../../platform/world/ballast.js";
+import { JOURNAL_ROOM } from "../files/file-names.js";
+import type { JournalPlace } from "./journal-file.js";
+
+/** A file system gives out whole blocks. */
+const BLOCK_BYTES = 4096;
+
+export class HeldRoom {
+  readonly #ballast: Ballast;
+  #takenBytes = 0;
+
+  /** If the disk has not so many bytes, nothing can be held. */
+  constructor(
+    readonly services: JournalPlace,
+    bytes: number,
+  ) {
+    const { world, room } = services;
+    this.#ballast = new Ballast(world.disk, room.path, { name: JOURNAL_ROOM, bytes });
+    this.#ballast.refill(room.freeBytes);
+    room.take(this.#ballast.bytes);
+    room.written(this.#ballast.bytes);
+  }
+
+  /** Whether a file that holds `from` bytes may hold `to`. */
+  fits(from: number, to: number): boolean {
+    return this.#takenBytes + roomFor(to) - roomFor(from) <= this.#ballast.bytes && this.#ballast.isWhole;
+  }
+
+  count(from: number, to: number): void {
+    this.#takenBytes += roomFor(to) - roomFor(from);
+  }
+
+  /** For a write that has found no room. @returns false if nothing is left */
+  givePiece(): boolean {
+    return this.#ballast.givePiece();
+  }
+
+  remove(): Promise<void> {
+    return unlinkDurably(this.services.disk, `${this.services.room.path}/${JOURNAL_ROOM}`);
+  }
+}
+
+const roomFor = (bytes: number): number => (bytes === 0 ? 0 : bytes + BLOCK_BYTES);

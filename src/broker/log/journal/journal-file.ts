@@ -1,0 +1,95 @@
+/** A file of a journal while it is written. It is overwritten lap after lap: a sync that changes no file's length costs half as much. */
+import { unlinkDurably } from "../../../platform/world/atomic-file.js";
+import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
+import type { World } from "../../../platform/world/world.js";
+import type { RoomWatch } from "../directory/room-watch.js";
+import { beginEntry, encodeHeader, entryBytes, HEAD_BYTES, LAP_ID_BYTES, lapId, sealFrame } from "./journal-format.js";
+import type { JournalVersion, SegmentRange } from "./journal-format.js";
+
+const FRAME_MAX_BYTES = 1024 * 1024;
+/** The file grows by zeros, at most so many at a time. */
+const GROWTH_MAX_BYTES = 256 * 1024;
+
+export interface JournalPlace {
+  readonly world: World;
+  readonly disk: Disk;
+  readonly room: RoomWatch;
+}
+
+export interface UnsyncedRange extends SegmentRange {
+  readonly file: Pick<DiskFile, "readAt" | "path">;
+}
+
+export class JournalFile {
+  readonly path: string;
+  readonly #file: DiskFile;
+  readonly #frame: Buffer;
+  #frameBytes = HEAD_BYTES;
+  #lap: Uint8Array = new Uint8Array(0);
+  #position = 0;
+  #size = 0;
+
+  /** @throws DiskFault "full", "crowded" */
+  constructor(
+    readonly services: JournalPlace,
+    name: string,
+    readonly maxBytes: number,
+    readonly version: JournalVersion,
+  ) {
+    this.path = `${services.room.path}/${name}`;
+    this.#file = services.disk.open(this.path, { create: true });
+    this.#frame = Buffer.allocUnsafeSlow(Math.min(FRAME_MAX_BYTES, maxBytes));
+  }
+
+  /** When it resolves, no earlier frame counts any more. @throws DiskFault "full" */
+  async beginLap(number: number): Promise<void> {
+    const isNew = this.#size === 0;
+    this.#lap = lapId(number, this.services.world.random.bytes(LAP_ID_BYTES));
+    this.#position = 0;
+    this.#write(encodeHeader(this.#lap, this.version));
+    await this.#file.sync();
+    if (isNew) await this.services.disk.syncDirectory(this.services.room.path);
+  }
+
+  /** Copies the range into the next frame. @returns false if that frame, or the lap, has no room for it */
+  add(range: UnsyncedRange): boolean {
+    const end = this.#frameBytes + entryBytes(range);
+    if (end > this.#frame.length || this.#position + end > this.maxBytes) return false;
+    const into = this.#frame.subarray(beginEntry(this.#frame, this.#frameBytes, range), end);
+    if (range.file.readAt(range.position, into) < range.bytes)
+      throw new DiskFault("failed", range.file.path, "the file is shorter than what was written to it");
+    this.#frameBytes = end;
+    return true;
+  }
+
+  /** @throws DiskFault "full": the lap has to end */
+  writeFrame(): void {
+    const frame = this.#frame.subarray(0, this.#frameBytes);
+    this.#frameBytes = HEAD_BYTES;
+    sealFrame(frame, this.#lap);
+    this.#write(frame);
+  }
+
+  sync(): Promise<void> {
+    return this.#file.sync();
+  }
+
+  remove(): Promise<void> {
+    this.#file.close();
+    return unlinkDurably(this.services.disk, this.path);
+  }
+
+  #write(bytes: Buffer): void {
+    const end = this.#position + bytes.length;
+    if (end <= this.#size) this.#file.writeAt(this.#position, [bytes]);
+    else {
+      const zeros = Buffer.alloc(Math.max(0, Math.min(end, GROWTH_MAX_BYTES, this.maxBytes - end)));
+      this.#file.writeAt(this.#position, [bytes, zeros]);
+      const more = end + zeros.length - this.#size;
+      this.services.room.take(more);
+      this.services.room.written(more);
+      this.#size += more;
+    }
+    this.#position = end;
+  }
+}

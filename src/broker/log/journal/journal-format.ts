@@ -1,0 +1,212 @@
+/**
+ * The bytes of a journal, or of one half of it. Each lap overwrites the one before, so a frame counts only if it has the random id in the header.
+ *
+ *   file    header frame frame … whatever an earlier lap has left
+ *   header  lap id (16) · CRC-32C (4) of all else · version (4)
+ *   frame   lap id (16) · CRC-32C (4) of all else · length of the entries (4) · entry entry …
+ *   entry   length of the folder's name (2) · that name · segment's base offset (8) · position (4) · length (4) · bytes
+ *
+ * The version is 1 in a journal of one file, and 2 in each of two halves, which a build that would replay only the first refuses. Of two halves, a lap id
+ * begins with the lap's number (6).
+ */
+import { assert } from "../../../platform/base/assert.js";
+import { crc32c, wrongBytes } from "../../../platform/base/crc32c.js";
+import { isIntact as isBatchIntact, splitBatches } from "../../../protocol/records/batch.js";
+import { parseFolderName, segmentName } from "../files/file-names.js";
+
+export const LAP_ID_BYTES = 16;
+/** Of the header, and of a frame without its entries. */
+export const HEAD_BYTES = 24;
+const NUMBER_BYTES = 6;
+const CRC_AT = 16;
+const LENGTH_AT = 20;
+const VERSIONS = [1, 2] as const;
+export type JournalVersion = (typeof VERSIONS)[number];
+
+/** Bytes of a segment. */
+export interface SegmentRange {
+  readonly folder: string;
+  readonly base: number;
+  readonly position: number;
+  readonly bytes: number;
+}
+
+/** A write to repeat. */
+export interface Redo {
+  /** Below the log directory. */
+  readonly path: string;
+  readonly position: number;
+  readonly bytes: Buffer;
+}
+
+export interface FoundJournal {
+  /** In the order of their writing. */
+  readonly redos: readonly Redo[];
+  /** Positions of wrong bytes that were put right: at most one in the header, and one in each frame. */
+  readonly corrected: readonly number[];
+  /** Position after the last intact frame. */
+  readonly end: number;
+  /** The header, or a frame before the last, is unreadable. A power loss does not do that: each was synced before the next was written. */
+  readonly isDamaged: boolean;
+  /** An unreadable frame follows `end`: torn, or damaged. */
+  readonly isTorn: boolean;
+  /** Greater in the half that was begun later. */
+  readonly lapNumber: number;
+}
+
+/** @param random LAP_ID_BYTES of them */
+export function lapId(number: number, random: Uint8Array): Buffer {
+  const id = Buffer.from(random);
+  id.writeUIntBE(number, 0, NUMBER_BYTES);
+  return id;
+}
+
+/** The same as `isDamaged`, for all halves: the last frame of one was synced before the first of the next was written. */
+export function isAnyDamaged(halves: readonly FoundJournal[]): boolean {
+  const isFollowed = ({ lapNumber }: FoundJournal) =>
+    halves.some((other) => other.lapNumber > lapNumber && (other.redos.length > 0 || other.isTorn));
+  return halves.some((half) => half.isDamaged || (half.isTorn && isFollowed(half)));
+}
+
+export function encodeHeader(lap: Uint8Array, version: JournalVersion): Buffer {
+  const header = Buffer.alloc(HEAD_BYTES);
+  seal(header, lap, version);
+  return header;
+}
+
+export function entryBytes({ folder, bytes }: SegmentRange): number {
+  return 18 + folder.length + bytes;
+}
+
+/** Writes all of an entry but its bytes. @returns where these go */
+export function beginEntry(frame: Buffer, at: number, { folder, base, position, bytes }: SegmentRange): number {
+  let next = frame.writeUInt16BE(folder.length, at);
+  next += frame.write(folder, next, "latin1");
+  next = frame.writeBigUInt64BE(BigInt(base), next);
+  next = frame.writeUInt32BE(position, next);
+  return frame.writeUInt32BE(bytes, next);
+}
+
+/** @param frame has its entries, from HEAD_BYTES to its end */
+export function sealFrame(frame: Buffer, lap: Uint8Array): void {
+  seal(frame, lap, frame.length - HEAD_BYTES);
+}
+
+function seal(bytes: Buffer, lap: Uint8Array, length: number): void {
+  bytes.set(lap, 0);
+  bytes.writeUInt32BE(length, LENGTH_AT);
+  bytes.writeUInt32BE(checksumOf(bytes), CRC_AT);
+}
+
+/** @param from the `end` of an earlier call, for the frames since */
+export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
+  const redos: Redo[] = [];
+  const corrected: number[] = [];
+  let isDamaged = false;
+  const orCorrected = (at: number, found: Buffer, guesses: () => readonly Buffer[]): Buffer | null => {
+    if (isIntact(found)) return found;
+    const [right, other] = guesses();
+    isDamaged ||= other !== undefined;
+    if (right === undefined || other !== undefined) return null;
+    corrected.push(at + right.findIndex((byte, i) => byte !== file[at + i]));
+    return right;
+  };
+  const empty = { redos, corrected, end: from, isTorn: false, lapNumber: -1 };
+  if (file.length < HEAD_BYTES || file.every((byte) => byte === 0)) return { ...empty, isDamaged: false }; // its creation was interrupted
+  const head = file.subarray(0, HEAD_BYTES);
+  const header = orCorrected(0, head, () => oneByteAway(head).filter(isKnown));
+  if (header === null) return { ...empty, isDamaged: true };
+  assert(isKnown(header), "the journal was written by a newer build: run that one");
+  const lap = header.subarray(0, LAP_ID_BYTES);
+  let [end, isTorn] = [from, false];
+  for (let at = from; at >= 0 && at + HEAD_BYTES <= file.length;) {
+    const rest = file.subarray(at);
+    const isOfLap = lap.filter((byte, i) => byte !== rest[i]).length <= 1;
+    const frame = isOfLap ? orCorrected(at, frameAt(rest), () => guessFrames(rest)) : null;
+    if (isOfLap) isTorn = frame === null;
+    if (frame !== null) {
+      isDamaged ||= at > end;
+      end = at + frame.length;
+      readEntries(frame, redos);
+    }
+    at = frame === null ? file.indexOf(lap, at + 1) : end;
+  }
+  return { redos, corrected, end, isDamaged, isTorn, lapNumber: lap.readUIntBE(0, NUMBER_BYTES) };
+}
+
+const isKnown = (header: Buffer): boolean => VERSIONS.some((one) => one === header.readUInt32BE(LENGTH_AT));
+
+const frameAt = (rest: Buffer): Buffer => rest.subarray(0, HEAD_BYTES + rest.readUInt32BE(LENGTH_AT));
+
+/**
+ * What a frame may have been, if one byte of it is wrong. This tells a flipped bit in the last frame from a torn write, which lacks sectors: the checksums of the frame and
+ * of each batch in it agree with a guess only if it is what was written. A write that lacks just one byte is completed, which does no harm.
+ */
+function guessFrames(rest: Buffer): readonly Buffer[] {
+  const stated = rest.subarray(LENGTH_AT, HEAD_BYTES);
+  const guesses = [...oneByteAway(frameAt(rest))];
+  for (const { end } of entriesOf(rest)) {
+    const length = Buffer.alloc(stated.length);
+    length.writeUInt32BE(end - HEAD_BYTES);
+    if (length.filter((byte, i) => byte !== stated[i]).length !== 1) continue;
+    guesses.push(Buffer.concat([rest.subarray(0, LENGTH_AT), length, rest.subarray(HEAD_BYTES, end)]));
+  }
+  return guesses.filter((frame) => isIntact(frame) && isWellFormed(frame));
+}
+
+/** Copies of a header or frame that have the right checksum, each with one byte changed. */
+function oneByteAway(bytes: Buffer): readonly Buffer[] {
+  const difference = Buffer.alloc(LENGTH_AT - CRC_AT);
+  difference.writeInt32BE(bytes.readUInt32BE(CRC_AT) ^ checksumOf(bytes));
+  const changes = wrongBytes(difference.readUInt32BE(), bytes.length - difference.length).map(({ position, mask }) => ({
+    position: position < CRC_AT ? position : position + difference.length,
+    mask,
+  }));
+  const inChecksum = [...difference].flatMap((mask, i) => (mask === 0 ? [] : { position: CRC_AT + i, mask }));
+  return [...changes, ...(inChecksum.length === 1 ? inChecksum : [])].map(({ position, mask }) => {
+    const copy = Buffer.from(bytes);
+    copy.writeUInt8(copy.readUInt8(position) ^ mask, position);
+    return copy;
+  });
+}
+
+function isWellFormed(frame: Buffer): boolean {
+  const entries = [...entriesOf(frame)];
+  const isWhole = ({ bytes }: Redo) => {
+    const { spans, end } = splitBatches(bytes);
+    return end.reason === "end" && spans.every((span) => isBatchIntact(bytes, span.position, span.bytes));
+  };
+  const end = HEAD_BYTES + frame.readUInt32BE(LENGTH_AT);
+  return end === frame.length && entries.at(-1)?.end === end && entries.every(({ redo }) => isWhole(redo));
+}
+
+function isIntact(bytes: Buffer): boolean {
+  return bytes.readUInt32BE(CRC_AT) === checksumOf(bytes);
+}
+
+function checksumOf(bytes: Buffer): number {
+  return crc32c(bytes.subarray(LENGTH_AT), crc32c(bytes.subarray(0, LAP_ID_BYTES)));
+}
+
+function readEntries(frame: Buffer, into: Redo[]): void {
+  let read = HEAD_BYTES;
+  for (const { redo, end } of entriesOf(frame)) {
+    into.push(redo);
+    read = end;
+  }
+  assert(read === frame.length, "each entry of the journal is whole, and names a partition");
+}
+
+/** Up to the first that is none. */
+function* entriesOf(frame: Buffer): Iterable<{ readonly redo: Redo; readonly end: number }> {
+  for (let at = HEAD_BYTES; at + 2 <= frame.length;) {
+    const numbers = at + 2 + frame.readUInt16BE(at);
+    if (numbers + 16 > frame.length) return;
+    const folder = frame.toString("latin1", at + 2, numbers);
+    at = numbers + 16 + frame.readUInt32BE(numbers + 12);
+    if (at > frame.length || parseFolderName(folder) === null) return;
+    const path = `${folder}/${segmentName(Number(frame.readBigUInt64BE(numbers)), "log")}`;
+    const redo = { path, position: frame.readUInt32BE(numbers + 8), bytes: frame.subarray(numbers + 16, at) };
+    yield { redo, end: at };
+  }
+}

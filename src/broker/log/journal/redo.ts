@@ -1,0 +1,129 @@
+/**
+ * At the start, before any log is opened: writes the bytes of a journal into their segments, syncs these, and removes the journal. Recovery then finds the logs as if each
+ * had done its own syncs. A crash may interrupt any step, and the next start repeats all of them.
+ */
+import { asBuffer } from "../../../platform/base/bytes.js";
+import { groupBy } from "../../../platform/base/group-by.js";
+import { parentFolder, unlinkDurably } from "../../../platform/world/atomic-file.js";
+import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
+import type { World } from "../../../platform/world/world.js";
+import { logFolders } from "../directory/unrecovered.js";
+import { JOURNAL_HALVES, JOURNAL_ROOM, LOST } from "../files/file-names.js";
+import { markFolder } from "../files/small-files.js";
+import { unusedName } from "../recover/quarantine.js";
+import { syncOrMark } from "../recover/sync-recovered.js";
+import { whyForeign, type SegmentWrite } from "./foreign-segment.js";
+import { decodeJournal, isAnyDamaged, type FoundJournal, type Redo } from "./journal-format.js";
+
+const FILES_AT_ONCE = 8;
+
+/** By its path below the log directory. */
+type Segment = readonly [path: string, writes: readonly SegmentWrite[]];
+
+/** @throws DiskFault; after "full" it may be called again */
+export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger">, directory: string): Promise<void> {
+  const halves = await readHalves({ disk, logger }, directory);
+  const path = halves[0]?.path;
+  if (path === undefined) return disk.syncDirectory(directory); // the last process may have died before its removal was durable
+  await unlinkDurably(disk, `${directory}/${JOURNAL_ROOM}`);
+  const redos = halves.flatMap((half) => half.redos);
+  const isDamaged = isAnyDamaged(halves);
+  const all = [...groupBy(redos, (redo) => redo.path)].map(([segment, own]): Segment => [segment, joined(own)]);
+  const replaced = await findReplaced(disk, directory, all, { isDamaged });
+  const segments = all.filter(([segment]) => !replaced.has(parentFolder(segment)));
+  for (const some of inGroups(segments)) await redoSegments(disk, directory, some);
+  if (!isDamaged && replaced.size === 0) {
+    logger.info({ path, segments: segments.length }, "journal replayed");
+    for (const half of halves.toReversed()) await unlinkDurably(disk, half.path);
+    return;
+  }
+  // Of a damaged journal, nothing says whose bytes are missing.
+  for (const folder of await logFolders(disk, directory))
+    if (isDamaged || replaced.has(folder)) await markFolder(disk, `${directory}/${folder}`, LOST);
+  const keptName = (one: string) => unusedName(disk, `${one}.${isDamaged ? "damaged" : "unreplayed"}`);
+  const kept = await keptName(path);
+  if (isDamaged)
+    logger.error(
+      { path: kept },
+      "journal is damaged: the logs of this folder may lack their newest records, and fetch them from other replicas",
+    );
+  for (const [log, detail] of replaced)
+    logger.error(
+      { path: kept, log, detail },
+      "log folder was replaced or removed since the journal was written: not replayed, so the log may lack its newest records, and fetches them from other replicas",
+    );
+  for (const half of halves.toReversed()) {
+    await disk.rename(half.path, await keptName(half.path));
+    await disk.syncDirectory(directory);
+  }
+}
+
+async function readHalves({ disk, logger }: Pick<World, "disk" | "logger">, directory: string) {
+  const halves: (FoundJournal & { readonly path: string })[] = [];
+  for (const name of JOURNAL_HALVES) {
+    const path = `${directory}/${name}`;
+    const bytes = await disk.readFile(path);
+    if (bytes === null) continue;
+    const found = decodeJournal(asBuffer(bytes));
+    if (found.corrected.length > 0)
+      logger.warn({ path, positions: found.corrected }, "journal has wrong bytes: corrected by their checksums");
+    halves.push({ ...found, path });
+  }
+  return halves;
+}
+
+/** Joins the adjacent writes of one segment. All are appends, so their positions say which half is the older. */
+function joined(redos: readonly Redo[]): readonly SegmentWrite[] {
+  const writes: { readonly position: number; readonly parts: Buffer[]; end: number }[] = [];
+  for (const { position, bytes } of redos.toSorted((one, other) => one.position - other.position)) {
+    let last = writes.at(-1);
+    if (last?.end !== position) writes.push((last = { position, parts: [], end: position }));
+    last.parts.push(bytes);
+    last.end += bytes.length;
+  }
+  return writes.map(({ position, parts }) => ({ position, bytes: Buffer.concat(parts) }));
+}
+
+function* inGroups(segments: readonly Segment[]): Iterable<readonly Segment[]> {
+  for (let i = 0; i < segments.length; i += FILES_AT_ONCE) yield segments.slice(i, i + FILES_AT_ONCE);
+}
+
+/** A segment's name is durable before it is in a journal, and it leaves the journal before it is removed. @returns what is wrong, by folder */
+async function findReplaced(
+  disk: Disk,
+  directory: string,
+  segments: readonly Segment[],
+  journal: Pick<FoundJournal, "isDamaged">,
+): Promise<ReadonlyMap<string, string>> {
+  const look = async ([segment, writes]: Segment) => {
+    const file = openUnlessMissing(disk, `${directory}/${segment}`);
+    const why = file === null ? "it is missing" : await whyForeign(file, writes, journal).finally(() => file.close());
+    return why === null ? [] : [[parentFolder(segment), `${segment}: ${why}`] as const];
+  };
+  const found: (readonly [string, string])[] = [];
+  for (const some of inGroups(segments)) found.push(...(await Promise.all(some.map(look))).flat());
+  return new Map(found);
+}
+
+async function redoSegments(disk: Disk, directory: string, segments: readonly Segment[]): Promise<void> {
+  const files: DiskFile[] = [];
+  try {
+    for (const [segment, writes] of segments) {
+      const file = disk.open(`${directory}/${segment}`);
+      files.push(file);
+      for (const { position, bytes } of writes) file.writeAt(position, [bytes]);
+    }
+    await Promise.all(files.map((file) => syncOrMark(disk, directory, file)));
+  } finally {
+    for (const file of files) file.close();
+  }
+}
+
+function openUnlessMissing(disk: Disk, path: string): DiskFile | null {
+  try {
+    return disk.open(path, { readOnly: true });
+  } catch (error) {
+    if (error instanceof DiskFault && error.code === "missing") return null;
+    throw error;
+  }
+}

@@ -1,0 +1,168 @@
+/**
+ * The state that the parts of a log share: segments, offsets, epochs and producers. Between any two events
+ * start <= durableEnd <= writtenEnd <= end (start may run ahead of durableEnd and writtenEnd after DeleteRecords).
+ */
+import { assert } from "../../platform/base/assert.js";
+import type { BatchHeader } from "../../protocol/records/batch.js";
+import { DiskFault } from "../../platform/world/disk.js";
+import type { CompactedMark } from "./compact/compacted-mark.js";
+import type { PooledFile } from "./files/file-pool.js";
+import type { DamagedRange } from "./recover/damaged-range.js";
+import type { LeaderEpochCache } from "./leader-epoch-cache.js";
+import { LogError, type LogSettings } from "./types.js";
+import type { Producers } from "./producers/producer-state.js";
+import { Tail } from "./read/read-plan.js";
+import { segmentLimitBytes } from "./compact/compaction-room.js";
+import type { DirectoryServices } from "./directory/directory-services.js";
+import type { RecoveredLog } from "./recover/recovery.js";
+import type { Segment } from "./segment.js";
+import type { AbortedTransaction } from "./producers/transactions.js";
+
+export class LogState {
+  readonly segments: Segment[];
+  readonly epochs: LeaderEpochCache;
+  readonly tail = new Tail();
+  producers: Producers;
+  aborted: AbortedTransaction[];
+  start: number;
+  durableStart: number;
+  end: number;
+  writtenEnd: number;
+  durableEnd: number;
+  /** From here on this process has verified each batch, and not long ago. */
+  checkedFrom: number;
+  /** Unreadable ranges, in order. */
+  damaged: readonly DamagedRange[];
+  /** The epoch checkpoint is out of date. */
+  epochsDirty: boolean;
+  /** Changed since the log was opened, so a clean stop has files to write. */
+  touched: boolean;
+  /** Appended since producers and indexes were saved. */
+  unsavedBytes = 0;
+  truncating = false;
+  /** Compaction may have removed values below it. */
+  compactedTo: number;
+  /** Number of truncations. */
+  cuts = 0;
+  /** Number of times that compaction has replaced segments. */
+  swaps = 0;
+  closed = false;
+  /** Open files of no segment: of those that left the log, with reads possibly in progress, and the one that compaction writes. */
+  readonly leaving = new Set<Pick<PooledFile, "retire">>();
+  /** Closed without saving: the folder is moved away, and another log may take its name; or there was no room. */
+  abandoned = false;
+
+  constructor(
+    readonly key: string,
+    readonly services: DirectoryServices,
+    public settings: LogSettings,
+    recovered: RecoveredLog,
+  ) {
+    this.segments = recovered.segments;
+    this.epochs = recovered.epochs;
+    this.producers = recovered.producers;
+    this.aborted = recovered.aborted;
+    this.start = this.durableStart = recovered.start;
+    this.end = this.writtenEnd = this.durableEnd = recovered.end;
+    this.checkedFrom = recovered.checkedFrom;
+    this.damaged = recovered.damaged;
+    this.compactedTo = recovered.compactedTo;
+    this.epochsDirty = recovered.epochsChanged;
+    this.touched = !recovered.report.clean || recovered.epochsChanged;
+    if (this.epochs.truncateFromStart(this.start)) this.epochsDirty = true;
+  }
+
+  get active(): Segment {
+    const last = this.segments.at(-1);
+    assert(last !== undefined, "a log has a segment");
+    return last;
+  }
+
+  get bytes(): number {
+    return this.segments.reduce((sum, segment) => sum + segment.bytes, 0);
+  }
+
+  get indexIntervalBytes(): number {
+    return this.settings.indexIntervalBytes;
+  }
+
+  /** Whether this batch has to begin a new segment. */
+  needsRoll(header: BatchHeader): boolean {
+    const segment = this.active;
+    if (segment.bytes === 0) return header.lastOffset - segment.base > 0x7fffffff;
+    return (
+      segment.bytes + header.bytes > segmentLimitBytes(this.settings, this.services.room) ||
+      header.lastOffset - segment.base > 0x7fffffff ||
+      !segment.indexHasRoom(this.settings.segmentIndexBytes) ||
+      (segment.firstTimestampMs >= 0 && header.maxTimestamp - segment.firstTimestampMs > this.settings.segmentMs)
+    );
+  }
+
+  /** Up to the first damaged range, or to the end. */
+  get intact(): { readonly end: number; readonly lastEpoch: number } {
+    const place = this.damaged.find((one) => one.next > this.start);
+    if (place === undefined) return { end: this.end, lastEpoch: this.epochs.last };
+    return { end: Math.max(place.base, this.start), lastEpoch: this.epochs.epochAt(place.base - 1) };
+  }
+
+  /** Marks a single offset: the next start finds out how far the damage reaches. */
+  markDamaged(at: number): void {
+    if (this.damaged.some((place) => place.base <= at && place.next > at)) return;
+    this.damaged = [...this.damaged, { base: at, next: at + 1 }].sort((a, b) => a.base - b.base);
+  }
+
+  /** In memory: the writer saves it before the next batch. */
+  noteCompacted(to: number, mark: CompactedMark): void {
+    if (to <= this.compactedTo) return;
+    mark.raise(to);
+    this.compactedTo = to;
+  }
+
+  /** After a truncation: everything left is written and synced. */
+  cutAt(end: number): void {
+    this.cuts++;
+    this.damaged = this.damaged.filter((place) => place.base < end);
+    this.end = this.writtenEnd = this.durableEnd = end;
+    this.tail.clear();
+  }
+
+  inspect() {
+    const { start, end, writtenEnd, durableEnd, bytes, damaged } = this;
+    return {
+      start,
+      end,
+      writtenEnd,
+      durableEnd,
+      bytes,
+      damaged,
+      segments: this.segments.length,
+      producers: this.producers.size,
+      epochs: this.epochs.entries.map((entry) => ({ ...entry })),
+    };
+  }
+
+  /** @throws LogError "closed" */
+  checkOpen(): void {
+    if (this.closed) throw new LogError("closed", `${this.key} is closed`);
+  }
+
+  /** For reads that take several turns: they start over if a segment is removed under them. @throws LogError "closed" */
+  async search<T>(read: () => Promise<T>): Promise<T> {
+    for (;;) {
+      this.checkOpen();
+      const before = [...this.segments];
+      try {
+        return await read();
+      } catch (error) {
+        const isRemoved = error instanceof DiskFault && (error.code === "closed" || error.code === "missing");
+        if (!isRemoved || (!this.closed && before.every((one, i) => one === this.segments[i]))) throw error;
+      }
+    }
+  }
+
+  check(): void {
+    assert(this.start <= this.end, "start <= end");
+    assert(this.durableEnd <= this.writtenEnd, "durableEnd <= writtenEnd");
+    assert(this.writtenEnd <= this.end, "writtenEnd <= end");
+  }
+}

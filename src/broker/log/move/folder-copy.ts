@@ -1,0 +1,144 @@
+/**
+ * The copy of a log's folder in another directory, brought up to date in passes while the log is in use. Bytes are copied as they are, damaged ones too. All that
+ * a pass has copied is durable when it ends.
+ */
+import { DiskFault, type DiskFile } from "../../../platform/world/disk.js";
+import { segmentName } from "../files/file-names.js";
+import type { PartitionLog } from "../partition-log.js";
+import { READ_MAX_BYTES } from "../read/log-reads.js";
+import { planCopy, type CopyPlan, type FileState } from "./plan-copy.js";
+import { MoveEnded, type Side } from "./side.js";
+
+/** The same thread serves clients. */
+const WRITE_BYTES = 256 * 1024;
+/** A sync of a whole segment at its end would delay those of producers. */
+const UNSYNCED_MAX_BYTES = 16 * 1024 * 1024;
+const SYNCS_MAX = 8;
+
+/** Called with the bytes just copied; resolves when the pass may go on. @throws MoveEnded */
+export type Pace = (bytes: number) => Promise<void>;
+
+export class FolderCopy {
+  readonly #copied = new Map<string, FileState>();
+  /** Written, and not synced yet. */
+  #open: DiskFile[] = [];
+  #unsyncedBytes = 0;
+
+  constructor(
+    readonly log: PartitionLog,
+    readonly source: Side,
+    readonly target: Side,
+    readonly folder: string,
+  ) {}
+
+  /** Bytes of the segments that are copied, and about how many offsets are not. */
+  get progress(): { readonly bytes: number; readonly lag: number } {
+    let bytes = 0;
+    let lag = 0;
+    for (const segment of this.log.parts.state.segments) {
+      const copied = this.#copied.get(segmentName(segment.base, "log"));
+      const has = copied?.version?.[0] === segment.file ? Math.min(copied.bytes, segment.bytes) : 0;
+      bytes += has;
+      if (has < segment.bytes) lag += Math.ceil((segment.next - segment.base) * (1 - has / segment.bytes));
+    }
+    return { bytes, lag };
+  }
+
+  /** What the copy lacks. Called while nothing changes the log's shape. */
+  async plan(): Promise<CopyPlan> {
+    const { state, files } = this.log.parts;
+    const entries = await this.source.wait(this.source.services.disk.list(files.folder));
+    const segments = new Map(
+      state.segments.map(({ base, file }) => [base, { file, truncations: file.truncations, bytes: file.size() }]),
+    );
+    return planCopy({ entries, segments, snapshots: files.snapshots, cuts: state.cuts }, this.#copied);
+  }
+
+  /** Files that have changed since the plan are left to the next one. @throws MoveEnded, DiskFault */
+  async pass(plan: CopyPlan, pace: Pace): Promise<void> {
+    const { disk } = this.target.services;
+    const buffer = this.target.services.buffers.take(READ_MAX_BYTES);
+    try {
+      for (const name of plan.remove) {
+        this.#copied.delete(name);
+        await this.target.wait(disk.unlink(`${this.folder}/${name}`));
+      }
+      for (const file of plan.copy) {
+        await this.#copy(file, buffer, pace);
+        if (this.#open.length >= SYNCS_MAX) await this.#syncAndClose();
+      }
+      await Promise.all([this.#syncAndClose(), this.target.wait(disk.syncDirectory(this.folder))]);
+    } finally {
+      this.#close();
+    }
+    this.target.services.buffers.give(buffer); // not after a failure: a read into it may be pending
+  }
+
+  /** After a pass over a log at rest. @throws MoveEnded if a file is missing, or shorter than the log knows it */
+  checkComplete(plan: CopyPlan): void {
+    const segments = this.log.parts.state.segments.filter(({ file }) => file.size() > 0);
+    const wanted = segments.map(({ base, file }) => ({ name: segmentName(base, "log"), bytes: file.size() }));
+    const short = [...wanted, ...plan.copy].find(({ name, bytes }) => this.#copied.get(name)?.bytes !== bytes);
+    if (short !== undefined)
+      throw new MoveEnded(`${this.log.parts.files.path(short.name)} is missing, or shorter than it was written`);
+  }
+
+  async #copy({ name, from, bytes, version }: CopyPlan["copy"][number], buffer: Buffer, pace: Pace): Promise<void> {
+    const copy = this.target.services.disk.open(`${this.folder}/${name}`, { create: true });
+    this.#open.push(copy);
+    if (copy.size() > from) copy.truncate(from);
+    this.#copied.set(name, { name, bytes: from, version });
+    for (let at = from; at < bytes;) {
+      const chunk = await this.#read(name, at, buffer.subarray(0, Math.min(buffer.length, bytes - at)));
+      if (chunk.length === 0) return;
+      await this.#write(copy, at, chunk);
+      at += chunk.length;
+      this.#copied.set(name, { name, bytes: at, version });
+      if (this.#unsyncedBytes >= UNSYNCED_MAX_BYTES) await this.#sync();
+      await pace(chunk.length);
+    }
+  }
+
+  /**
+   * With a handle of its own: the log's returns placeholders in damaged ranges. It is closed with each read, since an open file keeps its room on the disk, and on Windows
+   * its name. @returns nothing if the file is gone
+   */
+  async #read(name: string, position: number, into: Buffer): Promise<Buffer> {
+    let file: DiskFile;
+    try {
+      file = this.source.services.disk.open(this.log.parts.files.path(name), { readOnly: true });
+    } catch (error) {
+      if (error instanceof DiskFault && error.code === "missing") return into.subarray(0, 0);
+      throw error;
+    }
+    const reading = this.source.wait(file.read(position, into));
+    file.close();
+    return into.subarray(0, await reading);
+  }
+
+  async #write(copy: DiskFile, position: number, chunk: Buffer): Promise<void> {
+    const { room, world } = this.target.services;
+    for (let at = 0; at < chunk.length; at += WRITE_BYTES) {
+      if (at > 0) await this.target.wait(world.clock.yield());
+      const piece = chunk.subarray(at, at + WRITE_BYTES);
+      copy.writeAt(position + at, [piece]);
+      room.take(piece.length);
+      room.written(piece.length);
+    }
+    this.#unsyncedBytes += chunk.length;
+  }
+
+  async #sync(): Promise<void> {
+    this.#unsyncedBytes = 0;
+    await this.target.wait(Promise.all(this.#open.map((file) => file.sync())));
+  }
+
+  async #syncAndClose(): Promise<void> {
+    await this.#sync();
+    this.#close();
+  }
+
+  #close(): void {
+    for (const file of this.#open.splice(0)) if (this.target.isOnline) file.close();
+  }
+}

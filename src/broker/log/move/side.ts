@@ -1,0 +1,60 @@
+/** One of the two directories of a move. Work in a directory that has gone offline may never end, so a move waits for them through `wait`. */
+import { DiskFault } from "../../../platform/world/disk.js";
+import type { LogDirectory } from "../partition-log.js";
+
+/** Ends a move and nothing else. Its message is for the administrator. */
+export class MoveEnded extends Error {
+  override readonly name = "MoveEnded";
+}
+
+export class Side {
+  readonly #waiting = new Set<(error: MoveEnded) => void>();
+  #isOffline = false;
+
+  constructor(readonly directory: LogDirectory) {}
+
+  get services(): LogDirectory["services"] {
+    return this.directory.services;
+  }
+
+  get isOnline(): boolean {
+    return !this.#isOffline;
+  }
+
+  path(name: string): string {
+    return `${this.directory.path}/${name}`;
+  }
+
+  /** @throws MoveEnded */
+  check(): void {
+    if (!this.isOnline) throw this.#ended();
+  }
+
+  /** Settles as `work` does, or rejects with MoveEnded when the directory goes offline. */
+  wait<T>(work: Promise<T>): Promise<T> {
+    return new Promise<T>((resolve, reject) => {
+      if (this.isOnline) this.#waiting.add(reject);
+      else reject(this.#ended());
+      const failed = (error: Error) => {
+        if (error instanceof DiskFault && error.code === "failed") this.fail(error);
+        reject(error);
+      };
+      void work.then(resolve, failed).finally(() => this.#waiting.delete(reject));
+    });
+  }
+
+  /** Takes the directory offline. */
+  fail(cause: unknown): void {
+    if (this.isOnline) this.services.world.halt(`${this.directory.path} failed during a move`, cause);
+  }
+
+  onOffline(): void {
+    this.#isOffline = true;
+    for (const reject of this.#waiting) reject(this.#ended());
+    this.#waiting.clear();
+  }
+
+  #ended(): MoveEnded {
+    return new MoveEnded(`the disk of ${this.directory.path} has failed`);
+  }
+}

@@ -1,0 +1,99 @@
+/** Reads what a plan says into pooled memory. */
+import { assert } from "../../../platform/base/assert.js";
+import type { BufferPool } from "../../../platform/base/buffer-pool.js";
+import { checkBatches } from "./checksums.js";
+import { LogError, type FileRange, type LentBytes, type ReadPlan } from "../types.js";
+
+/** The most that one call reads: a longer range comes in several parts, so that none blocks the event loop and every buffer fits the pool. */
+export const READ_MAX_BYTES = 1 << 20;
+/** Fewer bytes are as cheap to copy. */
+const LEND_FROM_BYTES = 32 * 1024;
+
+/** Reads synchronously, from memory or the page cache. @param sendsFiles bytes that need no checksum may stay there */
+export function readNow(plan: ReadPlan, pool: BufferPool, sendsFiles: boolean): LentBytes {
+  const buffers: Buffer[] = [];
+  const parts: Uint8Array[] = [];
+  const inFiles: (() => void)[] = [];
+  for (const { file, position, bytes } of pieces(plan)) {
+    const buffer = pool.take(bytes);
+    buffers.push(buffer);
+    const part = buffer.subarray(0, bytes);
+    const end = sendsFiles && !plan.fromDisk && bytes >= LEND_FROM_BYTES ? file.lend?.(position, part) : null;
+    if (end !== null && end !== undefined) {
+      inFiles.push(end);
+      parts.push(part);
+      continue;
+    }
+    const count = file.readAt(position, part);
+    if (count < bytes) {
+      lend(pool, buffers, [], inFiles).release();
+      throw new LogError("corrupt-batch", `${file.path} ends before ${position + bytes}`);
+    }
+    parts.push(part);
+  }
+  const lent = lend(pool, buffers, parts, inFiles);
+  return inFiles.length > 0 ? lent : checked(plan, lent);
+}
+
+/** Through the thread pool. All reads start in this turn, while the files exist. */
+export async function readLater(plan: ReadPlan, pool: BufferPool): Promise<LentBytes> {
+  const buffers: Buffer[] = [];
+  const wanted = pieces(plan);
+  const reads = wanted.map(({ file, position, bytes }) => {
+    const buffer = pool.take(bytes);
+    buffers.push(buffer);
+    return file.read(position, buffer.subarray(0, bytes));
+  });
+  const settled = await Promise.allSettled(reads); // all have ended: none writes into a released buffer
+  const parts: Uint8Array[] = [];
+  for (let i = 0; i < wanted.length; i++) {
+    const result = settled[i];
+    const bytes = wanted[i]?.bytes ?? 0;
+    if (result?.status !== "fulfilled" || result.value < bytes) {
+      lend(pool, buffers, []).release();
+      if (result?.status === "rejected") throw result.reason;
+      throw new LogError("corrupt-batch", "a segment ends before its batches");
+    }
+    parts.push((buffers[i] as Buffer).subarray(0, bytes));
+  }
+  return checked(plan, lend(pool, buffers, parts));
+}
+
+function checked(plan: ReadPlan, lent: LentBytes): LentBytes {
+  try {
+    let left = plan.stamps === null ? plan.bytes : checkBatches(lent.parts, plan, plan.stamps);
+    if (left === plan.bytes) return lent;
+    const parts = lent.parts.map((part) => part.subarray(0, Math.max(0, (left -= part.length) + part.length)));
+    return { parts: parts.filter((part) => part.length > 0), release: lent.release };
+  } catch (error) {
+    lent.release();
+    throw error;
+  }
+}
+
+function lend(
+  pool: BufferPool,
+  buffers: readonly Buffer[],
+  parts: readonly Uint8Array[],
+  inFiles: readonly (() => void)[] = [],
+): LentBytes {
+  let lent = true;
+  return {
+    parts,
+    release: () => {
+      assert(lent, "lent bytes are released once");
+      lent = false;
+      for (const end of inFiles) end();
+      for (const buffer of buffers) pool.give(buffer);
+    },
+  };
+}
+
+function pieces({ ranges }: ReadPlan): readonly Omit<FileRange, "hot">[] {
+  if (ranges.length === 1 && (ranges[0]?.bytes ?? 0) <= READ_MAX_BYTES && ranges[0]?.bytes !== 0) return ranges;
+  const all: Omit<FileRange, "hot">[] = [];
+  for (const { file, position, bytes } of ranges)
+    for (let done = 0; done < bytes; done += READ_MAX_BYTES)
+      all.push({ file, position: position + done, bytes: Math.min(READ_MAX_BYTES, bytes - done) });
+  return all;
+}

@@ -1,0 +1,70 @@
+/**
+ * Finishes an interrupted replacement of segments by a compacted one. compact/swap.ts has the order of names, which is Apache Kafka's too.
+ *
+ *   X.log.swap exists      the old segments are removed, and it gets its final name, as do its indexes, whatever their names are by now
+ *   only X.index.swap      the segment has its final name already, and the indexes follow
+ *   only *.cleaned         nothing was replaced: they are removed
+ */
+import type { DiskEntry } from "../../../platform/world/disk.js";
+import { INDEX_KINDS, parseSegmentName, SEGMENT_KINDS, segmentName } from "../files/file-names.js";
+import { scanBatches } from "./batch-scan.js";
+import type { DirectoryServices } from "../directory/directory-services.js";
+
+export async function finishSwaps(
+  services: DirectoryServices,
+  folder: string,
+  entries: readonly DiskEntry[],
+): Promise<boolean> {
+  if (!entries.some(({ name }) => name.endsWith(".swap"))) return false;
+  const { disk } = services;
+  const names = new Set(entries.map(({ name }) => name));
+  const path = (name: string) => `${folder}/${name}`;
+  const bases = entries.flatMap(({ name, bytes }) => {
+    const parsed = parseSegmentName(name);
+    return parsed?.suffix === "log.swap" ? [{ base: parsed.base, bytes }] : [];
+  });
+  for (const { base, bytes } of bases) {
+    const end = await endOf(services, path(segmentName(base, "log.swap")), { base, bytes });
+    if (end === null) {
+      await disk.rename(path(segmentName(base, "log.swap")), path(segmentName(base, "log.damaged"))); // the old segments are still complete
+      for (const kind of INDEX_KINDS) await disk.unlink(path(segmentName(base, `${kind}.swap`)));
+      continue;
+    }
+    for (const kind of INDEX_KINDS) {
+      const cleaned = segmentName(base, `${kind}.cleaned`);
+      if (names.has(cleaned)) await disk.rename(path(cleaned), path(segmentName(base, `${kind}.swap`)));
+    }
+    for (const name of [...names].sort().reverse()) {
+      const old = parseSegmentName(name);
+      if (old !== null && SEGMENT_KINDS.includes(old.suffix) && old.base >= base && old.base < end)
+        await disk.unlink(path(name));
+    }
+    await disk.syncDirectory(folder); // an old segment that reappeared would overlap
+    await disk.rename(path(segmentName(base, "log.swap")), path(segmentName(base, "log")));
+  }
+  await disk.syncDirectory(folder);
+  for (const { name } of await disk.list(folder))
+    if (/^\d{20}\.\w+\.swap$/.test(name)) await disk.rename(path(name), path(name.slice(0, -".swap".length)));
+  return true;
+}
+
+/** Offset after its last batch; null if it is damaged: it was synced before it got this name. */
+async function endOf(
+  { files, buffers }: DirectoryServices,
+  path: string,
+  { base, bytes }: { readonly base: number; readonly bytes: number },
+): Promise<number | null> {
+  let end = base;
+  const file = files.existing(path, bytes);
+  const { reason } = await scanBatches(
+    file,
+    buffers,
+    { from: 0, to: bytes, minOffset: base, checksums: true },
+    (header) => {
+      end = header.lastOffset + 1;
+      return true;
+    },
+  );
+  file.retire();
+  return reason === "end" ? end : null;
+}

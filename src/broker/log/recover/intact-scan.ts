@@ -1,0 +1,47 @@
+/** Reads the batches of a log that is in use for as long as they are intact: by their checksums, their order and their leader epochs. */
+import type { BatchHeader } from "../../../protocol/records/batch.js";
+import type { LogState } from "../log-state.js";
+import { EpochCheck } from "../read/epoch-check.js";
+import type { Segment } from "../segment.js";
+import { scanBatches } from "./batch-scan.js";
+import { isPlaceholder } from "./damaged-range.js";
+
+export interface ScanPoint {
+  readonly position: number;
+  /** No batch from there on begins below it. */
+  readonly base: number;
+}
+
+/**
+ * @param visit returns false to stop before this batch
+ * @param passesKnown placeholders of damaged ranges are visited like batches
+ * @returns the first batch that was not visited
+ */
+export async function scanIntact(
+  log: LogState,
+  segment: Segment,
+  { position: from, base, passesKnown = false }: ScanPoint & { readonly passesKnown?: boolean },
+  visit: (header: BatchHeader, position: number) => boolean,
+): Promise<ScanPoint & { readonly isDamaged: boolean }> {
+  const epochs = new EpochCheck(log);
+  const isKnown = (header: BatchHeader) =>
+    passesKnown && isPlaceholder(header) && log.damaged.some((place) => place.base === header.baseOffset);
+  const at = { base, isDamaged: false };
+  const options = {
+    from,
+    to: segment.written,
+    minOffset: base,
+    following: { base: segment.next, epoch: -1 },
+    checksums: true,
+    isExempt: isKnown,
+    isEpochRight: () => true,
+  };
+  const { position, reason } = await scanBatches(segment.file, log.services.buffers, options, (header, where) => {
+    const { baseOffset, lastOffset, leaderEpoch } = header;
+    at.isDamaged = !isKnown(header) && (isPlaceholder(header) || !epochs.accepts(baseOffset, lastOffset, leaderEpoch));
+    if (at.isDamaged || !visit(header, where)) return false;
+    at.base = lastOffset + 1;
+    return true;
+  });
+  return { position, base: at.base, isDamaged: at.isDamaged || (reason !== "end" && reason !== "stopped") };
+}

@@ -1,0 +1,205 @@
+/**
+ * Reads the batches of a log during recovery: finds its end, leader epochs, producers and damaged ranges. Changes nothing on the disk.
+ */
+import type { BufferPool } from "../../../platform/base/buffer-pool.js";
+import type { BatchHeader } from "../../../protocol/records/batch.js";
+import { classifyBadBatch } from "./bad-batch.js";
+import { placeholderFor, type DamagedRange } from "./damaged-range.js";
+import type { LeaderEpochCache } from "../leader-epoch-cache.js";
+import type { Producers } from "../producers/producer-state.js";
+import { resumeSegment } from "./rebuild.js";
+import type { RecoveryOptions } from "./recovery.js";
+import type { DirectoryServices } from "../directory/directory-services.js";
+import { scanBatches, type NextSegment, type ScanOptions } from "./batch-scan.js";
+import type { Segment } from "../segment.js";
+import { readMarker, type AbortedTransaction } from "../producers/transactions.js";
+
+/** The state below the first scanned offset; the scan updates it. */
+export interface KnownLog {
+  readonly segments: Segment[];
+  readonly producers: Producers;
+  readonly epochs: LeaderEpochCache;
+  readonly aborted: AbortedTransaction[];
+}
+
+export interface ScanRange {
+  readonly from: number;
+  /** Offsets at or above it are discarded. */
+  readonly limit: number;
+  /** Everything below was synced. */
+  readonly durable: number;
+  /** Compaction may have left gaps below it. */
+  readonly compactedTo: number;
+  /** From the leader epoch checkpoint. */
+  readonly noted: LeaderEpochCache;
+  /** The page cache has all that was written: planScan. */
+  readonly cacheIsWhole: boolean;
+}
+
+export interface Scanned {
+  /** Index of the first scanned segment. */
+  readonly first: number;
+  readonly end: number;
+  /** What to truncate after the end: the rest of the last segment that stays, and all later segments. */
+  readonly cut: Cut | null;
+  readonly cutBytes: number;
+  readonly damaged: readonly DamagedRange[];
+  /** The first bad batch, at or above the log start, that may have been acknowledged. */
+  readonly damagedAt: number | null;
+}
+
+export interface Cut {
+  readonly segment: Segment;
+  readonly size: number;
+  readonly gone: readonly Segment[];
+  /** The truncated part may have been acknowledged. */
+  readonly doubtful: boolean;
+}
+
+export class LogScan {
+  readonly #damaged: DamagedRange[] = [];
+  #damagedAt: number | null = null;
+  /** The last intact batch. */
+  #before: NextSegment | null = null;
+
+  constructor(
+    readonly services: DirectoryServices,
+    readonly options: RecoveryOptions,
+    readonly log: KnownLog,
+    readonly range: ScanRange,
+  ) {}
+
+  /** Segments after a cut are removed from the list. */
+  async run(): Promise<Scanned> {
+    const { segments } = this.log;
+    const { from } = this.range;
+    const first = Math.max(
+      0,
+      segments.findLastIndex((segment) => segment.base <= from),
+    );
+    for (let k = 0; k < first; k++) sealAsFound(segments[k] as Segment, (segments[k + 1] as Segment).base);
+    let cut: Cut | null = null;
+    for (let i = first; i < segments.length; i++) {
+      const segment = segments[i] as Segment;
+      const following = await followingOf(segments[i + 1], this.services.buffers);
+      const size = segment.bytes;
+      const begin = i === first ? from : segment.base;
+      const found = begin > segment.base && size > 0 ? this.services.indexes.load(segment) : null;
+      resumeSegment(segment, found, this.services.walk, { from: begin, size });
+      const end = await this.#scan(segment, size, following);
+      segment.written = segment.bytes;
+      if (end !== "whole") cut = { segment, size, gone: segments.splice(i + 1), doubtful: end === "doubtful" };
+      else if (following !== null) {
+        segment.seal();
+        segment.next = following.base;
+      }
+    }
+    return {
+      first,
+      end: segments.at(-1)?.next ?? 0,
+      cut,
+      cutBytes: cut === null ? 0 : cut.size - cut.segment.bytes + cut.gone.reduce((sum, one) => sum + one.bytes, 0),
+      damaged: this.#damaged,
+      damagedAt: this.#damagedAt,
+    };
+  }
+
+  /** Reads one segment's batches, past damaged ranges. @returns whether all of it stays, or what kind of tail is truncated */
+  async #scan(segment: Segment, size: number, following: NextSegment | null): Promise<"whole" | "tail" | "doubtful"> {
+    const { buffers } = this.services;
+    const { from, limit, durable, compactedTo } = this.range;
+    const contiguousFrom = Math.max(durable, compactedTo);
+    const visit = (header: BatchHeader, _position: number, bytes: Buffer, at: number): boolean => {
+      if (header.baseOffset >= limit) return false;
+      this.#before = { base: header.baseOffset, epoch: header.leaderEpoch };
+      segment.accept(header, this.options.settings.indexIntervalBytes);
+      if (header.baseOffset >= from) this.#take(header, bytes, at);
+      return true;
+    };
+    // A segment was complete before the next one was created. A compacted one may end early, but is not empty.
+    const lacksItsEnd = (): boolean =>
+      following !== null && segment.next < following.base && (size === 0 || segment.next >= contiguousFrom);
+    while (segment.bytes < size ? segment.next !== following?.base : lacksItsEnd()) {
+      const options = {
+        from: segment.bytes,
+        to: size,
+        minOffset: segment.next,
+        compactedTo,
+        isEpochRight: this.#isEpochRight,
+        following,
+        contiguousFrom,
+        checksums: true,
+      };
+      const { reason, position } = await scanBatches(segment.file, buffers, options, visit);
+      if (reason === "end" && !lacksItsEnd()) break;
+      if (reason === "stopped" || segment.next >= limit) return "tail";
+      const base = segment.next;
+      const verdict = await classifyBadBatch(
+        buffers,
+        { file: segment.file, position, base, size },
+        { following, durable, cacheIsWhole: this.range.cacheIsWhole, compactedTo },
+      );
+      if (verdict.is === "tail" && !verdict.doubtful) return "tail";
+      const next = verdict.is === "tail" ? Infinity : Math.min(verdict.next, limit);
+      if (next > (this.options.start ?? 0)) this.#damagedAt ??= base;
+      if (verdict.is === "tail") return "doubtful";
+      const timestampMs = verdict.timestampMs ?? segment.lastAppendMs;
+      this.#keep(segment, { base, next }, { bytes: verdict.position - position, timestampMs });
+      if (next === limit) return "tail";
+    }
+    return "whole";
+  }
+
+  /** The checkpoint has the epochs of all batches below the recovery point. It has no checksum: two batches in a row that agree with each other outweigh it. */
+  readonly #isEpochRight: NonNullable<ScanOptions["isEpochRight"]> = ({ baseOffset, leaderEpoch }, next) => {
+    const { noted, durable } = this.range;
+    const listed = baseOffset < durable ? noted.epochAt(baseOffset) : -1;
+    if (listed < 0) return null;
+    if (listed === leaderEpoch) return true;
+    const isWitness = (other: NextSegment | null) =>
+      other?.epoch === leaderEpoch && noted.epochAt(other.base) !== leaderEpoch;
+    return isWitness(this.#before) || next().then(isWitness);
+  };
+
+  /** Continues after a damaged range. Only the epoch checkpoint knows which leader epochs began in it. */
+  #keep(segment: Segment, place: DamagedRange, of: { readonly bytes: number; readonly timestampMs: number }): void {
+    const { epochs } = this.log;
+    this.#damaged.push(place);
+    for (const { epoch, start } of this.range.noted.entries)
+      if (start >= place.base && start < place.next && epoch > epochs.last) epochs.assign(epoch, start);
+    const shown = placeholderFor(place, { ...of, position: segment.bytes, epoch: epochs.last });
+    segment.file.addPlaceholder(shown);
+    segment.accept(shown.header, this.options.settings.indexIntervalBytes);
+  }
+
+  /** Updates epochs and producers. */
+  #take(header: BatchHeader, bytes: Buffer, at: number): void {
+    const { epochs, producers, aborted } = this.log;
+    if (header.leaderEpoch > epochs.last) epochs.assign(header.leaderEpoch, header.baseOffset);
+    if (header.producerId < 0n) return;
+    const marker = header.control ? readMarker(bytes, at, header.bytes) : null;
+    const ended = producers.apply(header, marker, this.options.nowMs);
+    if (ended !== null) aborted.push(ended);
+  }
+}
+
+async function followingOf(segment: Segment | undefined, buffers: BufferPool): Promise<NextSegment | null> {
+  if (segment === undefined) return null;
+  let epoch = -1;
+  await scanBatches(
+    segment.file,
+    buffers,
+    { from: 0, to: segment.bytes, minOffset: segment.base, checksums: true },
+    (header) => {
+      epoch = header.leaderEpoch;
+      return false;
+    },
+  );
+  return { base: segment.base, epoch };
+}
+
+function sealAsFound(segment: Segment, next: number): void {
+  segment.next = next;
+  segment.sealed = true;
+  segment.pinned = null;
+}

@@ -1,0 +1,51 @@
+/** Keeps damaged bytes in a file beside the log, for an operator to inspect. */
+import { parentFolder } from "../../../platform/world/atomic-file.js";
+import type { Disk, DiskFile } from "../../../platform/world/disk.js";
+import type { BufferPool } from "../../../platform/base/buffer-pool.js";
+import { READ_MAX_BYTES } from "../read/log-reads.js";
+import type { DirectoryServices } from "../directory/directory-services.js";
+
+/** Copies [from, to) of a file to `path`, or to the next free name. Durable when it resolves. */
+export async function quarantine(
+  services: DirectoryServices,
+  path: string,
+  what: { readonly file: DiskFile; readonly from: number; readonly to: number },
+): Promise<void> {
+  const { disk, buffers } = services;
+  const name = await unusedName(disk, path);
+  const copy = disk.open(`${name}.tmp`, { create: true });
+  try {
+    if (copy.size() > 0) copy.truncate(0);
+    await copyRange(buffers, what, copy);
+    await copy.sync();
+  } finally {
+    copy.close();
+  }
+  await disk.rename(`${name}.tmp`, name);
+  await disk.syncDirectory(parentFolder(path));
+}
+
+/** Copies [from, to) of a file to the beginning of another one, or of the same: that writes its first bytes again. */
+export async function copyRange(
+  buffers: BufferPool,
+  { file, from, to }: { readonly file: DiskFile; readonly from: number; readonly to: number },
+  copy: DiskFile,
+): Promise<void> {
+  const buffer = buffers.take(READ_MAX_BYTES);
+  try {
+    for (let at = from; at < to;) {
+      const count = await file.read(at, buffer.subarray(0, Math.min(buffer.length, to - at)));
+      if (count === 0) return;
+      copy.writeAt(at - from, [buffer.subarray(0, count)]);
+      at += count;
+    }
+  } finally {
+    buffers.give(buffer);
+  }
+}
+
+/** `path`, or the first of `path.1`, `path.2`, … that is free. */
+export async function unusedName(disk: Disk, path: string): Promise<string> {
+  if (!(await disk.exists(path))) return path;
+  for (let i = 1; ; i++) if (!(await disk.exists(`${path}.${i}`))) return `${path}.${i}`;
+}

@@ -1,0 +1,107 @@
+/** Restores in-memory state from files: a segment's indexes, and the producers at an offset. */
+import type { Disk } from "../../../platform/world/disk.js";
+import { segmentName } from "../files/file-names.js";
+import { OffsetIndex } from "../read/offset-index.js";
+import { decodeSnapshot, restoreBatches } from "../producers/producer-snapshot.js";
+import { Producers } from "../producers/producer-state.js";
+import type { HeaderWalk } from "../read/header-walk.js";
+import { OrderedWalk } from "../read/ordered-walk.js";
+import { scanStart } from "../read/place.js";
+import { unlessDamaged } from "./damaged-range.js";
+import { scanSegment, type Visit } from "./batch-scan.js";
+import type { Indexes, Segment } from "../segment.js";
+import type { DirectoryServices } from "../directory/directory-services.js";
+import { readSmallFile } from "../files/small-files.js";
+import { TimeIndex } from "../read/time-index.js";
+import { readMarker } from "../producers/transactions.js";
+
+/**
+ * Sets a segment to the last indexed batch at or before `from`, or to its first byte if the index disagrees with the batches.
+ * @param indexes from the files, changed in place; null if they are unusable
+ * @param size valid bytes of the segment
+ * @returns the position from which batches have to be read
+ */
+export function resumeSegment(
+  segment: Segment,
+  indexes: Indexes | null,
+  walk: HeaderWalk,
+  place: { readonly from: number; readonly size: number },
+): number {
+  if (indexes !== null && place.from > segment.base && place.size > 0) {
+    const { offsets, times } = indexes;
+    offsets.truncate({ offset: place.from, position: place.size });
+    const last = offsets.count === 0 ? null : offsets.entry(offsets.count - 1);
+    const ordered = new OrderedWalk(walk, {
+      base: segment.base,
+      file: segment.file,
+      next: Infinity,
+      written: place.size,
+    });
+    if (last !== null && ordered.beginAt(last)) {
+      const base = walk.base;
+      times.truncate(last.offset + 1);
+      const max = times.last;
+      // Damaged batches below are found when they are read.
+      if (max === null || (unlessDamaged(() => ordered.hasTime(offsets, max)) ?? true)) {
+        if (unlessDamaged(() => ordered.begin(null)) === true) segment.firstTimestampMs = walk.header.maxTimestamp;
+        segment.resume(indexes, { position: last.position, next: base });
+        return last.position;
+      }
+    }
+  }
+  segment.resume(
+    { offsets: new OffsetIndex(segment.base), times: new TimeIndex(segment.base) },
+    { position: 0, next: segment.base },
+  );
+  return 0;
+}
+
+/**
+ * The newest intact snapshot out of `offsets`; null without one. A snapshot written by Kafka has no `.producers` file, and with the last batch alone, retries of the four
+ * before it would be refused: then the log itself is read.
+ */
+export function loadSnapshot(
+  disk: Disk,
+  folder: string,
+  offsets: readonly number[],
+  nowMs: number,
+): { readonly offset: number; readonly producers: Producers } | null {
+  for (const at of [...offsets].sort((a, b) => b - a)) {
+    const bytes = readSmallFile(disk, `${folder}/${segmentName(at, "snapshot")}`);
+    const batches = readSmallFile(disk, `${folder}/${segmentName(at, "producers")}`);
+    const producers = bytes === null || batches === null ? null : decodeSnapshot(bytes, nowMs);
+    if (producers !== null && batches !== null && restoreBatches(producers, batches)) return { offset: at, producers };
+  }
+  return null;
+}
+
+export interface ProducersAt {
+  readonly folder: string;
+  readonly snapshots: readonly number[];
+  readonly segments: readonly Segment[];
+  readonly indexIntervalBytes: number;
+  readonly upTo: number;
+  readonly nowMs: number;
+}
+
+/** The producers at the offset `upTo`, from the newest snapshot below it and the batches since. */
+export async function rebuildProducers(services: DirectoryServices, at: ProducersAt): Promise<Producers> {
+  const first = at.segments[0]?.base ?? 0;
+  const usable = at.snapshots.filter((one) => one >= first && one <= at.upTo);
+  const { offset, producers } = loadSnapshot(services.disk, at.folder, usable, at.nowMs) ?? {
+    offset: first,
+    producers: new Producers(),
+  };
+  for (const segment of at.segments) {
+    if (segment.next <= offset || segment.written === 0) continue;
+    const { position } = scanStart({ services, indexIntervalBytes: at.indexIntervalBytes }, segment, offset);
+    const visit: Visit = (header, _position, bytes, begin) => {
+      if (header.baseOffset >= at.upTo) return false;
+      if (header.baseOffset < offset || header.producerId < 0n) return true;
+      producers.apply(header, header.control ? readMarker(bytes, begin, header.bytes) : null, at.nowMs);
+      return true;
+    };
+    await scanSegment(segment, services.buffers, visit, position);
+  }
+  return producers;
+}

@@ -1,0 +1,301 @@
+/**
+ * Opens a log: restores segments, leader epochs and producers from its folder. plan-recovery.ts decides, this file carries it out.
+ *
+ *   snapshot S <= recovery point                     end found
+ *   ────────────┼──────────────▒▒▒▒▒▒────────────────────┤ · · · torn tail: truncated
+ *   trusted     scanned with checksums; damage is kept and reported
+ *
+ * Only batches since the last checkpoint are scanned; after a clean stop S is the end, and none are. Everything kept is synced before
+ * its end is reported. A crash may interrupt any step, and the next start repeats it. While a log has a damaged range, each
+ * start scans all of it, until a follower fetches those batches again (delete/truncation.ts) or the log start passes them.
+ */
+import { offset } from "../../../platform/base/ids.js";
+import { unlinkDurably } from "../../../platform/world/atomic-file.js";
+import type { DamagedRange } from "./damaged-range.js";
+import { LeaderEpochCache } from "../leader-epoch-cache.js";
+import type { DirectoryServices } from "../directory/directory-services.js";
+import { finishSwaps } from "./finish-swaps.js";
+import { LogScan, type Scanned } from "./log-scan.js";
+import { COMPACTED, segmentName, SYNC_FAILED } from "../files/file-names.js";
+import type { LogSettings, RecoveryReport } from "../types.js";
+import { Producers } from "../producers/producer-state.js";
+import { loadSnapshot } from "./rebuild.js";
+import { Segment } from "../segment.js";
+import { quarantine } from "./quarantine.js";
+import { markFolder } from "../files/small-files.js";
+import { syncRecovered } from "./sync-recovered.js";
+import type { AbortedTransaction } from "../producers/transactions.js";
+import { damagedIndex, loadAborted, trustedIndex, saveRecovered } from "./aborted-index.js";
+import { LogFolder } from "./log-folder.js";
+import { planRecovery, planScan, type FoundLog, type RecoveryStep, type ScanPlan } from "./plan-recovery.js";
+
+export interface RecoveryOptions {
+  readonly folder: string;
+  /** The folder was created just now, and is empty. */
+  readonly fresh: boolean;
+  /** Durable end by the last checkpoint, or null. */
+  readonly recoveryPoint: number | null;
+  readonly start: number | null;
+  readonly clean: boolean;
+  /** The compacted offset by the last checkpoint; null if unknown. */
+  readonly cleanedTo: number | null;
+  /** False on a non-durable topic, where a record is acknowledged before it is synced. */
+  readonly durable: boolean;
+  /** The host has not gone down since the log was written. */
+  readonly sameBoot: boolean;
+  readonly settings: LogSettings;
+  readonly nowMs: number;
+}
+
+export interface RecoveredLog {
+  readonly segments: Segment[];
+  readonly start: number;
+  readonly end: number;
+  /** From here on each batch was verified. */
+  readonly checkedFrom: number;
+  readonly damaged: readonly DamagedRange[];
+  /** Compaction may have removed values below it. */
+  readonly compactedTo: number;
+  readonly epochs: LeaderEpochCache;
+  readonly epochsChanged: boolean;
+  readonly producers: Producers;
+  readonly aborted: AbortedTransaction[];
+  /** Offsets of the producer snapshots. */
+  readonly snapshots: number[];
+  readonly lostMarker: boolean;
+  readonly report: RecoveryReport;
+}
+
+export async function recoverLog(services: DirectoryServices, options: RecoveryOptions): Promise<RecoveredLog> {
+  const recovery = new Recovery(services, options);
+  try {
+    return await recovery.run();
+  } catch (error) {
+    recovery.closeFiles(); // after a full disk it is tried again
+    throw error;
+  }
+}
+
+class Recovery {
+  readonly #folder: LogFolder;
+  readonly #segments: Segment[] = [];
+  #producers = new Producers();
+  #epochs = new LeaderEpochCache();
+  #aborted: AbortedTransaction[] = [];
+  #snapshots: number[] = [];
+  #end = 0;
+
+  constructor(
+    readonly services: DirectoryServices,
+    readonly options: RecoveryOptions,
+  ) {
+    this.#folder = new LogFolder(services.disk, options.folder);
+  }
+
+  async run(): Promise<RecoveredLog> {
+    const { clean } = this.options;
+    const folder = this.#folder;
+    if (!this.options.fresh) await this.#loadSegments();
+    if (this.#segments.length === 0) this.#addEmpty(this.options.start ?? 0);
+
+    const isEmpty = this.#segments.every(({ bytes }) => bytes === 0);
+    const epochs = folder.epochs ?? (isEmpty ? new LeaderEpochCache() : null);
+    const found: FoundLog = {
+      ...this.options,
+      markers: folder.markers,
+      syncedEnd: folder.syncedEnd,
+      hasEpochs: epochs !== null,
+      hasHole: this.#segments.slice(0, -1).some(({ bytes }) => bytes === 0),
+    };
+    const compactedTo = Math.max(folder.compactedTo, this.options.cleanedTo ?? 0);
+    const noted = new LeaderEpochCache(epochs?.entries);
+    const { from, scanned } = await this.#scan(planScan(found), { noted, compactedTo });
+    this.#end = scanned.end;
+
+    const { cutBytes, damaged, damagedAt } = scanned;
+    const start = Math.max(this.options.start ?? 0, this.#segments[0]?.base ?? 0);
+    const { lost, steps } = planRecovery(found, { ...scanned, start });
+    for (const step of steps) await this.#perform(step, scanned);
+    this.#epochs.truncateFromEnd(this.#end);
+    return {
+      segments: this.#segments,
+      start,
+      end: this.#end,
+      checkedFrom: from,
+      damaged,
+      compactedTo,
+      epochs: this.#epochs,
+      epochsChanged: epochs === null || !this.#epochs.equals(noted), // an epoch that only the file has must not come back
+      producers: this.#producers,
+      aborted: this.#aborted,
+      snapshots: this.#snapshots,
+      lostMarker: lost,
+      report: {
+        clean: clean && cutBytes === 0 && !lost,
+        cutBytes,
+        lostBelowDurable: lost,
+        damagedAt: damagedAt === null ? null : offset(damagedAt),
+      },
+    };
+  }
+
+  closeFiles(): void {
+    for (const { file } of this.#segments) file.retire();
+  }
+
+  async #loadSegments(): Promise<void> {
+    const folder = this.#folder;
+    const found = await folder.disk.list(folder.path);
+    folder.changed = await finishSwaps(this.services, folder.path, found);
+    const entries = folder.changed ? await folder.disk.list(folder.path) : found;
+    for (const { base, bytes, modifiedMs } of await folder.load(entries, this.options.start ?? 0)) {
+      const file = this.services.files.existing(folder.file(segmentName(base, "log")), bytes);
+      const segment = new Segment(base, file, { next: base, bytes });
+      segment.lastAppendMs = modifiedMs;
+      this.#segments.push(segment);
+    }
+  }
+
+  /** Loads the derived files up to a producer snapshot, and scans the batches from there on. */
+  async #scan(
+    plan: ScanPlan,
+    known: { readonly noted: LeaderEpochCache; readonly compactedTo: number },
+  ): Promise<{ readonly from: number; readonly scanned: Scanned }> {
+    const { clean, recoveryPoint } = this.options;
+    const first = this.#segments[0]?.base ?? 0;
+    const point = recoveryPoint ?? -1;
+    const trusted = Math.min(
+      clean || plan.cacheIsWhole ? point : trustedIndex(this.#folder, this.#segments, point),
+      damagedIndex(this.#folder, this.#segments),
+    );
+    const usable = plan.everything ? [] : this.#folder.snapshots.filter((at) => at >= first && at <= trusted);
+    const snapshot = loadSnapshot(this.services.disk, this.#folder.path, usable, this.options.nowMs);
+    const from = snapshot?.offset ?? first;
+    this.#producers = snapshot?.producers ?? new Producers();
+    this.#epochs = new LeaderEpochCache(known.noted.entries);
+    this.#epochs.truncateFromEnd(from);
+    this.#aborted = loadAborted(this.#folder, this.#segments, from);
+    const log = {
+      segments: this.#segments,
+      producers: this.#producers,
+      epochs: this.#epochs,
+      aborted: this.#aborted,
+    };
+    const scan = new LogScan(this.services, this.options, log, {
+      ...known,
+      from,
+      limit: plan.discardFrom,
+      durable: recoveryPoint ?? 0,
+      cacheIsWhole: plan.cacheIsWhole,
+    });
+    return { from, scanned: await scan.run() };
+  }
+
+  #perform(step: RecoveryStep, scanned: Scanned): Promise<void> {
+    switch (step.do) {
+      case "mark":
+        return markFolder(this.services.disk, this.#folder.path, step.marker);
+      case "unmark":
+        return unlinkDurably(this.services.disk, this.#folder.file(step.marker));
+      case "quarantine":
+        return this.#quarantine(scanned);
+      case "cut":
+        return this.#cut(scanned);
+      case "restart":
+        return this.#restartAt(step.at);
+      case "remove-stale-files":
+        return this.#removeStaleFiles();
+      case "sync":
+        return this.#sync(scanned, step.rewrite);
+    }
+  }
+
+  async #quarantine({ cut }: Scanned): Promise<void> {
+    if (cut === null) return;
+    const { segment, size } = cut;
+    await quarantine(this.services, this.#folder.file(segmentName(this.#end, "damaged")), {
+      file: segment.file,
+      from: segment.bytes,
+      to: size,
+    });
+  }
+
+  /** The newest segments go first, so that a crash leaves a shorter log without holes. */
+  async #cut({ cut }: Scanned): Promise<void> {
+    if (cut === null) return;
+    const { segment, size, gone } = cut;
+    await this.#remove(gone);
+    if (size > segment.bytes) segment.file.truncate(segment.bytes);
+    this.#folder.changed = true;
+    this.#aborted = this.#aborted.filter((entry) => entry.lastOffset < this.#end);
+  }
+
+  async #restartAt(start: number): Promise<void> {
+    await this.#remove(this.#segments.splice(0));
+    this.#producers.clear();
+    this.#epochs.clear();
+    this.#aborted = [];
+    this.#addEmpty(start);
+    this.#end = start;
+  }
+
+  async #remove(segments: readonly Segment[]): Promise<void> {
+    for (const segment of [...segments].reverse()) {
+      segment.file.retire();
+      await this.#folder.removeSegment(segment.base);
+      await this.services.disk.syncDirectory(this.#folder.path); // removals become durable in any order
+    }
+  }
+
+  #addEmpty(base: number): void {
+    const file = this.services.files.existing(this.#folder.file(segmentName(base, "log")), 0);
+    this.services.files.create(file);
+    this.#segments.push(new Segment(base, file, { next: base, bytes: 0 }));
+    this.#folder.changed = true;
+  }
+
+  async #removeStaleFiles(): Promise<void> {
+    const bases = this.#segments.map((segment) => segment.base);
+    this.#snapshots = await this.#folder.removeStale(new Set(bases), this.#end);
+  }
+
+  /** What is kept must be on the disk before its end is reported. */
+  async #sync(scanned: Scanned, rewrite: boolean): Promise<void> {
+    const { disk, indexes } = this.services;
+    const folder = this.#folder;
+    const all = folder.changed || !this.options.clean || rewrite;
+    if (all) await this.#syncCompactedMark(rewrite || folder.markers.has(SYNC_FAILED));
+    for (const segment of this.#segments.slice(scanned.first)) {
+      if ((all && segment.written > 0) || segment.file.dirty)
+        await syncRecovered(this.services, folder.path, segment.file, rewrite);
+      if (!segment.sealed) continue;
+      indexes.write(segment);
+      await saveRecovered(folder, segment, this.#aborted);
+      await indexes.sync(segment);
+      segment.indexed = true;
+      segment.pinned = null;
+    }
+    const active = this.#segments.at(-1);
+    if (active === undefined || !all) return;
+    if (scanned.cut === null) indexes.writeIfRoom(active);
+    else {
+      indexes.write(active);
+      await indexes.sync(active); // entries beyond the cut must not come back
+    }
+    await saveRecovered(folder, active, this.#aborted);
+    await disk.syncDirectory(folder.path);
+  }
+
+  /** A kill or a failed sync may have left it in the page cache only. Without it, the start after a power loss takes the first gap for a torn tail. */
+  async #syncCompactedMark(rewrite: boolean): Promise<void> {
+    const folder = this.#folder;
+    const bytes = folder.files.get(COMPACTED) ?? 0;
+    if (bytes === 0) return;
+    const file = this.services.files.existing(folder.file(COMPACTED), bytes);
+    try {
+      await syncRecovered(this.services, folder.path, file, rewrite);
+    } finally {
+      file.retire();
+    }
+  }
+}

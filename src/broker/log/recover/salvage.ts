@@ -1,0 +1,134 @@
+/**
+ * Rewrites a damaged segment of an only copy, which an operator has given up. Intact batches keep their offsets, and empty ones take the place of the others. A batch whose
+ * checksum is right is kept too, if its neighbours say what its other fields must be. The new segment replaces the old one as in compaction, so a crash leaves one or the other.
+ */
+import {
+  FIELD_AT,
+  HEADER_BYTES,
+  LOG_OVERHEAD_BYTES,
+  MAGIC,
+  sizeAt,
+  splitBatches,
+  stampBase,
+} from "../../../protocol/records/batch.js";
+import type { DiskFile } from "../../../platform/world/disk.js";
+import { CleanedSegment } from "../compact/cleaned-segment.js";
+import type { CompactionParts } from "../compact/log-compaction.js";
+import { swapIn } from "../compact/swap.js";
+import { segmentName } from "../files/file-names.js";
+import type { LogState } from "../log-state.js";
+import { READ_MAX_BYTES } from "../read/log-reads.js";
+import type { Segment } from "../segment.js";
+import { classifyBadBatch } from "./bad-batch.js";
+import { wholeBatchAt } from "./batch-scan.js";
+import type { DamagedRange } from "./damaged-range.js";
+import { emptyBatches } from "./empty-batches.js";
+import { scanIntact } from "./intact-scan.js";
+import { quarantine } from "./quarantine.js";
+
+export interface FoundDamage extends DamagedRange {
+  /** Its bytes in the segment. */
+  readonly from: number;
+  readonly to: number;
+  /** The base offset of the one batch that it is, if that can be kept; null if its records are lost. */
+  readonly keptAt: number | null;
+}
+
+/** Reads the whole segment. */
+export async function findDamage(state: LogState, segment: Segment): Promise<readonly FoundDamage[]> {
+  const { buffers } = state.services;
+  const { file, written: size, next: end } = segment;
+  const known = {
+    following: { base: end, epoch: -1 },
+    durable: end,
+    cacheIsWhole: true,
+    compactedTo: state.compactedTo,
+  };
+  const found: FoundDamage[] = [];
+  for (let at = { position: 0, base: segment.base }; at.position < size;) {
+    const { position, base, isDamaged } = await scanIntact(state, segment, at, ({ lastOffset }) => lastOffset < end);
+    if (!isDamaged) break;
+    const verdict = await classifyBadBatch(buffers, { file, position, base, size }, known);
+    const { next, position: to } = verdict.is === "damage" ? verdict : { next: end, position: size };
+    const whole = await withoutPlaceholders(state, segment, (raw) => wholeBatchAt(raw, position, to));
+    const count = (whole?.lastOffsetDelta ?? Infinity) + 1;
+    // Recovery has passed over it: whether its transaction was aborted is not known.
+    const isKept = whole !== null && !whole.transactional;
+    const fitsAsItIs = isKept && whole.baseOffset >= base && whole.lastOffset < next;
+    const keptAt = isKept && count === next - base ? base : fitsAsItIs ? whole.baseOffset : null;
+    found.push({ base, next, from: position, to, keptAt });
+    at = { position: to, base: next };
+  }
+  return found;
+}
+
+/** Runs while nothing else changes the log's shape. The damaged bytes are kept beside the log. @param segment sealed and synced */
+export async function salvage(parts: CompactionParts, segment: Segment, damage: readonly FoundDamage[]): Promise<void> {
+  const { services, state, files } = parts;
+  const cleaned = new CleanedSegment(services, files, segment.base, state.indexIntervalBytes);
+  try {
+    await withoutPlaceholders(state, segment, async (file) => {
+      let position = 0;
+      for (const one of damage) {
+        await copyBatches(file, { from: position, to: one.from }, cleaned);
+        await quarantine(services, files.path(segmentName(one.base, "damaged")), { file, from: one.from, to: one.to });
+        await cleaned.write(Buffer.concat(await replacementOf(state, file, one)));
+        position = one.to;
+      }
+      await copyBatches(file, { from: position, to: segment.written }, cleaned);
+    });
+    await cleaned.finish(
+      state.aborted.filter(({ lastOffset }) => lastOffset >= segment.base && lastOffset < segment.next),
+    );
+  } catch (error) {
+    await cleaned.discard();
+    throw error;
+  }
+  cleaned.close();
+  services.indexes.pin(segment, state.indexIntervalBytes);
+  await swapIn(parts, [segment], cleaned, new Set());
+  state.damaged = state.damaged.filter(({ base }) => base < segment.base || base >= segment.next);
+}
+
+async function replacementOf({ epochs, start }: LogState, file: DiskFile, one: FoundDamage): Promise<Uint8Array[]> {
+  const epochAt = (offset: number) => epochs.epochAt(Math.max(offset, start));
+  if (one.keptAt !== null) {
+    const batch = await read(file, one.from, one.to - one.from);
+    stampBase(batch, 0, { offset: one.keptAt, epoch: epochAt(one.keptAt) });
+    batch.writeInt32BE(batch.length - LOG_OVERHEAD_BYTES, FIELD_AT.length);
+    batch.writeInt8(MAGIC, FIELD_AT.magic);
+    return [batch];
+  }
+  // Followers learn from the batches where each leader epoch begins.
+  const within = epochs.entries.map((entry) => entry.start).filter((at) => at > one.base && at < one.next);
+  return [one.base, ...within].flatMap((base, i) => emptyBatches({ base, next: within[i] ?? one.next }, epochAt(base)));
+}
+
+async function copyBatches(
+  file: DiskFile,
+  range: { from: number; to: number },
+  cleaned: CleanedSegment,
+): Promise<void> {
+  for (let at = range.from; range.to - at >= HEADER_BYTES;) {
+    const chunk = await read(file, at, Math.min(READ_MAX_BYTES, range.to - at));
+    const whole = splitBatches(chunk).end.at;
+    const batches = whole > 0 ? chunk.subarray(0, whole) : await read(file, at, sizeAt(chunk));
+    await cleaned.write(batches);
+    at += batches.length;
+  }
+}
+
+async function read(file: DiskFile, position: number, count: number): Promise<Buffer> {
+  const bytes = Buffer.alloc(count);
+  await file.read(position, bytes);
+  return bytes;
+}
+
+async function withoutPlaceholders<T>(
+  state: LogState,
+  { file }: Segment,
+  use: (raw: DiskFile) => Promise<T>,
+): Promise<T> {
+  const raw = state.services.disk.open(file.path);
+  return use(raw).finally(() => raw.close());
+}

@@ -1,0 +1,181 @@
+/** Plain data that partition logs take and return, and their errors. */
+import type { Epoch, Offset } from "../../platform/base/ids.js";
+import type { BatchHeader } from "../../protocol/records/batch.js";
+import type { DiskFile } from "../../platform/world/disk.js";
+
+export interface LeaderAppend {
+  /** The leader epoch that goes into the batch. */
+  readonly epoch: Epoch;
+  readonly nowMs: number;
+  /**
+   * A coordinator's batches have no sequences to check. One that is larger than a segment gets a segment of its own, as on a follower: a client can send less, but a
+   * coordinator cannot divide the state of a group, and would be refused for ever.
+   */
+  readonly origin: "client" | "coordinator";
+  /** The batch's, if the caller has read it already. */
+  readonly header?: BatchHeader;
+  /** For the first batch of a transaction here: `beginVerification`. */
+  readonly guard?: VerificationGuard | null;
+  /** The first sequence of the batch's producer that was refused here recently, and will be retried. */
+  readonly refused?: number | null;
+  /** The caller asks for a sync, and nobody counts on the batch before that: until then it need not outlive the process. */
+  readonly awaitsSync?: boolean;
+}
+
+export interface VerifiedProducer {
+  readonly producerId: bigint;
+  readonly producerEpoch: number;
+  /** The epoch rises with each transaction (KIP-890): an unknown producer begins at sequence 0. */
+  readonly epochRises: boolean;
+}
+
+/** Valid until the transaction's marker: a batch that is appended after it would leave the transaction open for ever (KIP-890). */
+export interface VerificationGuard extends VerifiedProducer {
+  readonly kind: "guard";
+}
+
+/** The end of a transaction, as its coordinator sends it to each of its partitions. */
+export interface TransactionEnd {
+  readonly producerId: bigint;
+  readonly producerEpoch: number;
+  readonly commit: boolean;
+  /** Leader epoch of the coordinator's own partition: an older one is fenced. */
+  readonly coordinatorEpoch: number;
+  /** The producer's epoch rises with each transaction (KIP-890), and the marker has the new one already. */
+  readonly epochRises: boolean;
+  /** When the coordinator decided: the marker's timestamp, the same in all partitions. Left out: now. */
+  readonly decidedMs?: number;
+}
+
+export interface ProducerState {
+  readonly producerId: bigint;
+  readonly producerEpoch: number;
+  readonly lastSequence: number; // -1 without
+  readonly lastTimestampMs: number;
+  readonly coordinatorEpoch: number;
+  /** First offset of its open transaction. */
+  readonly openSince: number | null;
+}
+
+export interface FollowerAppend {
+  /** The leader epoch that the fetch was sent with. */
+  readonly fetchEpoch: Epoch;
+  /** The leader's when it served the batches: below it a compacted log may lack values. By default the end of the batches. */
+  readonly highWatermark?: number;
+  readonly nowMs: number;
+  /** As for a leader. */
+  readonly awaitsSync?: boolean;
+}
+
+export type AppendResult =
+  | {
+      readonly ok: true;
+      /** A retry: the offsets are those of the original, and it is acknowledged when the original would be. */
+      readonly duplicate: boolean;
+      readonly base: Offset;
+      readonly last: Offset;
+      readonly appendTimeMs: number;
+    }
+  | {
+      readonly ok: false;
+      readonly error:
+        | "OUT_OF_ORDER_SEQUENCE_NUMBER"
+        | "INVALID_PRODUCER_EPOCH"
+        | "INVALID_TXN_STATE"
+        | "TRANSACTION_COORDINATOR_FENCED"
+        | "RECORD_LIST_TOO_LARGE";
+      readonly message: string;
+    };
+
+export interface FileRange {
+  readonly file: DiskFile;
+  readonly position: number;
+  readonly bytes: number;
+  /** Written recently, so that the page cache has it. */
+  readonly hot: boolean;
+}
+
+export interface ReadPlan {
+  readonly ranges: readonly FileRange[];
+  readonly bytes: number;
+  /** The requested offset, or the first batch's if that begins later. */
+  readonly begin: Offset;
+  /** Offset after the last batch of the plan; `from` without any. */
+  readonly next: Offset;
+  /** Waiting would not add more: it has reached its size, or the next batch did not fit, or it begins in a sealed segment. */
+  readonly full: boolean;
+  /** It has no records. */
+  readonly isEmpty: boolean;
+  /** Not verified since they were read from the disk: their checksums are verified before they are returned. */
+  readonly fromDisk: boolean;
+  /** To verify what no checksum covers; null without batches. */
+  readonly stamps: PlanStamps | null;
+}
+
+export interface PlanStamps {
+  /** The base offset of the first batch. */
+  readonly first: number;
+  /** The plan ends where an index says, unverified. */
+  readonly isRough: boolean;
+  readonly epochs: { accepts(base: number, last: number, epoch: number): boolean };
+}
+
+export interface LentBytes {
+  readonly parts: readonly Uint8Array[];
+  release(): void;
+}
+
+export interface TimestampHit {
+  readonly timestampMs: number;
+  readonly offset: Offset;
+  readonly epoch: Epoch;
+}
+
+/** `cutBytes`: of the truncated tail. `lostBelowDurable`: acknowledged records may be lost. */
+export interface RecoveryReport {
+  readonly clean: boolean;
+  readonly cutBytes: number;
+  readonly lostBelowDurable: boolean;
+  /** Offset of the first damaged batch that may have been acknowledged. Batches behind it are still in the log. */
+  readonly damagedAt: Offset | null;
+}
+
+/** Topic settings that concern the log, by Kafka's names. */
+export interface LogSettings {
+  readonly segmentBytes: number;
+  readonly segmentMs: number;
+  readonly segmentIndexBytes: number;
+  readonly indexIntervalBytes: number;
+  readonly retentionMs: number; // -1: for ever
+  readonly retentionBytes: number; // -1: no bound
+  readonly fileDeleteDelayMs: number;
+  readonly cleanupDelete: boolean; // cleanup.policy has "delete"
+  readonly cleanupCompact: boolean; // cleanup.policy has "compact"
+  readonly deleteRetentionMs: number;
+  readonly minCompactionLagMs: number;
+  readonly maxCompactionLagMs: number;
+  readonly minCleanableDirtyRatio: number;
+  readonly flushMessages: number;
+  readonly flushMs: number;
+  readonly maxMessageBytes: number;
+  readonly producerExpirationMs: number;
+}
+
+export type LogErrorCode = "offset-out-of-range" | "corrupt-batch" | "not-contiguous" | "closed";
+
+export class LogError extends Error {
+  override readonly name = "LogError";
+  constructor(
+    readonly code: LogErrorCode,
+    detail: string,
+    readonly at?: number,
+    options?: { cause?: unknown },
+  ) {
+    super(`${code}: ${detail}`, options);
+  }
+}
+
+/** On a disk that ignores letter case, another log has the folder. It is free when that log is deleted. */
+export class FolderTaken extends Error {
+  override readonly name = "FolderTaken";
+}

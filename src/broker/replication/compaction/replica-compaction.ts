@@ -1,0 +1,203 @@
+/**
+ * Compacts the logs of this broker, one at a time, the dirtiest first. Each replica compacts its own copy, leader or follower.
+ *
+ * Only records below the last stable offset are compacted. A tombstone or a marker is removed only once every replica has it: this broker reads its high watermark, has the
+ * controller confirm its registration, which brings the metadata up to date, and then checks that all replicas are in sync. So a replica that was down for long never keeps
+ * a deleted key, or a transaction that has ended.
+ */
+import type { CompactionLimits, CompactionBacklog } from "../../log/compact/log-compaction.js";
+import type { PassReport } from "../../log/compact/pass-outcome.js";
+import { LogError } from "../../log/partition-log.js";
+import { expiryOf } from "../../../platform/world/expiry.js";
+import type { World } from "../../../platform/world/world.js";
+import { DeferredTask } from "../deferred-task.js";
+import { onCorruption } from "../leader/corruption.js";
+import type { ReplicaManagerParts } from "../replica-manager.js";
+import type { Replica } from "../replica.js";
+import { chooseLog, leastRatioOf } from "./choose-log.js";
+import { IoRate } from "./io-rate.js";
+
+/** The first feature level at which every node can read a log with gaps. */
+const FEATURE_LEVEL = 2;
+const CONFIRM_MS = 5_000;
+/** The delay after a failed pass: each pass reads everything before the place where it fails. */
+const RETRY_MS = 10 * 60_000;
+/** Of the reserve: so much more room is worth another attempt. */
+const RETRY_SHARE = 1 / 16;
+/** The longest single sleep: a broker that shuts down waits for its end. */
+const SLEEP_MAX_MS = 100;
+
+export interface LastPass extends PassReport {
+  readonly topic: string;
+  readonly partition: number;
+  readonly tookMs: number;
+  readonly overdueMs: number;
+}
+
+/** The state of one replica's compaction. */
+export interface CompactionState extends Omit<CompactionBacklog, "heldBy"> {
+  readonly topic: string;
+  readonly partition: number;
+  /** Why the oldest uncompacted bytes may not be compacted yet. */
+  readonly heldBy:
+    Exclude<CompactionBacklog["heldBy"], "transaction or replica"> | "open transaction" | "replica behind";
+  /** Why the last pass failed, in a sentence. */
+  readonly failed: string | null;
+}
+
+interface Failure {
+  readonly atMs: number;
+  readonly why: string;
+  /** With so much free room the next pass does not wait. */
+  readonly retryAtBytes: number;
+}
+
+export class ReplicaCompaction {
+  /** The last finished pass. */
+  last: LastPass | null = null;
+  lastEndedMs: number;
+  readonly #rate = new IoRate();
+  readonly #later: DeferredTask;
+  readonly #failed = new Map<string, Failure>();
+  #closed = false;
+
+  constructor(
+    readonly world: World,
+    readonly parts: ReplicaManagerParts,
+    readonly held: () => Iterable<Replica>,
+  ) {
+    this.lastEndedMs = world.clock.nowMs();
+    this.#later = new DeferredTask(
+      world,
+      "compaction",
+      () => parts.settings.number("log.cleaner.backoff.ms"),
+      () => this.#compactAll(),
+      expiryOf(world).checks,
+    );
+  }
+
+  /** Called when there may be something to compact, now or later. Cheap if a run is requested already. */
+  consider(): void {
+    this.#later.ask();
+  }
+
+  /** A disk is short of room: what can be compacted there does not wait for `log.cleaner.backoff.ms`. */
+  hurry(): void {
+    this.#later.hurry();
+  }
+
+  *states(replicas = this.held()): Iterable<CompactionState> {
+    for (const replica of replicas) {
+      const dirt = replica.log.compaction.backlog(this.#limits(replica, 0));
+      if (dirt === null) continue;
+      const { topic, partition, key } = replica;
+      const waitsFor = replica.lastStable < replica.highWatermark ? "open transaction" : "replica behind";
+      const heldBy = dirt.heldBy === "transaction or replica" ? waitsFor : dirt.heldBy;
+      yield { topic, partition, ...dirt, heldBy, failed: this.#failed.get(key)?.why ?? null };
+    }
+  }
+
+  /** Has the last pass over some log failed? */
+  get hasFailures(): boolean {
+    return this.#failed.size > 0;
+  }
+
+  /** Ends a running pass early, and resolves when it has ended. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    await this.#later.close();
+  }
+
+  get #isOn(): boolean {
+    const { coordination, settings } = this.parts;
+    return !this.#closed && coordination.image.featureLevel >= FEATURE_LEVEL && settings.flag("log.cleaner.enable");
+  }
+
+  /** Compacts until no log is due. A log whose pass did not finish waits for the next run. */
+  async #compactAll(): Promise<void> {
+    const seen = new Set<string>();
+    while (this.#isOn) {
+      const next = chooseLog(this.#candidates(seen));
+      if (next === null) break;
+      if (!(await this.#compact(next.replica, next.dirt))) seen.add(next.replica.key);
+    }
+    for (const { rules } of this.held()) if (rules.log.cleanupCompact) return this.#later.ask();
+  }
+
+  *#candidates(seen: ReadonlySet<string>) {
+    const nowMs = this.world.clock.nowMs();
+    for (const replica of this.held()) {
+      const { key, rules, busy, role, log } = replica;
+      if (!rules.log.cleanupCompact || busy || role.name === "offline" || seen.has(key)) continue;
+      const failed = this.#failed.get(key);
+      const hasRoomNow = log.room.freeBytes >= (failed?.retryAtBytes ?? Infinity);
+      if (nowMs - (failed?.atMs ?? -Infinity) < RETRY_MS && !hasRoomNow) continue;
+      const dirt = log.compaction.backlog(this.#limits(replica, 0));
+      const leastRatio = leastRatioOf(replica.topic, log.room.level, rules.log.minCleanableDirtyRatio);
+      if (dirt !== null) yield { replica, dirt, leastRatio };
+    }
+  }
+
+  #limits(replica: Replica, forgetBelow: number): CompactionLimits {
+    return { nowMs: this.world.clock.wallMs(), upTo: replica.lastStable, forgetBelow };
+  }
+
+  /** @returns whether the log may be chosen again at once, since the pass made progress */
+  async #compact(replica: Replica, dirt: CompactionBacklog): Promise<boolean> {
+    const { world } = this;
+    const sinceMs = world.clock.nowMs();
+    const limits = this.#limits(replica, await this.#replicatedBelow(replica));
+    const pass = replica.log.compaction.run(limits, {
+      keysMaxBytes: this.parts.settings.number("log.cleaner.dedupe.buffer.size"),
+      pace: (bytes) => this.#pace(bytes),
+    });
+    const { level, freeBytes, reserveBytes } = replica.log.room; // without the pass's own files
+    const report = await this.parts.directories.attend(replica.log, pass);
+    if (report === null) return false;
+    const { topic, partition, key } = replica;
+    this.lastEndedMs = world.clock.nowMs();
+    const tookMs = this.lastEndedMs - sinceMs;
+    this.last = { ...report, topic, partition, tookMs, overdueMs: dirt.overdueMs };
+    this.#logPass(replica, report, tookMs);
+    const lackedRoom = level !== "ample" && report.ended?.reason === "full";
+    const retryAtBytes = lackedRoom ? freeBytes + Math.max(1, reserveBytes * RETRY_SHARE) : Infinity;
+    if (report.ended === null || report.ended.reason === "changed" || report.ended.reason === "stopped")
+      this.#failed.delete(key);
+    else this.#failed.set(key, { atMs: this.lastEndedMs, why: report.ended.detail, retryAtBytes });
+    return report.ended === null && report.indexedTo > report.indexedFrom;
+  }
+
+  /** The offset below which every replica has all records. */
+  async #replicatedBelow(replica: Replica): Promise<number> {
+    const mark = replica.highWatermark;
+    if (!(await this.parts.coordination.confirmLease(CONFIRM_MS))) return 0;
+    const partition = this.parts.coordination.image.topicById(replica.topicId)?.partition(replica.partition);
+    const inSync = partition?.replicas.every((id) => partition.isr.includes(id)) ?? false;
+    return inSync && partition?.adding.length === 0 ? mark : 0;
+  }
+
+  async #pace(bytes: number): Promise<boolean> {
+    const rate = this.parts.settings.number("log.cleaner.io.max.bytes.per.second");
+    for (
+      let left = this.#rate.waitMs(bytes, rate, this.world.clock.nowMs());
+      left > 0 && !this.#closed;
+      left -= SLEEP_MAX_MS
+    )
+      await this.world.clock.sleep(Math.min(left, SLEEP_MAX_MS));
+    return this.#isOn;
+  }
+
+  #logPass(replica: Replica, report: PassReport, tookMs: number): void {
+    const { logger } = this.world;
+    const { topic, partition } = replica;
+    const { ended, bytesBefore, bytesAfter, segmentsBefore, segmentsAfter, keys, keyless, indexedTo: upTo } = report;
+    const fields = { topic, partition, upTo, bytesBefore, bytesAfter, segmentsBefore, segmentsAfter, keys, tookMs };
+    if (bytesBefore > 0) logger.info(fields, "compacted");
+    if (keyless > 0) logger.warn({ topic, partition, records: keyless }, "compaction deleted records without a key");
+    if (ended === null || ended.reason === "changed" || ended.reason === "stopped") return;
+    const { reason, detail, at } = ended;
+    logger.warn({ topic, partition, reason, detail, at }, "compaction of this log stopped, retrying later");
+    if (reason === "damage" && at !== null)
+      onCorruption(this.world, replica, new LogError("corrupt-batch", detail, at), replica.log.start);
+  }
+}

@@ -1,0 +1,304 @@
+/**
+ * Keeps the disks from filling up. When one comes near its reserve, ordinary retention and compaction run at once. If that is not enough, the oldest segments of topics with
+ * `kontiki.retention.under.pressure=delete` are deleted: log/delete/under-pressure.ts chooses them. Leaders and followers do it alike, each for its own disk.
+ */
+import { offset } from "../../platform/base/ids.js";
+import { FreedRoom } from "../log/delete/freed-room.js";
+import {
+  segmentsToClose,
+  segmentsToDelete,
+  yieldsToPressure,
+  ACTIVE_SHARE,
+  SHRINKABLE_SHARE,
+  type Doomed,
+  type PressedLog,
+} from "../log/delete/under-pressure.js";
+import type { Room } from "../log/directory/room.js";
+import type { LogDirectory } from "../log/partition-log.js";
+import { brokerLayers, UNDER_PRESSURE } from "../../controller/metadata/setting-layers.js";
+import { isInternalTopic } from "../../controller/metadata/topic-name.js";
+import { topicSettingText } from "../../controller/metadata/topic-settings.js";
+import type { World } from "../../platform/world/world.js";
+import { isUrgent } from "./compaction/choose-log.js";
+import type { ReplicaCompaction } from "./compaction/replica-compaction.js";
+import { DeferredTask } from "./deferred-task.js";
+import { EarlyDeletions, type EarlyDeletion } from "./disks/early-deletions.js";
+import type { LocalReplicas } from "./local-replicas.js";
+import type { ReplicaManagerParts } from "./replica-manager.js";
+import type { ReplicaSignal } from "./replica-signal.js";
+import type { Replica } from "./replica.js";
+
+/** While room stays short: a change of a topic's retention takes effect so soon. */
+const RETRY_MS = 250;
+/** With very many logs the pause is so many times as long as a round took. */
+const REST_FACTOR = 20;
+const REST_MAX_MS = 10_000;
+/** Active segments are looked at before a producer of this speed could fill their share of the disk. */
+const FAST_BYTES_PER_MS = 500_000;
+const CLOSE_CHECK_MAX_MS = 30_000;
+
+export interface PressureParts extends Pick<ReplicaManagerParts, "coordination" | "defaults" | "directories"> {
+  readonly replicas: Pick<LocalReplicas, "all" | "get" | "lanes">;
+  readonly signal: ReplicaSignal;
+  readonly compaction: Pick<ReplicaCompaction, "hurry">;
+}
+
+/** What was deleted before its time in one folder of `log.dirs`. */
+export interface PressureCounts {
+  segments: number;
+  bytes: number;
+}
+
+export class DiskPressure {
+  /** By path. */
+  readonly deleted = new Map<string, PressureCounts>();
+  readonly #disks = new Map<Room, PressedDisk>();
+
+  constructor(
+    readonly world: World,
+    readonly parts: PressureParts,
+  ) {
+    parts.directories.onOnline((directory) => {
+      const counts = this.deleted.get(directory.path) ?? { segments: 0, bytes: 0 };
+      this.deleted.set(directory.path, counts);
+      this.#disks.set(directory.room, new PressedDisk(world, parts, directory, counts));
+    });
+    parts.signal.onAny((replica) => this.#disks.get(replica.log.room)?.onMove());
+  }
+
+  /** Called at each start, once the metadata is up to date: the operator of such a cluster may never have heard of the setting. */
+  warnOfStoredDefault(): void {
+    const { coordination, defaults } = this.parts;
+    const layer = brokerLayers(coordination.image, defaults).find(({ value }) => value(UNDER_PRESSURE) != null);
+    if (layer?.source !== "default") return;
+    this.world.logger.warn(
+      { event: "deletes-by-default" },
+      `this cluster deletes the oldest records, read or not, when a disk is nearly full: "kontiki brokers alter --config ${UNDER_PRESSURE}=keep" makes producers wait instead`,
+    );
+  }
+
+  /** Within the last day, of topics that still exist. @param path of one folder */
+  deletedEarly(path: string): readonly (EarlyDeletion & { readonly topic: string })[] {
+    const { directories, coordination } = this.parts;
+    const room = directories.byPath(path)?.room;
+    const recent = room === undefined ? [] : (this.#disks.get(room)?.deletions.recent ?? []);
+    return recent.flatMap((one) => {
+      const topic = coordination.image.topicById(one.topicId)?.name;
+      return topic === undefined ? [] : { ...one, topic };
+    });
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#disks.values()].map((disk) => disk.close()));
+  }
+}
+
+type Yielding = PressedLog & { readonly replica: Replica };
+
+const closeAll = (logs: readonly Yielding[]) => Promise.all(logs.map(({ replica }) => replica.log.closeSegment()));
+
+class PressedDisk {
+  readonly deletions: EarlyDeletions;
+  readonly #room: Room;
+  readonly #freed = new FreedRoom();
+  readonly #closeLater: DeferredTask;
+  readonly #relieveNow: DeferredTask;
+  readonly #relieveLater: DeferredTask;
+  #isRelieving = false;
+  #roundMs = 0;
+  /** The largest size that the disk has had while room was short. On ZFS it shrinks with each deleted file whose room goes elsewhere, and the floor must not follow. */
+  #sizeBytes = 0;
+  #hasWarned = false;
+  #wasFull = false;
+  #closed = false;
+
+  constructor(
+    readonly world: World,
+    readonly parts: PressureParts,
+    readonly directory: LogDirectory,
+    readonly counts: PressureCounts,
+  ) {
+    const room = (this.#room = directory.room);
+    const { directories } = parts;
+    const task = (what: string, delayMs: () => number, work: () => Promise<void>) =>
+      new DeferredTask(world, what, delayMs, async () => {
+        if (directories.online.includes(directory)) await directories.attend(directory, work());
+      });
+    const closeCheckMs = () => Math.min(CLOSE_CHECK_MAX_MS, (room.totalBytes * ACTIVE_SHARE) / FAST_BYTES_PER_MS);
+    const restMs = () => Math.max(RETRY_MS, Math.min(REST_MAX_MS, REST_FACTOR * this.#roundMs));
+    const relieve = () => this.#relieve();
+    this.#closeLater = task("closing segments early", closeCheckMs, () => this.#closeSegments());
+    this.#relieveNow = task("retention under pressure", () => 0, relieve);
+    this.#relieveLater = task("retention under pressure", restMs, relieve);
+    this.deletions = new EarlyDeletions(world.clock, directory);
+    const load = async () => this.deletions.load();
+    world.own(directories.attend(directory, load()), "reading what was deleted early");
+    room.onChange(() => this.#onLevel());
+    this.#onLevel();
+  }
+
+  #onLevel(): void {
+    const { level, freeBytes, reserveBytes } = this.#room;
+    if (level === "ample") {
+      this.#hasWarned = false;
+      this.#freed.onAmple();
+    } else this.#relieveNow.ask();
+    const isFull = level === "reserve" || level === "none";
+    if (isFull === this.#wasFull) return;
+    this.#wasFull = isFull;
+    const { events, logger } = this.world;
+    const facts = { path: this.directory.path, freeBytes, reserveBytes };
+    if (isFull) logger.warn({ event: "disk-full", ...facts }, "disk has reached its reserve: it takes no records");
+    else logger.info({ event: "disk-has-room", ...facts }, "disk takes records again");
+    events.note({ kind: isFull ? "disk-full" : "disk-has-room", ...facts });
+  }
+
+  /** A replica has got records, settings or a role. Without that, and without a change of the level, no timer runs. */
+  onMove(): void {
+    this.#closeLater.ask();
+    if (this.#room.level !== "ample") this.#relieveLater.ask();
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    await Promise.all([this.#closeLater, this.#relieveNow, this.#relieveLater].map((task) => task.close()));
+  }
+
+  async #closeSegments(): Promise<void> {
+    const { reserveBytes, totalBytes } = this.#room;
+    if (reserveBytes === 0) return;
+    const deleting = this.#pressed(({ rules }) => rules.log.cleanupDelete); // also for a `retention.bytes` that is set once the disk is full
+    await closeAll(segmentsToClose(deleting, totalBytes * ACTIVE_SHARE));
+  }
+
+  /** Only closed segments can be compacted or pruned. */
+  async #shrink(): Promise<void> {
+    const { level, reserveBytes, totalBytes } = this.#room;
+    const logs = this.#pressed(({ rules, topic }) => rules.log.cleanupCompact || isInternalTopic(topic));
+    if (logs.length === 0 || reserveBytes === 0) return;
+    const urgent = logs.filter(({ replica }) => isUrgent(replica.topic, level));
+    await closeAll(segmentsToClose(urgent, reserveBytes * SHRINKABLE_SHARE));
+    await closeAll(segmentsToClose(logs, totalBytes * ACTIVE_SHARE));
+    this.parts.compaction.hurry();
+  }
+
+  async #relieve(): Promise<void> {
+    if (this.#room.level === "ample") return;
+    // Without its lease a broker may not know yet that a topic is to be kept.
+    if (this.#isRelieving || !this.parts.coordination.leased) return this.#relieveLater.ask();
+    this.#isRelieving = true;
+    const { clock } = this.world;
+    await this.#measure();
+    const beganMs = clock.nowMs();
+    await this.#shrink();
+    for (const replica of this.#replicas())
+      if (this.#isIdle(replica)) await replica.log.maintain({ nowMs: clock.wallMs(), upTo: replica.highWatermark });
+    const roundMs = clock.nowMs() - beganMs;
+    await this.#closeSegments();
+    const isAtFloor = await this.#deleteOldest();
+    this.#isRelieving = false;
+    this.#roundMs = isAtFloor ? roundMs : 0;
+    if (isAtFloor) this.#warn();
+    else this.#relieveLater.ask();
+  }
+
+  /** @returns true if more room is wanted, and nothing more may be deleted */
+  async #deleteOldest(): Promise<boolean> {
+    for (;;) {
+      await this.#measure();
+      const { level, freeBytes, nearBytes, reserveBytes } = this.#room;
+      const logBytes = this.#logBytes();
+      const wantedBytes = nearBytes - Math.max(freeBytes, this.#freed.capacityBytes - logBytes);
+      if (level === "ample" || wantedBytes <= 0 || !this.parts.coordination.leased) return false;
+      const allowedBytes = this.#freed.allowedBytes(reserveBytes);
+      if (allowedBytes === 0) return this.#freed.isInVain;
+      const before = this.counts.bytes;
+      const disk = { totalBytes: this.#sizeBytes, wantedBytes: Math.min(wantedBytes, allowedBytes) };
+      for (const doomed of segmentsToDelete(this.#yielding(), disk)) await this.#delete(doomed);
+      const bytes = this.counts.bytes - before;
+      if (bytes === 0) return true;
+      this.#freed.onDeleted(this.world.clock.nowMs(), { capacityBytes: logBytes + freeBytes, bytes });
+      await this.deletions.save();
+    }
+  }
+
+  async #delete({ log: { replica }, segment }: Doomed<Yielding>): Promise<void> {
+    const { log } = replica;
+    // The segment before it took a while: settings and logs may have changed.
+    if (!this.#isIdle(replica) || !this.#yields(replica) || log.segments[0] !== segment) return;
+    const from = log.start;
+    await log.deleteBelow(offset(segment.next));
+    if (log.start <= from) return;
+    const { bytes, next: to, lastAppendMs } = segment;
+    this.counts.segments++;
+    this.counts.bytes += bytes;
+    this.deletions.add({ topicId: replica.topicId, partition: replica.partition, from, to, bytes });
+    this.world.events.notePartition(log, { kind: "log-start-moved", from, to, cause: "disk-pressure" });
+    const ageMs = Math.max(0, Math.round(this.world.clock.wallMs() - lastAppendMs));
+    this.world.logger.warn(
+      { event: "deleted-under-pressure", log: log.key, path: this.directory.path, from, to, bytes, ageMs },
+      `disk is near its reserve: oldest segment deleted before its time (${UNDER_PRESSURE}=delete)`,
+    );
+  }
+
+  #warn(): void {
+    if (this.#hasWarned || this.#closed) return;
+    this.#hasWarned = true;
+    const { freeBytes, reserveBytes } = this.#room;
+    this.world.logger.warn(
+      {
+        event: "disk-pressure-remains",
+        path: this.directory.path,
+        freeBytes,
+        reserveBytes,
+        logBytes: this.#logBytes(),
+      },
+      this.#freed.isInVain
+        ? "disk is near its reserve, and deleting segments has freed no room: a snapshot may keep them. Nothing more is deleted until room appears"
+        : 'disk is near its reserve, and nothing may be deleted: "kontiki status" shows what takes the room',
+    );
+  }
+
+  /** Files that are about to be removed anyway are no reason to delete records. */
+  async #measure(): Promise<void> {
+    await this.directory.finishRemovals();
+    await this.#room.measure();
+    const { level, freeBytes, totalBytes } = this.#room;
+    if (level !== "ample") this.#sizeBytes = Math.max(this.#sizeBytes, totalBytes);
+    this.#freed.onMeasured(this.world.clock.nowMs(), this.#logBytes() + freeBytes);
+  }
+
+  #replicas(): readonly Replica[] {
+    return [...this.parts.replicas.all].filter(({ log }) => log.room === this.#room);
+  }
+
+  #logBytes(): number {
+    return this.#replicas().reduce((sum, { log }) => sum + log.bytes, 0);
+  }
+
+  #yielding(): readonly Yielding[] {
+    return this.#pressed((replica) => this.#yields(replica));
+  }
+
+  #pressed(isMeant: (replica: Replica) => boolean): readonly Yielding[] {
+    return this.#replicas()
+      .filter((replica) => replica.log.bytes > 0 && this.#isIdle(replica) && isMeant(replica))
+      .map((replica) => ({ replica, segments: replica.log.segments, upTo: replica.lastStable }));
+  }
+
+  #yields({ topic, rules }: Replica): boolean {
+    const { coordination, defaults } = this.parts;
+    return (
+      yieldsToPressure(rules.log) &&
+      !isInternalTopic(topic) &&
+      topicSettingText(coordination.image, topic, UNDER_PRESSURE, defaults) === "delete"
+    );
+  }
+
+  /** Still here, and not being truncated, moved or removed. */
+  #isIdle(replica: Replica): boolean {
+    const { replicas } = this.parts;
+    const isHere = !this.#closed && replicas.get(replica.key) === replica && replica.log.room === this.#room;
+    return isHere && !replica.busy && !replicas.lanes.has(replica.key);
+  }
+}

@@ -1,0 +1,81 @@
+/** Reports to the controller which replicas have no room or no disk, until the metadata shows it. So it does not matter which report is lost, or which controller gets it. */
+import type { ConditionReport, TopicIdPartition } from "../../../controller/coordination/coordination.js";
+import { mustLeave } from "../../../controller/coordination/decide/replica-conditions.js";
+import { replicationFactor, type PartitionImage } from "../../../controller/metadata/image.js";
+import { conditionOf, type ReplicaCondition } from "../../../controller/metadata/replica-condition.js";
+import { effectiveMinIsr } from "../../../controller/metadata/topic-settings.js";
+import { Signal } from "../../../platform/world/signal.js";
+import type { World } from "../../../platform/world/world.js";
+import type { ReplicaManagerParts } from "../replica-manager.js";
+import { keyOf } from "../replica.js";
+
+const REPORTS_MAX = 1_000;
+/** A report is repeated after so long without news. */
+const RETRY_MS = 200;
+
+export class ConditionReports {
+  /** Replicas of which the metadata may say something else, by key. */
+  readonly #doubtful = new Map<string, TopicIdPartition>();
+  readonly #news: Signal;
+  #running = false;
+  #closed = false;
+
+  /** @param actual the condition of a replica on this broker, by key */
+  constructor(
+    readonly world: World,
+    readonly parts: Pick<ReplicaManagerParts, "coordination" | "nodeId" | "defaults">,
+    readonly actual: (key: string) => ReplicaCondition,
+  ) {
+    this.#news = new Signal(world);
+  }
+
+  /** Called when a replica's condition, or its partition's metadata, may have changed. */
+  check({ topicId, partition }: TopicIdPartition, known?: PartitionImage): void {
+    const key = keyOf(topicId, partition);
+    if (this.#due(key, { topicId, partition }, known) === null) {
+      if (this.#doubtful.delete(key)) this.#news.notify();
+      return;
+    }
+    this.#doubtful.set(key, { topicId, partition });
+    this.#news.notify();
+    if (this.#running) return;
+    this.#running = true;
+    this.world.own(this.#run(), "reporting the condition of replicas");
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#news.notify();
+  }
+
+  #due(key: string, which: TopicIdPartition, known?: PartitionImage): ConditionReport | null {
+    const { coordination, nodeId, defaults } = this.parts;
+    const { image } = coordination;
+    const p = known ?? image.topicById(which.topicId)?.partition(which.partition);
+    if (p?.replicas.includes(nodeId) !== true) return null;
+    const condition = this.actual(key);
+    const minIsr = () => effectiveMinIsr(image, image.topicById(p.topicId)?.name ?? "", replicationFactor(p), defaults);
+    return condition !== conditionOf(p, nodeId) || mustLeave(image, p, nodeId, minIsr) ? { ...which, condition } : null;
+  }
+
+  async #run(): Promise<void> {
+    const { coordination } = this.parts;
+    await this.world.clock.yield(); // all replicas of a disk change in one turn
+    for (let reports = this.#take(); reports.length > 0 && !this.#closed; reports = this.#take()) {
+      const { position } = coordination.image;
+      await coordination.reportConditions(reports);
+      if (coordination.image.position === position) await this.#news.wait(RETRY_MS);
+    }
+    this.#running = false;
+  }
+
+  #take(): readonly ConditionReport[] {
+    const reports: ConditionReport[] = [];
+    for (const [key, which] of this.#doubtful) {
+      const report = this.#due(key, which);
+      if (report === null) this.#doubtful.delete(key);
+      else if (reports.push(report) === REPORTS_MAX) break;
+    }
+    return reports;
+  }
+}

@@ -1,0 +1,47 @@
+/** The directories of `log.dirs` with their room and their logs, as plain data. */
+import type { Uuid } from "../../../platform/base/ids.js";
+import type { RoomLevel } from "../../log/directory/room.js";
+import type { LogDirectories } from "../log-directories.js";
+import type { Replica } from "../replica.js";
+import type { DirectorySlot } from "./directory-slot.js";
+
+export interface DirectoryDescription {
+  readonly path: string;
+  /** Null if it could not be read. */
+  readonly directoryId: Uuid | null;
+  /** Why it is offline. Then it has no replicas, and its bytes are -1. */
+  readonly failure: string | null;
+  readonly level: RoomLevel;
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+  readonly reserveBytes: number;
+  readonly strays: readonly { readonly name: string; readonly bytes: number }[];
+  readonly replicas: readonly ReturnType<typeof describeReplica>[];
+}
+
+const OFFLINE = { level: "none", freeBytes: -1, totalBytes: -1, reserveBytes: -1, strays: [], replicas: [] } as const;
+
+export async function describeDirectories(
+  directories: LogDirectories,
+  held: () => Iterable<Replica>,
+  { withStrays }: { readonly withStrays: boolean },
+): Promise<readonly DirectoryDescription[]> {
+  const strays = new Map<DirectorySlot, DirectoryDescription["strays"]>();
+  await directories.each(async (directory, slot) => {
+    await directory.room.measure();
+    if (withStrays) strays.set(slot, (await directory.usage()).strays);
+  });
+  const all = [...held()]; // in one turn, since they may move
+  return directories.slots.map((slot) => {
+    const { path, online, failure } = slot;
+    const known = { path, directoryId: slot.directory?.directoryId ?? null, failure };
+    if (online === null) return { ...known, ...OFFLINE };
+    const { level, freeBytes, totalBytes, reserveBytes } = online.room;
+    const replicas = all.filter(({ log }) => log.room === online.room).map(describeReplica);
+    return { ...known, level, freeBytes, totalBytes, reserveBytes, strays: strays.get(slot) ?? [], replicas };
+  });
+}
+
+function describeReplica({ topic, partition, log, highWatermark, corruptFrom }: Replica) {
+  return { topic, partition, bytes: log.bytes, lag: Math.max(0, highWatermark - log.end), corruptFrom };
+}

@@ -1,0 +1,70 @@
+/** One entry of `log.dirs` with the disk that is in it: open, or offline. A disk that replaces it gets a new slot. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import { LogDirectoryRefused } from "../../log/directory/folder-owner.js";
+import { openLogDirectory } from "../../log/directory/log-directory.js";
+import type { Reserve } from "../../log/directory/room.js";
+import type { LogDirectory } from "../../log/partition-log.js";
+import type { World } from "../../../platform/world/world.js";
+import { DiskGuard } from "./guarded-world.js";
+
+export interface SlotOptions {
+  readonly nodeId: NodeId;
+  readonly clusterId: string | null;
+  readonly reserve?: () => Reserve;
+  readonly journalBytes?: () => number;
+  readonly journalHasHalves?: () => boolean;
+  readonly cordoned?: () => readonly string[];
+  /** With one, a failure of its disk halts the broker. */
+  readonly paths: readonly string[];
+}
+
+export class DirectorySlot {
+  /** Null if it could not be opened. */
+  directory: LogDirectory | null = null;
+  /** For everything that is read or written there. */
+  readonly world: World;
+  /** As they were checkpointed before the start, by folder name. */
+  highWatermarks: ReadonlyMap<string, number> = new Map();
+  /** Logs that are being opened. */
+  opening = 0;
+  readonly #guard: DiskGuard | null;
+
+  /** @param onFailure called from within the call that has failed */
+  constructor(
+    world: World,
+    readonly path: string,
+    readonly options: SlotOptions,
+    onFailure: (slot: DirectorySlot, cause: unknown) => void,
+  ) {
+    const failed = (cause: unknown) => onFailure(this, cause);
+    this.#guard = options.paths.length === 1 ? null : new DiskGuard(world, path, options.paths.length, failed);
+    this.world = this.#guard?.world ?? world;
+  }
+
+  /** Why it is offline; null while it is not. */
+  get failure(): string | null {
+    return this.#guard?.failure ?? null;
+  }
+
+  /** Null while it is offline. */
+  get online(): LogDirectory | null {
+    return this.failure === null ? this.directory : null;
+  }
+
+  /** @throws LogDirectoryRefused */
+  async open(): Promise<void> {
+    const directory = await openLogDirectory(this.world, { ...this.options, path: this.path });
+    this.highWatermarks = await directory.readHighWatermarks();
+    this.directory = directory;
+  }
+
+  /** Takes it offline before it is opened. */
+  refuse(why: string): void {
+    this.#guard?.fail(new LogDirectoryRefused(why));
+  }
+
+  /** Is this error the failure of the disk, or a consequence of it? The slot is offline then, and the broker goes on. */
+  absorbs(error: unknown): boolean {
+    return this.#guard?.absorbs(error) ?? false;
+  }
+}

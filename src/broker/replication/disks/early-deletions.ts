@@ -1,0 +1,82 @@
+/** What one folder of `log.dirs` has deleted under pressure, kept for a day and across restarts, so that the commands and the console can say so. */
+import type { LogDirectory } from "../../log/partition-log.js";
+import type { Uuid } from "../../../platform/base/ids.js";
+import { readSmallFile } from "../../log/files/small-files.js";
+import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
+import type { Clock } from "../../../platform/world/clock.js";
+import { ifRoom } from "../../../platform/world/full-disk.js";
+
+const FILE = "deleted-early.json";
+const KEPT_MS = 86_400_000;
+
+/** Of one partition: all its deletions that were less than a day apart. Times are wall times. */
+export interface EarlyDeletion {
+  readonly topicId: Uuid;
+  readonly partition: number;
+  /** Offsets; `to` is exclusive. Ordinary retention may have taken some in between. */
+  readonly from: number;
+  readonly to: number;
+  readonly records: number;
+  readonly bytes: number;
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
+export class EarlyDeletions {
+  readonly #byPartition = new Map<string, EarlyDeletion>();
+
+  constructor(
+    readonly clock: Clock,
+    readonly directory: Pick<LogDirectory, "disk" | "path">,
+  ) {}
+
+  /** @throws DiskFault */
+  load(): void {
+    const bytes = readSmallFile(this.directory.disk, `${this.directory.path}/${FILE}`);
+    for (const one of decode(bytes)) this.#byPartition.set(keyOf(one), one);
+  }
+
+  get recent(): readonly EarlyDeletion[] {
+    const sinceMs = this.clock.wallMs() - KEPT_MS;
+    return [...this.#byPartition.values()].filter(({ lastMs }) => lastMs > sinceMs);
+  }
+
+  add(deleted: Pick<EarlyDeletion, "topicId" | "partition" | "from" | "to" | "bytes">): void {
+    const lastMs = this.clock.wallMs();
+    const known = this.#byPartition.get(keyOf(deleted));
+    const before = known !== undefined && known.lastMs > lastMs - KEPT_MS ? known : null;
+    this.#byPartition.set(keyOf(deleted), {
+      ...deleted,
+      from: before?.from ?? deleted.from,
+      records: (before?.records ?? 0) + deleted.to - deleted.from,
+      bytes: (before?.bytes ?? 0) + deleted.bytes,
+      firstMs: before?.firstMs ?? lastMs,
+      lastMs,
+    });
+  }
+
+  /** Without room the file follows with the next deletion. */
+  async save(): Promise<void> {
+    const { recent } = this;
+    this.#byPartition.clear();
+    for (const one of recent) this.#byPartition.set(keyOf(one), one);
+    const { disk, path } = this.directory;
+    await ifRoom(() => writeFileAtomically(disk, `${path}/${FILE}`, Buffer.from(JSON.stringify(recent))));
+  }
+}
+
+const keyOf = ({ topicId, partition }: Pick<EarlyDeletion, "topicId" | "partition">) => `${topicId}/${partition}`;
+
+const NUMBERS = ["partition", "from", "to", "records", "bytes", "firstMs", "lastMs"] as const;
+
+/** Nothing depends on the file, so what is corrupt in it is left out. */
+function decode(bytes: Uint8Array | null): readonly EarlyDeletion[] {
+  const isWhole = (one: Partial<EarlyDeletion> | null): one is EarlyDeletion =>
+    typeof one?.topicId === "string" && NUMBERS.every((name) => Number.isFinite(one[name]));
+  try {
+    const parsed: unknown = bytes === null ? [] : JSON.parse(Buffer.from(bytes).toString("utf8"));
+    return Array.isArray(parsed) ? parsed.filter(isWhole) : [];
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,38 @@
+/**
+ * After a failed sync the page cache has pages that are on no disk, and a marker makes the next start write them again. A disk that has failed may not take that marker, so the
+ * other directories keep a note of it. The note has no offsets: its own directory may be away for some starts, and then it must do no harm.
+ */
+import { crc32c } from "../../../platform/base/crc32c.js";
+import { META_PROPERTIES } from "../../log/directory/meta-properties.js";
+import { SYNC_FAILED } from "../../log/files/file-names.js";
+import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
+import { ifRoom } from "../../../platform/world/full-disk.js";
+import type { LogDirectories } from "../log-directories.js";
+import type { DirectorySlot } from "./directory-slot.js";
+
+const NOTHING = new Uint8Array(0);
+
+function noteOf({ path }: DirectorySlot): string {
+  return `${SYNC_FAILED}.${crc32c(Buffer.from(path)).toString(16)}`;
+}
+
+export function noteFailure(directories: LogDirectories, failed: DirectorySlot): Promise<void> {
+  return directories.each((directory) =>
+    ifRoom(() =>
+      directory.patiently(() => writeFileAtomically(directory.disk, `${directory.path}/${noteOf(failed)}`, NOTHING)),
+    ),
+  );
+}
+
+/** Before the slot is opened: turns notes of its failure into its own marker. */
+export async function takeNotes(directories: LogDirectories, slot: DirectorySlot): Promise<void> {
+  const { disk } = slot.world;
+  for (const other of directories.slots.filter(({ path, failure }) => path !== slot.path && failure === null)) {
+    const note = `${other.path}/${noteOf(slot)}`;
+    if ((await directories.attend(other, other.world.disk.exists(note))) !== true) continue;
+    const marker = `${slot.path}/${SYNC_FAILED}`;
+    if ((await disk.exists(`${slot.path}/${META_PROPERTIES}`)) && !(await disk.exists(marker)))
+      await writeFileAtomically(disk, marker, NOTHING);
+    await directories.attend(other, other.world.disk.unlink(note));
+  }
+}

@@ -1,0 +1,209 @@
+/** What this broker's replicas do when a disk fills up, has room again, fails or is replaced. */
+import type { Uuid } from "../../../platform/base/ids.js";
+import type { Refusal } from "../../../controller/coordination/admin.js";
+import type { TopicIdPartition } from "../../../controller/coordination/coordination.js";
+import { folderName } from "../../log/files/file-names.js";
+import type { LogDirectory } from "../../log/partition-log.js";
+import type { PartitionImage } from "../../../controller/metadata/image.js";
+import type { ReplicaCondition } from "../../../controller/metadata/replica-condition.js";
+import type { World } from "../../../platform/world/world.js";
+import type { FetcherManager } from "../follower/fetcher-manager.js";
+import type { LocalReplicas } from "../local-replicas.js";
+import type { ReplicaManagerParts } from "../replica-manager.js";
+import { keyOf, type Replica } from "../replica.js";
+import { ConditionReports } from "./condition-reports.js";
+import type { DirectorySlot } from "./directory-slot.js";
+import { isLastCopy, nextStep, type OfflineReplica } from "./offline-replicas.js";
+import { hasRoom } from "./room-rules.js";
+
+export interface Replaced {
+  readonly ok: true;
+  /** Those that are fetched again. */
+  readonly replicas: readonly Named[];
+  /** Those that have no leader to fetch from. */
+  readonly leaderless: readonly Named[];
+}
+
+type Named = { readonly topic: string; readonly partition: number };
+
+const NAMED_MAX = 5;
+
+/** The parts of ReplicaAssignments. */
+export interface Assignments {
+  /** Applies the partition's newest state. */
+  consider(partition: PartitionImage): void;
+  /** Ends its role. */
+  release(replica: Replica): void;
+}
+
+export class ReplicaDisks {
+  readonly reports: ConditionReports;
+  readonly #offline = new Map<string, OfflineReplica>();
+  /** Replicas that had no room when that was last looked at. */
+  readonly #full = new WeakSet<Replica>();
+  #saving: Promise<void> | null = null;
+  readonly #lost: TopicIdPartition[] = [];
+
+  constructor(
+    readonly world: World,
+    readonly parts: ReplicaManagerParts,
+    readonly replicas: LocalReplicas,
+    readonly fetchers: FetcherManager,
+    readonly assignments: Assignments,
+  ) {
+    this.reports = new ConditionReports(world, parts, (key) => this.#condition(key));
+    parts.directories.onOnline((directory) => directory.room.onChange(() => this.#onRoom(directory)));
+    parts.directories.onFailure((slot) => this.#onFailure(slot));
+    replicas.onWaitForRoom = (which) => this.reports.check(which);
+  }
+
+  get offlineCount(): number {
+    return this.#offline.size;
+  }
+
+  isOffline(topicId: Uuid, partition: number): boolean {
+    return this.#offline.size > 0 && this.#offline.has(keyOf(topicId, partition));
+  }
+
+  /** At the start, for a replica whose log was not found. @returns whether it may be on a disk that is offline, and counts as such from now on */
+  mayBeOffline(which: TopicIdPartition): boolean {
+    const paths = this.parts.directories.slots.filter(({ failure }) => failure !== null).map(({ path }) => path);
+    if (paths.length > 0 && !this.isOffline(which.topicId, which.partition)) this.#add(which, paths);
+    return paths.length > 0;
+  }
+
+  /** The broker has registered, with all that it had lost. */
+  begin(): void {
+    this.#saving = this.parts.directories.saveList();
+    this.world.own(this.#saving, "listing the log directories");
+  }
+
+  async close(): Promise<void> {
+    await this.#saving;
+  }
+
+  /** It is no longer assigned to this broker. */
+  forget(key: string): void {
+    this.#offline.delete(key);
+  }
+
+  forgetTopic(topicId: Uuid): void {
+    for (const [key, one] of this.#offline) if (one.topicId === topicId) this.#offline.delete(key);
+  }
+
+  /** Called with each state of a partition that is assigned to this broker. @returns whether its replica has a log, or may get one */
+  admits(p: PartitionImage): boolean {
+    const key = keyOf(p.topicId, p.index);
+    const one = this.#offline.get(key);
+    if (one !== undefined) this.#advance(key, one, p);
+    this.reports.check({ topicId: p.topicId, partition: p.index }, p);
+    return !this.#offline.has(key);
+  }
+
+  /** Brokers or settings have changed in the metadata: this broker may have registered again, or others may be enough to go on without it. */
+  reconsider(): void {
+    this.#reconsiderOffline();
+    for (const replica of this.replicas.all) if (this.#full.has(replica)) this.reports.check(replica);
+  }
+
+  /** Its directory's room has changed, or it is in another directory. */
+  onReplicaRoom(replica: Replica): void {
+    const isFull = !hasRoom(replica.log);
+    if (isFull === this.#full.has(replica)) return;
+    if (isFull) this.#full.add(replica);
+    else this.#full.delete(replica);
+    this.reports.check(replica);
+    if (isFull || replica.role.name !== "follower") return;
+    this.fetchers.unfollow(replica); // the leader's session has it as one that wants no records
+    this.fetchers.follow(replica, replica.role.leader);
+  }
+
+  async replace(path: string): Promise<Replaced | Refusal> {
+    const { directories, coordination } = this.parts;
+    const last = this.#lastCopies(directories.byPath(path) === null ? directories.pathOf(path) : null);
+    if (last.length > 0) {
+      const names = `${last.slice(0, NAMED_MAX).join(", ")}${last.length > NAMED_MAX ? ` and ${last.length - NAMED_MAX} more` : ""}`;
+      const message = `the disk of ${path} has the last complete copy of ${names}: mount it and restart the node. If it is lost for good, run "kontiki topics give-up" for each first`;
+      return { ok: false, error: "INVALID_REQUEST", message };
+    }
+    const outcome = await directories.replace(path);
+    if (!outcome.ok) return outcome;
+    await this.replicas.nonDurable.spread();
+    const affected = [...this.#offline.values()].filter(({ paths }) => paths.includes(outcome.path));
+    for (const one of affected) {
+      one.paths = one.paths.filter((other) => other !== outcome.path);
+      if (one.paths.length === 0) one.replacement = outcome.path;
+    }
+    this.#reconsiderOffline();
+    const [replicas, leaderless]: [Named[], Named[]] = [[], []];
+    for (const { topicId, partition, replacement } of affected) {
+      const topic = coordination.image.topicById(topicId);
+      if (topic === null || replacement === null) continue;
+      (topic.partition(partition)?.leader === null ? leaderless : replicas).push({ topic: topic.name, partition });
+    }
+    return { ok: true, replicas, leaderless };
+  }
+
+  /** `topic-partition` of those in this directory that no other replica could lead. */
+  #lastCopies(path: string | null): readonly string[] {
+    const { coordination, nodeId } = this.parts;
+    return [...this.#offline.values()].flatMap(({ topicId, partition, paths }) => {
+      const topic = path !== null && paths.includes(path) ? coordination.image.topicById(topicId) : null;
+      const p = topic?.partition(partition) ?? null;
+      return p !== null && isLastCopy(p, nodeId) ? `${topic?.name}-${partition}` : [];
+    });
+  }
+
+  #condition(key: string): ReplicaCondition {
+    if (this.#offline.has(key)) return "offline";
+    const replica = this.replicas.get(key);
+    return (replica === undefined ? this.replicas.waitsForRoom(key) : !hasRoom(replica.log)) ? "full" : "online";
+  }
+
+  #onRoom(directory: LogDirectory): void {
+    for (const replica of this.replicas.all) if (replica.log.room === directory.room) this.onReplicaRoom(replica);
+  }
+
+  /** Called from within the call that has failed, so the logs only stop here. Their replicas go at the end of the tick. */
+  #onFailure(slot: DirectorySlot): void {
+    const logs = this.replicas.abandonLogsOf(slot);
+    for (const log of logs) this.#add(log, [slot.path]);
+    this.world.clock.soon(() => {
+      for (const log of logs) {
+        const replica = this.replicas.get(keyOf(log.topicId, log.partition));
+        if (replica?.log === log) {
+          this.assignments.release(replica);
+          this.replicas.drop(replica);
+        }
+        this.reports.check(log);
+      }
+    });
+  }
+
+  #add({ topicId, partition }: TopicIdPartition, paths: readonly string[]): void {
+    this.#offline.set(keyOf(topicId, partition), { topicId, partition, paths, replacement: null, reportedIn: null });
+  }
+
+  #reconsiderOffline(): void {
+    const { image } = this.parts.coordination;
+    for (const { topicId, partition } of [...this.#offline.values()]) {
+      const p = image.topicById(topicId)?.partition(partition) ?? null;
+      if (p !== null) this.assignments.consider(p);
+    }
+  }
+
+  #advance(key: string, one: OfflineReplica, p: PartitionImage): void {
+    const { coordination, nodeId, directories } = this.parts;
+    const { brokerEpoch, image } = coordination;
+    const step = nextStep(one, p, nodeId, image.broker(nodeId)?.epoch === brokerEpoch ? brokerEpoch : null);
+    if (step === "report-lost") {
+      one.reportedIn = brokerEpoch;
+      if (this.#lost.push({ topicId: one.topicId, partition: one.partition }) === 1)
+        this.world.clock.soon(() => coordination.reportLost(this.#lost.splice(0))); // all with one registration
+    } else if (step === "create") {
+      this.#offline.delete(key);
+      if (one.replacement === null) return;
+      directories.preferred.set(folderName(image.topicById(p.topicId)?.name ?? "", p.index), one.replacement);
+    }
+  }
+}

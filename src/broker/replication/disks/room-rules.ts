@@ -1,0 +1,27 @@
+/** What a replica may write at each level of room on its disk (log/directory/room.ts). */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { Room } from "../../log/directory/room.js";
+import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
+import type { Replica } from "../replica.js";
+
+type Log = { readonly topic: string; readonly room: Pick<Room, "level"> };
+
+/** Does it take new records? Internal topics may use most of the reserve. */
+export function hasRoom({ topic, room: { level } }: Log): boolean {
+  return level === "ample" || level === "near" || (level === "reserve" && isInternalTopic(topic));
+}
+
+/** Does it take what others wait for: a transaction's marker, or what the leader has accepted while this replica is in the ISR or the ELR? */
+export function hasReserve({ room }: Log): boolean {
+  return room.level !== "none";
+}
+
+/** The broker whose full disk keeps producers from writing to this leader; null if there is none. */
+export function fullBroker({ log, role, fullFollower }: Replica): NodeId | null {
+  return role.name === "leader" && !hasRoom(log) ? role.view.self : fullFollower;
+}
+
+/** For producers. */
+export function noRoom(broker: NodeId): string {
+  return `the disk of broker ${broker} is full: writes go on by themselves once there is room. "kontiki status" shows which topics take it`;
+}

@@ -1,0 +1,64 @@
+/** Keeps a fetcher for each broker from which partitions are replicated. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { Replica } from "../replica.js";
+import { Fetcher, type FetcherParts } from "./fetcher.js";
+
+export class FetcherManager {
+  readonly #fetchers = new Map<NodeId, Fetcher>();
+  #stopped = false;
+
+  constructor(readonly parts: FetcherParts) {}
+
+  /** The fetchers that have partitions. */
+  get count(): number {
+    let count = 0;
+    for (const fetcher of this.#fetchers.values()) if (fetcher.size > 0) count++;
+    return count;
+  }
+
+  /** Partitions that are replicated by the short round of tail.ts. */
+  get tailing(): number {
+    let count = 0;
+    for (const fetcher of this.#fetchers.values()) count += fetcher.tailing;
+    return count;
+  }
+
+  /** Does nothing after `stop`: a log that was being opened then may still call it. */
+  follow(replica: Replica, leader: NodeId): void {
+    if (this.#stopped) return;
+    let fetcher = this.#fetchers.get(leader);
+    if (fetcher === undefined) this.#fetchers.set(leader, (fetcher = new Fetcher(this.parts, leader)));
+    fetcher.add(replica);
+  }
+
+  /** Does nothing for a replica that is no follower. */
+  unfollow(replica: Replica): void {
+    if (replica.role.name === "follower") this.#fetchers.get(replica.role.leader)?.remove(replica);
+  }
+
+  /** When the leader of this replica last responded; -Infinity while it rejects the partition. */
+  respondedMs(replica: Replica): number {
+    if (replica.role.name !== "follower") return -Infinity;
+    return this.#fetchers.get(replica.role.leader)?.respondedMs(replica) ?? -Infinity;
+  }
+
+  /** The broker has registered again, maybe at another address: its fetcher reconnects. */
+  reconnect(leader: NodeId, replicas: Iterable<Replica>): void {
+    const fetcher = this.#fetchers.get(leader);
+    if (fetcher === undefined) return;
+    fetcher.stop();
+    this.#fetchers.delete(leader);
+    for (const replica of replicas)
+      if (replica.role.name === "follower" && replica.role.leader === leader) this.follow(replica, leader);
+  }
+
+  /** Brokers have changed in the metadata. */
+  onBrokers(): void {
+    for (const fetcher of this.#fetchers.values()) fetcher.onBrokers();
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    for (const fetcher of this.#fetchers.values()) fetcher.stop();
+  }
+}

@@ -1,0 +1,369 @@
+/**
+ * Fetches all partitions that one broker leads: one connection, one session, one fetch at a time. Records are appended and synced before the partition is
+ * listed again, so that its fetch offset is its synced end. A fetch waits for the syncs of the one before, but not for long: a partition whose sync hangs is left
+ * out of the requests, and delays no other. Once a partition is in sync, tail.ts takes it over, on the same connection.
+ *
+ *   fetch-session-handler.ts ──request──▶ leader ──response─▶ process-partition-reply.ts
+ *   (next-fetch.ts decides)                                  (follower-steps.ts decides)
+ */
+import { BufferPool } from "../../../platform/base/buffer-pool.js";
+import { backoffMs } from "../../../platform/base/backoff.js";
+import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
+import type { NodeId } from "../../../platform/base/ids.js";
+import { isPromise } from "../../../platform/base/realm.js";
+import { ProtocolError } from "../../../protocol/wire/frame.js";
+import { decodeDelivery } from "../../../protocol/wire/internal/tail.js";
+import type { Timer } from "../../../platform/world/clock.js";
+import { NetworkFault } from "../../../platform/world/network.js";
+import type { LogDirectories } from "../log-directories.js";
+import type { ReplicaSignal } from "../replica-signal.js";
+import type { Replica } from "../replica.js";
+import type { FetchReply, PartitionReply } from "./fetch-messages.js";
+import { FetchSessionHandler, type FetchSessionParts } from "./fetch-session-handler.js";
+import { FollowedPartition } from "./followed-partition.js";
+import { UNCOUNTED, UNREADY_WAIT_MS, type FetchPosition } from "./next-fetch.js";
+import { processPartitionReply, type Processed } from "./process-partition-reply.js";
+import { ConnectionLost, ReplicaClient, type PeerTls } from "./replica-client.js";
+import { Tail } from "./tail.js";
+
+const REDIAL = { firstMs: 10, maxMs: 500 };
+const FETCH_SLACK_MS = 5_000;
+/**
+ * A leader of an older build does not end a waiting fetch early. If it has not begun to respond within this time and a round trip, the follower reconnects, since the
+ * first fetch of a connection lists everything.
+ */
+const HURRY_MS = 250;
+const REDIAL_HURRIED_MS = 5;
+/** Memory for responses that is kept while idle, and the largest response it is kept for. */
+const FRAMES = { keepMaxBytes: 8 * 1024 * 1024, largestBytes: 8 * 1024 * 1024 };
+/**
+ * How long the next fetch waits for syncs. It is long, since going on with the partitions that are ready was slower on fast disks and slow ones: with fewer records in
+ * each fetch, there are more fetches and more syncs. It bounds how long one hanging file delays the other partitions.
+ */
+const SYNC_WAIT_MS = 500;
+
+export interface FetcherParts extends FetchSessionParts {
+  /** Listener that brokers use among themselves. */
+  readonly listener: string;
+  readonly tls?: PeerTls;
+  readonly signal: ReplicaSignal;
+  readonly directories: Pick<LogDirectories, "absorbs" | "attend">;
+}
+
+export class Fetcher {
+  /** By `topic id/partition`. */
+  readonly #partitions = new Map<string, FollowedPartition>();
+  readonly #session: FetchSessionHandler;
+  #client: ReplicaClient | null = null;
+  #tail: Tail | null = null;
+  readonly #frames = new BufferPool(FRAMES);
+  #running = false;
+  #stopped = false;
+  #fetching = false;
+  /** For a partition that the tail has given back. */
+  #hasHurried = false;
+  #wake: (() => void) | null = null;
+  #attempt = 0;
+  #isUnreachable = false;
+  #respondedMs = -Infinity;
+  /** Runs since the leader was asked to end the waiting fetch early. */
+  #hurry: Timer | null = null;
+  /** It did not, so the connection was closed. */
+  #hurryFailed = false;
+
+  constructor(
+    readonly parts: FetcherParts,
+    readonly leader: NodeId,
+  ) {
+    this.#session = new FetchSessionHandler(parts, this.#partitions);
+  }
+
+  get size(): number {
+    return this.#partitions.size;
+  }
+
+  /** Partitions that the tail has. */
+  get tailing(): number {
+    return this.#tail?.size ?? 0;
+  }
+
+  respondedMs({ key }: Replica): number {
+    return this.#partitions.get(key)?.isRejected === false ? this.#respondedMs : -Infinity;
+  }
+
+  /** Starts to fetch for this replica. */
+  add(replica: Replica): void {
+    let one = this.#partitions.get(replica.key);
+    if (one?.replica !== replica) {
+      if (one !== undefined) this.remove(one.replica);
+      this.#partitions.set(replica.key, (one = new FollowedPartition(replica, this.parts.signal, this.#onMove)));
+    }
+    one.delayedUntilMs = -Infinity;
+    if (one.slot === null) this.#list(one);
+    if (this.#running || this.#stopped) return;
+    this.#running = true;
+    this.parts.world.own(this.#run(), `following broker ${this.leader}`);
+  }
+
+  readonly #onMove = (one: FollowedPartition): void =>
+    one.slot === null ? this.#session.mark(one) : this.#tail?.onMove(one.slot);
+
+  /** A fetch that waits at the leader is ended early, so that the next one lists this partition. */
+  #list(one: FollowedPartition): void {
+    this.#session.mark(one);
+    const client = this.#client;
+    if (
+      client !== null &&
+      this.#fetching &&
+      this.#hurry === null &&
+      this.#session.sentPosition(one.replica.key) === undefined
+    ) {
+      client.hurry();
+      this.#hurry = this.parts.world.clock.after(HURRY_MS + client.roundTripMs, () => {
+        if (client.isReceiving) return; // a large response, or a slow network: another connection would take longer, and for ever while partitions are added
+        this.#hurryFailed = true;
+        client.close();
+      });
+    }
+    this.#wake?.();
+  }
+
+  /** A leader that has a tail ends a waiting fetch at once, so there is no reason to give up the connection. */
+  #onDetached(one: FollowedPartition): void {
+    this.#session.mark(one);
+    if (this.#fetching && !this.#hasHurried) this.#client?.hurry();
+    this.#hasHurried = this.#fetching;
+    this.#wake?.();
+  }
+
+  /** Brokers have changed in the metadata: the leader's address, its registration or ours may be known now. */
+  onBrokers(): void {
+    if (this.#client === null) this.#wake?.();
+  }
+
+  remove(replica: Replica): void {
+    const one = this.#partitions.get(replica.key);
+    if (one?.replica !== replica) return;
+    this.#partitions.delete(replica.key);
+    if (one.slot !== null) this.#tail?.detach(one.slot);
+    this.#session.remove(one);
+    one.leave();
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    for (const one of this.#partitions.values()) one.leave();
+    this.#client?.close();
+    this.#wake?.();
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#stopped) {
+      if (this.#partitions.size === 0) {
+        this.#drop();
+        await this.#pause(null);
+        continue;
+      }
+      try {
+        if (await this.#fetch()) this.#onFetched();
+      } catch (error) {
+        if (!(error instanceof NetworkFault || error instanceof ConnectionLost || error instanceof ProtocolError))
+          throw error;
+        this.#drop();
+        if (this.#stopped) break;
+        const hurried = this.#hurryFailed;
+        this.#hurryFailed = false;
+        if (!hurried && this.#attempt === 0) this.#logFailure(error);
+        await this.#pause(hurried ? REDIAL_HURRIED_MS : this.#backoffMs());
+      }
+    }
+    this.#drop();
+    this.#running = false;
+  }
+
+  #onFetched(): void {
+    this.#attempt = 0;
+    if (this.#isUnreachable) this.parts.world.events.note({ kind: "leader-reached", leader: this.leader });
+    this.#isUnreachable = false;
+  }
+
+  /** A leader that is starting comes back by itself. A certificate that is not trusted needs an operator. */
+  #logFailure(error: Error): void {
+    const { events, logger } = this.parts.world;
+    const fault =
+      error instanceof NetworkFault ? error.code : error instanceof ConnectionLost ? error.reason : "invalid";
+    events.note({ kind: "leader-unreachable", leader: this.leader, fault });
+    this.#isUnreachable = true;
+    const facts = { leader: this.leader, partitions: this.#partitions.size, detail: error.message };
+    if (error instanceof NetworkFault && error.code === "untrusted")
+      logger.error(facts, "cannot fetch from leader: certificate not trusted by one of the two brokers");
+    else logger.info(facts, "cannot fetch from leader, retrying");
+  }
+
+  #backoffMs(doubled = 0): number {
+    return backoffMs(this.#attempt++ + doubled, REDIAL, this.parts.world.random.fraction());
+  }
+
+  #drop(): void {
+    this.#client?.close();
+    this.#client = null;
+    this.#tail?.close();
+    this.#tail = null;
+    this.#session.reset();
+  }
+
+  /** Waits until woken, or until the delay is over. */
+  #pause(delayMs: number | null): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = delayMs === null ? null : this.parts.world.clock.after(delayMs, () => this.#wake?.());
+      this.#wake = () => {
+        timer?.cancel();
+        this.#wake = null;
+        resolve();
+      };
+    });
+  }
+
+  /** Sends one fetch and processes the response. @returns true if the leader responded, which resets the backoff */
+  async #fetch(): Promise<boolean> {
+    const client = this.#client ?? (await this.#connect());
+    if (client === null) {
+      await this.#pause(this.#backoffMs());
+      return false;
+    }
+    const request = this.#session.nextRequest(this.#tail);
+    if (request === null) {
+      await this.#pause(UNREADY_WAIT_MS);
+      return false;
+    }
+    this.#fetching = true;
+    let reply: FetchReply;
+    try {
+      reply = await client.fetch(request, boundedDelayMs(request.maxWaitMs + FETCH_SLACK_MS));
+    } finally {
+      this.#fetching = this.#hasHurried = false;
+      this.#hurry?.cancel();
+      this.#hurry = null;
+    }
+    if (reply.error !== "NONE") {
+      this.parts.world.logger.info({ leader: this.leader, error: reply.error }, "leader rejected the replica fetch");
+      this.#drop();
+      await this.#pause(this.#backoffMs(2)); // a leader that responds with an error needs longer than one that is starting
+      return false;
+    }
+    this.#respondedMs = this.parts.world.clock.nowMs();
+    this.#session.onReply(reply.sessionId);
+    const synced = this.#process(reply);
+    client.recycle(); // the logs have copied the records
+    if (synced !== null) await synced;
+    this.#session.onProcessed();
+    return true;
+  }
+
+  async #connect(): Promise<ReplicaClient | null> {
+    const { world, coordination, listener, nodeId, tls = null } = this.parts;
+    const where = coordination.image.broker(this.leader)?.listeners.find((one) => one.name === listener);
+    const token = coordination.sessionToken(this.leader);
+    if (where === undefined || token === null || coordination.brokerEpoch === null) return null;
+    const client = await ReplicaClient.connect(world, where, {
+      clientId: `replica-${nodeId}`,
+      token,
+      frames: this.#frames,
+      tls,
+    });
+    if (this.#stopped) {
+      client.close();
+      throw new ConnectionLost("closed");
+    }
+    this.#client = client;
+    this.#tail = this.#openTail(client);
+    return client;
+  }
+
+  #openTail({ connection }: ReplicaClient): Tail {
+    const send = (parts: readonly Uint8Array[]) => connection.sendFrame(parts);
+    const tail = new Tail(this.parts, this.leader, send, (one) => this.#onDetached(one));
+    connection.onFrame = (frame) => {
+      const delivery = decodeDelivery(frame);
+      if (delivery === null) return false;
+      tail.onDelivery(delivery);
+      connection.recycle(frame);
+      return true;
+    };
+    return tail;
+  }
+
+  /** Appends everything; the syncs run together. @returns what the next fetch waits for; null for nothing */
+  #process(reply: FetchReply): Promise<void> | null {
+    const pending: Promise<unknown>[] = [];
+    for (const one of reply.partitions) {
+      const wait = this.#processOne(one);
+      if (wait !== null) pending.push(wait);
+    }
+    for (const { key, records } of reply.partitions) {
+      const served = records === null || records.length === 0 ? undefined : this.#partitions.get(key);
+      if (served !== undefined) this.#session.markLast(served);
+    }
+    return pending.length === 0 ? null : this.#syncedSoon(Promise.all(pending));
+  }
+
+  #processOne(reply: PartitionReply): Promise<unknown> | null {
+    const { key } = reply;
+    const one = this.#partitions.get(key);
+    const sent = this.#session.sentPosition(key);
+    if (this.#stopped) return null;
+    // The partition may have another leader, or another leader epoch, since the request was sent (KAFKA-13207).
+    if (one === undefined) {
+      this.#session.forget(key); // or each new record of it would end a waiting fetch
+      return null;
+    }
+    this.#session.mark(one); // listed again if its position has changed
+    if (sent === undefined) return null;
+    const { replica } = one;
+    const isCurrent =
+      !replica.busy &&
+      replica.role.name === "follower" &&
+      replica.role.leader === this.leader &&
+      (replica.epoch === sent.epoch || sent.epoch === UNCOUNTED);
+    if (!isCurrent || replica.nextFetch?.offset !== sent.offset) {
+      this.#session.listAgain(key);
+      return null;
+    }
+    const processed = this.#apply(one, reply, sent);
+    if (processed === "delay") {
+      one.onRejected(this.parts.world.logger, this.leader, reply.error);
+      one.delay(this.parts.world.clock.nowMs());
+      this.#session.forget(key);
+      return null;
+    }
+    one.onAccepted();
+    if (one.hasDropped) this.#session.forget(key);
+    if (replica.busy) this.#session.listAgain(key); // its log is being truncated: it is listed again afterwards, even at the same offset
+    return processed;
+  }
+
+  #apply(one: FollowedPartition, reply: PartitionReply, sent: FetchPosition): Processed {
+    const { directories } = this.parts;
+    const { log } = one.replica;
+    one.hasDropped = false;
+    try {
+      const processed = processPartitionReply(this.parts, one, reply, sent);
+      return isPromise(processed) ? directories.attend(log, processed) : processed;
+    } catch (error) {
+      if (!directories.absorbs(log, error)) throw error;
+      return null; // it is unfollowed at the end of this tick
+    }
+  }
+
+  #syncedSoon(synced: Promise<unknown>): Promise<void> {
+    const { world } = this.parts;
+    return new Promise((resolve) => {
+      const timer = world.clock.after(SYNC_WAIT_MS, resolve);
+      const over = synced.then(() => {
+        timer.cancel();
+        resolve();
+      });
+      world.own(over, "syncing fetched records");
+    });
+  }
+}

@@ -1,0 +1,108 @@
+/** The fetcher's state of one partition: its delay after a failure, and its pending sync. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { Logger } from "../../../platform/world/logger.js";
+import type { ReplicaSignal } from "../replica-signal.js";
+import type { Replica, Role } from "../replica.js";
+
+/** How long a partition is left out after the leader rejected it, or its records could not be appended. */
+const DELAY_MS = 50;
+/** The delay after a first rejection: a new leader may learn of its election a moment later than its followers. */
+const FIRST_DELAY_MS = 5;
+/** How often a replica without room asks for the leader's log start. It is followed anew as soon as there is room. */
+const NO_ROOM_DELAY_MS = 500;
+/** A warning is logged after so many rejections in a row, which take about a second. */
+const REJECTIONS_PER_WARNING = 20;
+
+/** Its place in the tail (tail.ts). */
+export interface TailSlot {
+  readonly id: number;
+  readonly one: FollowedPartition;
+  /** Another leader epoch has another one. */
+  readonly role: Role & { readonly name: "follower" };
+  /** As the leader knows it. */
+  readonly logStart: number;
+  reported: number;
+}
+
+export class FollowedPartition {
+  /** Left out until then, on the monotonic clock. */
+  delayedUntilMs = -Infinity;
+  /** Since when it cannot be fetched: its log is not synced to the end, or is being truncated. Null while it can. */
+  unreadySinceMs: number | null = null;
+  /** The records of the last response were not appended, for lack of room. */
+  hasDropped = false;
+  /** Set while the tail has it in place of the fetch session. */
+  slot: TailSlot | null = null;
+  detachedMs = -Infinity;
+  #rejections = 0;
+  #syncing: { readonly end: number; readonly done: () => void } | null = null;
+  readonly #unsubscribe: () => void;
+
+  /** @param onMove called each time that the replica moves, until `leave` */
+  constructor(
+    readonly replica: Replica,
+    signal: ReplicaSignal,
+    onMove: (moved: FollowedPartition) => void,
+  ) {
+    this.#unsubscribe = signal.on(replica.key, () => {
+      onMove(this);
+      if (this.#syncing !== null) this.#checkSync();
+    });
+  }
+
+  get isRejected(): boolean {
+    return this.#rejections > 0;
+  }
+
+  /** It is no longer followed from this leader. */
+  leave(): void {
+    this.#unsubscribe();
+    this.#endSync();
+  }
+
+  delay(nowMs: number): void {
+    const forMs = this.#rejections === 0 ? DELAY_MS : Math.min(DELAY_MS, FIRST_DELAY_MS * 2 ** (this.#rejections - 1));
+    this.delayedUntilMs = nowMs + forMs;
+  }
+
+  /** Records came, and were dropped. */
+  waitForRoom(nowMs: number): void {
+    this.delayedUntilMs = nowMs + NO_ROOM_DELAY_MS;
+    this.hasDropped = true;
+  }
+
+  /** Resolves when everything below `end` is synced, or the partition is no longer followed. */
+  synced(end: number): Promise<void> {
+    if (this.replica.rules.durable) this.replica.log.requestSync();
+    this.#endSync(); // the fetcher no longer waits for the one before
+    return new Promise((resolve) => {
+      this.#syncing = { end, done: resolve };
+      this.#checkSync();
+    });
+  }
+
+  /** Logs a warning if the leader keeps rejecting the partition. */
+  onRejected(logger: Logger, leader: NodeId, error: string): void {
+    const { topic, partition, log } = this.replica;
+    const count = ++this.#rejections;
+    if (count % REJECTIONS_PER_WARNING === 0)
+      logger.warn(
+        { leader, topic, partition, from: log.end, error, count },
+        "leader keeps rejecting fetches of this partition",
+      );
+  }
+
+  onAccepted(): void {
+    this.#rejections = 0;
+  }
+
+  #checkSync(): void {
+    if (this.#syncing !== null && this.replica.countedEnd >= this.#syncing.end) this.#endSync();
+  }
+
+  #endSync(): void {
+    const syncing = this.#syncing;
+    this.#syncing = null;
+    syncing?.done();
+  }
+}

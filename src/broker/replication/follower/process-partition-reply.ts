@@ -1,0 +1,126 @@
+/** Applies the leader's response to one partition's log, as follower-steps.ts decides: appends, truncates, quarantines corrupt batches, or resets the log. */
+import { epoch as toEpoch, offset as toOffset } from "../../../platform/base/ids.js";
+import { LogError } from "../../log/partition-log.js";
+import type { Replica } from "../replica.js";
+import { startWithinBatch } from "./start-within-batch.js";
+import { isElectable, newestLeaderEpoch, takesRecords } from "./eligibility.js";
+import type { PartitionReply } from "./fetch-messages.js";
+import type { FetchSessionParts } from "./fetch-session-handler.js";
+import type { FollowedPartition } from "./followed-partition.js";
+import { onReply, type FollowerLog } from "./follower-steps.js";
+import type { FetchPosition } from "./next-fetch.js";
+
+/** What the next fetch waits for: a sync, a truncation, or nothing. "delay" leaves the partition out of fetches for a while. */
+export type Processed = Promise<unknown> | "delay" | null;
+
+/** @param sent the position that the fetch named */
+export function processPartitionReply(
+  parts: FetchSessionParts,
+  one: FollowedPartition,
+  reply: PartitionReply,
+  sent: FetchPosition,
+): Processed {
+  const { world } = parts;
+  const { replica } = one;
+  const { log } = replica;
+  const step = onReply(new OwnLog(parts, replica, sent.lastEpoch), reply);
+  if (step.do === "append") return append(parts, one, reply, sent);
+  if (step.do === "delay") return "delay";
+  const where = { topic: log.topic, partition: log.partition, from: log.end, highWatermark: replica.highWatermark };
+  switch (step.do) {
+    case "reset":
+      world.logger.warn(
+        { ...where, to: step.start, detail: "the leader has deleted those records meanwhile, and the rest is fetched" },
+        "log reset: the leader's log starts after the end of this one",
+      );
+      return replica.exclusively(() => log.resetTo(toOffset(step.start)));
+    case "truncate":
+      world.events.notePartition(log, { kind: "log-truncated", from: log.end, to: step.to });
+      world.logger.info(
+        { ...where, to: step.to, epoch: reply.diverging?.epoch },
+        "truncated: log diverges from the leader's",
+      );
+      return replica.exclusively(async () => {
+        await log.truncateTo(toOffset(step.to));
+        if (replica.isCorrupt) await replica.reportCorruption(log.intact.end); // found on the way: nothing was cut
+      });
+    case "set-aside":
+      world.events.notePartition(log, { kind: "damage-refetched", offset: step.from });
+      world.logger.warn(
+        { ...where, damagedAt: step.from },
+        "corrupt records from this offset on: quarantined, fetching them again",
+      );
+      return replica.exclusively(() => log.truncateTo(toOffset(step.from)));
+    case "start-within-batch":
+      one.delay(world.clock.nowMs()); // if it fails, the retry waits
+      return replica.exclusively(() =>
+        startWithinBatch(world, log, reply.records ?? new Uint8Array(0), toEpoch(sent.epoch)),
+      );
+  }
+}
+
+function append(
+  { world, throttle, coordination, nodeId }: FetchSessionParts,
+  one: FollowedPartition,
+  { records, highWatermark, logStart }: PartitionReply,
+  sent: FetchPosition,
+): Processed {
+  const { replica } = one;
+  const { log } = replica;
+  let synced: Promise<void> | null = null;
+  const hasRecords = records !== null && records.length > 0;
+  if (hasRecords && !takesRecords(coordination, nodeId, log)) one.waitForRoom(world.clock.nowMs());
+  else if (hasRecords) {
+    throttle.recordFetched(replica, records.length);
+    try {
+      const at = { fetchEpoch: toEpoch(sent.epoch), highWatermark, nowMs: world.clock.wallMs() };
+      log.appendAsFollower(records, { ...at, awaitsSync: replica.rules.durable });
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error;
+      world.logger.error(
+        { topic: log.topic, partition: log.partition, detail: error.message },
+        "fetched records could not be appended: fetching them again",
+      );
+      return "delay";
+    }
+    if (log.end === sent.offset) return "delay"; // nothing was appended: the leader would not send it again before the partition is listed again
+    synced = one.synced(log.end);
+  }
+  replica.onLeaderHighWatermark(highWatermark);
+  if (logStart <= log.start) return synced;
+  const raised = log.raiseStart(toOffset(Math.min(logStart, replica.highWatermark)));
+  return synced === null ? raised : Promise.all([synced, raised]).then(() => undefined);
+}
+
+/** The log as follower-steps.ts sees it. Metadata is looked up only when a decision needs it, which is rare. */
+class OwnLog implements FollowerLog {
+  constructor(
+    readonly parts: FetchSessionParts,
+    readonly replica: Replica,
+    readonly lastEpoch: number,
+  ) {}
+
+  get start(): number {
+    return this.replica.log.start;
+  }
+
+  get end(): number {
+    return this.replica.log.intact.end;
+  }
+
+  get isCorrupt(): boolean {
+    return this.replica.isCorrupt;
+  }
+
+  get newestLeaderEpoch(): number {
+    return newestLeaderEpoch(this.parts.coordination, this.parts.nodeId, this.replica.log);
+  }
+
+  get isElectable(): boolean {
+    return isElectable(this.parts.coordination, this.parts.nodeId, this.replica.log);
+  }
+
+  endOfEpoch(epoch: number): { readonly epoch: number; readonly end: number } {
+    return this.replica.log.endOfEpoch(toEpoch(epoch));
+  }
+}

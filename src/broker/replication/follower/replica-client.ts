@@ -1,0 +1,141 @@
+/** One connection to a leader: sends the session token, then one fetch at a time. A fetch that waits at the leader can be ended early. */
+import type { BufferPool } from "../../../platform/base/buffer-pool.js";
+import { BrokerConnection, ConnectionLost } from "../../../client/connection/connection.js";
+import { type ClientSoftware, handshake } from "../../../client/connection/handshake.js";
+import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
+import { ListOffsetsRequest, ListOffsetsResponse } from "../../../protocol/wire/messages/02-list-offsets.js";
+import type { Input, Message } from "../../../protocol/wire/schema.js";
+import { NetworkFault } from "../../../platform/world/network.js";
+import type { TlsClientOptions } from "../../../platform/world/tls.js";
+import type { World } from "../../../platform/world/world.js";
+import { fromMessage, toMessage, type FetchReply, type FollowerFetch } from "./fetch-messages.js";
+import { REPLICA_SOFTWARE, tokenAsVersion } from "./replica-handshake.js";
+
+export { ConnectionLost };
+
+const FETCH_VERSION = 17;
+const LIST_OFFSETS_VERSION = 7;
+const CONNECT_MS = 2_000;
+const RESPONSE_MAX_BYTES = 256 * 1024 * 1024;
+
+/** A broker's own and trusted certificates, for other brokers' listeners with TLS. Null: none are configured. */
+export type PeerTls = ((host: string) => TlsClientOptions) | null;
+
+/** Another broker's listener, as it has registered it. */
+export interface PeerAddress {
+  readonly host: string;
+  readonly port: number;
+  /** By Kafka's names; left out: PLAINTEXT. */
+  readonly protocol?: string;
+  /** Any broker could answer these requests, so that an address from an old DNS answer would not be noticed. */
+  readonly anew?: boolean;
+}
+
+export class ReplicaClient {
+  #lastFrame: Uint8Array | null = null;
+
+  private constructor(
+    readonly connection: BrokerConnection,
+    readonly software: ClientSoftware,
+    /** How long the handshake took: a broker responds to it at once. */
+    readonly roundTripMs: number,
+  ) {}
+
+  get ended(): boolean {
+    return !this.connection.isOpen;
+  }
+
+  /** @throws NetworkFault, ConnectionLost */
+  static async connect(
+    world: World,
+    to: PeerAddress,
+    who: {
+      readonly clientId: string;
+      readonly token: string;
+      readonly frames: BufferPool;
+      readonly tls: PeerTls;
+      /** What the connection is for, if not for fetches of a replica. */
+      readonly software?: string;
+    },
+  ): Promise<ReplicaClient> {
+    const { host, port, anew = false } = to;
+    const tls = diallingOf(to, who.tls);
+    const connection = await BrokerConnection.open(
+      world,
+      { host, port, timeoutMs: CONNECT_MS, anew, ...(tls === null ? {} : { tls }) },
+      { clientId: who.clientId, responseMaxBytes: RESPONSE_MAX_BYTES, memory: who.frames },
+    );
+    const software: ClientSoftware = { name: who.software ?? REPLICA_SOFTWARE, version: tokenAsVersion(who.token) };
+    const begunMs = world.clock.nowMs();
+    try {
+      await handshake(connection, software, CONNECT_MS);
+    } catch (error) {
+      if (tls === null || !(error instanceof ConnectionLost)) throw error;
+      // With TLS 1.3 the client's handshake ends before the server has verified the client's certificate.
+      throw new ConnectionLost(
+        error.reason,
+        "right after the TLS handshake: see the other broker's log for whether it refuses this one's certificate",
+      );
+    }
+    return new ReplicaClient(connection, software, world.clock.nowMs() - begunMs);
+  }
+
+  async fetch(request: FollowerFetch, deadlineMs: number): Promise<FetchReply> {
+    return fromMessage(await this.ask(FetchRequest, FetchResponse, FETCH_VERSION, toMessage(request), deadlineMs));
+  }
+
+  /**
+   * Ends a waiting fetch, so that the next one can list more: a leader responds to it as soon as another request follows on the connection. The handshake is repeated for that.
+   * Leaders of older builds keep the fetch waiting.
+   */
+  hurry(): void {
+    void handshake(this.connection, this.software, Infinity).catch(() => undefined); // if the connection ends, the fetch fails too
+  }
+
+  /** Part of a response is here. */
+  get isReceiving(): boolean {
+    return this.connection.isReceiving;
+  }
+
+  listOffsets(request: Input<typeof ListOffsetsRequest>, deadlineMs: number): Promise<ListOffsetsResponse> {
+    return this.ask(ListOffsetsRequest, ListOffsetsResponse, LIST_OFFSETS_VERSION, request, deadlineMs);
+  }
+
+  /** The last response is no longer used. */
+  recycle(): void {
+    if (this.#lastFrame !== null) this.connection.recycle(this.#lastFrame);
+    this.#lastFrame = null;
+  }
+
+  close(): void {
+    this.connection.close();
+  }
+
+  /** Any request between brokers, one at a time. @throws ConnectionLost, ProtocolError */
+  ask<Q, QIn, R, RIn>(
+    request: Message<Q, QIn>,
+    response: Message<R, RIn>,
+    version: number,
+    value: QIn,
+    deadlineMs: number,
+  ): Promise<R> {
+    return new Promise((resolve, reject) => {
+      const keep = (body: R, frame: Uint8Array) => {
+        this.#lastFrame = frame;
+        resolve(body);
+      };
+      this.connection.send(request, response, version, value, deadlineMs, keep, reject);
+    });
+  }
+}
+
+/** By the protocol that the other broker has registered, not by ours: a cluster changes its protocol node by node. */
+function diallingOf({ host, protocol = "PLAINTEXT" }: PeerAddress, tls: PeerTls): TlsClientOptions | null {
+  if (protocol !== "SSL" && protocol !== "SASL_SSL") return null;
+  if (tls === null)
+    throw new NetworkFault(
+      "untrusted",
+      "its listener has TLS, and this node has no certificates: set ssl.keystore.* and ssl.truststore.*",
+    );
+  return tls(host);
+}

@@ -1,0 +1,47 @@
+/** Runs the work on each partition in order, one piece at a time. Lanes go by topic id and folders by topic name, so it also tracks which folders are being left. */
+import type { World } from "../../platform/world/world.js";
+
+export class Lanes {
+  /** By `topic id/partition`. */
+  readonly #lanes = new Map<string, Promise<void>>();
+  /** By folder: resolves when the replica that used it last has left it. */
+  readonly #leaving = new Map<string, Promise<void>>();
+
+  constructor(readonly world: World) {}
+
+  has(key: string): boolean {
+    return this.#lanes.has(key);
+  }
+
+  keys(): IterableIterator<string> {
+    return this.#lanes.keys();
+  }
+
+  async settled(): Promise<void> {
+    await Promise.all(this.#lanes.values());
+  }
+
+  run(key: string, work: () => Promise<void>): Promise<void> {
+    const next = (this.#lanes.get(key) ?? Promise.resolve()).then(work).then(() => {
+      if (this.#lanes.get(key) === next) this.#lanes.delete(key);
+    });
+    this.#lanes.set(key, next);
+    this.world.own(next, `partition ${key}`);
+    return next;
+  }
+
+  /** Runs work after which the replica has left its folder. */
+  leave(key: string, topic: string, work: () => Promise<void>): void {
+    const name = `${topic}-${key.slice(key.lastIndexOf("/") + 1)}`;
+    const gone: Promise<void> = this.run(key, work).then(() => {
+      if (this.#leaving.get(name) === gone) this.#leaving.delete(name);
+    });
+    this.#leaving.set(name, gone);
+    this.world.own(gone, `leaving ${name}`);
+  }
+
+  /** Resolves when the folder is free: a deleted topic of the same name may still use it. */
+  async left(topic: string, partition: number): Promise<void> {
+    await this.#leaving.get(`${topic}-${partition}`);
+  }
+}

@@ -1,0 +1,112 @@
+/**
+ * Appends batches of another cluster to one partition, if the first begins at the log's end: a retry, or a second copier, cannot append them twice. To the log and to followers
+ * they are ordinary batches, and they are acknowledged as with acks=all.
+ */
+import { assert } from "../../../platform/base/assert.js";
+import type { Epoch } from "../../../platform/base/ids.js";
+import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import {
+  baseOffsetAt,
+  type BatchHeader,
+  readBatchHeader,
+  recordCountAt,
+  splitBatches,
+} from "../../../protocol/records/batch.js";
+import { validateCopied } from "../../../protocol/records/validate-copied.js";
+import type { LocalReplicas } from "../local-replicas.js";
+import type { Purgatory } from "../purgatory.js";
+import type { Replica } from "../replica.js";
+import type { ProduceItem } from "../replicas.js";
+import { acknowledgement } from "./append.js";
+
+/** Of one request: each costs files and syncs, on every replica. The client sends the rest once these are replicated. */
+const SEGMENTS_MAX = 32;
+const SEGMENT_OFFSETS_MAX = 0x7fffffff;
+
+export interface CopyOutcome {
+  readonly error: ErrorName;
+  readonly message: string | null;
+  readonly start: number; // -1 on error
+  /** All below it is committed; -1 on error. */
+  readonly end: number;
+}
+
+/** @param item without records nothing is appended: the outcome has the log's end, once that is committed */
+export async function appendCopied(
+  { ref, records }: ProduceItem,
+  timeoutMs: number,
+  replicas: Pick<LocalReplicas, "findLeader">,
+  waiting: Purgatory,
+): Promise<CopyOutcome> {
+  const before = replicas.findLeader(ref);
+  if (!before.ok) return copyRefused(before.error);
+  if (isInternalTopic(before.replica.topic))
+    return copyRefused("INVALID_TOPIC_EXCEPTION", "only coordinators write to an internal topic");
+  const invalid = records && (await validateCopied(waiting.world, records, before.replica.rules.log.maxMessageBytes));
+  if (invalid !== null) return copyRefused(invalid.error, invalid.message);
+
+  const found = replicas.findLeader(ref); // another broker may lead by now
+  if (!found.ok) return copyRefused(found.error);
+  const { replica } = found;
+  const { role, log } = replica;
+  if (role.name !== "leader") return copyRefused("NOT_LEADER_OR_FOLLOWER");
+  const { epoch, isr, minIsr } = role.view;
+  if (isr.length < minIsr)
+    return copyRefused("NOT_ENOUGH_REPLICAS", `${isr.length} replicas are in sync, min.insync.replicas is ${minIsr}`);
+  const refusal = records && append(replica, records, { epoch: epoch as Epoch, nowMs: waiting.world.clock.wallMs() });
+  if (refusal !== null) return refusal;
+
+  const { end } = log;
+  const look = (): CopyOutcome | null => {
+    const verdict = acknowledgement({ replica, epoch, end }, -1);
+    if (verdict === "waits") return null;
+    return verdict === "NONE" ? { error: verdict, message: null, start: log.start, end } : copyRefused(verdict);
+  };
+  const expired = () => copyRefused("REQUEST_TIMED_OUT");
+  return look() ?? (await waiting.until({ look, expired, awaited: [{ replica, end }], timeoutMs }));
+}
+
+/** The batches up to the last one before too many new segments, or none. @returns null if they were appended */
+function append(
+  replica: Replica,
+  records: Uint8Array,
+  at: { readonly epoch: Epoch; readonly nowMs: number },
+): CopyOutcome | null {
+  const { log, rules, traffic } = replica;
+  if (baseOffsetAt(records) !== log.end)
+    return copyRefused("OFFSET_OUT_OF_RANGE", `the log ends at ${log.end}, not at ${baseOffsetAt(records)}`);
+  if (log.isWriteQueueFull) return copyRefused("REQUEST_TIMED_OUT", "the disk is behind");
+  const { spans } = splitBatches(records);
+  if (spans.some(({ bytes }) => bytes > rules.log.segmentBytes))
+    return copyRefused("RECORD_LIST_TOO_LARGE", `a batch is larger than segment.bytes, ${rules.log.segmentBytes}`);
+  const isNewSegment = segmentStarts(rules.log.segmentMs);
+  let segments = 0;
+  for (const { position, bytes } of spans) {
+    if (isNewSegment(readBatchHeader(records, position)) && ++segments > SEGMENTS_MAX) break;
+    const base = baseOffsetAt(records, position);
+    const result = log.appendAsLeader(records.subarray(position, position + bytes), { ...at, origin: "client" });
+    assert(result.ok && result.base === base, "a copied batch keeps its offsets");
+    traffic.messagesIn += recordCountAt(records, position);
+    traffic.bytesIn += bytes;
+    traffic.history.countIn(at.nowMs, recordCountAt(records, position), bytes);
+  }
+  if (rules.durable) log.requestSync();
+  replica.notifyMoved();
+  return null;
+}
+
+/** Tells, batch by batch, which begin a segment by their offsets or their time, however small they are. */
+function segmentStarts(segmentMs: number): (header: BatchHeader) => boolean {
+  let [base, firstMs] = [-Infinity, -1];
+  return ({ baseOffset, lastOffset, maxTimestamp }) => {
+    const starts = lastOffset - base > SEGMENT_OFFSETS_MAX || (firstMs >= 0 && maxTimestamp - firstMs > segmentMs);
+    if (starts) base = baseOffset;
+    if (starts || firstMs < 0) firstMs = maxTimestamp;
+    return starts;
+  };
+}
+
+function copyRefused(error: ErrorName, message: string | null = null): CopyOutcome {
+  return { error, message, start: -1, end: -1 };
+}

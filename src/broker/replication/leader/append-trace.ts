@@ -1,0 +1,65 @@
+/** Records when each stage of a traced produce request was reached: written, synced, replicated. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { Clock } from "../../../platform/world/clock.js";
+import type { ReplicaSignal } from "../replica-signal.js";
+import type { Replica } from "../replica.js";
+import type { ProduceOptions } from "../replicas.js";
+import { maximalIsr } from "./leader-view.js";
+
+/** Times of one partition: Infinity until the stage is reached, 0 if the request does not wait for it. */
+export interface AppendStages {
+  readonly topic: string;
+  readonly partition: number;
+  writtenMs: number;
+  /** Synced on this broker. */
+  syncedMs: number;
+  /** On all followers in the ISR; `follower` was the last of them, null if there was no wait. */
+  replicatedMs: number;
+  follower: NodeId | null;
+}
+
+export class AppendTrace {
+  readonly partitions: AppendStages[] = [];
+  readonly #stops: (() => void)[] = [];
+
+  constructor(readonly clock: Pick<Clock, "nowMs">) {}
+
+  /** Watches the replicas that were written to, until `end`. Only `acks=all` waits for more than the write. */
+  follow(
+    waits: readonly { readonly replica: Replica; readonly end: number }[],
+    { acks }: Pick<ProduceOptions, "acks">,
+    signal: ReplicaSignal,
+  ): void {
+    const later = acks === -1 ? Infinity : 0;
+    for (const { replica, end } of waits) {
+      const { topic, partition } = replica;
+      const stages: AppendStages = {
+        topic,
+        partition,
+        writtenMs: Infinity,
+        syncedMs: later,
+        replicatedMs: later,
+        follower: null,
+      };
+      this.partitions.push(stages);
+      const look = () => note(stages, replica, end, this.clock);
+      this.#stops.push(signal.on(replica.key, look));
+      look();
+    }
+  }
+
+  end(): void {
+    for (const stop of this.#stops.splice(0)) stop();
+  }
+}
+
+function note(stages: AppendStages, replica: Replica, end: number, clock: Pick<Clock, "nowMs">): void {
+  const { role, log } = replica;
+  if (stages.writtenMs === Infinity && log.writtenEnd >= end) stages.writtenMs = clock.nowMs();
+  if (stages.syncedMs === Infinity && replica.countedEnd >= end) stages.syncedMs = clock.nowMs();
+  if (stages.replicatedMs < Infinity || role.name !== "leader") return;
+  const { view } = role;
+  const missing = maximalIsr(view).find((id) => id !== view.self && (view.followers.get(id)?.end ?? -1) < end);
+  if (missing === undefined) stages.replicatedMs = clock.nowMs();
+  else stages.follower = missing; // the last one that is missing was the slowest, also if it had to leave the ISR
+}

@@ -1,0 +1,336 @@
+/** Appends produced batches: rejects, validates, appends, and waits until they are replicated as `acks` requires (docs/guarantees.md). */
+import { Coalesced } from "../../../platform/base/coalesced.js";
+import type { Eventually, Later } from "../../../platform/base/later.js";
+import { isPromise } from "../../../platform/base/realm.js";
+import type { MetadataImage } from "../../../controller/metadata/image.js";
+import { conditionOf } from "../../../controller/metadata/replica-condition.js";
+import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import { isExpensive, validateProduce, type ProduceRules, type Validated } from "../../../protocol/records/validate.js";
+import { validateBatch } from "../../../protocol/records/validate-job.js";
+import type { World } from "../../../platform/world/world.js";
+import { fullBroker, noRoom } from "../disks/room-rules.js";
+import type { FoundLeader, LocalReplicas } from "../local-replicas.js";
+import type { ReplicaManagerParts } from "../replica-manager.js";
+import type { Replica, Role } from "../replica.js";
+import type { ProduceItem, ProduceOptions, ProduceOutcome } from "../replicas.js";
+import { isFailure } from "../traffic.js";
+import { ANY_MOVE, type Awaited, type Purgatory } from "../purgatory.js";
+import type { ReplicaSignal } from "../replica-signal.js";
+import { CONFIRM_MS } from "./read.js";
+import { RefusedSequences } from "./refused-sequences.js";
+import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transaction-gate.js";
+
+/** The least timeout: even the leader's own write takes some time, and Kafka accepts requests whose timeout is zero or negative. */
+const WRITE_MIN_MS = 100;
+/** If a disk does not catch up within this time, each connection may send one more request. */
+const ROOM_WAIT_MS = 60_000;
+
+export interface Appended {
+  /**
+   * Settles once every batch has its place in its log or its refusal, and those logs can take more: only then may the same connection's next request begin.
+   * Null when that is so already.
+   */
+  readonly admitted: PromiseLike<void> | null;
+  /** One outcome per item, in order. */
+  readonly done: Eventually<readonly ProduceOutcome[]>;
+  /** Once true, the items' bytes are the caller's again. */
+  written(): boolean;
+}
+
+/** A batch of a request, and the replica that it goes to. */
+interface Batch {
+  readonly item: ProduceItem;
+  readonly leader: FoundLeader;
+}
+
+type Pending = {
+  readonly outcome: ProduceOutcome;
+  readonly wait: { readonly replica: Replica; readonly epoch: number; readonly end: number } | null;
+  /** Set if the batch was out of order for the log that this replica has led in this role. */
+  readonly doubted?: { readonly replica: Replica; readonly role: Role };
+};
+
+type Admissions = readonly Admission[];
+/** Without a transactional id there is nothing to verify. */
+const NOT_TRANSACTIONAL: Admissions = [];
+
+export class Appender {
+  readonly #refused: RefusedSequences;
+  readonly #confirmed: Coalesced<boolean>;
+
+  constructor(
+    readonly world: World,
+    readonly replicas: Pick<LocalReplicas, "findLeader">,
+    readonly waiting: Purgatory,
+    readonly gate: TransactionGate,
+    readonly signal: ReplicaSignal,
+    readonly parts: Pick<ReplicaManagerParts, "directories" | "coordination">,
+  ) {
+    this.#refused = new RefusedSequences(world.clock);
+    this.#confirmed = new Coalesced(() => parts.coordination.confirmLease(CONFIRM_MS));
+  }
+
+  append(items: readonly ProduceItem[], options: ProduceOptions): Appended {
+    const batches = items.map((item): Batch => ({ item, leader: this.replicas.findLeader(item.ref) }));
+    const heavy = batches.some(isHeavyBatch);
+    const admissions = options.transactionalId === null ? NOT_TRANSACTIONAL : this.#admitAll(batches, options);
+    if (!heavy && !isPromise(admissions)) {
+      const pending = batches.map((batch, i) => this.#append(batch, options, null, admissions[i]));
+      return {
+        admitted: this.#room(pending),
+        done: this.#outcomes(pending, options),
+        written: () => pending.every(isWritten),
+      };
+    }
+    let appended: readonly Pending[] | null = null;
+    const appending = Promise.all([heavy ? this.#validateAll(batches, options) : [], admissions]).then(
+      ([checked, admitted]) =>
+        (appended = batches.map((batch, i) => this.#append(batch, options, checked[i] ?? null, admitted[i]))),
+    );
+    return {
+      admitted: appending.then((pending) => this.#room(pending) ?? undefined),
+      done: appending.then((pending) => this.#outcomes(pending, options)),
+      written: () => appended?.every(isWritten) ?? false,
+    };
+  }
+
+  /** Back-pressure: resolves when the write queues of these logs have room, whatever `acks` is. Null if they have room now. */
+  #room(pending: readonly Pending[]): Later<void> | null {
+    const isCrowded = () =>
+      pending.some((one) => one.wait !== null && one.wait.replica.log.isWriteQueueFull && !isWritten(one));
+    if (!isCrowded()) return null;
+    return this.waiting.until<void>({
+      look: () => (isCrowded() ? null : undefined),
+      expired: () => undefined,
+      awaited: pending.flatMap(({ wait }) => (wait === null ? [] : { replica: wait.replica, end: ANY_MOVE })),
+      timeoutMs: ROOM_WAIT_MS,
+    });
+  }
+
+  /** Validates large compressed batches in worker threads before anything of the request is appended. Small ones are validated as they are appended. */
+  #validateAll(batches: readonly Batch[], options: ProduceOptions): Promise<readonly (Validated | null)[]> {
+    return Promise.all(
+      batches.map(async ({ item, leader }) => {
+        if (item.records === null || !leader.ok || !isExpensive(item.records, leader.replica.rules)) return null;
+        return validateBatch(this.world, item.records, this.#rules(leader.replica, options));
+      }),
+    );
+  }
+
+  /** Returns a promise only if a coordinator has to be asked, which is for the first batch of a transaction in a partition. */
+  #admitAll(batches: readonly Batch[], options: ProduceOptions): Admissions | Promise<Admissions> {
+    const each = batches.map(({ item: { records }, leader }) => {
+      if (!leader.ok || records === null || refusedOutright(leader.replica, options) !== null) return NEEDS_NO_GUARD;
+      return this.gate.admit(leader.replica, records, options);
+    });
+    return each.some((one) => isPromise(one))
+      ? Promise.all(each.map((one) => Promise.resolve(one)))
+      : (each as Admissions);
+  }
+
+  #rules(replica: Replica, options: ProduceOptions): ProduceRules {
+    const { rules } = replica;
+    return {
+      maxMessageBytes: rules.log.maxMessageBytes,
+      compacted: rules.compacted,
+      logAppendTime: rules.logAppendTime,
+      timestampBeforeMaxMs: rules.timestampBeforeMaxMs,
+      timestampAfterMaxMs: rules.timestampAfterMaxMs,
+      nowMs: this.world.clock.wallMs(),
+      compression: rules.compression,
+      zstd: options.zstd,
+      transactional: options.transactionalId !== null,
+    };
+  }
+
+  #append(
+    { item, leader }: Batch,
+    options: ProduceOptions,
+    checked: Validated | null,
+    admission: Admission = NEEDS_NO_GUARD,
+  ): Pending {
+    // Another broker may have become leader while the batch was validated. The response then names it.
+    const current = leader.ok && leader.replica.role.name === "leader" ? leader : this.replicas.findLeader(item.ref);
+    if (!current.ok) {
+      this.#refused.settle(item, current.topicId, current.error);
+      return refused(current.error, null, [], current.currentLeader);
+    }
+    const { traffic, topicId } = current.replica;
+    let pending: Pending;
+    try {
+      pending = this.#appendTo(current.replica, item, options, { checked, admission });
+    } catch (error) {
+      if (!this.parts.directories.absorbs(current.replica.log, error)) throw error;
+      pending = refused("KAFKA_STORAGE_ERROR", "the disk of this partition has failed");
+    }
+    this.#refused.settle(item, topicId, pending.outcome.error);
+    traffic.produceRequests++;
+    if (isFailure(pending.outcome.error)) traffic.failedProduceRequests++;
+    return pending;
+  }
+
+  #appendTo(
+    replica: Replica,
+    item: ProduceItem,
+    options: ProduceOptions,
+    { checked, admission }: { readonly checked: Validated | null; readonly admission: Admission },
+  ): Pending {
+    const { role, traffic } = replica;
+    if (role.name !== "leader") return refused("NOT_LEADER_OR_FOLLOWER", null, [], null);
+    const refusal = refusedOutright(replica, options);
+    if (refusal !== null) return explained(refusal, replica, this.parts.coordination.image);
+    if (!admission.ok) return refused(admission.error, admission.message);
+    if (item.records === null) return refused("INVALID_RECORD", "the request has no records");
+
+    const validated = checked ?? validateProduce(item.records, this.#rules(replica, options));
+    if (!validated.ok) return refused(validated.error, validated.message, validated.recordErrors);
+    const { batch, header } = validated;
+    const nowMs = this.world.clock.wallMs();
+    const result = replica.log.appendAsLeader(batch, {
+      epoch: role.view.epoch as Replica["log"]["lastEpoch"],
+      nowMs,
+      origin: "client",
+      header,
+      guard: admission.guard,
+      refused: this.#refused.before(item, replica.topicId),
+      awaitsSync: replica.rules.durable && options.acks === -1,
+    });
+    if (!result.ok && result.error === "OUT_OF_ORDER_SEQUENCE_NUMBER")
+      return { ...refused(result.error, result.message), doubted: { replica, role } };
+    if (!result.ok) return refused(result.error, result.message);
+    traffic.messagesIn += result.last - result.base + 1;
+    traffic.bytesIn += batch.length;
+    traffic.history.countIn(nowMs, result.last - result.base + 1, batch.length);
+    if (replica.rules.durable) replica.log.requestSync();
+    const outcome: ProduceOutcome = {
+      error: "NONE",
+      message: null,
+      recordErrors: [],
+      baseOffset: result.base,
+      appendTimeMs: replica.rules.logAppendTime ? result.appendTimeMs : -1,
+      logStart: replica.log.start,
+      currentLeader: null,
+    };
+    return { outcome, wait: { replica, epoch: role.view.epoch, end: result.last + 1 } };
+  }
+
+  /**
+   * A leader that was replaced without knowing it lacks the batches that its successor has taken. For a batch that is out of order, producers give up their sequence or
+   * fail, so they are told that only once the controller has confirmed that this broker leads.
+   */
+  #outcomes(pending: readonly Pending[], options: ProduceOptions): Eventually<readonly ProduceOutcome[]> {
+    const outcomes = this.#await(pending, options);
+    if (!pending.some(isDoubted)) return outcomes;
+    return Promise.all([outcomes, this.#confirmed.run()]).then(([all, isConfirmed]) =>
+      all.map((outcome, i) => {
+        const doubted = pending[i]?.doubted;
+        const stands = doubted === undefined || (isConfirmed && doubted.replica.role === doubted.role);
+        return stands ? outcome : failed("NOT_LEADER_OR_FOLLOWER");
+      }),
+    );
+  }
+
+  /** The outcomes, once every batch is acknowledged as `acks` requires, or the request has timed out. */
+  #await(pending: readonly Pending[], options: ProduceOptions): Eventually<readonly ProduceOutcome[]> {
+    options.trace?.follow(
+      pending.flatMap(({ wait }) => wait ?? []),
+      options,
+      this.signal,
+    );
+    const outcomes = pending.map((one) => one.outcome);
+    const open = pending.map((one) => one.wait); // null once it is settled
+    const look = () => {
+      let isOver = true;
+      for (let i = 0; i < open.length; i++) {
+        const wait = open[i];
+        if (wait == null) continue;
+        const verdict = acknowledgement(wait, options.acks);
+        if (verdict === "waits") isOver = false;
+        else open[i] = null;
+        if (verdict !== "waits" && verdict !== "NONE") outcomes[i] = failed(verdict);
+      }
+      return isOver ? outcomes : null;
+    };
+    if (look() !== null) return outcomes;
+    const expired = () => outcomes.map((outcome, i) => (open[i] === null ? outcome : failed("REQUEST_TIMED_OUT")));
+    const awaited: Awaited[] = [];
+    for (const wait of open)
+      if (wait !== null) awaited.push(options.acks === -1 ? wait : { replica: wait.replica, end: ANY_MOVE });
+    return this.waiting.until({ look, expired, awaited, timeoutMs: Math.max(WRITE_MIN_MS, options.timeoutMs) });
+  }
+}
+
+const isDoubted = ({ doubted }: Pending) => doubted !== undefined;
+
+function isHeavyBatch({ item: { records }, leader }: Batch): boolean {
+  return records !== null && leader.ok && isExpensive(records, leader.replica.rules);
+}
+
+/** Refusals that do not depend on the batch. */
+function refusedOutright(replica: Replica, options: ProduceOptions): Pending | null {
+  const { role, topic } = replica;
+  if (!options.internalTopics && isInternalTopic(topic))
+    return refused("INVALID_TOPIC_EXCEPTION", `${topic} is an internal topic: only coordinators write to it`);
+  const full = fullBroker(replica);
+  if (full !== null) return refused("KAFKA_STORAGE_ERROR", noRoom(full));
+  if (role.name === "leader" && options.acks === -1 && role.view.isr.length < role.view.minIsr)
+    return refused(
+      "NOT_ENOUGH_REPLICAS",
+      `${role.view.isr.length} replicas are in sync, min.insync.replicas is ${role.view.minIsr}`,
+    );
+  return null;
+}
+
+/** Adds the reason to NOT_ENOUGH_REPLICAS, if that is a follower's disk. */
+function explained(refusal: Pending, { topicId, partition }: Replica, image: MetadataImage): Pending {
+  const { error, message } = refusal.outcome;
+  const p = error === "NOT_ENOUGH_REPLICAS" ? image.topicById(topicId)?.partition(partition) : null;
+  const id = p?.replicas.find((one) => conditionOf(p, one) !== "online");
+  if (p === null || p === undefined || id === undefined) return refusal;
+  return refused(
+    error,
+    `${message}: ${conditionOf(p, id) === "full" ? noRoom(id) : `a disk of broker ${id} has failed`}`,
+  );
+}
+
+/** The batch was refused or is written: the log no longer uses the request's bytes. */
+function isWritten({ wait }: Pending): boolean {
+  return wait === null || wait.replica.log.writtenEnd >= wait.end;
+}
+
+/** Is the batch that ends at `end` replicated as `acks` requires? */
+export function acknowledgement(
+  wait: { readonly replica: Replica; readonly epoch: number; readonly end: number },
+  acks: number,
+): "waits" | ErrorName {
+  const { role, log } = wait.replica;
+  const written = log.writtenEnd >= wait.end; // also on a former leader: its log is not truncated before the requests that wait have looked
+  if (role.name !== "leader" || role.since > wait.epoch)
+    return acks !== -1 && written ? "NONE" : "NOT_LEADER_OR_FOLLOWER";
+  if (acks !== -1) return written ? "NONE" : "waits";
+  const { view } = role;
+  if (view.highWatermark < wait.end) return "waits";
+  return view.isr.length < view.minIsr ? "NOT_ENOUGH_REPLICAS_AFTER_APPEND" : "NONE";
+}
+
+export function failed(error: ErrorName): ProduceOutcome {
+  return {
+    error,
+    message: null,
+    recordErrors: [],
+    baseOffset: -1,
+    appendTimeMs: -1,
+    logStart: -1,
+    currentLeader: null,
+  };
+}
+
+function refused(
+  error: ErrorName,
+  message: string | null,
+  recordErrors: ProduceOutcome["recordErrors"] = [],
+  currentLeader: ProduceOutcome["currentLeader"] = null,
+): Pending {
+  return { outcome: { ...failed(error), message, recordErrors, currentLeader }, wait: null };
+}

@@ -1,0 +1,75 @@
+/**
+ * DeleteRecords of one partition: raises the log start durably, and waits until every replica that is alive or could be elected has done the same. Otherwise the
+ * deleted records would come back with the next leader (KIP-107).
+ */
+import { offset as toOffset, type NodeId } from "../../../platform/base/ids.js";
+import type { Coordination } from "../../../controller/coordination/coordination.js";
+import type { MetadataImage } from "../../../controller/metadata/image.js";
+import { conditionOf } from "../../../controller/metadata/replica-condition.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import type { FoundLeader } from "../local-replicas.js";
+import type { Replica } from "../replica.js";
+import { ANY_MOVE, type Purgatory } from "../purgatory.js";
+
+export interface DeleteOptions {
+  /** Records below it are deleted; -1: all committed ones. */
+  readonly before: bigint;
+  readonly timeoutMs: number;
+}
+
+export interface DeleteOutcome {
+  readonly error: ErrorName;
+  readonly lowWatermark: bigint; // -1 on error
+}
+
+export async function deleteRecords(
+  found: FoundLeader,
+  options: DeleteOptions,
+  waiting: Purgatory,
+  coordination: Pick<Coordination, "image">,
+): Promise<DeleteOutcome> {
+  if (!found.ok) return refuse(found.error);
+  const { replica } = found;
+  const { epoch, log, rules, topic, partition } = replica;
+  if (rules.log.cleanupCompact && !rules.log.cleanupDelete) return refuse("POLICY_VIOLATION");
+  const to = options.before === -1n ? BigInt(replica.highWatermark) : options.before;
+  if (to < 0n || to > BigInt(replica.highWatermark)) return refuse("OFFSET_OUT_OF_RANGE");
+  const from = log.start;
+  if (to > BigInt(from)) {
+    await log.raiseStart(toOffset(Number(to)));
+    waiting.world.logger.info({ topic, partition, from, to: Number(to) }, "log start raised by DeleteRecords");
+    waiting.world.events.notePartition(replica, {
+      kind: "log-start-moved",
+      from,
+      to: Number(to),
+      cause: "delete-records",
+    });
+  }
+  replica.notifyMoved();
+  const look = (): DeleteOutcome | null => {
+    if (replica.role.name !== "leader" || replica.epoch !== epoch) return refuse("NOT_LEADER_OR_FOLLOWER");
+    const low = BigInt(lowWatermark(replica, coordination.image));
+    return low < to ? null : { error: "NONE", lowWatermark: low };
+  };
+  const expired = () => refuse("REQUEST_TIMED_OUT");
+  return (
+    look() ??
+    (await waiting.until({ look, expired, awaited: [{ replica, end: ANY_MOVE }], timeoutMs: options.timeoutMs }))
+  );
+}
+
+function refuse(error: ErrorName): DeleteOutcome {
+  return { error, lowWatermark: -1n };
+}
+
+/** The smallest synced log start of the replicas that are alive or could be elected. */
+function lowWatermark(replica: Replica, image: MetadataImage): number {
+  if (replica.role.name !== "leader") return -1;
+  let low: number = replica.log.durableStart;
+  const state = image.topicById(replica.topicId)?.partition(replica.partition);
+  const isAlive = (id: NodeId) =>
+    image.broker(id)?.fenced === false && !(state && conditionOf(state, id) === "offline");
+  const counts = (id: NodeId) => isAlive(id) || state?.isr.includes(id) === true || state?.elr.includes(id) === true;
+  for (const [id, follower] of replica.role.view.followers) if (counts(id)) low = Math.min(low, follower.logStart);
+  return low;
+}

@@ -1,0 +1,256 @@
+/**
+ * Proposes ISR changes to the controller, for many partitions in one call, and applies the outcomes. Each partition has one pending change at a time, and does not
+ * wait for those of others: a change that is retried joins a later call, and a few calls may be in flight at once.
+ *
+ *   a follower has moved ──▶ consider ──▶ queue ──▶ call (alone or with others) ──▶ settled │ refused: a pause │ unknown: back into the queue
+ *   the log has moved ─────▶ behind ──deadline of the lag──▶ consider
+ */
+import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
+import { epoch as toEpoch, type NodeId } from "../../../platform/base/ids.js";
+import type { Coordination, IsrChange, IsrOutcome } from "../../../controller/coordination/coordination.js";
+import { mayJoin } from "../../../controller/coordination/decide/replica-conditions.js";
+import type { Timer } from "../../../platform/world/clock.js";
+import type { World } from "../../../platform/world/world.js";
+import { lagDeadlineMs, onProposalRefused, propose, settleIsr, wantedIsr, type LeaderView } from "./leader-view.js";
+import type { Replica } from "../replica.js";
+import { countIsrChange } from "../traffic.js";
+
+const BATCH_MAX = 1_000;
+/** Calls in flight; each has its deadline in the controller's client. */
+const CALLS_MAX = 4;
+const RETRY_MS = 100;
+const REFUSED_PAUSE_MS = 500;
+/** A follower is behind for a moment with each record: with a smaller bound it would leave the ISR and join again all the time. */
+const LAG_LEAST_MS = 100;
+const NO_RESPONSE: IsrOutcome = { ok: false, error: "REQUEST_TIMED_OUT" };
+
+/** A pending change, within one leader epoch. */
+interface Proposal {
+  readonly replica: Replica;
+  readonly view: LeaderView;
+  readonly partitionEpoch: number;
+  readonly isr: readonly NodeId[];
+}
+
+export class IsrProposals {
+  /** Leaders in the next call. A proposal is repeated because its outcome is unknown; null: it is made when the call is sent. */
+  readonly #queue = new Map<Replica, Proposal | null>();
+  #calls = 0;
+  #planned = false;
+  /** Leaders whose ISR may have a member that lags. They are checked when the first could have lagged for too long. */
+  readonly #behind = new Set<Replica>();
+  #look: { readonly atMs: number; readonly timer: Timer } | null = null;
+  #closed = false;
+
+  constructor(
+    readonly world: World,
+    readonly coordination: Coordination,
+    readonly self: NodeId,
+    readonly lagSetting: () => number,
+  ) {}
+
+  /** Called each time that a replica moves. After an append a follower may be behind. */
+  onMove(replica: Replica): void {
+    if (this.#closed || replica.role.name !== "leader") return;
+    const { view } = replica.role;
+    if (view.isrMayChange) this.consider(replica);
+    this.#watchLag(replica, view);
+  }
+
+  /** Proposes another ISR for this leader if it wants one. Also called when metadata has changed and no replica has moved. */
+  consider(replica: Replica): void {
+    if (replica.role.name === "leader") replica.role.view.isrMayChange = false;
+    if (this.#closed || this.#queue.has(replica) || this.#wanted(replica) === null) return;
+    this.#queue.set(replica, null);
+    this.#plan();
+  }
+
+  #watchLag(replica: Replica, view: LeaderView): void {
+    if (this.#behind.has(replica)) return;
+    const dueMs = lagDeadlineMs(view, { leaderEnd: replica.log.writtenEnd, lagMaxMs: this.#lagMaxMs });
+    if (dueMs === null) return;
+    this.#behind.add(replica);
+    this.#lookAt(dueMs);
+  }
+
+  /** replica.lag.time.max.ms may have changed. */
+  onSettings(): void {
+    if (this.#behind.size > 0) this.#lookAt(this.world.clock.nowMs());
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#look?.timer.cancel();
+    this.#behind.clear();
+    this.#queue.clear();
+  }
+
+  readonly #lagMaxMs = (): number => Math.max(LAG_LEAST_MS, this.lagSetting());
+
+  #lookAt(dueMs: number): void {
+    if (this.#look !== null && this.#look.atMs <= dueMs) return;
+    this.#look?.timer.cancel();
+    this.#look = {
+      atMs: dueMs,
+      timer: this.world.clock.after(boundedDelayMs(dueMs - this.world.clock.nowMs()), () => this.#lookAtAll()),
+    };
+  }
+
+  #lookAtAll(): void {
+    this.#look = null;
+    const lagMaxMs = this.#lagMaxMs;
+    let nextMs = Infinity;
+    for (const replica of this.#behind) {
+      const { role, log } = replica;
+      const dueMs = role.name === "leader" ? lagDeadlineMs(role.view, { leaderEnd: log.writtenEnd, lagMaxMs }) : null;
+      if (dueMs !== null && dueMs > this.world.clock.nowMs()) {
+        nextMs = Math.min(nextMs, dueMs);
+        continue;
+      }
+      this.#behind.delete(replica); // caught up; or proposed for removal now, and watched again once that is decided
+      if (dueMs !== null) this.consider(replica);
+    }
+    if (nextMs < Infinity) this.#lookAt(nextMs);
+  }
+
+  #wanted(replica: Replica): readonly NodeId[] | null {
+    if (replica.role.name !== "leader") return null;
+    const { image } = this.coordination;
+    const { minIsr } = replica.role.view;
+    const hasDisk = (id: NodeId) => {
+      const p = image.topicById(replica.topicId)?.partition(replica.partition) ?? null;
+      return p === null || !this.coordination.keepsConditions || mayJoin(image, p, id, minIsr);
+    };
+    return wantedIsr(replica.role.view, {
+      nowMs: this.world.clock.nowMs(),
+      lagMaxMs: this.#lagMaxMs(),
+      leaderStart: replica.log.durableStart,
+      leaderEnd: replica.log.writtenEnd,
+      eligible: (id) => {
+        const broker = image.broker(id);
+        return broker === null || broker.fenced || broker.stopping || !hasDisk(id) ? null : broker.epoch;
+      },
+    });
+  }
+
+  /** The proposals of one tick are sent in one call. */
+  #plan(): void {
+    if (this.#planned || this.#closed || this.#calls >= CALLS_MAX || this.#queue.size === 0) return;
+    this.#planned = true;
+    this.world.clock.soon(() => {
+      this.#planned = false;
+      this.world.own(this.#call(), "proposing ISR changes");
+    });
+  }
+
+  #take(): readonly Proposal[] {
+    const proposals: Proposal[] = [];
+    for (const [replica, before] of this.#queue) {
+      if (proposals.length >= BATCH_MAX) break;
+      this.#queue.delete(replica);
+      if (before !== null && isPending(before)) {
+        proposals.push(before);
+        continue;
+      }
+      const wanted = this.#wanted(replica);
+      if (wanted === null || replica.role.name !== "leader") continue;
+      const { view } = replica.role;
+      this.#noteLaggards(replica, view, wanted);
+      propose(view, wanted, this.world.clock.nowMs());
+      proposals.push({ replica, view, partitionEpoch: view.partitionEpoch, isr: wanted });
+    }
+    return proposals;
+  }
+
+  /** Times are rounded, so that partitions that lag together share an event. */
+  #noteLaggards(where: Replica, { isr, followers }: LeaderView, wanted: readonly NodeId[]): void {
+    const since = (ms: number) => Math.round((this.world.clock.nowMs() - ms) / 100) * 100;
+    for (const [replica, { caughtUpMs, fetchedMs }] of followers) {
+      if (!isr.includes(replica) || wanted.includes(replica) || !Number.isFinite(fetchedMs)) continue;
+      const times = { behindMs: since(caughtUpMs), unfetchedMs: since(fetchedMs) };
+      this.world.events.notePartition(where, { kind: "replica-lagged", replica, ...times });
+    }
+  }
+
+  async #call(): Promise<void> {
+    const proposals = this.#take();
+    if (proposals.length === 0) return;
+    this.#calls++;
+    this.#plan();
+    const outcomes = await this.coordination.alterIsr(proposals.map((one) => this.#change(one)));
+    this.#calls--;
+    if (this.#closed) return;
+    const verdicts = proposals.map((one, i) => this.#settle(one, outcomes[i] ?? NO_RESPONSE));
+    const unknown = proposals.filter((_, i) => verdicts[i] === "unknown");
+    const refused = proposals.filter((_, i) => verdicts[i] === "refused");
+    if (unknown.length > 0) this.world.clock.after(RETRY_MS, () => this.#retry(unknown));
+    if (refused.length > 0)
+      this.world.clock.after(REFUSED_PAUSE_MS, () => refused.forEach(({ replica }) => this.#reconsider(replica)));
+    this.#plan();
+  }
+
+  /** Retries proposals whose outcome is unknown. Both sets count meanwhile. */
+  #retry(unknown: readonly Proposal[]): void {
+    if (this.#closed) return;
+    for (const one of unknown) if (isPending(one)) this.#queue.set(one.replica, one);
+    this.#plan();
+  }
+
+  #reconsider(replica: Replica): void {
+    this.consider(replica);
+    this.onMove(replica);
+  }
+
+  #change({ replica, view, partitionEpoch, isr }: Proposal): IsrChange {
+    const own = this.coordination.brokerEpoch ?? -1n;
+    return {
+      topicId: replica.topicId,
+      partition: replica.partition,
+      leaderEpoch: toEpoch(view.epoch),
+      partitionEpoch,
+      isr: isr.map((id) => ({
+        id,
+        brokerEpoch: id === this.self ? own : (view.followers.get(id)?.brokerEpoch ?? -1n),
+      })),
+      recovered: view.recovering,
+    };
+  }
+
+  #settle(proposal: Proposal, outcome: IsrOutcome): "settled" | "unknown" | "refused" {
+    const { replica, view } = proposal;
+    if (replica.role.name !== "leader" || replica.role.view !== view) return "settled"; // another leader epoch
+    const fields = { topic: replica.topic, partition: replica.partition, epoch: view.epoch };
+    if (outcome.ok) {
+      if (outcome.leaderEpoch !== view.epoch) return "settled"; // the feed will bring the next epoch
+      const before = view.isr;
+      settleIsr(view, { isr: outcome.isr, partitionEpoch: outcome.partitionEpoch, recovering: false });
+      countIsrChange(replica.traffic, before.length, view.isr.length);
+      if (view.partitionEpoch === proposal.partitionEpoch) view.proposed = null; // nothing changed; if the feed was faster than this response, the next proposal may be pending
+      const shrank = outcome.isr.length < before.length;
+      if (outcome.isr.length !== before.length)
+        this.world.logger.info(
+          { event: shrank ? "isr-shrank" : "isr-grew", ...fields, from: before, to: outcome.isr },
+          shrank ? "isr shrank" : "isr grew",
+        );
+      replica.progressed();
+      this.#reconsider(replica); // additions wait until a removal is decided
+      return "settled";
+    }
+    const next = onProposalRefused(view, proposal.partitionEpoch, outcome.error);
+    if (next === "retry") return "unknown";
+    if (next !== "over")
+      this.world.logger.info({ ...fields, error: outcome.error, isr: proposal.isr }, "isr change refused");
+    view.proposeAfterMs = this.world.clock.nowMs() + REFUSED_PAUSE_MS;
+    if (next === "dropped") replica.progressed();
+    return "refused";
+  }
+}
+
+function isPending({ replica, view, partitionEpoch }: Proposal): boolean {
+  return (
+    replica.role.name === "leader" &&
+    replica.role.view === view &&
+    view.partitionEpoch === partitionEpoch &&
+    view.proposed !== null
+  );
+}

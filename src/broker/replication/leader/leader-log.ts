@@ -1,0 +1,136 @@
+/** The log of a partition that a coordinator keeps its state in, during one leader epoch. */
+import { offset as toOffset, type Epoch, type Offset } from "../../../platform/base/ids.js";
+import {
+  LogError,
+  type AppendResult,
+  type LentBytes,
+  type TransactionEnd,
+  type VerificationGuard,
+} from "../../log/partition-log.js";
+import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
+import type { World } from "../../../platform/world/world.js";
+import { isCorruption, onCorruption, readIntact } from "./corruption.js";
+import { hasReserve } from "../disks/room-rules.js";
+import type { LogDirectories } from "../log-directories.js";
+import type { Replica } from "../replica.js";
+import type { LeaderLogAppend, Outcome } from "../replicas.js";
+import type { Purgatory } from "../purgatory.js";
+import type { TransactionalProducer, TransactionVerifier } from "../transaction-verifier.js";
+import { verifyTransaction } from "./transaction-gate.js";
+
+/** How long a coordinator's batch waits to be committed. It is long, since to give up leadership costs more than a client's timeout. */
+const COMMIT_WAIT_MS = 24 * 3_600_000;
+
+export class LedPartitionLog {
+  constructor(
+    readonly world: World,
+    readonly replica: Replica,
+    readonly epoch: Epoch,
+    readonly waiting: Purgatory,
+    readonly verifier: TransactionVerifier,
+    readonly directories: Pick<LogDirectories, "absorbs" | "attend">,
+  ) {}
+
+  get start(): Offset {
+    return this.replica.log.start;
+  }
+
+  get end(): Offset {
+    return this.replica.log.end;
+  }
+
+  get highWatermark(): Offset {
+    return this.replica.highWatermark;
+  }
+
+  /** Does this broker still lead in this epoch? Asked again after every await. */
+  get leading(): boolean {
+    return this.replica.role.name === "leader" && this.replica.role.view.epoch === this.epoch;
+  }
+
+  /**
+   * Whole batches from `from` on, up to `end`; `next` is where to go on.
+   * @throws LogError "corrupt-batch" if the batch at `from` has a wrong checksum
+   */
+  async read(from: Offset, maxBytes: number): Promise<LentBytes & { readonly next: Offset }> {
+    const { log } = this.replica;
+    const at = toOffset(Math.max(from, log.start));
+    try {
+      const plan = log.plan(at, { maxBytes, upTo: log.writtenEnd, wholeFirstBatch: true });
+      if (plan.bytes === 0) return { parts: [], release: () => undefined, next: plan.next };
+      const read = await readIntact(this.world, this.replica, plan, { from: at, sendsFiles: false });
+      if (typeof read !== "string") return read;
+    } catch (error) {
+      if (this.directories.absorbs(log, error))
+        throw new LogError("corrupt-batch", `the disk of ${log.key} has failed`, at);
+      if (!isCorruption(error)) throw error;
+      onCorruption(this.world, this.replica, error, at);
+    }
+    throw new LogError("corrupt-batch", `${log.topic}-${log.partition} is corrupt at offset ${at}`, at);
+  }
+
+  /** Deletes the records below `to`, which newer, committed ones have made redundant. Followers learn of it with their next fetch. */
+  async raiseStart(to: Offset): Promise<void> {
+    const { log } = this.replica;
+    if (this.leading) await this.directories.attend(log, log.raiseStart(to));
+  }
+
+  /** Appends one batch (records/builder.ts). */
+  append(batch: Uint8Array, guard: VerificationGuard | null = null): LeaderLogAppend {
+    return this.#append((log, nowMs) =>
+      log.appendAsLeader(batch, {
+        epoch: this.epoch,
+        nowMs,
+        origin: "coordinator",
+        guard,
+        awaitsSync: this.replica.rules.durable,
+      }),
+    );
+  }
+
+  /** Ends a transaction that wrote here. */
+  appendEnd(end: TransactionEnd): LeaderLogAppend {
+    return this.#append((log, nowMs) => {
+      const result = log.appendEnd(end, { epoch: this.epoch, nowMs });
+      if (result.ok) this.replica.traffic.history.countMarker(nowMs);
+      return result;
+    });
+  }
+
+  /** Before a batch of a producer's transaction is appended: asks the transaction's coordinator, unless the transaction is open here already. The guard goes with the batch. */
+  verify(
+    producer: TransactionalProducer,
+    options: { readonly add: boolean },
+  ): Promise<Outcome<VerificationGuard | null>> {
+    return verifyTransaction(this.verifier, this.replica, producer, options);
+  }
+
+  #append(append: (log: Replica["log"], nowMs: number) => AppendResult): LeaderLogAppend {
+    const { role, log } = this.replica;
+    if (role.name !== "leader" || role.view.epoch !== this.epoch) return { ok: false, error: "NOT_LEADER_OR_FOLLOWER" };
+    if (role.view.isr.length < role.view.minIsr) return { ok: false, error: "NOT_ENOUGH_REPLICAS" };
+    if (!hasReserve(log) || (this.replica.fullFollower !== null && isInternalTopic(log.topic)))
+      return { ok: false, error: "KAFKA_STORAGE_ERROR" };
+    let result: AppendResult;
+    try {
+      result = append(log, this.world.clock.wallMs());
+    } catch (error) {
+      if (!this.directories.absorbs(log, error)) throw error;
+      return { ok: false, error: "KAFKA_STORAGE_ERROR" };
+    }
+    if (!result.ok) return { ok: false, error: result.error };
+    if (this.replica.rules.durable) log.requestSync();
+    this.replica.notifyMoved();
+    return { ok: true, base: result.base, last: result.last, committed: this.committed(toOffset(result.last + 1)) };
+  }
+
+  /** Resolves true when everything below `end` is committed, false when the leader epoch ended first (unknown), or after a day. */
+  committed(end: Offset): Promise<boolean> {
+    const look = (): boolean | null => (!this.leading ? false : this.replica.highWatermark >= end ? true : null);
+    const now = look();
+    if (now !== null) return Promise.resolve(now);
+    const awaited = [{ replica: this.replica, end }];
+    const later = this.waiting.until({ look, expired: () => false, awaited, timeoutMs: COMMIT_WAIT_MS });
+    return new Promise((resolve) => later.take(resolve));
+  }
+}

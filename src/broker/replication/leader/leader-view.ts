@@ -1,0 +1,284 @@
+/**
+ * The leader's view of its replicas, and the decisions that rest on it: the high watermark, and which replicas join and leave the ISR (KIP-101, 497, 841, 903 and
+ * 966). A follower's fetch offset is its synced end; for the leader its own synced end counts (its written end on non-durable topics).
+ */
+import { assert, unreachable } from "../../../platform/base/assert.js";
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { IsrOutcome } from "../../../controller/coordination/coordination.js";
+import { replicationFactor, type PartitionImage } from "../../../controller/metadata/image.js";
+
+const SILENT = -Infinity;
+
+/** How long a new high watermark waits to be sent together with records. A longer wait would save messages, but delay consumers after the death of a leader whose ISR is at its minimum. */
+export const HIGH_WATERMARK_WAIT_MS = 10;
+
+export interface FollowerView {
+  end: number;
+  logStart: number;
+  brokerEpoch: bigint;
+  /** When it last was caught up with the leader. */
+  caughtUpMs: number;
+  /** The last fetch; SILENT: none since it was removed from the ISR. */
+  fetchedMs: number;
+  /** The leader's end at that fetch. */
+  endAtFetch: number;
+}
+
+export interface LeaderView {
+  readonly self: NodeId;
+  readonly epoch: number;
+  /** First offset of this leader epoch. ListOffsets returns no latest offset below it (KIP-207), and a replica needs it to join the ISR (KAFKA-7128). */
+  readonly epochStart: number;
+  partitionEpoch: number;
+  /** Constant: each change of the assignment begins another leader epoch. */
+  readonly replicas: readonly NodeId[];
+  readonly replicationFactor: number;
+  isr: readonly NodeId[];
+  /** The ISR that was proposed to the controller, until it is decided. */
+  proposed: readonly NodeId[] | null;
+  minIsr: number;
+  highWatermark: number;
+  readonly followers: Map<NodeId, FollowerView>;
+  recovering: boolean;
+  /** No proposal before then, after the controller has refused one. */
+  proposeAfterMs: number;
+  /** The wanted ISR may be another one than at the last check, for other reasons than time and the leader's own end. */
+  isrMayChange: boolean;
+}
+
+export function makeLeaderView(
+  self: NodeId,
+  image: PartitionImage,
+  known: {
+    readonly epochStart: number;
+    readonly highWatermark: number;
+    readonly minIsr: number;
+    readonly nowMs: number;
+  },
+): LeaderView {
+  const followers = new Map<NodeId, FollowerView>();
+  for (const id of image.replicas) {
+    if (id !== self)
+      followers.set(id, {
+        end: -1,
+        logStart: -1,
+        brokerEpoch: -1n,
+        caughtUpMs: known.nowMs,
+        fetchedMs: known.nowMs,
+        endAtFetch: -1,
+      });
+  }
+  return {
+    self,
+    epoch: image.leaderEpoch,
+    epochStart: known.epochStart,
+    partitionEpoch: image.partitionEpoch,
+    replicas: image.replicas,
+    replicationFactor: replicationFactor(image),
+    isr: image.isr,
+    proposed: null,
+    minIsr: known.minIsr,
+    highWatermark: known.highWatermark,
+    followers,
+    recovering: image.recovering,
+    proposeAfterMs: 0,
+    isrMayChange: true,
+  };
+}
+
+/** The union of the current ISR and the proposed one. A record is committed once all of these have it, so it is safe whichever the controller decides on. */
+export function maximalIsr(view: LeaderView): readonly NodeId[] {
+  return view.proposed === null ? view.isr : [...new Set([...view.isr, ...view.proposed])];
+}
+
+/** Is it behind the high watermark and outside the ISR? Nothing waits for such a replica, so it may be throttled. */
+export function isCatchingUp(view: LeaderView, id: NodeId): boolean {
+  return !maximalIsr(view).includes(id) && (view.followers.get(id)?.end ?? -1) < view.highWatermark;
+}
+
+/** Raises the high watermark to what all members of the ISR have. It never falls. */
+export function advanceHighWatermark(view: LeaderView, ownEnd: number): void {
+  if (view.isr.length < view.minIsr) return; // KIP-966: below min.insync.replicas nothing is committed
+  let mark = ownEnd;
+  for (const id of maximalIsr(view)) if (id !== view.self) mark = Math.min(mark, view.followers.get(id)?.end ?? -1);
+  view.highWatermark = Math.max(mark, view.highWatermark);
+}
+
+/** The follower that fetches. `registered` is its broker epoch in the metadata: a fetch of an old connection may arrive after those of a newer one. */
+export interface FetchingReplica {
+  readonly id: NodeId;
+  readonly brokerEpoch: bigint;
+  readonly registered: bigint | null;
+}
+
+/** Takes a follower's fetch offset as its synced end. @returns true if more than times have changed */
+export function onFollowerFetch(
+  view: LeaderView,
+  from: FetchingReplica,
+  at: { readonly offset: number; readonly logStart: number; readonly leaderEnd: number; readonly nowMs: number },
+): boolean {
+  const follower = view.followers.get(from.id);
+  if (follower === undefined || from.brokerEpoch !== from.registered) return false;
+  const changed =
+    follower.end !== at.offset ||
+    follower.logStart !== at.logStart ||
+    follower.brokerEpoch !== from.brokerEpoch ||
+    follower.fetchedMs === SILENT;
+  if (at.offset >= at.leaderEnd) follower.caughtUpMs = at.nowMs;
+  else if (follower.endAtFetch >= 0 && at.offset >= follower.endAtFetch)
+    follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.fetchedMs);
+  follower.end = at.offset;
+  follower.logStart = at.logStart;
+  follower.brokerEpoch = from.brokerEpoch;
+  follower.fetchedMs = at.nowMs;
+  follower.endAtFetch = at.leaderEnd;
+  if (changed && view.isr.length < view.replicas.length) view.isrMayChange = true; // a fetch makes no member leave
+  return changed;
+}
+
+/** The leader has appended records after `before`. A follower that had everything was caught up until now, though it may not have fetched for a while. */
+export function onOwnAppend(view: LeaderView, before: number, nowMs: number): void {
+  for (const follower of view.followers.values())
+    if (follower.end === before) follower.caughtUpMs = Math.max(follower.caughtUpMs, nowMs);
+}
+
+export interface Divergence {
+  readonly epoch: number;
+  readonly end: number;
+}
+
+/**
+ * Where a reader's log diverges from ours (KIP-595); null if it does not. `reader.epoch` is that of its last record, -1 if it has none.
+ * An epoch of -1 in the result: the reader's epoch is later than all of ours.
+ */
+export function divergence(
+  endOfEpoch: (epoch: number) => Divergence,
+  reader: { readonly offset: number; readonly epoch: number },
+): Divergence | null {
+  if (reader.epoch < 0) return null;
+  const ours = endOfEpoch(reader.epoch);
+  if (ours.epoch < 0) return { epoch: -1, end: -1 };
+  return ours.epoch === reader.epoch && ours.end >= reader.offset ? null : { epoch: ours.epoch, end: ours.end };
+}
+
+export interface IsrRules {
+  readonly nowMs: number;
+  readonly lagMaxMs: number;
+  /** Records below it may have been reported to clients as deleted. */
+  readonly leaderStart: number;
+  readonly leaderEnd: number;
+  /** The broker epoch of a broker that may be in an ISR; null if it is fenced, shutting down or unknown, or if its disk keeps it out (`mayJoin`). */
+  readonly eligible: (id: NodeId) => bigint | null;
+}
+
+/** The ISR to propose; null if the current one is right, or a proposal is pending. */
+export function wantedIsr(view: LeaderView, rules: IsrRules): readonly NodeId[] | null {
+  if (view.proposed !== null || rules.nowMs < view.proposeAfterMs) return null;
+  const stays = (id: NodeId) => {
+    if (id === view.self) return true;
+    const follower = view.followers.get(id);
+    return (
+      follower !== undefined && (follower.end >= rules.leaderEnd || rules.nowMs - follower.caughtUpMs <= rules.lagMaxMs)
+    );
+  };
+  const joins = (id: NodeId) => {
+    const follower = view.followers.get(id);
+    if (follower === undefined || follower.end < 0 || follower.fetchedMs === SILENT) return false;
+    if (follower.logStart < rules.leaderStart) return false; // as a leader it would bring back deleted records
+    return (
+      follower.end >= view.highWatermark &&
+      follower.end >= view.epochStart &&
+      rules.eligible(id) === follower.brokerEpoch
+    );
+  };
+  const wanted = view.replicas.filter((id) => (view.isr.includes(id) ? stays(id) : joins(id)));
+  if (wanted.length === view.isr.length && wanted.every((id) => view.isr.includes(id)))
+    return view.recovering ? wanted : null;
+  // Removals and additions are separate proposals, removals first: then the union is always the larger of the two sets.
+  const shrunk = view.isr.filter((id) => wanted.includes(id));
+  return shrunk.length < view.isr.length ? shrunk : wanted;
+}
+
+/**
+ * Records a proposal: from here on both sets count. A new member has everything committed, but maybe not everything written. It gets the same time to catch up as a
+ * member that falls behind, or it would be removed again at once.
+ */
+export function propose(view: LeaderView, isr: readonly NodeId[], nowMs: number): void {
+  view.proposed = isr;
+  for (const id of isr) {
+    const follower = view.followers.get(id);
+    if (follower !== undefined && !view.isr.includes(id)) follower.caughtUpMs = nowMs;
+  }
+  for (const [id, follower] of view.followers)
+    if (view.isr.includes(id) && !isr.includes(id)) follower.fetchedMs = SILENT; // only a later fetch lets it join again
+}
+
+/** When the first ISR member that is behind reaches replica.lag.time.max.ms; null if none is behind. */
+export function lagDeadlineMs(
+  view: LeaderView,
+  rules: { readonly leaderEnd: number; readonly lagMaxMs: () => number },
+): number | null {
+  let first: number | null = null;
+  for (const id of view.isr) {
+    const follower = view.followers.get(id);
+    if (follower === undefined || follower.end >= rules.leaderEnd) continue;
+    first = Math.min(first ?? Infinity, follower.caughtUpMs);
+  }
+  return first === null ? null : first + rules.lagMaxMs() + 1; // usually no member is behind, and the setting is not read
+}
+
+/**
+ * Takes an ISR that the controller has decided on. An older or equal partition epoch is ignored: the feed may deliver a change whose response came before, while the next
+ * proposal is pending, and that one has to go on counting. A newer partition epoch ends the pending proposal: it was applied, or its compare-and-set can only fail now.
+ */
+export function settleIsr(
+  view: LeaderView,
+  settled: { readonly isr: readonly NodeId[]; readonly partitionEpoch: number; readonly recovering: boolean },
+): void {
+  if (settled.partitionEpoch <= view.partitionEpoch) return;
+  view.partitionEpoch = settled.partitionEpoch;
+  view.isr = settled.isr;
+  view.recovering = settled.recovering;
+  view.proposed = null;
+  view.isrMayChange = true;
+}
+
+/**
+ * Ends a proposal that was certainly not applied. After other errors it goes on counting until the metadata shows the outcome: an earlier attempt, whose response
+ * was lost, may have been applied. @returns what to do next
+ */
+export function onProposalRefused(
+  view: LeaderView,
+  partitionEpoch: number,
+  error: IsrRefusal,
+): "retry" | "dropped" | "await-metadata" | "over" {
+  if (view.partitionEpoch !== partitionEpoch || view.proposed === null) return "over"; // the feed was faster
+  switch (error) {
+    case "REQUEST_TIMED_OUT":
+    case "NOT_CONTROLLER":
+    case "STALE_BROKER_EPOCH":
+      return "retry";
+    case "INELIGIBLE_REPLICA": // the controller checks the epochs before these two: nothing was applied
+    case "INVALID_REQUEST":
+      view.proposed = null;
+      return "dropped";
+    case "FENCED_LEADER_EPOCH":
+    case "INVALID_UPDATE_VERSION":
+    case "UNKNOWN_TOPIC_ID":
+      return "await-metadata";
+    default:
+      return unreachable(error);
+  }
+}
+
+type IsrRefusal = Extract<IsrOutcome, { readonly ok: false }>["error"];
+
+/** Holds between any two events. */
+export function checkLeader(
+  view: LeaderView,
+  log: { readonly start: number; readonly durableEnd: number; readonly end: number },
+  durable: boolean,
+): void {
+  assert(view.isr.includes(view.self), "a leader is in its ISR");
+  assert(view.highWatermark <= (durable ? log.durableEnd : log.end), "what is committed is held by the leader");
+}

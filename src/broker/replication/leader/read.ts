@@ -1,0 +1,335 @@
+/** Serves fetches: finds what each partition has for the reader within KIP-74's limits, and waits for `minBytes`. */
+import { offset as toOffset, type NodeId, type Offset } from "../../../platform/base/ids.js";
+import { Coalesced } from "../../../platform/base/coalesced.js";
+import { Later, type Eventually } from "../../../platform/base/later.js";
+import { isPromise } from "../../../platform/base/realm.js";
+import { LogError, type LentBytes, type ReadPlan } from "../../log/partition-log.js";
+import type { World } from "../../../platform/world/world.js";
+import { isCorruption, onCorruption, readIntact, type Read } from "./corruption.js";
+import { isCatchingUp, onFollowerFetch, divergence, type Divergence } from "./leader-view.js";
+import { atEnd, failed, fetched, isEnough, redirected, served, stillHolds, type Lookup } from "./lookup.js";
+import type { LocalReplicas } from "../local-replicas.js";
+import type { LogDirectories } from "../log-directories.js";
+import type { RackReads } from "../rack-reads.js";
+import type { Replica } from "../replica.js";
+import type { FetchOutcome, FetchedPartition, FetchItem, FetchOptions } from "../replicas.js";
+import type { Throttle } from "../throttle.js";
+import { isFailure } from "../traffic.js";
+import { ANY_MOVE, type Awaited, type Purgatory } from "../purgatory.js";
+
+/** What is left of a response's room, and what is known, when a partition is looked up. */
+interface Limits {
+  readonly left: number;
+  readonly throttledLeft: number;
+  readonly first: boolean;
+  readonly confirmed: boolean;
+}
+
+interface Wanted {
+  readonly from: number;
+  readonly upTo: Offset;
+  readonly maxBytes: number;
+  readonly wholeFirstBatch: boolean;
+  readonly throttled: boolean;
+}
+
+/** The largest response, whatever the reader allows. */
+export const RESPONSE_MAX_BYTES = 55 * 1024 * 1024;
+
+/** How long a reader waits for the controller to confirm that this broker leads. Without a confirmation the reader has to look for the leader again. */
+export const CONFIRM_MS = 1_000;
+
+export class Reader {
+  /** Readers share one confirmation: a client that is out of range may retry many times. */
+  readonly #confirmed: Coalesced<boolean>;
+
+  /** @param confirm asks the controller whether this broker still leads */
+  constructor(
+    readonly world: World,
+    readonly replicas: Pick<LocalReplicas, "findLeader">,
+    readonly waiting: Purgatory,
+    confirm: () => Promise<boolean>,
+    readonly throttle: Throttle,
+    readonly registeredEpoch: (broker: NodeId) => bigint | null,
+    readonly directories: Pick<LogDirectories, "absorbs">,
+    readonly racks: RackReads,
+  ) {
+    this.#confirmed = new Coalesced(confirm);
+  }
+
+  read(items: readonly FetchItem[], options: FetchOptions): Eventually<FetchOutcome> {
+    if (options.replica !== null) this.#onFollower(items, options.replica);
+    const first = this.#lookUpAll(items, options);
+    if (isEnough(first, options) || options.maxWaitMs <= 0 || items.length === 0)
+      return this.#answer(first, items, options);
+    options.trace?.waits();
+    const found = this.waiting.until({
+      look: () => {
+        const lookups = this.#lookUpAll(items, options);
+        return isEnough(lookups, options) ? lookups : null;
+      },
+      expired: () => this.#lookUpAll(items, options),
+      awaited: awaitedBy(first),
+      timeoutMs: options.maxWaitMs,
+      onCancel: options.onCancel,
+    });
+    const outcome = new Later<FetchOutcome>();
+    found.take((lookups) => {
+      options.trace?.found();
+      const answer = this.#answer(lookups, items, options);
+      if (!isPromise(answer)) return outcome.settle(answer);
+      const settled = answer.then((read) => outcome.settle(read));
+      this.world.own(settled, "answering a fetch");
+    });
+    return outcome;
+  }
+
+  #answer(lookups: readonly Lookup[], items: readonly FetchItem[], options: FetchOptions) {
+    if (!lookups.some(isUnconfirmed)) return this.#respond(lookups, items, options);
+    return this.#confirmed
+      .run()
+      .then((confirmed) => this.#respond(this.#lookUpAll(items, options, confirmed), items, options));
+  }
+
+  /** Takes the followers' fetch offsets as their synced ends, if they have our leader epoch and do not diverge. */
+  #onFollower(items: readonly FetchItem[], replica: NonNullable<FetchOptions["replica"]>): void {
+    this.racks.onFetch(replica.id);
+    const from = { ...replica, registered: this.registeredEpoch(replica.id) };
+    for (const item of items) {
+      const found = this.replicas.findLeader(item.ref);
+      if (!found.ok || found.replica.role.name !== "leader") continue;
+      const { replica } = found;
+      const { view } = found.replica.role;
+      if (item.currentEpoch !== view.epoch || this.#divergence(replica, item) !== null) continue;
+      const at = Number(item.fetchOffset);
+      if (at > replica.log.writtenEnd || at < replica.log.start) continue;
+      const changed = onFollowerFetch(view, from, {
+        offset: at,
+        logStart: Number(item.logStart),
+        leaderEnd: replica.log.writtenEnd,
+        nowMs: this.world.clock.nowMs(),
+      });
+      if (changed) replica.progressed();
+    }
+  }
+
+  #divergence(replica: Replica, item: FetchItem): Divergence | null {
+    return divergence((epoch) => replica.log.endOfEpoch(epoch as Replica["log"]["lastEpoch"]), {
+      offset: Number(item.fetchOffset),
+      epoch: item.lastFetchedEpoch,
+    });
+  }
+
+  #lookUpAll(items: readonly FetchItem[], options: FetchOptions, confirmed = false): readonly Lookup[] {
+    let left = Math.min(options.maxBytes, RESPONSE_MAX_BYTES);
+    let any = false;
+    let throttledLeft = options.replica === null ? Infinity : this.throttle.left();
+    return items.map((item) => {
+      if (item.lastLookup != null && stillHolds(item.lastLookup, options)) return item.lastLookup;
+      const lookup = this.#lookUp(item, options, { left, throttledLeft, first: !any, confirmed });
+      if (lookup.plan !== null && lookup.plan.bytes > 0) {
+        any ||= !lookup.plan.isEmpty;
+        left = Math.max(0, left - lookup.plan.bytes);
+        if (lookup.throttled === "counted") throttledLeft -= lookup.plan.bytes;
+      }
+      return lookup;
+    });
+  }
+
+  #lookUp(item: FetchItem, options: FetchOptions, limits: Limits): Lookup {
+    const found = this.replicas.findLeader(item.ref);
+    if (!found.ok) {
+      const near = options.rack == null ? null : this.racks.find(found.topicId, item.ref, options.rack);
+      if (near?.role.name !== "follower") return failed(found.error, found.currentLeader);
+      return this.#lookUpFollower(near, near.role, item, options, limits);
+    }
+    const { replica } = found;
+    const { role, log } = replica;
+    if (role.name !== "leader") return failed("NOT_LEADER_OR_FOLLOWER", null);
+    const { view } = role;
+    const hint = { id: view.self, epoch: view.epoch };
+    if (item.currentEpoch >= 0 && item.currentEpoch < view.epoch) return failed("FENCED_LEADER_EPOCH", hint);
+    if (item.currentEpoch > view.epoch) return failed("UNKNOWN_LEADER_EPOCH", null);
+    if (options.replica !== null && !view.followers.has(options.replica.id))
+      return failed("UNKNOWN_LEADER_EPOCH", null);
+
+    const from = Number(item.fetchOffset);
+    if (from < log.start) return failed("OFFSET_OUT_OF_RANGE", null, { replica });
+    const diverging = this.#divergence(replica, item);
+    // With OFFSET_OUT_OF_RANGE a consumer resets its position. If another broker leads by now, our log may only lack what the consumer has read: it has to look for the leader again.
+    const beyond = diverging !== null || from > log.end;
+    if (beyond && options.replica === null && !limits.confirmed)
+      return failed("NOT_LEADER_OR_FOLLOWER", null, { unconfirmed: true });
+    if (diverging !== null && diverging.epoch < 0)
+      return failed(options.replica === null ? "OFFSET_OUT_OF_RANGE" : "UNKNOWN_LEADER_EPOCH", null);
+    const ends = { highWatermark: replica.highWatermark, lastStable: replica.lastStable };
+    if (diverging !== null) return served(replica, ends, null, diverging);
+    if (from > log.end) return failed("OFFSET_OUT_OF_RANGE", null, { replica });
+    const preferred = options.rack == null ? null : this.racks.preferred(view, from, options.rack);
+    if (preferred !== null) return redirected(replica, preferred);
+    const upTo =
+      options.replica !== null
+        ? log.writtenEnd
+        : options.isolation === "read-committed"
+          ? ends.lastStable
+          : ends.highWatermark;
+    const isPlain = options.replica === null && options.rack == null && item.lastLookup !== undefined;
+    if (isPlain && from >= ends.highWatermark && ends.lastStable === ends.highWatermark) {
+      item.lastLookup = atEnd(replica, ends.highWatermark, options);
+      return item.lastLookup;
+    }
+    if (from >= upTo) return served(replica, ends, null);
+    const maxBytes = Math.min(Math.max(0, item.maxBytes), limits.left);
+    if (maxBytes === 0 && !limits.first) return served(replica, ends, null);
+    const throttled =
+      limits.throttledLeft < Infinity &&
+      options.replica !== null &&
+      isCatchingUp(view, options.replica.id) &&
+      this.throttle.slows(replica.topic, replica.partition);
+    if (throttled && limits.throttledLeft <= 0) return served(replica, ends, null, null, "held");
+    return this.#plan(replica, ends, options, {
+      from,
+      upTo: item.upTo === undefined ? upTo : toOffset(Math.min(item.upTo, upTo)),
+      maxBytes: throttled ? Math.min(maxBytes, Math.ceil(limits.throttledLeft)) : maxBytes,
+      wholeFirstBatch: throttled || limits.first, // it may be larger than what a throttle leaves
+      throttled,
+    });
+  }
+
+  /** For a consumer in this broker's rack. A follower shows what it knows to be committed; only the leader may say that an offset does not exist. */
+  #lookUpFollower(
+    replica: Replica,
+    { leader, epoch }: { readonly leader: NodeId; readonly epoch: number },
+    item: FetchItem,
+    options: FetchOptions,
+    { left, first }: Limits,
+  ): Lookup {
+    if (item.currentEpoch >= 0 && item.currentEpoch < epoch)
+      return failed("FENCED_LEADER_EPOCH", { id: leader, epoch });
+    if (item.currentEpoch > epoch) return failed("UNKNOWN_LEADER_EPOCH", null);
+    const from = Number(item.fetchOffset);
+    if (!this.racks.serves(replica, from) || this.#divergence(replica, item) !== null)
+      return redirected(replica, leader);
+    const ends = { highWatermark: replica.highWatermark, lastStable: replica.lastStable };
+    const visibleEnd = options.isolation === "read-committed" ? ends.lastStable : ends.highWatermark;
+    const maxBytes = Math.min(Math.max(0, item.maxBytes), left);
+    if (from >= visibleEnd || (maxBytes === 0 && !first)) return served(replica, ends, null);
+    return this.#plan(replica, ends, options, {
+      from,
+      upTo: visibleEnd,
+      maxBytes,
+      wholeFirstBatch: first,
+      throttled: false,
+    });
+  }
+
+  #plan(
+    replica: Replica,
+    ends: Pick<Lookup, "highWatermark" | "lastStable">,
+    options: FetchOptions,
+    { from, upTo, maxBytes, wholeFirstBatch, throttled }: Wanted,
+  ): Lookup {
+    const roughNext = options.isolation !== "read-committed"; // only the search for aborted transactions needs the exact end
+    const skipsEmpty = options.replica === null; // some clients never get past a batch without records
+    try {
+      const plan = replica.log.plan(toOffset(from), { maxBytes, upTo, wholeFirstBatch, roughNext, skipsEmpty });
+      return served(replica, ends, plan, null, throttled ? "counted" : "no");
+    } catch (error) {
+      if (error instanceof LogError && error.code === "offset-out-of-range")
+        return failed("OFFSET_OUT_OF_RANGE", null, { replica });
+      if (!isCorruption(error)) return failed(this.#diskError(replica, error), null);
+      return failed(onCorruption(this.world, replica, error, toOffset(from)), null);
+    }
+  }
+
+  #readRecords(replica: Replica, plan: ReadPlan, options: Parameters<typeof readIntact>[3]): Read | Promise<Read> {
+    try {
+      const read = readIntact(this.world, replica, plan, options);
+      return isPromise(read) ? read.catch((error: unknown) => this.#diskError(replica, error)) : read;
+    } catch (error) {
+      return this.#diskError(replica, error);
+    }
+  }
+
+  /** @throws the error, unless the broker goes on without this replica's disk */
+  #diskError({ log }: Replica, error: unknown): "KAFKA_STORAGE_ERROR" {
+    if (!this.directories.absorbs(log, error)) throw error;
+    return "KAFKA_STORAGE_ERROR";
+  }
+
+  /** All reads begin in this turn. A failed read is an error of its partition alone. */
+  #respond(
+    initial: readonly Lookup[],
+    items: readonly FetchItem[],
+    options: FetchOptions,
+  ): FetchOutcome | Promise<FetchOutcome> {
+    const reads = initial.map((lookup, i) =>
+      lookup.plan === null || lookup.plan.bytes === 0 || lookup.replica === null
+        ? null
+        : this.#readRecords(lookup.replica, lookup.plan, {
+            from: toOffset(Number(items[i]?.fetchOffset)),
+            sendsFiles: options.sendsFiles === true,
+          }),
+    );
+    const isolated = options.isolation === "read-committed" && options.replica === null;
+    const aborted = isolated ? initial.map(abortedIn) : null; // before any await: segments may be deleted during the reads
+    if (!reads.some(isPromise)) return this.#outcome(initial, reads as (Read | null)[], aborted, options);
+    return Promise.all(reads.map((read) => Promise.resolve(read))).then((all) =>
+      this.#outcome(initial, all, aborted, options),
+    );
+  }
+
+  #outcome(
+    lookups: readonly Lookup[],
+    reads: readonly (Read | null)[],
+    aborted: readonly FetchedPartition["aborted"][] | null,
+    options: FetchOptions,
+  ): FetchOutcome {
+    const records: LentBytes[] = [];
+    const throttle = options.replica === null ? null : this.throttle;
+    let slow = 0;
+    const partitions = lookups.map((lookup, i): FetchedPartition => {
+      if (lookup.atEnd !== null) return lookup.atEnd.found;
+      const read = reads[i] ?? null;
+      if (typeof read === "string") return fetched(failed(read, null), null, null, throttle);
+      if (read !== null) records.push(read);
+      const found = fetched(lookup, read, aborted?.[i] ?? null, throttle);
+      if (lookup.throttled === "counted") slow += found.bytes;
+      return found;
+    });
+    if (slow > 0) this.throttle.record(slow);
+    if (options.replica === null) count(lookups, partitions, this.world.clock);
+    return { partitions, release: () => records.forEach((lent) => lent.release()) };
+  }
+}
+
+/** Counts what clients read. Followers' fetches are not counted. */
+function count(lookups: readonly Lookup[], partitions: readonly FetchedPartition[], clock: World["clock"]): void {
+  let wallMs: number | undefined; // read once, and only for a response with records
+  for (let i = 0; i < lookups.length; i++) {
+    const traffic = lookups[i]?.replica?.traffic;
+    const found = partitions[i];
+    if (traffic === undefined || found === undefined) continue;
+    traffic.fetchRequests++;
+    traffic.bytesOut += found.bytes;
+    if (found.error !== "NONE" && isFailure(found.error)) traffic.failedFetchRequests++;
+    const plan = found.bytes === 0 ? null : lookups[i]?.plan;
+    if (plan != null) traffic.history.countOut((wallMs ??= clock.wallMs()), plan.next - plan.begin, found.bytes);
+  }
+}
+
+/** Aborted transactions in the served records only. Of one that ended earlier, the reader would also drop what the same producer has written since. */
+function abortedIn({ replica, plan }: Lookup): FetchedPartition["aborted"] {
+  if (replica === null || plan === null || plan.bytes === 0) return [];
+  return replica.log.abortedIn(plan.begin, plan.next);
+}
+
+const isUnconfirmed = (lookup: Lookup) => lookup.unconfirmed;
+
+/** A consumer that has all there is waits for the high watermark alone. */
+function awaitedBy(lookups: readonly Lookup[]): readonly Awaited[] {
+  const awaited: Awaited[] = [];
+  for (const { replica, atEnd: quiet, highWatermark } of lookups)
+    if (replica !== null) awaited.push({ replica, end: quiet === null ? ANY_MOVE : highWatermark + 1 });
+  return awaited;
+}

@@ -1,0 +1,253 @@
+/**
+ * The leader's side of a follower's tail (follower/tail.ts): sends the new records and high watermarks of partitions in which that follower is in sync. Whatever is
+ * not plain detaches the slot, and the follower's next Fetch finds out what it is.
+ *
+ *   report: synced end ──▶ leader-view.ts raises the high watermark       replica moves ──▶ changed ──pass──▶ delivery
+ */
+import { nodeId, offset, type Epoch, type NodeId } from "../../../platform/base/ids.js";
+import { LogError, type LentBytes } from "../../log/partition-log.js";
+import { encodeDelivery, type TailReport } from "../../../protocol/wire/internal/tail.js";
+import type { Timer } from "../../../platform/world/clock.js";
+import type { World } from "../../../platform/world/world.js";
+import type { LocalReplicas } from "../local-replicas.js";
+import type { LogDirectories } from "../log-directories.js";
+import type { ReplicaSignal } from "../replica-signal.js";
+import type { Replica, Role } from "../replica.js";
+import {
+  divergence,
+  HIGH_WATERMARK_WAIT_MS,
+  onFollowerFetch,
+  type FollowerView,
+  type LeaderView,
+} from "./leader-view.js";
+import { RESPONSE_MAX_BYTES } from "./read.js";
+
+/** A delivery takes no further partition once it has so much. The rest follows in the next pass. */
+const DELIVERY_BYTES = 1024 * 1024;
+const NO_RECORDS: readonly Uint8Array[] = [];
+
+/** The follower's connection. */
+export interface TailLink {
+  /** Too much waits to be sent. `TailFeed.onDrain` is called when that is over. */
+  isCongested(): boolean;
+  send(parts: readonly Uint8Array[], release?: () => void): void;
+  /** Records were sent, so long after the follower's last report. */
+  onDelivered(waitedMs: number): void;
+  /** Has the connection shown the session token of this broker? */
+  proves(id: number, brokerEpoch: bigint): boolean;
+}
+
+export interface TailFeedParts {
+  readonly world: World;
+  readonly replicas: Pick<LocalReplicas, "findLeader">;
+  readonly signal: ReplicaSignal;
+  readonly directories: Pick<LogDirectories, "absorbs">;
+  readonly registeredEpoch: (broker: NodeId) => bigint | null;
+}
+
+type Attaching = TailReport["attached"][number];
+
+interface Slot {
+  readonly id: number;
+  readonly replica: Replica;
+  /** Another leader epoch has another one. */
+  readonly role: Role;
+  readonly view: LeaderView;
+  readonly from: { readonly id: NodeId; readonly brokerEpoch: bigint };
+  readonly follower: FollowerView;
+  readonly logStart: number;
+  readonly maxBytes: number;
+  readonly unsubscribe: () => void;
+  /** As the follower has reported it. */
+  synced: number;
+  /** Nothing more is sent before the follower has reported this end. */
+  sent: number;
+  sentHighWatermark: number;
+}
+
+export class TailFeed {
+  readonly #slots = new Map<number, Slot>();
+  /** Slots that may have news, longest waiting first. */
+  readonly #changed = new Set<Slot>();
+  #detached: number[] = [];
+  /** When the high watermarks of those are sent without records. */
+  #dueMs = Infinity;
+  #timer: Timer | null = null;
+  #reportedMs = 0;
+  readonly #feedSoon: () => void;
+
+  constructor(
+    readonly parts: TailFeedParts,
+    readonly link: TailLink,
+  ) {
+    this.#feedSoon = parts.world.pass.step("feed", () => this.#feed());
+  }
+
+  onReport({ detached, attached, synced }: TailReport): void {
+    this.#reportedMs = this.parts.world.clock.nowMs();
+    for (const id of detached) this.#forget(this.#slots.get(id));
+    for (const one of attached) this.#attach(one);
+    for (const { slot: id, end } of synced) {
+      const slot = this.#slots.get(id);
+      if (slot === undefined) continue; // its detachment is on the way
+      if (end !== slot.sent || !holds(slot) || !this.#takeEnd(slot, end)) this.#detach(slot);
+    }
+  }
+
+  onDrain(): void {
+    this.#feedSoon();
+  }
+
+  /** The connection has ended. */
+  close(): void {
+    for (const slot of this.#slots.values()) this.#forget(slot);
+    this.#detached = [];
+    this.#timer?.cancel();
+  }
+
+  #attach(asked: Attaching): void {
+    const { slot: id, replicaId, replicaEpoch: brokerEpoch, end, logStart } = asked;
+    this.#forget(this.#slots.get(id));
+    const found = this.link.proves(replicaId, brokerEpoch) ? this.parts.replicas.findLeader(asked) : null;
+    const followed = found?.ok === true ? followedBy(found.replica, asked) : null;
+    if (followed === null) return this.#refuse(id);
+    const slot: Slot = {
+      ...followed,
+      id,
+      from: { id: nodeId(replicaId), brokerEpoch },
+      logStart,
+      maxBytes: Math.min(asked.maxBytes, RESPONSE_MAX_BYTES),
+      unsubscribe: this.parts.signal.on(followed.replica.key, () => this.#onMove(slot)),
+      synced: followed.follower.end,
+      sent: end,
+      sentHighWatermark: -1,
+    };
+    this.#slots.set(id, slot);
+    if (!holds(slot) || !this.#takeEnd(slot, end)) this.#detach(slot);
+  }
+
+  /** @returns false if the follower has registered anew since it has attached */
+  #takeEnd(slot: Slot, end: number): boolean {
+    const { replica, from, logStart } = slot;
+    const registered = this.parts.registeredEpoch(from.id);
+    if (registered !== from.brokerEpoch) return false;
+    const at = { offset: end, logStart, leaderEnd: replica.log.writtenEnd, nowMs: this.#reportedMs };
+    onFollowerFetch(slot.view, { id: from.id, brokerEpoch: registered, registered }, at);
+    slot.synced = end; // first: the move that follows asks whether the slot holds
+    replica.progressed();
+    return true;
+  }
+
+  #onMove(slot: Slot): void {
+    if (!holds(slot)) return this.#detach(slot);
+    if (wantsRecords(slot)) {
+      this.#changed.add(slot);
+      this.#feedSoon();
+    } else if (slot.sentHighWatermark < slot.view.highWatermark) {
+      this.#changed.add(slot);
+      if (this.#dueMs < Infinity) return;
+      const { clock } = this.parts.world;
+      this.#dueMs = clock.nowMs() + HIGH_WATERMARK_WAIT_MS;
+      this.#timer ??= clock.after(HIGH_WATERMARK_WAIT_MS, this.#onTimer);
+    }
+  }
+
+  /** It is not cancelled with each delivery, so it may have been set for an earlier high watermark. */
+  readonly #onTimer = (): void => {
+    this.#timer = null;
+    if (this.#dueMs === Infinity) return;
+    const { clock } = this.parts.world;
+    const leftMs = this.#dueMs - clock.nowMs();
+    if (leftMs >= 1) this.#timer = clock.after(leftMs, this.#onTimer);
+    else this.#feedSoon();
+  };
+
+  #feed(): void {
+    if (this.link.isCongested()) return;
+    const partitions: { slot: number; highWatermark: number; records: readonly Uint8Array[] }[] = [];
+    const lent: LentBytes[] = [];
+    let bytes = 0;
+    for (const slot of this.#changed) {
+      if (bytes >= DELIVERY_BYTES) break;
+      this.#changed.delete(slot);
+      const isAsked = wantsRecords(slot);
+      const read = isAsked ? this.#read(slot) : null;
+      if (isAsked && read === null) {
+        this.#detach(slot);
+        continue;
+      }
+      if (read !== null) lent.push(read);
+      for (const part of read?.parts ?? NO_RECORDS) bytes += part.length;
+      slot.sentHighWatermark = slot.view.highWatermark;
+      partitions.push({ slot: slot.id, highWatermark: slot.sentHighWatermark, records: read?.parts ?? NO_RECORDS });
+    }
+    if (this.#changed.size > 0) this.#feedSoon();
+    this.#dueMs = Infinity;
+    if (partitions.length === 0 && this.#detached.length === 0) return;
+    const frame = encodeDelivery({ partitions, detached: this.#detached });
+    this.#detached = [];
+    if (lent.length === 0) return this.link.send(frame);
+    this.link.onDelivered(this.parts.world.clock.nowMs() - this.#reportedMs);
+    this.link.send(frame, () => {
+      for (const one of lent) one.release();
+    });
+  }
+
+  /** Null if the records would have to come from the disk, or are not intact. */
+  #read(slot: Slot): LentBytes | null {
+    const { log } = slot.replica;
+    try {
+      const plan = log.plan(offset(slot.sent), {
+        maxBytes: slot.maxBytes,
+        upTo: log.writtenEnd,
+        wholeFirstBatch: true,
+      });
+      if (plan.bytes === 0 || plan.ranges[0]?.hot !== true) return null;
+      const read = log.readNow(plan);
+      slot.sent = plan.next;
+      return read;
+    } catch (error) {
+      if (error instanceof LogError || this.parts.directories.absorbs(log, error)) return null;
+      throw error;
+    }
+  }
+
+  #detach(slot: Slot): void {
+    this.#forget(slot);
+    this.#refuse(slot.id);
+  }
+
+  #refuse(id: number): void {
+    this.#detached.push(id);
+    this.#feedSoon();
+  }
+
+  #forget(slot: Slot | undefined): void {
+    if (slot === undefined) return;
+    slot.unsubscribe();
+    this.#slots.delete(slot.id);
+    this.#changed.delete(slot);
+  }
+}
+
+/** Null unless the follower's log is a beginning of ours, in our leader epoch. */
+function followedBy(replica: Replica, { replicaId, leaderEpoch, end, lastEpoch }: Attaching) {
+  const { role, log } = replica;
+  if (role.name !== "leader" || role.view.epoch !== leaderEpoch) return null;
+  const follower = role.view.followers.get(nodeId(replicaId));
+  if (follower === undefined || !Number.isSafeInteger(end) || end < log.start || end > log.writtenEnd) return null;
+  const diverges = divergence((epoch) => log.endOfEpoch(epoch as Epoch), { offset: end, epoch: lastEpoch }); // only compared
+  return diverges === null ? { replica, role, view: role.view, follower } : null;
+}
+
+/** The follower has synced all that it was sent, and there is more. */
+function wantsRecords({ synced, sent, replica }: Slot): boolean {
+  return synced === sent && sent < replica.log.writtenEnd;
+}
+
+/** A slot lasts while its leader epoch does, the follower is in the ISR and has our log start, and no Fetch has named another end for it. */
+function holds({ replica, role, view, from, follower, synced, logStart }: Slot): boolean {
+  return (
+    replica.role === role && follower.end === synced && logStart >= replica.log.start && view.isr.includes(from.id)
+  );
+}

@@ -1,0 +1,104 @@
+/**
+ * Before a producer's transaction begins in a partition, its coordinator has to confirm that the partition is part of it: otherwise no marker would ever end it
+ * there (KIP-890). Later batches of the same transaction are not verified again.
+ */
+import type { VerificationGuard } from "../../log/partition-log.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import type { Replica } from "../replica.js";
+import type { Outcome, ProduceOptions } from "../replicas.js";
+import type { TransactionalProducer, TransactionVerifier } from "../transaction-verifier.js";
+import { idempotentHeader } from "./refused-sequences.js";
+
+/** How often markers may arrive during a verification. A single client does not cause more. */
+const ATTEMPTS_MAX = 3;
+
+/** Whether a batch may be appended, and the guard that it needs for that. */
+export type Admission =
+  | { readonly ok: true; readonly guard: VerificationGuard | null }
+  | { readonly ok: false; readonly error: ErrorName; readonly message: string };
+
+export const NEEDS_NO_GUARD: Admission = { ok: true, guard: null };
+
+export class TransactionGate {
+  /** @param verifiesClassic whether transactions of classic clients are verified, which add partitions themselves */
+  constructor(
+    readonly verifier: TransactionVerifier,
+    readonly verifiesClassic: () => boolean,
+  ) {}
+
+  /** Returns a promise only if the coordinator has to be asked. All requests to it for one Produce are sent in the same turn. */
+  admit(replica: Replica, records: Uint8Array, options: ProduceOptions): Admission | Promise<Admission> {
+    const { transactionalId, addsPartitions: add = false } = options;
+    const header = transactionalId === null ? null : idempotentHeader(records);
+    if (transactionalId === null || header?.transactional !== true) return NEEDS_NO_GUARD;
+    const { producerId, producerEpoch } = header;
+    const { log } = replica;
+    if (log.isInTransaction(producerId, producerEpoch)) return NEEDS_NO_GUARD;
+    if (!add && !this.verifiesClassic())
+      return { ok: true, guard: log.beginVerification({ producerId, producerEpoch, epochRises: false }) };
+    const producer = { transactionalId, producerId, producerEpoch };
+    return verifyTransaction(this.verifier, replica, producer, { add }).then((verified) =>
+      verified.ok ? { ok: true, guard: verified.value } : rejection(verified.error, options),
+    );
+  }
+}
+
+/**
+ * Asks a transaction's coordinator whether the transaction may begin in this partition, for clients' batches and for those of group coordinators. The first request is sent
+ * in the caller's turn, so that the verifications of one Produce share it.
+ *
+ * A producer may begin its next transaction before the marker of the last one arrives. If both have the same epoch, the marker invalidates the guard: the coordinator's
+ * response may have been about the transaction that has just ended, so it is asked again.
+ * @returns the guard that goes with the batch; null if the transaction is open here already
+ */
+export async function verifyTransaction(
+  verifier: TransactionVerifier,
+  { log, topic, partition }: Pick<Replica, "log" | "topic" | "partition">,
+  producer: TransactionalProducer,
+  { add }: { readonly add: boolean },
+): Promise<Outcome<VerificationGuard | null>> {
+  const { producerId, producerEpoch } = producer;
+  if (log.isInTransaction(producerId, producerEpoch)) return { ok: true, value: null };
+  const begin = () => log.beginVerification({ producerId, producerEpoch, epochRises: add });
+  let guard = begin();
+  for (let attempt = 1; ; attempt++) {
+    const error = await verifier.verify(producer, { topic, partition }, { add });
+    if (error !== "NONE") return { ok: false, error };
+    const now = begin();
+    if (now === guard || attempt === ATTEMPTS_MAX) return { ok: true, value: guard };
+    guard = now;
+  }
+}
+
+/** The same errors as Kafka: clients of all versions retry NOT_ENOUGH_REPLICAS, without looking for another leader. */
+function rejection(error: ErrorName, options: ProduceOptions): Admission {
+  const rejected = (as: ErrorName, message: string): Admission => ({ ok: false, error: as, message });
+  switch (error) {
+    case "TRANSACTION_ABORTABLE":
+    case "INVALID_TXN_STATE":
+      return rejected(
+        options.knowsAbortable === true ? "TRANSACTION_ABORTABLE" : "INVALID_TXN_STATE",
+        "the partition is not in the producer's transaction",
+      );
+    case "UNKNOWN_SERVER_ERROR":
+    case "POLICY_VIOLATION": // the same, from coordinators of earlier builds
+      return rejected(
+        options.knowsAbortable === true ? "TRANSACTION_ABORTABLE" : "UNKNOWN_SERVER_ERROR",
+        "the transaction has the maximum number of partitions: abort it and write to fewer",
+      );
+    case "PRODUCER_FENCED":
+      return rejected("INVALID_PRODUCER_EPOCH", "a newer producer uses this transactional id");
+    case "CONCURRENT_TRANSACTIONS":
+      if (options.addsPartitions === true) return rejected(error, "the previous transaction has not ended yet");
+      break;
+    case "COORDINATOR_LOAD_IN_PROGRESS":
+    case "COORDINATOR_NOT_AVAILABLE":
+    case "NOT_COORDINATOR":
+    case "NETWORK_EXCEPTION":
+    case "REQUEST_TIMED_OUT":
+      break;
+    default:
+      return rejected(error, "rejected by the transaction coordinator");
+  }
+  return rejected("NOT_ENOUGH_REPLICAS", `the transaction could not be verified yet, retry: ${error}`);
+}

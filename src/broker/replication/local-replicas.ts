@@ -1,0 +1,323 @@
+/**
+ * The replicas on this broker and their logs: opens, configures, maintains and removes them. replica-assignments.ts decides which there are, and their roles.
+ */
+import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
+import { folderName } from "../log/files/file-names.js";
+import type { LogDirectory, PartitionLog } from "../log/partition-log.js";
+import type { MetadataImage, PartitionImage } from "../../controller/metadata/image.js";
+import { effectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import { expiryOf } from "../../platform/world/expiry.js";
+import type { World } from "../../platform/world/world.js";
+import { DeferredTask } from "./deferred-task.js";
+import type { DirectorySlot } from "./disks/directory-slot.js";
+import { FoldersWithoutId } from "./disks/folders-without-id.js";
+import { Lanes } from "./lanes.js";
+import { NonDurableReplicas } from "./non-durable-replicas.js";
+import { openLogs, openWithRetries } from "./open-logs.js";
+import { marksOf } from "./replica-counts.js";
+import type { ReplicaManagerParts } from "./replica-manager.js";
+import type { ReplicaSignal } from "./replica-signal.js";
+import { keyOf, Replica, topicRules, type TopicRules } from "./replica.js";
+import type { PartitionRef } from "./replicas.js";
+import { Traffic } from "./traffic.js";
+
+/** The replica that leads a partition here, or why there is none and who leads instead. */
+export type FoundLeader =
+  | { readonly ok: true; readonly replica: Replica }
+  | {
+      readonly ok: false;
+      readonly error: ErrorName;
+      readonly currentLeader: { readonly id: number; readonly epoch: number } | null;
+      /** Null if the metadata has no topic of this name. */
+      readonly topicId: Uuid | null;
+    };
+
+export type LostLog = { readonly topicId: Uuid; readonly partition: number };
+
+type NewLog = Parameters<LogDirectory["openLog"]>[0];
+
+export class LocalReplicas {
+  readonly traffic: Traffic;
+  /** Orders the work on each partition. */
+  readonly lanes: Lanes;
+  readonly nonDurable: NonDurableReplicas;
+  /** Called when a replica begins or ceases to wait for room for its log. */
+  onWaitForRoom: (which: LostLog) => void = () => undefined;
+  onOpened: (replica: Replica) => void = () => undefined;
+  readonly #held = new Map<string, Replica>();
+  /** Logs that were found on the disk at the start, until the metadata assigns them. */
+  readonly #found = new Map<string, PartitionLog>();
+  /** Second copies of those, in other directories. */
+  readonly #duplicates: PartitionLog[] = [];
+  readonly #withoutId: FoldersWithoutId;
+  /** Keys of replicas whose log cannot be created for lack of room. */
+  readonly #waitingForRoom = new Set<string>();
+  /** Writes the high watermarks some time after a replica has moved. */
+  readonly #checkpointLater: DeferredTask;
+  /** Retention and time-based rolling, while there are logs. */
+  readonly #maintainLater: DeferredTask;
+  #closed = false;
+
+  constructor(
+    readonly world: World,
+    readonly parts: ReplicaManagerParts,
+    readonly signal: ReplicaSignal,
+  ) {
+    const { settings, directories } = parts;
+    this.traffic = new Traffic(world.clock.wallMs());
+    this.lanes = new Lanes(world);
+    this.nonDurable = new NonDurableReplicas(directories);
+    this.#withoutId = new FoldersWithoutId(directories, world.logger);
+    this.#checkpointLater = new DeferredTask(
+      world,
+      "checkpoint of high watermarks",
+      () => settings.number("replica.high.watermark.checkpoint.interval.ms"),
+      () => this.#writeHighWatermarks(),
+    );
+    this.#maintainLater = new DeferredTask(
+      world,
+      "log maintenance",
+      () => settings.number("log.retention.check.interval.ms"),
+      async () => {
+        await this.#maintain();
+        if (this.#held.size > 0) this.#maintainLater.ask();
+      },
+      expiryOf(world).checks,
+    );
+    signal.onAny(() => this.#checkpointLater.ask());
+  }
+
+  /** A live view: replicas may be added and removed during an iteration. */
+  get all(): Iterable<Replica> {
+    return this.#held.values();
+  }
+
+  get(key: string): Replica | undefined {
+    return this.#held.get(key);
+  }
+
+  /** The replica that leads a partition here. */
+  findLeader(ref: PartitionRef): FoundLeader {
+    if ("topicId" in ref) {
+      // The usual case does not need the image.
+      const led = this.#held.get(keyOf(ref.topicId, ref.partition));
+      if (led !== undefined && led.role.name === "leader") return { ok: true, replica: led };
+    }
+    const { image } = this.parts.coordination;
+    const topic = "topicId" in ref ? image.topicById(ref.topicId) : image.topic(ref.topic);
+    if (topic === null)
+      return "topicId" in ref
+        ? noLeader("UNKNOWN_TOPIC_ID", ref.topicId)
+        : noLeader("UNKNOWN_TOPIC_OR_PARTITION", null);
+    const partition = ref.partition < 0 ? null : topic.partition(ref.partition);
+    if (partition === null) return noLeader("UNKNOWN_TOPIC_OR_PARTITION", topic.id);
+    const replica = this.#held.get(keyOf(topic.id, ref.partition));
+    if (replica !== undefined && replica.role.name === "leader") return { ok: true, replica };
+    return noLeader("NOT_LEADER_OR_FOLLOWER", topic.id, { id: partition.leader ?? -1, epoch: partition.leaderEpoch });
+  }
+
+  /** Keys of one topic's partitions that are here, or are being opened. */
+  keysOf(topicId: Uuid): ReadonlySet<string> {
+    return new Set([...this.#held.keys(), ...this.lanes.keys()].filter((key) => key.startsWith(`${topicId}/`)));
+  }
+
+  /** Opens all logs on the disk. @returns those that have lost synced records */
+  async openLogs(): Promise<readonly LostLog[]> {
+    await this.nonDurable.load();
+    const lost: LostLog[] = [];
+    await this.parts.directories.each((directory, slot) =>
+      openLogs(
+        directory,
+        this.#rules("").log,
+        (topicId, partition) => !this.nonDurable.has(keyOf(topicId, partition)),
+        (log) => {
+          if (slot.failure !== null) return;
+          const isDoubtful = this.#keepNewer(log) || !this.parts.directories.isKnown(log);
+          if (isDoubtful || log.recovery.lostBelowDurable || log.recovery.damagedAt !== null)
+            lost.push({ topicId: log.topicId, partition: log.partition });
+        },
+        (topic, partition) => this.#withoutId.note(directory, topic, partition),
+      ),
+    );
+    return lost;
+  }
+
+  /** A directory that was offline, or not in `log.dirs`, may have an older copy of a log. Neither copy is relied on then. @returns whether there are two */
+  #keepNewer(log: PartitionLog): boolean {
+    const key = keyOf(log.topicId, log.partition);
+    const other = this.#found.get(key);
+    const isNewer = other === undefined || (log.lastEpoch - other.lastEpoch || log.end - other.end) > 0;
+    if (isNewer) this.#found.set(key, log);
+    if (other !== undefined) this.#duplicates.push(isNewer ? other : log);
+    return other !== undefined;
+  }
+
+  /** Stops the logs of a directory that has failed. @returns them */
+  abandonLogsOf(slot: DirectorySlot): readonly PartitionLog[] {
+    const logs = [...[...this.all].map(({ log }) => log), ...this.#found.values()];
+    const failed = logs.filter((log) => this.parts.directories.slotOf(log) === slot);
+    for (const log of failed) {
+      this.#found.delete(keyOf(log.topicId, log.partition));
+      slot.world.own(log.abandon(), "closing a log on a failed disk");
+    }
+    return failed;
+  }
+
+  /** Forgets a replica and leaves its log as it is. */
+  drop(replica: Replica): void {
+    this.#held.delete(replica.key);
+    replica.goOffline(replica.epoch as Epoch);
+  }
+
+  waitsForRoom(key: string): boolean {
+    return this.#waitingForRoom.has(key);
+  }
+
+  hasFound(topicId: Uuid, partition: number): boolean {
+    return this.#found.has(keyOf(topicId, partition));
+  }
+
+  /** Moves logs aside that the metadata does not assign to this broker. They are not deleted, since the metadata could be wrong. */
+  moveStrays(image: MetadataImage, self: NodeId): void {
+    for (const [key, log] of [...this.#found]) {
+      const partition = image.topicById(log.topicId)?.partition(log.partition);
+      if (partition?.replicas.includes(self) === true) continue;
+      this.#found.delete(key);
+      this.#moveStray(log, "log is not assigned to this broker: moved to stray folder");
+    }
+    for (const log of this.#duplicates.splice(0))
+      this.#moveStray(log, "log has a newer copy in another directory: moved to stray folder");
+  }
+
+  #moveStray(log: PartitionLog, why: string): void {
+    const { directories } = this.parts;
+    const { topic, partition } = log;
+    this.world.logger.warn({ topic, partition }, why);
+    this.lanes.leave(keyOf(log.topicId, partition), topic, async () => {
+      await directories.attend(
+        log,
+        log.close().then(() => directories.of(log).moveToStray(topic, partition)),
+      );
+    });
+  }
+
+  /** Called in the partition's lane. @returns null if the replica is no longer wanted */
+  async open(topic: string, partition: PartitionImage, isWanted: () => boolean): Promise<Replica | null> {
+    const { topicId, index } = partition;
+    const key = keyOf(topicId, index);
+    const present = this.#held.get(key);
+    if (present !== undefined) return present;
+    await this.lanes.left(topic, index);
+    await this.#withoutId.clear(topic, index);
+    if (!isWanted()) return null; // its disk may have failed meanwhile
+    const rules = this.#rules(topic);
+    const found = this.#found.get(key);
+    this.#found.delete(key);
+    found?.configure(rules.log);
+    const which = { topic, partition: index, topicId, settings: rules.log, durable: rules.durable };
+    const log = found ?? (await this.#create(key, which, () => isWanted() && !this.#closed));
+    if (log === null) return null;
+    const { highWatermarks } = this.parts.directories.slotOf(log);
+    const replica = new Replica(key, log, { ...rules, durable: true }, highWatermarks.get(log.key) ?? 0, {
+      signal: this.signal,
+      onLost: () => this.parts.coordination.reportLost([{ topicId, partition: index }]),
+      nowMs: () => this.world.clock.nowMs(),
+      onDisk: (work) => this.parts.directories.attend(log, work),
+      knowsConditions: () => this.parts.coordination.keepsConditions,
+      traffic: this.traffic.of(topic),
+    });
+    this.#held.set(key, replica);
+    this.onOpened(replica);
+    this.#maintainLater.ask();
+    if (!rules.durable) this.configure(replica);
+    return replica;
+  }
+
+  /** A log that has never held a record here may as well be created on the next disk, if the chosen one fails. */
+  async #create(key: string, which: NewLog, isWanted: () => boolean): Promise<PartitionLog | null> {
+    const { directories } = this.parts;
+    const slot = await directories.place(folderName(which.topic, which.partition));
+    const onFull = () => {
+      this.#waitingForRoom.add(key);
+      this.onWaitForRoom(which);
+    };
+    const opening = openWithRetries(this.world, slot.directory as LogDirectory, which, isWanted, onFull); // it is online
+    const log = await directories.attend(slot, opening);
+    slot.opening--;
+    this.#waitingForRoom.delete(key);
+    if (slot.failure === null) return log;
+    return isWanted() ? this.#create(key, which, isWanted) : null;
+  }
+
+  /** Called in the partition's lane, for a replica that is no longer assigned to this broker. */
+  async remove(replica: Replica): Promise<void> {
+    const { directories } = this.parts;
+    const { log } = replica;
+    this.drop(replica);
+    log.stopWaiting();
+    await directories.attend(
+      log,
+      replica.idle().then(() => directories.of(log).deleteLog(log)),
+    );
+  }
+
+  /** Applies the topic's settings. Unsynced records are acknowledged only once the replica is listed in non-durable-replicas.ts. */
+  configure(replica: Replica): void {
+    const rules = this.#rules(replica.topic);
+    if (rules.durable || this.nonDurable.has(replica.key)) return replica.configure(rules);
+    replica.configure({ ...rules, durable: true });
+    const listed = this.nonDurable.add(replica.key).then(() => {
+      if (!this.#closed && this.#held.get(replica.key) === replica) replica.configure(this.#rules(replica.topic));
+    });
+    this.world.own(listed, "listing non-durable replicas");
+  }
+
+  #rules(topic: string): TopicRules {
+    return topicRules(
+      effectiveTopicSettings(this.parts.coordination.image, topic, this.parts.defaults),
+      this.parts.settings.number("producer.id.expiration.ms"),
+    );
+  }
+
+  async #maintain(): Promise<void> {
+    for (const [key, replica] of [...this.#held]) {
+      if (this.#closed) return;
+      if (this.#held.get(key) === replica && !this.lanes.has(key))
+        await this.parts.directories.attend(
+          replica.log,
+          replica.log.maintain({ nowMs: this.world.clock.wallMs(), upTo: replica.highWatermark }),
+        );
+    }
+  }
+
+  /** Each directory gets all, since logs move between them. */
+  #writeHighWatermarks(): Promise<void> {
+    const marks = marksOf(this.all);
+    return this.parts.directories.each((directory) => directory.writeHighWatermarks(marks));
+  }
+
+  /** Resolves when no log is busy, and the high watermarks are checkpointed. */
+  async settle(): Promise<void> {
+    this.#closed = true;
+    await Promise.all([this.#checkpointLater.close(), this.#maintainLater.close()]);
+    await this.lanes.settled();
+    await Promise.all([...this.all].map((replica) => this.parts.directories.attend(replica.log, replica.idle())));
+    await this.#writeHighWatermarks();
+  }
+
+  /** After `settle`. */
+  async close(): Promise<void> {
+    for (const replica of this.all) replica.goOffline(replica.epoch as Epoch);
+    const logs = [...[...this.all].map(({ log }) => log), ...this.#found.values(), ...this.#duplicates];
+    await Promise.all(logs.map((log) => this.parts.directories.attend(log, log.close())));
+  }
+}
+
+function noLeader(
+  error: ErrorName,
+  topicId: Uuid | null,
+  currentLeader: { readonly id: number; readonly epoch: number } | null = null,
+): FoundLeader {
+  return { ok: false, error, currentLeader, topicId };
+}

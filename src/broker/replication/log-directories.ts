@@ -1,0 +1,283 @@
+/** The directories of `log.dirs`: which are online, where a new log goes, and an empty disk in place of a failed one (KIP-112). The last one that fails halts the broker. */
+import { assert } from "../../platform/base/assert.js";
+import { Coalesced } from "../../platform/base/coalesced.js";
+import type { Uuid } from "../../platform/base/ids.js";
+import { errorMessage } from "../../platform/base/realm.js";
+import type { Refusal } from "../../controller/coordination/admin.js";
+import { LogDirectoryRefused } from "../log/directory/folder-owner.js";
+import { readMetaProperties } from "../log/directory/meta-properties.js";
+import type { Room } from "../log/directory/room.js";
+import type { LogDirectory, PartitionLog } from "../log/partition-log.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import { DiskFault } from "../../platform/world/disk.js";
+import { ifRoom } from "../../platform/world/full-disk.js";
+import type { World } from "../../platform/world/world.js";
+import { isListed, listWith, mountProblem, NO_LIST, readList, writeList } from "./disks/directory-list.js";
+import { DirectorySlot, type SlotOptions } from "./disks/directory-slot.js";
+import { noteFailure, takeNotes } from "./disks/failure-notes.js";
+import { place } from "./disks/placement.js";
+
+/** A log knows its directory by the room that they share. */
+type OnDisk = Pick<PartitionLog, "room">;
+
+/** Folders of a disk without logs. */
+const NO_LOGS: ReadonlySet<string> = new Set(["lost+found", "quorum"]);
+
+/** @throws LogDirectoryRefused if one is in use, or belongs to another node or cluster */
+export async function openLogDirectories(world: World, options: SlotOptions): Promise<LogDirectories> {
+  const directories = new LogDirectories(world, options);
+  await directories.open();
+  return directories;
+}
+
+export class LogDirectories {
+  /** Paths that were asked for before their logs exist, by folder name. */
+  readonly preferred = new Map<string, string>();
+  readonly #slots: DirectorySlot[];
+  readonly #byRoom = new WeakMap<Room, DirectorySlot>();
+  readonly #failureListeners: ((slot: DirectorySlot) => void)[] = [];
+  readonly #onlineListeners: ((directory: LogDirectory) => void)[] = [];
+  readonly #measure = new Coalesced(() => this.each(({ room }) => room.measure()));
+  readonly #saveList = new Coalesced(() =>
+    this.each((directory) =>
+      ifRoom(() => directory.patiently(() => writeList(directory.disk, directory.path, this.#list))),
+    ),
+  );
+  readonly #replacing = new Set<string>();
+  #list = NO_LIST;
+  /** Of `attend`: each is called after a failure. */
+  readonly #attending = new Set<() => void>();
+
+  constructor(
+    readonly world: World,
+    readonly options: SlotOptions,
+  ) {
+    this.#slots = options.paths.map((path) => this.#slot(path));
+  }
+
+  /** In the order of `log.dirs`. */
+  get slots(): readonly DirectorySlot[] {
+    return this.#slots;
+  }
+
+  get online(): readonly LogDirectory[] {
+    return this.#slots.flatMap((slot) => slot.online ?? []);
+  }
+
+  /** No directory is offline. */
+  get isComplete(): boolean {
+    return this.#slots.every(({ failure }) => failure === null);
+  }
+
+  /** Null while no directory belongs to one. */
+  get clusterId(): string | null {
+    return this.online.find(({ clusterId }) => clusterId !== null)?.clusterId ?? null;
+  }
+
+  /** Progress of the start: open logs, of those that were found. */
+  get recovery(): { readonly open: number; readonly found: number } {
+    const sum = (of: "open" | "found") => this.online.reduce((count, { recovery }) => count + recovery[of], 0);
+    return { open: sum("open"), found: sum("found") };
+  }
+
+  async open(): Promise<void> {
+    await this.#checkMounts();
+    for (const slot of this.#slots) if (slot.failure === null) await this.#open(slot);
+    const { clusterId, online } = this;
+    const other = online.find((one) => one.clusterId !== null && one.clusterId !== clusterId);
+    if (other !== undefined)
+      throw new LogDirectoryRefused(
+        `${other.path} belongs to cluster ${other.clusterId}, and another folder of log.dirs to cluster ${clusterId}: give this node the folders of one cluster`,
+      );
+    const copy = online.find((one, i) => online.findIndex((first) => first.directoryId === one.directoryId) < i);
+    if (copy !== undefined)
+      throw new LogDirectoryRefused(
+        `${copy.path} has the directory.id of another folder of log.dirs, so one is a copy of the other: remove one of them from log.dirs`,
+      );
+  }
+
+  /** Was the log's directory in use when the broker last ran? */
+  isKnown(log: OnDisk): boolean {
+    return isListed(this.#list, this.of(log).directoryId);
+  }
+
+  /** Makes the present directories the known ones, once the controller knows what was lost. */
+  async saveList(): Promise<void> {
+    const list = listWith(
+      this.#list,
+      new Map(this.#slots.map((slot) => [slot.path, slot.online?.directoryId ?? null])),
+    );
+    if (list === NO_LIST) return;
+    this.#list = list;
+    await this.#saveList.run();
+  }
+
+  slotOf(log: OnDisk): DirectorySlot {
+    const slot = this.#byRoom.get(log.room);
+    assert(slot !== undefined, "a log is in one of the broker's directories");
+    return slot;
+  }
+
+  /** Also if that is offline by now. */
+  of(log: OnDisk): LogDirectory {
+    return this.slotOf(log).directory as LogDirectory; // it has opened the log
+  }
+
+  /** A path as people type it, spelled as in `log.dirs`; null if it is not there. */
+  pathOf(text: string): string | null {
+    const parts = (path: string) => path.replaceAll(/\/(\.?\/)+/g, "/").replace(/(.)\/\.?$/, "$1");
+    return this.options.paths.find((path) => parts(path) === parts(text)) ?? null;
+  }
+
+  /** Null if it is not in `log.dirs`, or is offline. */
+  byPath(text: string): LogDirectory | null {
+    const path = this.pathOf(text);
+    return this.#slots.find((slot) => slot.path === path)?.online ?? null;
+  }
+
+  /** By `cordoned.log.dirs`: it gets no new logs. */
+  isCordoned(path: string): boolean {
+    const cordoned = this.options.cordoned?.() ?? [];
+    return cordoned.some((one) => one === "*" || this.#slots.length === 1 || this.pathOf(one) === path);
+  }
+
+  /** Is this error the failure of the log's disk, or a consequence of it? That directory is offline then, and the caller goes on without it. */
+  absorbs(log: OnDisk, error: unknown): boolean {
+    return this.slotOf(log).absorbs(error);
+  }
+
+  /** Awaits work on a log or a directory. Null if its disk fails first: the work may never end then. */
+  attend<T>(on: OnDisk | DirectorySlot, work: Promise<T>): Promise<T | null> {
+    if (this.options.paths.length === 1) return work;
+    const slot = () => (on instanceof DirectorySlot ? on : this.slotOf(on)); // a log may move meanwhile
+    return new Promise((resolve, reject) => {
+      const look = () => void (slot().failure !== null && this.#attending.delete(look) && resolve(null));
+      this.#attending.add(look);
+      look();
+      void work
+        .then(resolve, (error: Error) => (slot().absorbs(error) ? resolve(null) : reject(error)))
+        .finally(() => this.#attending.delete(look));
+    });
+  }
+
+  /** The slot for a new log, which counts as `opening` there. @param name of its folder */
+  async place(name: string): Promise<DirectorySlot> {
+    if (this.#slots.length > 1) await this.#measure.run();
+    const slot = this.#choose(name);
+    slot.opening++;
+    return slot;
+  }
+
+  #choose(name: string): DirectorySlot {
+    const preferred = this.#slots.find((slot) => slot.path === this.preferred.get(name) && slot.online !== null);
+    this.preferred.delete(name);
+    if (preferred !== undefined) return preferred;
+    const chosen = place(
+      this.#slots.flatMap((slot) => {
+        if (slot.online === null) return [];
+        const { freeBytes, level } = slot.online.room;
+        const logs = slot.online.inspect().logs + slot.opening;
+        return { slot, logs, freeBytes, level, isCordoned: this.isCordoned(slot.path) };
+      }),
+    );
+    assert(chosen !== null, "a broker has a directory that is online");
+    return chosen.slot;
+  }
+
+  /** Called from within the call that has failed. */
+  onFailure(listener: (slot: DirectorySlot) => void): void {
+    this.#failureListeners.push(listener);
+  }
+
+  /** Called for each directory that is online now, and for each that replaces a failed one. */
+  onOnline(listener: (directory: LogDirectory) => void): void {
+    this.#onlineListeners.push(listener);
+    for (const directory of this.online) listener(directory);
+  }
+
+  /** Runs work on each directory that is online. One that fails meanwhile is left out. */
+  async each(work: (directory: LogDirectory, slot: DirectorySlot) => Promise<unknown>): Promise<void> {
+    await Promise.all(
+      this.#slots.flatMap((slot) => (slot.online === null ? [] : this.attend(slot, work(slot.online, slot)))),
+    );
+  }
+
+  /** Opens an empty disk in place of a failed one. A disk that has failed once is trusted again only after the recovery of a restart. */
+  async replace(text: string): Promise<{ readonly ok: true; readonly path: string } | Refusal> {
+    const path = this.pathOf(text);
+    if (path === null)
+      return refuse("LOG_DIR_NOT_FOUND", `${text} is not in log.dirs: ${this.options.paths.join(", ")}`);
+    if (this.byPath(path) !== null || this.#replacing.has(path))
+      return refuse("INVALID_REQUEST", `${path} has not failed, or has been replaced already`);
+    this.#replacing.add(path);
+    try {
+      const entry = (await this.world.disk.list(path)).find(
+        ({ name, kind }) => kind === "directory" && !NO_LOGS.has(name),
+      );
+      if (entry !== undefined)
+        return refuse(
+          "INVALID_REQUEST",
+          `${path} is not empty, it has ${entry.name}: mount an empty disk there. If this is the disk that was in use last, restart the node instead`,
+        );
+      const slot = this.#slot(path, this.clusterId);
+      await this.#open(slot);
+      const directory = slot.online;
+      if (directory === null) return refuse("KAFKA_STORAGE_ERROR", `${path} cannot be used: ${slot.failure}`);
+      this.#slots[this.options.paths.indexOf(path)] = slot;
+      await this.saveList();
+      this.world.logger.info({ event: "disk-replaced", path }, "log directory is online again, on an empty disk");
+      this.world.events.note({ kind: "disk-replaced", path });
+      for (const listener of this.#onlineListeners) listener(directory);
+      return { ok: true, path };
+    } catch (error) {
+      if (!(error instanceof DiskFault || error instanceof LogDirectoryRefused)) throw error;
+      return refuse("KAFKA_STORAGE_ERROR", `${path} cannot be used: ${error.message}`);
+    } finally {
+      this.#replacing.delete(path);
+    }
+  }
+
+  #slot(path: string, clusterId = this.options.clusterId): DirectorySlot {
+    return new DirectorySlot(this.world, path, { ...this.options, clusterId }, (slot, cause) => {
+      for (const look of this.#attending) look();
+      if (!this.#slots.includes(slot)) return; // a replacement that could not be opened
+      if (this.#slots.every(({ failure }) => failure !== null))
+        return this.world.halt("all log directories have failed", cause);
+      this.world.logger.error(
+        { event: "disk-failed", path, detail: errorMessage(cause) },
+        'log directory is offline: other brokers lead its partitions. If the disk is not mounted or can be repaired, mount it and restart this node. Otherwise mount an empty one and run "kontiki disks replace"',
+      );
+      this.world.events.note({ kind: "disk-failed", path }); // without the error, which may name a topic
+      if (slot.directory !== null) this.world.own(noteFailure(this, slot), "noting the failure of a disk");
+      for (const listener of this.#failureListeners) listener(slot);
+    });
+  }
+
+  async #checkMounts(): Promise<void> {
+    const found = new Map<string, Uuid | null>();
+    for (const slot of this.#slots) {
+      const read = async ({ disk }: World) => {
+        const list = await readList(disk, slot.path);
+        if (list.generation > this.#list.generation) this.#list = list;
+        found.set(slot.path, (await readMetaProperties(disk, slot.path))?.directoryId ?? null);
+      };
+      await this.attend(slot, read(slot.world));
+    }
+    for (const slot of this.#slots) {
+      const problem = mountProblem(this.#list, slot.path, found);
+      if (problem !== null) slot.refuse(problem);
+    }
+  }
+
+  async #open(slot: DirectorySlot): Promise<void> {
+    await this.attend(
+      slot,
+      takeNotes(this, slot).then(() => slot.open()),
+    );
+    if (slot.directory !== null) this.#byRoom.set(slot.directory.room, slot);
+  }
+}
+
+function refuse(error: ErrorName, message: string): Refusal {
+  return { ok: false, error, message };
+}

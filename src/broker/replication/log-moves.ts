@@ -1,0 +1,276 @@
+/** Moves replicas between the log directories of this broker, one at a time, in the order in which that was asked for (KIP-113). log/move does the work. */
+import type { Uuid } from "../../platform/base/ids.js";
+import { folderName } from "../log/files/file-names.js";
+import { finishMoves } from "../log/move/finish-moves.js";
+import { LogMove } from "../log/move/log-move.js";
+import { MoveEnded, Side } from "../log/move/side.js";
+import type { LogDirectory } from "../log/partition-log.js";
+import type { MetadataImage } from "../../controller/metadata/image.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import { DiskFault } from "../../platform/world/disk.js";
+import type { World } from "../../platform/world/world.js";
+import { IoRate } from "./compaction/io-rate.js";
+import type { LocalReplicas } from "./local-replicas.js";
+import type { LogDirectories } from "./log-directories.js";
+import { keyOf, type Replica } from "./replica.js";
+
+const RATE = "replica.alter.log.dirs.io.max.bytes.per.second";
+/** Directories that are remembered for replicas that do not exist yet. Beyond it the oldest is forgotten. */
+const PREFERRED_MAX = 100_000;
+/** A topic's name and a partition's number. */
+const NAME_MAX = 260;
+/** The longest single sleep: a move that is cancelled ends after it. */
+const SLEEP_MAX_MS = 100;
+
+export interface LogMovesParts {
+  readonly directories: LogDirectories;
+  readonly replicas: Pick<LocalReplicas, "get" | "lanes">;
+  readonly settings: { number(name: string): number };
+  readonly image: () => MetadataImage;
+  /** Its disk has failed. */
+  readonly isOffline: (topicId: Uuid, partition: number) => boolean;
+  /** The replica is in another directory now. */
+  readonly onMoved: (replica: Replica) => void;
+}
+
+export interface MoveRequest {
+  readonly topic: string;
+  readonly partition: number;
+  /** As in `log.dirs`. That of the replica cancels its move. */
+  readonly path: string;
+  /** Bytes a second, if the broker's setting allows as many. */
+  readonly rate?: number;
+}
+
+export interface MoveOutcome {
+  readonly error: ErrorName;
+  readonly message: string | null;
+}
+
+/** The copy of a replica that will replace it. */
+export interface FutureReplica {
+  readonly path: string;
+  readonly topic: string;
+  readonly partition: number;
+  readonly bytes: number;
+  /** About how many offsets it lacks. */
+  readonly lag: number;
+}
+
+interface Move {
+  readonly replica: Replica;
+  readonly work: LogMove;
+  rate: number;
+  isCancelled: boolean;
+  /** Its folder is made, or could not be. */
+  begun: Promise<MoveOutcome>;
+  /** Null while it waits for its turn. */
+  ended: Promise<void> | null;
+}
+
+const DONE: MoveOutcome = { error: "NONE", message: null };
+
+export class LogMoves {
+  /** By the replica's key, in the order of their turns. */
+  readonly #moves = new Map<string, Move>();
+  readonly #failures = new WeakMap<Replica, string>();
+  readonly #sides = new WeakMap<LogDirectory, Side>();
+  #running: Move | null = null;
+  #closed = false;
+
+  constructor(
+    readonly world: World,
+    readonly parts: LogMovesParts,
+  ) {
+    parts.directories.onFailure(({ directory }) => directory !== null && this.#side(directory).onOffline());
+  }
+
+  /** Before any log is opened. Moves that were interrupted begin again once their replicas are open. */
+  async start(): Promise<void> {
+    const { directories } = this.parts;
+    const sides = directories.online.map((directory) => this.#side(directory));
+    try {
+      for (const { topic, partition, target } of await finishMoves(sides, directories.isComplete))
+        directories.preferred.set(folderName(topic, partition), target.path);
+    } catch (error) {
+      if (sides.every(({ isOnline }) => isOnline)) throw error;
+      await this.start();
+    }
+  }
+
+  /** A directory may have been asked for since the log was placed. */
+  onOpened(replica: Replica): void {
+    const { topic, partition, log } = replica;
+    const path = this.parts.directories.preferred.get(log.key);
+    if (path !== undefined) this.world.own(this.move({ topic, partition, path }), "moving a replica between disks");
+  }
+
+  /** Resolves once the move has its place in the queue, which a restart keeps. The errors are Kafka's. */
+  async move(request: MoveRequest): Promise<MoveOutcome> {
+    const { topic, partition, rate = Infinity } = request;
+    const { directories, replicas, image, isOffline } = this.parts;
+    const path = directories.pathOf(request.path);
+    if (path === null)
+      return refuse("LOG_DIR_NOT_FOUND", `${request.path} is not in log.dirs: ${directories.options.paths.join(", ")}`);
+    const target = directories.byPath(path);
+    if (target === null || this.#closed) return refuse("KAFKA_STORAGE_ERROR", `${path} is offline`);
+
+    const known = image().topic(topic);
+    const exists = known !== null && partition >= 0 && known.partition(partition) !== null;
+    if (exists && isOffline(known.id, partition)) return refuse("KAFKA_STORAGE_ERROR", "the replica's disk has failed");
+    const replica = exists ? replicas.get(keyOf(known.id, partition)) : undefined;
+    const source = replica === undefined ? null : directories.of(replica.log);
+    if (source !== target && directories.isCordoned(path))
+      return refuse("INVALID_REPLICA_ASSIGNMENT", `${path} is in cordoned.log.dirs`);
+    directories.preferred.delete(folderName(topic, partition));
+    if (replica === undefined || source === null) {
+      this.#prefer(folderName(topic, partition), path);
+      const error = exists ? "REPLICA_NOT_AVAILABLE" : "UNKNOWN_TOPIC_OR_PARTITION";
+      return refuse(error, `this broker has no such replica: if it gets one, it creates it in ${path}`);
+    }
+
+    const before = this.#moves.get(replica.key);
+    if (before === undefined) return source === target ? DONE : this.#add(replica, source, target, rate);
+    if (before.replica === replica && before.work.target.directory === target && !before.isCancelled) {
+      before.rate = rate;
+      return before.begun;
+    }
+    before.isCancelled = true;
+    before.work.interrupt();
+    await this.#run(before);
+    return this.move(request); // it may have been too late to cancel
+  }
+
+  *futures(): Iterable<FutureReplica> {
+    for (const { replica, work, isCancelled } of this.#moves.values()) {
+      if (isCancelled || work.isSwitched || !this.#isHeld(replica)) continue;
+      yield { path: work.target.directory.path, topic: replica.topic, partition: replica.partition, ...work.progress };
+    }
+  }
+
+  /** Why the replica's last move has failed; null if it has not. */
+  failureOf(replica: Replica): string | null {
+    return this.#failures.get(replica) ?? null;
+  }
+
+  /** Moves that are not complete keep their folders, and begin again after the next start. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    for (const { work } of this.#moves.values()) work.interrupt();
+    await Promise.all([...this.#moves.values()].map(({ ended, begun }) => ended ?? begun.then(() => undefined)));
+  }
+
+  #prefer(name: string, path: string): void {
+    const { preferred } = this.parts.directories;
+    const [oldest] = preferred.size < PREFERRED_MAX ? [] : preferred.keys();
+    if (oldest !== undefined) preferred.delete(oldest);
+    if (name.length <= NAME_MAX) preferred.set(name, path);
+  }
+
+  #add(replica: Replica, source: LogDirectory, target: LogDirectory, rate: number): Promise<MoveOutcome> {
+    const work = new LogMove(replica.log, this.#side(source), this.#side(target));
+    const begun = work.begin().then(
+      () => DONE,
+      (error: unknown) => refuse("KAFKA_STORAGE_ERROR", reasonOf(error)),
+    );
+    const move: Move = { replica, work, rate, begun, isCancelled: false, ended: null };
+    this.#failures.delete(replica);
+    this.#moves.set(replica.key, move);
+    this.#next();
+    return begun.then(async (outcome) => {
+      if (outcome !== DONE) await this.#run(move);
+      return outcome;
+    });
+  }
+
+  #next(): void {
+    if (this.#running !== null || this.#closed) return;
+    for (const move of this.#moves.values()) if (move.ended === null) return void this.#run((this.#running = move));
+  }
+
+  /** Out of turn for a move that can only end. */
+  #run(move: Move): Promise<void> {
+    if (move.ended === null) this.world.own((move.ended = this.#carryOut(move)), "moving a replica between disks");
+    return move.ended;
+  }
+
+  async #carryOut(move: Move): Promise<void> {
+    const { replica, work } = move;
+    const { topic, partition } = replica;
+    const fields = { topic, partition, from: work.source.directory.path, to: work.target.directory.path };
+    const sinceMs = this.world.clock.nowMs();
+    const failure = (await move.begun).message ?? (await attempt(() => this.#copyAndSwitch(move)));
+    if (work.isSwitched) {
+      const tookMs = Math.round(this.world.clock.nowMs() - sinceMs);
+      this.world.logger.info({ ...fields, bytes: replica.log.bytes, tookMs }, "replica moved to another disk");
+    } else if (move.isCancelled || !this.#closed) {
+      const isFailure = !move.isCancelled && failure !== null;
+      if (isFailure) this.#failures.set(replica, failure);
+      if (isFailure) this.world.logger.warn({ ...fields, detail: failure }, "move of a replica to another disk failed");
+      move.isCancelled = true;
+      await this.world.clock.yield(); // a disk that has just failed is offline by then
+      await attempt(() => work.discard());
+    }
+    this.#moves.delete(replica.key);
+    if (this.#running === move) this.#running = null;
+    this.#next();
+  }
+
+  async #copyAndSwitch(move: Move): Promise<void> {
+    const { replica, work } = move;
+    const pace = this.#paceOf(move);
+    await pace(0);
+    await work.checkRoom();
+    await work.catchUp(pace);
+    let remove = (): Promise<void> => Promise.resolve();
+    let failure: string | null = null;
+    await this.parts.replicas.lanes.run(replica.key, async () => {
+      failure = await attempt(() => pace(0).then(() => work.switchOver()));
+      if (work.isSwitched) this.parts.onMoved(replica);
+      await attempt(async () => void (remove = await work.vacate()));
+    });
+    await attempt(remove);
+    if (failure !== null) throw new MoveEnded(failure);
+  }
+
+  #paceOf(move: Move): (bytes: number) => Promise<void> {
+    const { clock } = this.world;
+    const rateNow = () => Math.min(move.rate, this.parts.settings.number(RATE));
+    let [rate, io] = [rateNow(), new IoRate()];
+    return async (bytes) => {
+      if (rate !== rateNow()) [rate, io] = [rateNow(), new IoRate()];
+      for (let leftMs = io.waitMs(bytes, rate, clock.nowMs()); ; leftMs -= SLEEP_MAX_MS) {
+        move.work.check();
+        if (!this.#isHeld(move.replica)) move.isCancelled = true;
+        if (move.isCancelled || this.#closed) throw new MoveEnded("cancelled");
+        if (leftMs <= 0 || rate !== rateNow()) return;
+        await clock.sleep(Math.min(leftMs, SLEEP_MAX_MS));
+      }
+    };
+  }
+
+  #isHeld(replica: Replica): boolean {
+    return this.parts.replicas.get(replica.key) === replica;
+  }
+
+  #side(directory: LogDirectory): Side {
+    let side = this.#sides.get(directory);
+    if (side === undefined) this.#sides.set(directory, (side = new Side(directory)));
+    return side;
+  }
+}
+
+function refuse(error: ErrorName, message: string): MoveOutcome {
+  return { error, message };
+}
+
+/** @returns why it failed, or null */
+function attempt(work: () => Promise<void>): Promise<string | null> {
+  return work().then(() => null, reasonOf);
+}
+
+/** @throws what is no reason to end only a move */
+function reasonOf(error: unknown): string {
+  if (error instanceof MoveEnded || error instanceof DiskFault) return error.message;
+  throw error;
+}

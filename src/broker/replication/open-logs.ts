@@ -1,0 +1,59 @@
+/** Opens a broker's logs: all on the disk when it starts, and later one by one as they are assigned to it. */
+import type { Uuid } from "../../platform/base/ids.js";
+import { FolderTaken, type LogDirectory, type LogSettings, type PartitionLog } from "../log/partition-log.js";
+import { DiskFault, isFull } from "../../platform/world/disk.js";
+import type { World } from "../../platform/world/world.js";
+
+const PARALLEL = 16;
+const RETRY_MS = 1_000;
+const FULL_RETRY_MS = 250;
+
+/** Opens a few logs at a time. Folders without a topic id are left as they are. */
+export async function openLogs(
+  directory: LogDirectory,
+  settings: LogSettings,
+  isDurable: (topicId: Uuid, partition: number) => boolean,
+  onOpen: (log: PartitionLog) => void,
+  onWithoutId: (topic: string, partition: number) => void,
+): Promise<void> {
+  const found = await directory.found();
+  for (let i = 0; i < found.length; i += PARALLEL) {
+    await Promise.all(
+      found.slice(i, i + PARALLEL).map(async ({ topic, partition, topicId }) => {
+        if (topicId === null) return onWithoutId(topic, partition);
+        const which = { topic, partition, topicId, settings, durable: isDurable(topicId, partition) };
+        onOpen(await directory.patiently(() => directory.openLog(which)));
+      }),
+    );
+  }
+}
+
+/** Retries while the process has too many open files, the disk is full, or another log uses the folder; the node serves its other logs meanwhile. Null once the log is not wanted any more. */
+export async function openWithRetries(
+  world: World,
+  directory: LogDirectory,
+  which: Parameters<LogDirectory["openLog"]>[0],
+  isWanted: () => boolean,
+  onFull: () => void = () => undefined,
+): Promise<PartitionLog | null> {
+  for (let logged = false; !logged || isWanted(); logged = true) {
+    try {
+      return await directory.openLog(which);
+    } catch (error) {
+      const isCrowded = error instanceof DiskFault && error.code === "crowded";
+      if (isFull(error)) {
+        onFull();
+        await world.clock.sleep(FULL_RETRY_MS);
+        continue;
+      }
+      if (!isCrowded && !(error instanceof FolderTaken)) throw error;
+      if (!logged)
+        world.logger.error(
+          { topic: which.topic, partition: which.partition, detail: error.message },
+          isCrowded ? "log not opened, retrying: too many open files" : "log not opened, retrying: folder is in use",
+        );
+      await world.clock.sleep(RETRY_MS);
+    }
+  }
+  return null;
+}

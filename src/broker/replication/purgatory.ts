@@ -1,0 +1,160 @@
+/**
+ * Requests that wait for partitions. Each is an offset to compare with a high watermark, and a deadline: all share one timer, and those that may be complete look in the
+ * pass at the end of the turn. They also end with their client's connection.
+ */
+import { Later } from "../../platform/base/later.js";
+import type { Timer } from "../../platform/world/clock.js";
+import type { World } from "../../platform/world/world.js";
+import type { Replica, Role } from "./replica.js";
+
+/** The request looks again once the replica's high watermark is at `end`, or its role is another. */
+export interface Awaited {
+  readonly replica: Replica;
+  readonly end: number;
+}
+
+/** As an `end`: the request looks each time that the replica moves. */
+export const ANY_MOVE = 0;
+
+export interface DelayedOperation<Result> {
+  /** The result once it is complete, else null. */
+  look(): Result | null;
+  /** The result after the deadline, or when the client has disconnected. */
+  expired(): Result;
+  readonly awaited: readonly Awaited[];
+  readonly timeoutMs: number;
+  /** Receives a function that ends the wait early. */
+  readonly onCancel?: (cancel: () => void) => void;
+}
+
+interface Entry {
+  readonly operation: DelayedOperation<unknown>;
+  readonly result: Later<unknown>;
+  readonly deadlineMs: number;
+  readonly watches: Watch[];
+  /** Those with the same timeout. */
+  readonly peers: Set<Entry>;
+}
+
+interface Watch {
+  readonly entry: Entry;
+  readonly end: number;
+  /** The set of its replica that it is in. */
+  readonly peers: Set<Watch>;
+}
+
+/** Of one replica. Most of its moves change neither its role nor its high watermark, and concern few requests. */
+interface Watched {
+  role: Role;
+  highWatermark: number;
+  readonly byOffset: Set<Watch>;
+  readonly anyMove: Set<Watch>;
+}
+
+/** Clients have few different timeouts. Beyond so many, one is forgotten with its last request. */
+const TIMEOUTS_KEPT = 16;
+
+export class Purgatory {
+  #count = 0;
+  readonly #watched = new WeakMap<Replica, Watched>();
+  /** By timeout, so that each set is in the order of its deadlines. */
+  readonly #wheel = new Map<number, Set<Entry>>();
+  #timer: { readonly atMs: number; readonly timer: Timer } | null = null;
+  #due = new Set<Entry>();
+  readonly #lookSoon: () => void;
+
+  constructor(readonly world: World) {
+    this.#lookSoon = world.pass.step("answer", () => this.#look());
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  until<Result>(operation: DelayedOperation<Result>): Later<Result> {
+    const { timeoutMs } = operation;
+    const nowMs = this.world.clock.nowMs();
+    const result = new Later<Result>();
+    let peers = this.#wheel.get(timeoutMs);
+    if (peers === undefined) this.#wheel.set(timeoutMs, (peers = new Set()));
+    const entry: Entry = { operation, result, deadlineMs: nowMs + timeoutMs, watches: [], peers };
+    peers.add(entry);
+    this.#count++;
+    for (const { replica, end } of operation.awaited) {
+      const watched = this.#watched.get(replica) ?? this.#watch(replica);
+      const watch: Watch = { entry, end, peers: end === ANY_MOVE ? watched.anyMove : watched.byOffset };
+      watch.peers.add(watch);
+      entry.watches.push(watch);
+    }
+    if (entry.deadlineMs < (this.#timer?.atMs ?? Infinity)) this.#wakeAt(entry.deadlineMs, nowMs);
+    operation.onCancel?.(() => this.#expire(entry));
+    return result;
+  }
+
+  /** Called each time that a replica moves. */
+  onMove(replica: Replica): void {
+    const watched = this.#watched.get(replica);
+    if (watched === undefined) return;
+    const { role, highWatermark } = replica;
+    const reached = role === watched.role ? highWatermark : Infinity;
+    if (reached !== watched.highWatermark)
+      for (const { end, entry } of watched.byOffset) if (end <= reached) this.#due.add(entry);
+    for (const { entry } of watched.anyMove) this.#due.add(entry);
+    watched.role = role;
+    watched.highWatermark = highWatermark;
+    if (this.#due.size > 0) this.#lookSoon();
+  }
+
+  #watch(replica: Replica): Watched {
+    const { role, highWatermark } = replica;
+    const watched: Watched = { role, highWatermark, byOffset: new Set(), anyMove: new Set() };
+    this.#watched.set(replica, watched);
+    return watched;
+  }
+
+  #look(): void {
+    const due = this.#due;
+    this.#due = new Set();
+    for (const entry of due) {
+      const result = entry.peers.has(entry) ? entry.operation.look() : null;
+      if (result !== null && this.#leave(entry)) entry.result.settle(result);
+    }
+  }
+
+  #expire(entry: Entry): void {
+    if (this.#leave(entry)) entry.result.settle(entry.operation.expired());
+  }
+
+  #leave(entry: Entry): boolean {
+    if (!entry.peers.delete(entry)) return false;
+    this.#count--;
+    if (entry.peers.size === 0 && this.#wheel.size > TIMEOUTS_KEPT) this.#wheel.delete(entry.operation.timeoutMs);
+    for (const watch of entry.watches) watch.peers.delete(watch);
+    return true;
+  }
+
+  /** The timer stays when its request is answered: that costs one idle wake-up for all that were answered meanwhile. */
+  #wakeAt(atMs: number, nowMs: number): void {
+    this.#timer?.timer.cancel();
+    this.#timer = { atMs, timer: this.world.clock.after(atMs - nowMs, () => this.#onTimer(atMs)) };
+  }
+
+  #onTimer(atMs: number): void {
+    this.#timer = null;
+    const nowMs = Math.max(atMs, this.world.clock.nowMs());
+    const late: Entry[] = [];
+    let nextMs = Infinity;
+    for (const [timeoutMs, entries] of this.#wheel) {
+      if (entries.size === 0) this.#wheel.delete(timeoutMs);
+      for (const entry of entries) {
+        if (entry.deadlineMs > nowMs) {
+          nextMs = Math.min(nextMs, entry.deadlineMs);
+          break;
+        }
+        late.push(entry);
+      }
+    }
+    if (nextMs < Infinity) this.#wakeAt(nextMs, nowMs);
+    for (const entry of late) this.#expire(entry);
+  }
+}

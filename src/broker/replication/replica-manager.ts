@@ -1,0 +1,359 @@
+/**
+ * Every replica that this broker holds, as leader or follower: follows the metadata image, runs the fetchers, proposes ISR changes, and serves API handlers and
+ * coordinators.
+ *
+ *   metadata image ──▶ ReplicaAssignments ──▶ LocalReplicas (logs)   FetcherManager (follower/)
+ *   requests ────────▶ this ──▶ Appender, Reader and others in leader/
+ */
+import { assert } from "../../platform/base/assert.js";
+import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
+import type { Eventually } from "../../platform/base/later.js";
+import type { Refusal } from "../../controller/coordination/admin.js";
+import type { Coordination } from "../../controller/coordination/coordination.js";
+import type { ProducerState, TransactionEnd } from "../log/partition-log.js";
+import type { BrokerDefaults } from "../../controller/metadata/setting-layers.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import type { World } from "../../platform/world/world.js";
+import { ReplicaCompaction } from "./compaction/replica-compaction.js";
+import { describeDirectories, type DirectoryDescription } from "./disks/describe-directories.js";
+import type { Replaced } from "./disks/replica-disks.js";
+import { fullBroker, noRoom } from "./disks/room-rules.js";
+import { DiskPressure } from "./disk-pressure.js";
+import { FetcherManager } from "./follower/fetcher-manager.js";
+import type { PeerTls } from "./follower/replica-client.js";
+import { Appender, type Appended } from "./leader/append.js";
+import { appendCopied, type CopyOutcome } from "./leader/append-copied.js";
+import { deleteRecords, type DeleteOptions, type DeleteOutcome } from "./leader/delete-records.js";
+import { endOfEpoch, type EpochEnd } from "./leader/end-of-epoch.js";
+import { IsrProposals } from "./leader/isr-proposals.js";
+import { LedPartitionLog } from "./leader/leader-log.js";
+import { listOffset, type ListOffsetOptions, type ListOffsetOutcome } from "./leader/list-offsets.js";
+import { openTransactions, type OpenTransaction } from "./leader/open-transactions.js";
+import { CONFIRM_MS, Reader } from "./leader/read.js";
+import { TailFeed, type TailFeedParts, type TailLink } from "./leader/tail-feed.js";
+import { TransactionGate } from "./leader/transaction-gate.js";
+import { LocalReplicas, type FoundLeader } from "./local-replicas.js";
+import type { LogDirectories } from "./log-directories.js";
+import { LogMoves } from "./log-moves.js";
+import { Purgatory } from "./purgatory.js";
+import { RackReads } from "./rack-reads.js";
+import { ReplicaAssignments, type LeadershipListener } from "./replica-assignments.js";
+import { countReplicas } from "./replica-counts.js";
+import { ReplicaSignal } from "./replica-signal.js";
+import { keyOf, type Replica } from "./replica.js";
+import type {
+  FetchOutcome,
+  FetchItem,
+  FetchOptions,
+  LeaderLog,
+  Outcome,
+  PartitionRef,
+  ProduceItem,
+  ProduceOptions,
+  ReplicasInspection,
+} from "./replicas.js";
+import type { Traffic } from "./traffic.js";
+import { FollowerThrottle, Throttle, type ThrottleParts } from "./throttle.js";
+import type { TransactionVerifier } from "./transaction-verifier.js";
+
+export type ReplicaSettings = { number(name: string): number; flag(name: string): boolean };
+
+export interface ReplicaManagerParts {
+  readonly nodeId: NodeId;
+  readonly incarnation: Uuid;
+  readonly coordination: Coordination;
+  readonly directories: LogDirectories;
+  readonly settings: ReplicaSettings;
+  readonly defaults: BrokerDefaults;
+  /** The inter-broker listener. */
+  readonly listener: string;
+  /** For an inter-broker listener with TLS. */
+  readonly tls?: PeerTls;
+  /** Left out if there are no transactions. */
+  readonly verifier?: TransactionVerifier;
+}
+
+const NO_TRANSACTIONS: TransactionVerifier = { verify: () => Promise.resolve("COORDINATOR_NOT_AVAILABLE") };
+
+export class ReplicaManager {
+  readonly purgatory: Purgatory;
+  /** Compacts the logs of compacted topics, and reports its progress. */
+  readonly compaction: ReplicaCompaction;
+  /** Moves replicas between the log directories. */
+  readonly moves: LogMoves;
+  /** Makes room on disks that are near their reserve. */
+  readonly pressure: DiskPressure;
+  readonly #signal = new ReplicaSignal();
+  readonly #replicas: LocalReplicas;
+  readonly #fetchers: FetcherManager;
+  readonly #proposals: IsrProposals;
+  readonly #assignments: ReplicaAssignments;
+  readonly #appender: Appender;
+  readonly #reader: Reader;
+  readonly #feeding: TailFeedParts;
+  readonly #enders = new Map<string, (partition: number, end: TransactionEnd) => Promise<ErrorName>>();
+  #closed = false;
+
+  constructor(
+    readonly world: World,
+    readonly parts: ReplicaManagerParts,
+  ) {
+    const { coordination, nodeId, settings } = parts;
+    const signal = this.#signal;
+    const throttle: ThrottleParts = {
+      self: nodeId,
+      image: () => coordination.image,
+      nowMs: () => world.clock.nowMs(),
+      settings,
+    };
+    this.purgatory = new Purgatory(world);
+    this.#proposals = new IsrProposals(world, coordination, nodeId, () => settings.number("replica.lag.time.max.ms"));
+    signal.onAny((replica) => this.purgatory.onMove(replica));
+    signal.onAny((replica) => this.#proposals.onMove(replica));
+    this.#replicas = new LocalReplicas(world, parts, signal);
+    this.compaction = new ReplicaCompaction(world, parts, () => this.held);
+    signal.onAny((replica) => replica.rules.log.cleanupCompact && this.compaction.consider());
+    this.pressure = new DiskPressure(world, {
+      ...parts,
+      replicas: this.#replicas,
+      signal,
+      compaction: this.compaction,
+    });
+    this.#fetchers = new FetcherManager({
+      ...parts,
+      world,
+      signal,
+      throttle: new FollowerThrottle(throttle, coordination),
+    });
+    this.#assignments = new ReplicaAssignments(world, parts, this.#replicas, this.#fetchers, this.#proposals);
+    const { disks } = this.#assignments;
+    this.moves = new LogMoves(world, {
+      ...parts,
+      replicas: this.#replicas,
+      image: () => coordination.image,
+      isOffline: (topicId, partition) => disks.isOffline(topicId, partition),
+      onMoved: (replica) => disks.onReplicaRoom(replica),
+    });
+    this.#replicas.onOpened = (replica) => this.moves.onOpened(replica);
+    const gate = new TransactionGate(parts.verifier ?? NO_TRANSACTIONS, () =>
+      settings.flag("transaction.partition.verification.enable"),
+    );
+    this.#appender = new Appender(world, this.#replicas, this.purgatory, gate, signal, parts);
+    const registeredEpoch = (id: NodeId) => coordination.image.broker(id)?.epoch ?? null;
+    this.#feeding = { world, replicas: this.#replicas, signal, directories: parts.directories, registeredEpoch };
+    this.#reader = new Reader(
+      world,
+      this.#replicas,
+      this.purgatory,
+      () => coordination.confirmLease(CONFIRM_MS),
+      new Throttle("leader", throttle),
+      registeredEpoch,
+      parts.directories,
+      new RackReads(world.clock, { ...parts, replicas: this.#replicas, fetchers: this.#fetchers }),
+    );
+  }
+
+  /** Opens the logs on the disk before the broker registers, so that the registration reports lost ones. Then applies the metadata. */
+  async start(): Promise<void> {
+    const { coordination } = this.parts;
+    await this.moves.start();
+    const lost = await this.#replicas.openLogs();
+    if (lost.length > 0) {
+      this.world.logger.error(
+        { partitions: lost.length },
+        "recovery found lost records: these replicas leave the ISR and are fetched again",
+      );
+      coordination.reportLost(lost);
+    }
+    coordination.onImage((image, previous, changes) => this.#assignments.onImage(image, previous, changes));
+  }
+
+  /** Appends what a client, or a coordinator, sent to partitions led here. */
+  produce(items: readonly ProduceItem[], options: ProduceOptions): Appended {
+    return this.#appender.append(items, options);
+  }
+
+  /** AppendCopied of one partition. */
+  appendCopied(item: ProduceItem, timeoutMs: number): Promise<CopyOutcome> {
+    const refused = (message: string | null) =>
+      ({ error: "KAFKA_STORAGE_ERROR", message, start: -1, end: -1 }) as const;
+    const found = this.#replicas.findLeader(item.ref);
+    const full = found.ok && item.records !== null ? fullBroker(found.replica) : null;
+    if (full !== null) return Promise.resolve(refused(noRoom(full)));
+    return this.#onDisk(found, appendCopied(item, timeoutMs, this.#replicas, this.purgatory), refused(null));
+  }
+
+  /**
+   * Reads from partitions in the given order under KIP-74's limits and waits for `minBytes`. An error, a divergence or a full response ends the wait. For followers
+   * the fetch offset is taken as their durable end. Sessions are resolved before (broker/server/fetch/sessions.ts).
+   * `release` of the result must be called when its bytes are sent or dropped.
+   */
+  read(items: readonly FetchItem[], options: FetchOptions): Eventually<FetchOutcome> {
+    return this.#reader.read(items, options);
+  }
+
+  /** The same, for callers that await it anyway. */
+  async fetch(items: readonly FetchItem[], options: FetchOptions): Promise<FetchOutcome> {
+    return await this.#reader.read(items, options);
+  }
+
+  /** Serves the tail of a follower's connection. */
+  feedTail(link: TailLink): TailFeed {
+    return new TailFeed(this.#feeding, link);
+  }
+
+  /** Calls back each time that the replica moves; returns how to unsubscribe. */
+  watch(topicId: Uuid, partition: number, onMove: () => void): () => void {
+    return this.#signal.on(keyOf(topicId, partition), onMove);
+  }
+
+  /** ListOffsets of one partition. */
+  listOffset(which: PartitionRef, options: ListOffsetOptions): Promise<ListOffsetOutcome> {
+    const found = this.#replicas.findLeader(which);
+    return this.#onDisk(found, listOffset(this.world, found, options), { error: "KAFKA_STORAGE_ERROR" });
+  }
+
+  /** OffsetForLeaderEpoch of one partition. */
+  endOfEpoch(which: PartitionRef, options: { readonly currentEpoch: number; readonly epoch: number }): EpochEnd {
+    return endOfEpoch(this.#replicas.findLeader(which), options);
+  }
+
+  /** DeleteRecords: waits until every live replica's start has moved, or the deadline. */
+  deleteRecords(which: PartitionRef, options: DeleteOptions): Promise<DeleteOutcome> {
+    const found = this.#replicas.findLeader(which);
+    const deleting = deleteRecords(found, options, this.purgatory, this.parts.coordination);
+    return this.#onDisk(found, deleting, { error: "KAFKA_STORAGE_ERROR", lowWatermark: -1n });
+  }
+
+  /** The outcome of work on a leader's log, or `failed` if its disk fails. */
+  async #onDisk<T>(found: FoundLeader, work: Promise<T>, failed: T): Promise<T> {
+    return found.ok ? ((await this.directories.attend(found.replica.log, work)) ?? failed) : await work;
+  }
+
+  get directories(): LogDirectories {
+    return this.parts.directories;
+  }
+
+  /** Followers here that are in sync, and need no Fetch. */
+  get tailingCount(): number {
+    return this.#fetchers.tailing;
+  }
+
+  /** Replicas whose disk has failed. */
+  get offlineCount(): number {
+    return this.#assignments.disks.offlineCount;
+  }
+
+  /** Each directory of `log.dirs` with its logs, for DescribeLogDirs. @param only these, and no strays */
+  describeDirectories(only?: () => Iterable<Replica>): Promise<readonly DirectoryDescription[]> {
+    return describeDirectories(this.directories, only ?? (() => this.held), { withStrays: only === undefined });
+  }
+
+  /** Takes an empty disk in place of a failed one, and fetches its replicas again. */
+  replaceDirectory(path: string): Promise<Replaced | Refusal> {
+    return this.#assignments.disks.replace(path);
+  }
+
+  /** Calls a coordinator back when this broker becomes leader of one of `topic`'s partitions, or stops leading it. */
+  onLeadership(topic: string, listener: LeadershipListener): void {
+    this.#assignments.onLeadership(topic, listener);
+  }
+
+  /** The log of a partition led here, for coordinators. Null when not leading in that epoch. */
+  leaderLog(topic: string, partition: number, epoch: Epoch): LeaderLog | null {
+    const found = this.#replicas.findLeader({ topic, partition });
+    return found.ok && found.replica.epoch === epoch
+      ? new LedPartitionLog(
+          this.world,
+          found.replica,
+          epoch,
+          this.purgatory,
+          this.parts.verifier ?? NO_TRANSACTIONS,
+          this.directories,
+        )
+      : null;
+  }
+
+  /**
+   * Ends a producer's transaction in a partition led here. Resolves once the marker is committed.
+   * @param linkedMs when the connection that brings the marker was opened, by the World's clock. If this broker became leader later, the marker is refused: another
+   * leader may have written it already, and the producer's next transaction may be open.
+   */
+  async endTransaction(
+    which: PartitionRef,
+    end: TransactionEnd,
+    { linkedMs }: { readonly linkedMs: number } = { linkedMs: Infinity },
+  ): Promise<ErrorName> {
+    const found = this.#replicas.findLeader(which);
+    if (!found.ok) return found.error;
+    const { topic, partition, epoch, role } = found.replica;
+    if (role.name !== "leader" || role.sinceMs >= linkedMs) return "NOT_LEADER_OR_FOLLOWER";
+    const owner = this.#enders.get(topic);
+    if (owner !== undefined) return await owner(partition, end);
+    const written = this.leaderLog(topic, partition, epoch as Epoch)?.appendEnd(end);
+    if (written === undefined) return "NOT_LEADER_OR_FOLLOWER";
+    if (!written.ok) return written.error;
+    return (await written.committed) ? "NONE" : "NOT_LEADER_OR_FOLLOWER";
+  }
+
+  /**
+   * Markers for this topic's partitions go through its coordinators, whose state they change: `write` appends them (LeaderLog.appendEnd) and resolves as
+   * `endTransaction` does.
+   */
+  onTransactionEnd(topic: string, write: (partition: number, end: TransactionEnd) => Promise<ErrorName>): void {
+    this.#enders.set(topic, write);
+  }
+
+  /** DescribeProducers of one partition, led or followed here. */
+  describeProducers(which: PartitionRef): Outcome<readonly ProducerState[]> {
+    const found = this.#replicas.findLeader(which);
+    if (found.ok) return { ok: true, value: [...found.replica.log.producers()] };
+    const { image } = this.parts.coordination;
+    const topicId = "topicId" in which ? which.topicId : image.topic(which.topic)?.id;
+    const followed = topicId === undefined ? undefined : this.#replicas.get(keyOf(topicId, which.partition));
+    return followed === undefined
+      ? { ok: false, error: found.error }
+      : { ok: true, value: [...followed.log.producers()] };
+  }
+
+  /** The open transactions in all partitions led here. */
+  openTransactions(): Iterable<OpenTransaction> {
+    return openTransactions(this.held);
+  }
+
+  /** A live view: replicas may be added and removed during an iteration. */
+  get held(): Iterable<Replica> {
+    return this.#replicas.all;
+  }
+
+  replica(topicId: Uuid, partition: number): Replica | undefined {
+    return this.#replicas.get(keyOf(topicId, partition));
+  }
+
+  /** Counts clients' traffic. */
+  get traffic(): Traffic {
+    return this.#replicas.traffic;
+  }
+
+  inspect(): ReplicasInspection {
+    const { leaders, followers } = countReplicas(this.held);
+    const partitions = [...this.held].map((replica) => replica.inspect());
+    return { leaders, followers, partitions, waits: this.purgatory.count, fetchers: this.#fetchers.count };
+  }
+
+  /** Stops fetchers, writes checkpoints, closes logs. */
+  async close(): Promise<void> {
+    assert(!this.#closed, "closed once");
+    this.#closed = true;
+    this.#proposals.close();
+    this.#assignments.stop();
+    for (const directory of this.directories.online) directory.stopWaiting();
+    await this.#assignments.disks.close();
+    await this.moves.close();
+    await this.pressure.close();
+    await this.compaction.close();
+    await this.#replicas.settle();
+    this.#assignments.resign();
+    await this.#replicas.close();
+  }
+}

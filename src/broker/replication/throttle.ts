@@ -1,0 +1,148 @@
+/**
+ * Limits how fast replicas catch up, so that a reassignment leaves clients their share of disks and networks (KIP-73). There is a rate for each broker and side, and
+ * for each topic a list of the throttled replicas:
+ *
+ *     leader.replication.throttled.rate       bytes a second that a broker sends   leader.replication.throttled.replicas     partition:leader, or *
+ *     follower.replication.throttled.rate     bytes a second that it fetches       follower.replication.throttled.replicas   partition:follower, or *
+ *
+ * Only replicas outside the ISR are throttled and counted. Kafka counts the ISR's traffic too: with a rate below what clients write, no replica would ever catch up.
+ */
+import type { NodeId } from "../../platform/base/ids.js";
+import type { Coordination } from "../../controller/coordination/coordination.js";
+import type { MetadataImage } from "../../controller/metadata/image.js";
+import { listOf } from "../../controller/metadata/setting-value.js";
+import { isElectable } from "./follower/eligibility.js";
+import type { Replica } from "./replica.js";
+
+/** As Kafka's replication.quota.window.num and .size.seconds. */
+const SAMPLES = 11;
+const SAMPLE_MS = 1_000;
+
+/** Bytes moved in the last seconds, in a few samples. */
+export class RateWindow {
+  #samples: { readonly sinceMs: number; bytes: number }[] = [];
+
+  record(bytes: number, nowMs: number): void {
+    this.#forget(nowMs);
+    const last = this.#samples.at(-1);
+    if (last !== undefined && nowMs - last.sinceMs < SAMPLE_MS) last.bytes += bytes;
+    else this.#samples.push({ sinceMs: nowMs, bytes });
+  }
+
+  /** Bytes that may be moved now within the rate; zero or less where it is exhausted. At most a second's worth, to avoid bursts. */
+  left(rate: number, nowMs: number): number {
+    this.#forget(nowMs);
+    const spanMs = Math.max(SAMPLE_MS, nowMs - (this.#samples[0]?.sinceMs ?? nowMs));
+    return Math.min(rate, (rate * spanMs) / 1_000 - this.#total());
+  }
+
+  /** An estimate of the time until `bytes` may be moved. */
+  waitMs(rate: number, bytes: number, nowMs: number): number {
+    if (rate <= 0) return SAMPLE_MS;
+    if (this.left(rate, nowMs) >= bytes) return 0;
+    const dueMs = (this.#samples[0]?.sinceMs ?? nowMs) + ((this.#total() + bytes) / rate) * 1_000;
+    return Math.min(SAMPLE_MS, Math.max(1, dueMs - nowMs)); // samples are forgotten meanwhile
+  }
+
+  #total(): number {
+    return this.#samples.reduce((sum, one) => sum + one.bytes, 0);
+  }
+
+  #forget(nowMs: number): void {
+    const [first] = this.#samples;
+    if (first !== undefined && nowMs - first.sinceMs >= SAMPLES * SAMPLE_MS)
+      this.#samples = this.#samples.filter((one) => nowMs - one.sinceMs < SAMPLES * SAMPLE_MS);
+  }
+}
+
+export interface ThrottleParts {
+  readonly self: NodeId;
+  readonly image: () => MetadataImage;
+  readonly nowMs: () => number;
+  readonly settings: { number(name: string): number };
+}
+
+/** Rates from here on mean no throttle. This is the default. */
+const UNLIMITED = Number.MAX_SAFE_INTEGER;
+/** A smaller share of a second's worth counts as nothing left: a fetch and a sync for a handful of bytes are not worth it. */
+const PORTION = 0.1;
+
+/** One side of one broker. */
+export class Throttle {
+  readonly #window = new RateWindow();
+  readonly #rate: string;
+  readonly #replicas: string;
+  /** Parsed lists of throttled replicas, by topic. */
+  readonly #lists = new Map<string, { readonly text: string; readonly has: (partition: number) => boolean }>();
+
+  constructor(
+    side: "leader" | "follower",
+    readonly parts: ThrottleParts,
+  ) {
+    this.#rate = `${side}.replication.throttled.rate`;
+    this.#replicas = `${side}.replication.throttled.replicas`;
+  }
+
+  /** Bytes that throttled replicas may fetch now; Infinity without a rate. */
+  left(): number {
+    const rate = this.parts.settings.number(this.#rate);
+    if (rate < UNLIMITED) {
+      const left = this.#window.left(rate, this.parts.nowMs());
+      return left < rate * PORTION ? 0 : left;
+    }
+    if (this.#lists.size > 0) this.#lists.clear();
+    return Infinity;
+  }
+
+  /** Time until something is left; 0 if something is. */
+  waitMs(): number {
+    const rate = this.parts.settings.number(this.#rate);
+    return rate < UNLIMITED ? this.#window.waitMs(rate, rate * PORTION, this.parts.nowMs()) : 0;
+  }
+
+  /** Is this replica in the topic's list of throttled replicas? */
+  slows(topic: string, partition: number): boolean {
+    const text = this.parts.image().config("topic", topic).get(this.#replicas) ?? "";
+    if (text === "") return false;
+    let list = this.#lists.get(topic);
+    if (list?.text !== text) this.#lists.set(topic, (list = { text, has: readList(text, this.parts.self) }));
+    return list.has(partition);
+  }
+
+  record(bytes: number): void {
+    this.#window.record(bytes, this.parts.nowMs());
+  }
+}
+
+function readList(text: string, self: NodeId): (partition: number) => boolean {
+  const items = listOf(text);
+  if (items.includes("*")) return () => true;
+  const own = new Set(
+    items.flatMap((item) => (Number(item.split(":")[1]) === self ? [Number(item.split(":")[0])] : [])),
+  );
+  return (partition) => own.has(partition);
+}
+
+/** The follower's side: throttled replicas take turns within what is left, and all others fetch as usual. */
+export class FollowerThrottle extends Throttle {
+  constructor(
+    parts: ThrottleParts,
+    readonly coordination: Coordination,
+  ) {
+    super("follower", parts);
+  }
+
+  /** Members of the ISR or ELR, and replicas that are caught up, are never throttled. */
+  slowsReplica(replica: Replica): boolean {
+    return (
+      !replica.isCaughtUp &&
+      this.slows(replica.topic, replica.partition) &&
+      !isElectable(this.coordination, this.parts.self, replica.log)
+    );
+  }
+
+  /** Called before the records are appended: afterwards the replica may be caught up. */
+  recordFetched(replica: Replica, bytes: number): void {
+    if (this.left() < Infinity && this.slowsReplica(replica)) this.record(bytes);
+  }
+}

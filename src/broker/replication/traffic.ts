@@ -1,0 +1,86 @@
+/** Counts clients' traffic by topic, in the partitions led here. Plain numbers: a batch costs an addition for each, and a scrape reads them. */
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import { TrafficHistory } from "./traffic-history.js";
+
+export type TrafficCounts = ReturnType<typeof noCounts>;
+export type TopicTraffic = TrafficCounts & { readonly history: TrafficHistory };
+
+/** @param total the history of all topics */
+export function noTraffic(total: TrafficHistory | null = null): TopicTraffic {
+  return Object.assign(noCounts(), { history: new TrafficHistory(total) });
+}
+
+function noCounts() {
+  return {
+    messagesIn: 0,
+    bytesIn: 0,
+    bytesOut: 0,
+    /** Counted by partition, as in Kafka: a request for three partitions of a topic counts three times. */
+    produceRequests: 0,
+    failedProduceRequests: 0,
+    fetchRequests: 0,
+    failedFetchRequests: 0,
+    isrShrinks: 0,
+    isrExpands: 0,
+  };
+}
+
+export class Traffic {
+  /** Of all topics, deleted ones too. */
+  readonly history = new TrafficHistory();
+  readonly #topics = new Map<string, TopicTraffic>();
+  /** Totals of deleted topics, so that the broker's totals never fall. */
+  readonly #gone = noCounts();
+
+  /** @param sinceMs wall time from which it counts */
+  constructor(readonly sinceMs = 0) {}
+
+  /** The same object until the topic is deleted: replicas hold on to it. */
+  of(topic: string): TopicTraffic {
+    let found = this.#topics.get(topic);
+    if (found === undefined) this.#topics.set(topic, (found = noTraffic(this.history)));
+    return found;
+  }
+
+  forget(topic: string): void {
+    const found = this.#topics.get(topic);
+    if (found !== undefined) add(this.#gone, found);
+    this.#topics.delete(topic);
+  }
+
+  get topics(): ReadonlyMap<string, Readonly<TopicTraffic>> {
+    return this.#topics;
+  }
+
+  total(): Readonly<TrafficCounts> {
+    const total = { ...this.#gone };
+    for (const one of this.#topics.values()) add(total, one);
+    return total;
+  }
+}
+
+function add(sum: TrafficCounts, more: Readonly<TrafficCounts>): void {
+  for (const name of Object.keys(sum) as (keyof TrafficCounts)[]) sum[name] += more[name]; // its own keys
+}
+
+/** Errors that clients recover from by themselves. Kafka does not count these as failures either. */
+const USUAL: ReadonlySet<ErrorName> = new Set([
+  "NONE",
+  "NOT_LEADER_OR_FOLLOWER",
+  "UNKNOWN_TOPIC_OR_PARTITION",
+  "UNKNOWN_TOPIC_ID",
+  "FENCED_LEADER_EPOCH",
+  "UNKNOWN_LEADER_EPOCH",
+  "OFFSET_OUT_OF_RANGE",
+  "MESSAGE_TOO_LARGE",
+  "RECORD_LIST_TOO_LARGE",
+]);
+
+export function isFailure(error: ErrorName): boolean {
+  return error !== "NONE" && !USUAL.has(error);
+}
+
+export function countIsrChange(traffic: TopicTraffic, before: number, after: number): void {
+  if (after < before) traffic.isrShrinks++;
+  if (after > before) traffic.isrExpands++;
+}

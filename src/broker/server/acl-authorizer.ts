@@ -1,0 +1,150 @@
+/**
+ * The authorizer with Kafka's ACLs, which the metadata keeps. Results are cached for each connection until an ACL changes, so that produce and fetch only look up each
+ * topic in a map.
+ */
+import type { Coordination } from "../../controller/coordination/coordination.js";
+import type { ImageChanges, MetadataImage } from "../../controller/metadata/image.js";
+import {
+  OPERATION_CODES,
+  RESOURCE_CODES,
+  type Operation,
+  type ResourceType,
+} from "../../protocol/security/acl/operation.js";
+import { readEntry, readResource } from "../../protocol/security/acl/acl.js";
+import { AclIndex, type AclRequest } from "../../protocol/security/acl/acl-index.js";
+import { NODE, principalTexts, type Principal } from "../../protocol/security/principal.js";
+import { AuditLog } from "./audit-log.js";
+import type { World } from "../../platform/world/world.js";
+import { ALLOW_ALL, type Authorizer, type Requester } from "./authorizer.js";
+import type { Admission } from "./admission.js";
+
+export interface AccessConfig {
+  /** As rules write them: `User:admin`. */
+  readonly superUsers: ReadonlySet<string>;
+  /** Whether a resource without ACLs is open to all: `allow.everyone.if.no.acl.found`. */
+  readonly allowsUnruled: boolean;
+}
+
+const RULES = "acl/";
+/** Cached results on all connections; then the caches are cleared. Names that are too long for a topic are not cached. */
+const REMEMBERED_MAX = 100_000;
+const NAME_MAX = 249;
+/** The resource name that Kafka uses to check whether a client may use any resource. */
+const WHATEVER = "hardcode";
+
+/** The cached results of one connection. */
+export interface Verdicts {
+  readonly principal: Principal;
+  readonly asking: AclRequest;
+  readonly rank: "super" | "node" | "ruled";
+  /** The cache is out of date once the authorizer has another set. */
+  readonly among: ReadonlySet<Verdicts>;
+  /** By operation and type of resource, then by name. */
+  readonly known: Map<number, Map<string, boolean>>;
+}
+
+export class AclAuthorizer implements Authorizer {
+  readonly rules = new AclIndex();
+  #remembered = new Set<Verdicts>();
+  #count = 0;
+
+  constructor(
+    readonly config: AccessConfig,
+    readonly audit: AuditLog,
+    /** Until this broker has joined, its ACLs may be incomplete. */
+    readonly admission: Pick<Admission, "hasJoined">,
+  ) {}
+
+  /** Called with each image, in order. */
+  follow(image: MetadataImage, changes: ImageChanges): void {
+    const changed = [...changes.configs].filter((key) => key.startsWith(RULES)).map((key) => key.slice(RULES.length));
+    for (const name of changed) {
+      const resource = readResource(name);
+      if (resource !== null)
+        this.rules.set(
+          resource,
+          Array.from(image.config("acl", name).keys(), readEntry).filter((one) => one !== null),
+        );
+    }
+    if (changed.length > 0) this.#forget();
+  }
+
+  allows(who: Requester, operation: Operation, type: ResourceType, name: string): boolean {
+    const verdicts = this.#of(who);
+    if (verdicts.rank === "super") return true;
+    const question = OPERATION_CODES[operation] * 16 + RESOURCE_CODES[type];
+    const known = verdicts.known.get(question)?.get(name);
+    if (known !== undefined) return known;
+    return this.#remember(verdicts, question, name, this.#judge(verdicts, operation, type, name));
+  }
+
+  allowsAny(who: Requester, operation: Operation, type: ResourceType): boolean {
+    const verdicts = this.#of(who);
+    const question = -(OPERATION_CODES[operation] * 16 + RESOURCE_CODES[type]);
+    const known = verdicts.known.get(question)?.get("");
+    if (known !== undefined) return known;
+    const allowed =
+      this.allows(who, operation, type, WHATEVER) ||
+      (verdicts.rank === "ruled" && this.rules.allowsAny(verdicts.asking, operation, type));
+    return this.#remember(verdicts, question, "", allowed);
+  }
+
+  #judge({ rank, asking }: Verdicts, operation: Operation, type: ResourceType, name: string): boolean {
+    if (rank === "node") return isAmongNodes(operation, type);
+    const verdict = this.rules.judge(asking, operation, type, name);
+    return verdict === "unruled" ? this.config.allowsUnruled && this.admission.hasJoined : verdict === "allowed";
+  }
+
+  #of(who: Requester): Verdicts {
+    const found = who.verdicts;
+    if (found !== undefined && found.principal === who.principal && found.among === this.#remembered) return found;
+    const { principal, remoteHost: host } = who;
+    const principals = principalTexts(principal);
+    const isSuper = principals.some((one) => this.config.superUsers.has(one));
+    const rank = principal === NODE ? "node" : isSuper ? "super" : "ruled";
+    this.#makeRoom();
+    const asking = { principals, host };
+    const made: Verdicts = { principal, asking, rank, among: this.#remembered, known: new Map() };
+    this.#remembered.add(made);
+    return (who.verdicts = made);
+  }
+
+  #remember(verdicts: Verdicts, question: number, name: string, verdict: boolean): boolean {
+    if (name.length > NAME_MAX || !this.admission.hasJoined) return verdict;
+    this.#makeRoom();
+    const names = verdicts.known.get(question);
+    if (names === undefined) verdicts.known.set(question, new Map([[name, verdict]]));
+    else names.set(name, verdict);
+    return verdict;
+  }
+
+  #makeRoom(): void {
+    if (++this.#count > REMEMBERED_MAX) this.#forget();
+  }
+
+  /** Connections hold on to their caches, so these are emptied. */
+  #forget(): void {
+    for (const { known } of this.#remembered) known.clear();
+    this.#remembered = new Set();
+    this.#count = 0;
+  }
+}
+
+/** @param access null: without ACLs, every client may do everything */
+export function createAuthorizer(
+  world: World,
+  access: AccessConfig | null,
+  coordination: Pick<Coordination, "onImage">,
+  admission: Pick<Admission, "hasJoined">,
+): Authorizer {
+  if (access === null) return ALLOW_ALL;
+  const authorizer = new AclAuthorizer(access, new AuditLog(world), admission);
+  coordination.onImage((image, _previous, changes) => authorizer.follow(image, changes));
+  return authorizer;
+}
+
+/** Brokers may look up offsets and transactions. For everything else they need their session token. */
+function isAmongNodes(operation: Operation, type: ResourceType): boolean {
+  if (operation === "describe") return type === "topic" || type === "transactional-id";
+  return operation === "cluster-action";
+}

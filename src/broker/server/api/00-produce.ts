@@ -1,0 +1,143 @@
+/**
+ * Produce, versions 3-13: appends record batches to partitions.
+ *
+ *   v4  KAFKA_STORAGE_ERROR
+ *   v5  the response has the log start offset
+ *   v7  zstd (KIP-110)
+ *   v8  errors of single records (KIP-467)
+ *   v10 the new leader, with NOT_LEADER_OR_FOLLOWER (KIP-951)
+ *   v11 TRANSACTION_ABORTABLE (KIP-890)
+ *   v12 partitions are added to the producer's transaction as they are written (KIP-890)
+ *   v13 topics by id (KIP-516)
+ *
+ * Needs WRITE on each topic, and on the transactional id if there is one. The next request of the connection begins as soon as these batches
+ * have their offsets. Versions 0-2 are advertised, and close the connection (KAFKA-18659).
+ */
+import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
+import { andThen } from "../../../platform/base/later.js";
+import type { MetadataImage } from "../../../controller/metadata/image.js";
+import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
+import type { ProduceRequest, ProduceResponse } from "../../../protocol/wire/messages/00-produce.js";
+import type { Input } from "../../../protocol/wire/schema.js";
+import { failed } from "../../replication/leader/append.js";
+import type { ProduceItem, ProduceOutcome } from "../../replication/replicas.js";
+import { leaderEndpoints } from "../describe.js";
+import { handler } from "../handler.js";
+import { isDeadLetterWrite } from "../peers/letter-producer.js";
+import type { RequestContext } from "../request-context.js";
+import type { HandlerResult } from "../services.js";
+
+const STORAGE_ERROR_SINCE = 4;
+const ZSTD_SINCE = 7;
+const ABORTABLE_SINCE = 11;
+const ADDS_PARTITIONS_SINCE = 12;
+const TOPIC_IDS_SINCE = 13;
+/** The client id of Kafka's admin client, which alone may write to internal topics. */
+const ADMIN_CLIENT = "__admin_client";
+
+export const produce = handler("Produce", (services, request, context) => {
+  const { acks, topicData, transactionalId } = request;
+  const respond = (outcomes: readonly ProduceOutcome[]) =>
+    responseOf(request, outcomes, services.coordination.image, context); // the newest image, which has the current leaders
+  const refuseAll = (error: ErrorName) =>
+    respond(topicData.flatMap(({ partitionData }) => partitionData.map(() => failed(error))));
+  if (transactionalId !== null && !context.may("write", "transactional-id", transactionalId))
+    return refuseAll("TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
+  if (acks !== 0 && acks !== 1 && acks !== -1) return refuseAll("INVALID_REQUIRED_ACKS");
+
+  const allowed = topicData.map(
+    (topic) =>
+      isDeadLetterWrite(services, context, topic.topicId) ||
+      context.mayUseTopic("write", topic, services.coordination.image),
+  );
+  const items: ProduceItem[] = [];
+  topicData.forEach(({ name, topicId, partitionData }, i) => {
+    if (allowed[i] === false) return;
+    for (const { index: partition, records } of partitionData) {
+      const ref = context.version >= TOPIC_IDS_SINCE ? { topicId, partition } : { topic: name, partition };
+      items.push({ ref, records });
+    }
+  });
+  const { admitted, done, written } = services.replicas.produce(items, {
+    acks,
+    timeoutMs: request.timeoutMs,
+    zstd: context.version >= ZSTD_SINCE,
+    transactionalId,
+    knowsAbortable: context.version >= ABORTABLE_SINCE,
+    addsPartitions: context.version >= ADDS_PARTITIONS_SINCE,
+    internalTopics: context.clientId === ADMIN_CLIENT,
+    trace: context.trace?.append ?? null,
+  });
+  const answer = () => {
+    context.admit();
+    return andThen(done, (outcomes) => {
+      if (written()) context.recycle();
+      return respond(withDenied(topicData, allowed, outcomes));
+    });
+  };
+  return admitted === null ? answer() : Promise.resolve(admitted).then(answer);
+});
+
+/** Adds the outcomes of denied partitions, so that there is one for each partition of the request, in its order. */
+function withDenied(
+  topicData: ProduceRequest["topicData"],
+  allowed: readonly boolean[],
+  outcomes: readonly ProduceOutcome[],
+): readonly ProduceOutcome[] {
+  if (!allowed.includes(false)) return outcomes;
+  let at = 0;
+  return topicData.flatMap(({ partitionData }, i) => {
+    if (allowed[i] === false) return partitionData.map(() => failed("TOPIC_AUTHORIZATION_FAILED"));
+    return outcomes.slice(at, (at += partitionData.length));
+  });
+}
+
+interface TopicResponse {
+  readonly name: string;
+  readonly topicId: Uuid;
+  readonly partitionResponses: ReturnType<typeof partitionResponse>[];
+}
+
+function responseOf(
+  { acks, topicData }: ProduceRequest,
+  outcomes: readonly ProduceOutcome[],
+  image: MetadataImage,
+  context: RequestContext,
+): HandlerResult<Input<typeof ProduceResponse>> {
+  if (acks === 0) return { body: null, drop: outcomes.some(({ error }) => error !== "NONE") }; // an error closes the connection
+  const byTopic = new Map<string, TopicResponse>(); // one entry for each topic, however often the request names it
+  let at = 0;
+  for (const { name, topicId, partitionData } of topicData) {
+    const key = topicId === NO_UUID ? name : topicId;
+    let entry = byTopic.get(key);
+    if (entry === undefined) byTopic.set(key, (entry = { name, topicId, partitionResponses: [] }));
+    for (const { index } of partitionData)
+      entry.partitionResponses.push(
+        partitionResponse(index, outcomes[at++] ?? failed("UNKNOWN_SERVER_ERROR"), context.version),
+      );
+  }
+  const leaders = outcomes.flatMap(({ currentLeader }) => (currentLeader === null ? [] : [currentLeader.id]));
+  const responses = [...byTopic.values()];
+  if (leaders.length === 0) return { body: { responses } };
+  return { body: { responses, nodeEndpoints: leaderEndpoints(image, leaders, context.connection) } };
+}
+
+function partitionResponse(index: number, outcome: ProduceOutcome, version: number) {
+  const { currentLeader } = outcome;
+  const isUnknown = outcome.error === "KAFKA_STORAGE_ERROR" && version < STORAGE_ERROR_SINCE; // and would not be retried
+  return {
+    index,
+    errorCode: errorCode(isUnknown ? "NOT_LEADER_OR_FOLLOWER" : outcome.error),
+    baseOffset: BigInt(outcome.baseOffset),
+    logAppendTimeMs: BigInt(outcome.appendTimeMs),
+    logStartOffset: BigInt(outcome.logStart),
+    recordErrors: outcome.recordErrors.map(({ index, message }) => ({
+      batchIndex: index,
+      batchIndexErrorMessage: message,
+    })),
+    errorMessage: outcome.message,
+    ...(currentLeader === null
+      ? {}
+      : { currentLeader: { leaderId: currentLeader.id, leaderEpoch: currentLeader.epoch } }),
+  };
+}

@@ -1,0 +1,139 @@
+/**
+ * Metadata, versions 0-13: the brokers, and topics with their leaders.
+ *
+ *   v1  null means all topics; in v0 an empty list does
+ *   v4  the client can turn off auto-creation of topics
+ *   v7  leader epochs (KIP-320)
+ *   v8  the client's authorized operations (KIP-430); from v11 on those on the cluster are in DescribeCluster (KIP-700)
+ *   v10 topic ids in the response; from v12 on also in the request, with a null name (KIP-516)
+ *   v13 an error for the whole response (KIP-1102), which is not used here
+ *
+ * A topic that is being auto-created has LEADER_NOT_AVAILABLE, as in Kafka with ZooKeeper: a kafkajs consumer retries after no other error.
+ *
+ * Needs DESCRIBE on each topic, and to auto-create one CREATE on it or on the cluster. Without DESCRIBE a topic is left out of a list of all topics, and denied if the
+ * request names it, whether it exists or not.
+ */
+import { NO_UUID } from "../../../platform/base/ids.js";
+import type { MetadataImage, TopicImage } from "../../../controller/metadata/image.js";
+import { CLUSTER_METADATA_TOPIC, isInternalTopic } from "../../../controller/metadata/topic-name.js";
+import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
+import type { MetadataRequest, MetadataResponse } from "../../../protocol/wire/messages/03-metadata.js";
+import type { Input } from "../../../protocol/wire/schema.js";
+import { authorizedOnCluster, authorizedOperations } from "../access.js";
+import { brokersOn, controllerOf, isTopicName, partitionFields } from "../describe.js";
+import { handler } from "../handler.js";
+import type { RequestContext } from "../request-context.js";
+import type { BrokerServices } from "../services.js";
+
+type Body = Input<typeof MetadataResponse>;
+type Topic = NonNullable<Body["topics"]>[number];
+type TopicRequest = NonNullable<MetadataRequest["topics"]>[number];
+
+export const metadata = handler("Metadata", (services, request, context) => {
+  const { image } = services.coordination;
+  const all = request.topics === null || (context.version === 0 && request.topics.length === 0);
+  const topics = all ? everyTopic(image, request, context) : namedTopics(services, request, context);
+  const brokers = brokersOn(image, context.connection, { fenced: false });
+  return {
+    body: {
+      brokers: brokers.map((broker) => ({
+        nodeId: broker.id,
+        host: broker.host,
+        port: broker.port,
+        rack: broker.rack,
+      })),
+      clusterId: image.clusterId === "" ? null : image.clusterId,
+      controllerId: controllerOf(services, brokers),
+      topics,
+      clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
+        ? authorizedOnCluster(context)
+        : undefined,
+    },
+  };
+});
+
+function everyTopic(image: MetadataImage, request: MetadataRequest, context: RequestContext): readonly Topic[] {
+  const topics: Topic[] = [];
+  for (const topic of image.topics())
+    if (context.could("describe", "topic", topic.name)) topics.push(describe(image, topic, request, context));
+  return topics;
+}
+
+function namedTopics(services: BrokerServices, request: MetadataRequest, context: RequestContext): readonly Topic[] {
+  const requested = withoutRepeats(request.topics ?? []);
+  const hasIds = context.version === 10 || context.version === 11; // in the response, but not in the request
+  if (hasIds && requested.some((one) => one.name === null || one.topicId !== NO_UUID))
+    return requested.map(({ name, topicId }) => ({
+      name: name ?? "",
+      topicId,
+      errorCode: errorCode("INVALID_REQUEST"),
+    }));
+  const missing: string[] = [];
+  const topics = requested.map((one) => namedTopic(services, one, request, context, missing));
+  services.autoCreation.create(missing);
+  return topics;
+}
+
+/** A topic that is named more than once is returned once, as by Kafka. This bounds the size of the response. */
+function withoutRepeats(requested: readonly TopicRequest[]): readonly TopicRequest[] {
+  return [...new Map(requested.map((one) => [`${one.topicId} ${one.name ?? ""}`, one])).values()];
+}
+
+/** @param missing receives the name if the topic has to be auto-created */
+function namedTopic(
+  services: BrokerServices,
+  { name, topicId }: TopicRequest,
+  request: MetadataRequest,
+  context: RequestContext,
+  missing: string[],
+): Topic {
+  const { image } = services.coordination;
+  const refuse = (error: ErrorName): Topic => ({ name, topicId, errorCode: errorCode(error) });
+  if (topicId !== NO_UUID) {
+    const topic = image.topicById(topicId);
+    if (topic === null) return { ...refuse("UNKNOWN_TOPIC_ID"), name: null };
+    if (context.may("describe", "topic", topic.name)) return describe(image, topic, request, context);
+    return { ...refuse("TOPIC_AUTHORIZATION_FAILED"), name: null };
+  }
+  if (name === null) return { ...refuse("INVALID_REQUEST"), name: context.version >= 12 ? null : "" };
+  if (!context.may("describe", "topic", name)) return refuse("TOPIC_AUTHORIZATION_FAILED");
+  const topic = image.topic(name);
+  if (topic !== null) return describe(image, topic, request, context);
+
+  const isCreated = request.allowAutoTopicCreation && services.autoCreation.isEnabled;
+  if (isCreated && !context.could("create", "cluster") && !context.may("create", "topic", name))
+    return refuse("TOPIC_AUTHORIZATION_FAILED");
+  const isWanted = isCreated && isAutoCreated(name);
+  if (isWanted) missing.push(name);
+  const absent = isTopicName(name) ? "UNKNOWN_TOPIC_OR_PARTITION" : "INVALID_TOPIC_EXCEPTION";
+  return {
+    ...refuse(isWanted && services.autoCreation.isExpected(name) ? "LEADER_NOT_AVAILABLE" : absent),
+    topicAuthorizedOperations: operationsOn(name, request, context),
+  };
+}
+
+function describe(image: MetadataImage, topic: TopicImage, request: MetadataRequest, context: RequestContext): Topic {
+  const unreachable = context.version < 6 ? "LEADER_NOT_AVAILABLE" : "LISTENER_NOT_FOUND";
+  const partitions = [];
+  for (let index = 0; index < topic.partitionCount; index++) {
+    const partition = topic.partition(index);
+    if (partition !== null)
+      partitions.push(partitionFields(image, partition, index, context.connection.listener, unreachable));
+  }
+  return {
+    name: topic.name,
+    topicId: topic.id,
+    isInternal: isInternalTopic(topic.name),
+    partitions,
+    topicAuthorizedOperations: operationsOn(topic.name, request, context),
+  };
+}
+
+function operationsOn(name: string, request: MetadataRequest, context: RequestContext): number | undefined {
+  return request.includeTopicAuthorizedOperations ? authorizedOperations(context, "topic", name) : undefined;
+}
+
+/** Internal topics are not auto-created: they would lack the coordinators' settings, and retention would delete committed offsets. */
+function isAutoCreated(name: string): boolean {
+  return isTopicName(name) && !isInternalTopic(name) && name !== CLUSTER_METADATA_TOPIC;
+}

@@ -1,0 +1,30 @@
+/**
+ * LeaveGroup, versions 0-5: removes members from a group, which then rebalances.
+ *
+ *   v3  several members, each with its own error; an admin client may remove a static member by its instance id alone (KIP-345)
+ *   v5  the members' reasons (KIP-800), which the history of rebalances shows
+ *
+ * Needs READ on the group.
+ */
+import { errorCode } from "../../../protocol/wire/errors.js";
+import { handler } from "../handler.js";
+
+export const leaveGroup = handler("LeaveGroup", (services, request, context) => {
+  const { groupId } = request;
+  if (!context.may("read", "group", groupId))
+    return { body: { errorCode: errorCode("GROUP_AUTHORIZATION_FAILED"), members: [] } };
+  if (context.version < 3) {
+    const { error, each } = services.groups.leave(groupId, [{ memberId: request.memberId, instanceId: null }]);
+    return { body: { errorCode: errorCode(each[0] ?? error), members: [] } };
+  }
+  const { error, each } = services.groups.leave(
+    groupId,
+    request.members.map(({ memberId, groupInstanceId: instanceId, reason }) => ({ memberId, instanceId, reason })),
+  );
+  const members = each.map((one, i) => ({
+    memberId: request.members[i]?.memberId ?? "",
+    groupInstanceId: request.members[i]?.groupInstanceId ?? null,
+    errorCode: errorCode(one),
+  }));
+  return { body: { errorCode: errorCode(error), members } };
+});

@@ -1,0 +1,20 @@
+/**
+ * ListGroups, versions 0-5: lists the groups that this broker coordinates. Clients send it to every broker.
+ *
+ *   v4  the groups' states, and a filter by state (KIP-518)
+ *   v5  the same for types (KIP-848)
+ *
+ * With DESCRIBE on the cluster a client sees all groups, otherwise those that it may describe.
+ */
+import { errorCode } from "../../../protocol/wire/errors.js";
+import { handler } from "../handler.js";
+
+export const listGroups = handler("ListGroups", async (services, request, context) => {
+  const listed = await services.groups.list({ states: request.statesFilter, types: request.typesFilter });
+  if (!listed.ok) return { body: { errorCode: errorCode(listed.error), groups: [] } };
+  const mayDescribeAll = context.could("describe", "cluster");
+  const groups = listed.value
+    .filter(({ groupId }) => mayDescribeAll || context.could("describe", "group", groupId))
+    .map(({ groupId, protocolType, state, type }) => ({ groupId, protocolType, groupState: state, groupType: type }));
+  return { body: { errorCode: errorCode("NONE"), groups } };
+});

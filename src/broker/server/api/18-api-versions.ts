@@ -1,0 +1,54 @@
+/**
+ * ApiVersions, versions 0-4: the APIs and versions that this broker supports. Clients send it first.
+ *
+ *   v3  the client's software (KIP-511), features (KIP-584); nodes of this cluster send their session token in it
+ *   v4  features whose minimum is 0 (KAFKA-17011)
+ *
+ * Needs no right. An unsupported version gets a response in version 0 that lists this API's versions; dispatch.ts sends it, since the body cannot be decoded.
+ */
+import { errorCode } from "../../../protocol/wire/errors.js";
+import { ApiVersionsRequest, ApiVersionsResponse } from "../../../protocol/wire/messages/18-api-versions.js";
+import { ADVERTISED } from "../../../protocol/wire/apis.js";
+import type { Input } from "../../../protocol/wire/schema.js";
+import { finalizedFeatures, supportedFeatures } from "../features.js";
+import { handler } from "../handler.js";
+import { admitNode, nodeThatShows } from "../peers/node-proof.js";
+import { QUORUM_APIS } from "../quorum-apis.js";
+import { brokerStateOf } from "../broker-state.js";
+
+const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
+
+export const apiVersions = handler("ApiVersions", (services, request, context) => {
+  if (context.version >= 3) {
+    if (!SOFTWARE.test(request.clientSoftwareName) || !SOFTWARE.test(request.clientSoftwareVersion))
+      return { body: { errorCode: errorCode("INVALID_REQUEST") } };
+    const { clientSoftwareName: softwareName, clientSoftwareVersion: softwareVersion } = request;
+    const shown = { clientId: context.clientId, softwareName, softwareVersion };
+    const isFirst = context.connection.softwareName === ""; // a node is identified by its first request only
+    if (isFirst && nodeThatShows(services.coordination, shown) !== null) admitNode(context.connection);
+    context.connection.softwareName = softwareName;
+    context.connection.softwareVersion = softwareVersion;
+  }
+  const { image, quorum } = services.coordination;
+  const { clusterId, featureLevel, position } = image;
+  const supported = quorum === null ? ADVERTISED.filter((api) => !QUORUM_APIS.has(api.key)) : ADVERTISED;
+  return {
+    body: {
+      apiKeys: supported.map((api) => ({ apiKey: api.key, minVersion: api.min, maxVersion: api.max })),
+      supportedFeatures: supportedFeatures(context.version),
+      ...(request.asksStanding ? { standing: [brokerStateOf(services, context)] } : {}),
+      ...(clusterId === ""
+        ? {}
+        : { finalizedFeaturesEpoch: position, finalizedFeatures: finalizedFeatures(featureLevel) }),
+    },
+  };
+});
+
+/** The response to an unsupported version: body and header in version 0. */
+export function unsupportedApiVersions(): Input<typeof ApiVersionsResponse> {
+  const own = ADVERTISED.filter((api) => api.key === ApiVersionsRequest.key);
+  return {
+    errorCode: errorCode("UNSUPPORTED_VERSION"),
+    apiKeys: own.map((api) => ({ apiKey: api.key, minVersion: api.min, maxVersion: api.max })),
+  };
+}

@@ -1,0 +1,66 @@
+/**
+ * CreateTopics, versions 2-7.
+ *
+ *   v4  -1 for the default number of partitions and replicas (KIP-464)
+ *   v5  the response has the topic's effective settings (KIP-525)
+ *   v6  THROTTLING_QUOTA_EXCEEDED (KIP-599)
+ *   v7  topic ids
+ *
+ * Needs CREATE on the cluster or on each topic. The settings are returned with DESCRIBE_CONFIGS on the topic.
+ */
+import { NO_UUID, type NodeId } from "../../../platform/base/ids.js";
+import type { AdminResult } from "../../../controller/coordination/admin.js";
+import { errorCode, errorFields } from "../../../protocol/wire/errors.js";
+import type { Outcome } from "../admin.js";
+import { handler } from "../handler.js";
+import { CONFIG_SOURCE } from "../resources.js";
+import { alterTopics } from "./altered-topics.js";
+
+export const createTopics = handler("CreateTopics", async (services, request, context) => {
+  const { validateOnly } = request;
+  const defaultPartitions = services.settings.number("num.partitions");
+  const mayCreateAll = context.could("create", "cluster");
+  const { results, refused, sharedConfigs } = await alterTopics(services, context, request, {
+    isAllowed: (name) => mayCreateAll || context.may("create", "topic", name),
+    strictSince: 6,
+    partitions: ({ numPartitions, assignments }) =>
+      validateOnly ? 0 : assignments.length || (numPartitions > 0 ? numPartitions : defaultPartitions),
+    command: (topics) => ({
+      kind: "create-topics",
+      validateOnly,
+      sharesConfigs: true,
+      topics: topics.map((topic) => ({
+        name: topic.name,
+        partitions: topic.numPartitions,
+        replicationFactor: topic.replicationFactor,
+        assignments: topic.assignments.map((one) => ({
+          partition: one.partitionIndex,
+          brokers: one.brokerIds as readonly NodeId[],
+        })), // the controller checks whether these brokers exist
+        configs: topic.configs,
+      })),
+    }),
+  });
+  const decided = results.map((result) => ({
+    name: result.name,
+    topicId: result.topicId ?? NO_UUID,
+    ...errorFields(result),
+    ...(context.could("describe-configs", "topic", result.name) ? shapeOf(result, sharedConfigs) : HIDDEN),
+  }));
+  return { body: { topics: [...decided, ...refused] } };
+});
+
+/** Without the counts: their default is -1. */
+const HIDDEN = { topicConfigErrorCode: errorCode("TOPIC_AUTHORIZATION_FAILED") };
+
+function shapeOf(result: Outcome, shared: AdminResult["configs"] = []) {
+  return {
+    numPartitions: result.partitionCount ?? -1,
+    replicationFactor: result.replicationFactor ?? -1,
+    configs: (result.configs ?? (result.error === "NONE" ? shared : [])).map((config) => ({
+      name: config.name,
+      value: config.value,
+      configSource: config.isDefault ? CONFIG_SOURCE.default : CONFIG_SOURCE.topic,
+    })),
+  };
+}

@@ -1,0 +1,82 @@
+/**
+ * DeleteTopics, versions 1-6.
+ *
+ *   v3  TOPIC_DELETION_DISABLED
+ *   v5  error messages, and THROTTLING_QUOTA_EXCEEDED (KIP-599)
+ *   v6  topics by id (KIP-516)
+ *
+ * Needs DELETE on the cluster, or DELETE and DESCRIBE on each topic. Without DESCRIBE the response does not show whether the topic exists.
+ */
+import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
+import type { MetadataImage } from "../../../controller/metadata/image.js";
+import { errorFields, type ErrorName } from "../../../protocol/wire/errors.js";
+import { DENIED } from "../access.js";
+import { adminDeadline, resultAt, splitDuplicates, TOPIC_NAMED_TWICE, type Outcome } from "../admin.js";
+import { handler } from "../handler.js";
+import { chargePartitions, QUOTA_EXCEEDED } from "../quotas/mutations.js";
+import type { RequestContext } from "../request-context.js";
+
+const DISABLED: Outcome = { error: "TOPIC_DELETION_DISABLED", message: "delete.topic.enable is false" };
+const NOT_NAMED: Outcome = { error: "INVALID_REQUEST", message: "give either a name or an id" };
+
+export const deleteTopics = handler("DeleteTopics", async (services, request, context) => {
+  const asked = context.version >= 6 ? request.topics : request.topicNames.map((name) => ({ name, topicId: NO_UUID }));
+  const refuse = (topics: readonly Named[], why: Outcome) => topics.map((one) => ({ ...one, ...errorFields(why) }));
+  if (!services.settings.flag("delete.topic.enable")) return { body: { responses: refuse(asked, DISABLED) } };
+  const isValid = (one: Named) => (one.name === null) !== (one.topicId === NO_UUID);
+  const { unique, duplicates } = splitDuplicates(asked.filter(isValid), (one) => one.name ?? one.topicId);
+  const { image } = services.coordination;
+  const denials = new Map(unique.map((one) => [one, denial(context, image, one)]));
+  const allowed = unique.filter((one) => denials.get(one) === null);
+  const paid = chargePartitions(services.quotas, context, allowed, {
+    strictSince: 5,
+    partitions: ({ name, topicId }) =>
+      (name === null ? image.topicById(topicId) : image.topic(name))?.partitionCount ?? 0,
+  });
+  const reply = await services.coordination.admin(
+    {
+      kind: "delete-topics",
+      topics: paid.within.map((one) => ({ name: one.name, id: one.topicId === NO_UUID ? null : one.topicId })),
+    },
+    adminDeadline(request.timeoutMs),
+  );
+  const results = paid.within.map((one, i) => ({ one, result: resultAt(reply, i) }));
+  paid.settle(results.map(({ result }) => result.error));
+  const responses = [
+    ...results.map(({ one, result }) => ({
+      name: result.error === "UNKNOWN_TOPIC_ID" ? null : (one.name ?? result.name ?? null),
+      topicId: result.topicId ?? one.topicId,
+      ...errorFields(result),
+    })),
+    ...refuse(paid.beyond, QUOTA_EXCEEDED),
+    ...[...denials].flatMap(([{ topicId }, why]) =>
+      why === null ? [] : { name: why.name, topicId, ...errorFields(why) },
+    ),
+    ...refuse(
+      asked.filter((one) => !isValid(one)),
+      NOT_NAMED,
+    ),
+    ...duplicates.map((name) => ({ name, ...errorFields(TOPIC_NAMED_TWICE) })),
+  ];
+  return { body: { responses } };
+});
+
+interface Named {
+  readonly name: string | null;
+  readonly topicId: Uuid;
+}
+
+/** Why the client may not delete this topic, with the name that it may see; null if it may. */
+function denial(
+  context: RequestContext,
+  image: MetadataImage,
+  asked: Named,
+): { readonly name: string | null; readonly error: ErrorName; readonly message: string | null } | null {
+  if (context.could("delete", "cluster")) return null;
+  const name = asked.name ?? image.topicById(asked.topicId)?.name;
+  if (name === undefined) return { name: null, error: "UNKNOWN_TOPIC_ID", message: null };
+  const mayDescribe = context.may("describe", "topic", name);
+  if (mayDescribe && context.may("delete", "topic", name)) return null;
+  if (mayDescribe && image.topic(name) === null) return { name, error: "UNKNOWN_TOPIC_OR_PARTITION", message: null };
+  return { name: mayDescribe ? name : asked.name, ...DENIED.topic };
+}

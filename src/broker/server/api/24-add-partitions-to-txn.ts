@@ -1,0 +1,105 @@
+/**
+ * AddPartitionsToTxn, versions 0-5: adds partitions to a producer's transaction, all of them or none.
+ *
+ *   v2  PRODUCER_FENCED; before that INVALID_PRODUCER_EPOCH
+ *   v4  between brokers: several transactions, and verification without adding (KIP-890)
+ *   v5  TRANSACTION_ABORTABLE; before that INVALID_TXN_STATE
+ *
+ * Up to v3 needs WRITE on the transactional id and on each topic; from v4 on CLUSTER_ACTION, or the session token of another broker. Some clients send v4 and v5 too:
+ * with CLUSTER_ACTION they are served.
+ */
+import type { MetadataImage } from "../../../controller/metadata/image.js";
+import type { AddPartitionsToTxnRequest } from "../../../protocol/wire/messages/24-add-partitions-to-txn.js";
+import type { TopicPartition } from "../../transactions/coordinator.js";
+import { handler } from "../handler.js";
+import type { RequestContext } from "../request-context.js";
+import type { BrokerServices } from "../services.js";
+import { codeOf, type Refusal } from "./transactional.js";
+
+const BATCHED_SINCE = 4;
+
+type PartitionError = "NONE" | Refusal<"addPartitionsToTxn">;
+
+type Transaction = AddPartitionsToTxnRequest["transactions"][number];
+
+export const addPartitionsToTxn = handler("AddPartitionsToTxn", async (services, request, context) => {
+  if (context.version < BATCHED_SINCE) {
+    const transaction = {
+      transactionalId: request.v3AndBelowTransactionalId,
+      producerId: request.v3AndBelowProducerId,
+      producerEpoch: request.v3AndBelowProducerEpoch,
+      verifyOnly: false,
+      topics: request.v3AndBelowTopics,
+    };
+    return { body: { resultsByTopicV3AndBelow: await fromClient(services, transaction, context) } };
+  }
+  const sender = services.peers.linkState(context.connection);
+  if (sender === "late" || (sender === "no-peer" && !context.may("cluster-action", "cluster")))
+    return { body: { errorCode: codeOf("addPartitionsToTxn", "CLUSTER_AUTHORIZATION_FAILED", context.version) } };
+  const handle = sender === "peer" ? verified : added;
+  const resultsByTransaction = await Promise.all(
+    request.transactions.map(async (transaction) => ({
+      transactionalId: transaction.transactionalId,
+      topicResults: await handle(services, transaction, context),
+    })),
+  );
+  return { body: { resultsByTransaction } };
+});
+
+async function fromClient(services: BrokerServices, transaction: Transaction, context: RequestContext) {
+  if (!context.may("write", "transactional-id", transaction.transactionalId))
+    return results(transaction.topics, () => "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", context);
+  return await added(services, transaction, context, (topic) => context.may("write", "topic", topic));
+}
+
+/** For clients of all versions. */
+async function added(
+  services: BrokerServices,
+  transaction: Transaction,
+  context: RequestContext,
+  mayWrite: (topic: string) => boolean = () => true,
+) {
+  const denied = new Set(transaction.topics.filter(({ name }) => !mayWrite(name)).map(({ name }) => name));
+  const refusalOf = ({ topic, partition }: TopicPartition): PartitionError | null => {
+    if (denied.has(topic)) return "TOPIC_AUTHORIZATION_FAILED";
+    return exists(services.coordination.image, topic, partition) ? null : "UNKNOWN_TOPIC_OR_PARTITION";
+  };
+  const partitions = partitionsOf(transaction.topics);
+  if (partitions.some((one) => refusalOf(one) !== null))
+    return results(transaction.topics, (one) => refusalOf(one) ?? "OPERATION_NOT_ATTEMPTED", context);
+  if (transaction.verifyOnly) return await verified(services, transaction, context);
+  const error = await services.transactions.addPartitions(transaction, partitions);
+  return results(transaction.topics, () => error, context);
+}
+
+/** For other brokers. They lead these partitions, so they exist. */
+async function verified({ transactions }: BrokerServices, transaction: Transaction, context: RequestContext) {
+  const errors = await transactions.verifyPartitions(transaction, partitionsOf(transaction.topics), {
+    add: !transaction.verifyOnly,
+  });
+  const next = errors.values();
+  return results(transaction.topics, () => next.next().value ?? "UNKNOWN_SERVER_ERROR", context);
+}
+
+function partitionsOf(topics: Transaction["topics"]): readonly TopicPartition[] {
+  return topics.flatMap(({ name, partitions }) => partitions.map((partition) => ({ topic: name, partition })));
+}
+
+/** In the order of the request. */
+function results(
+  topics: Transaction["topics"],
+  errorOf: (one: TopicPartition) => PartitionError,
+  { version }: RequestContext,
+) {
+  return topics.map(({ name, partitions }) => ({
+    name,
+    resultsByPartition: partitions.map((partition) => ({
+      partitionIndex: partition,
+      partitionErrorCode: codeOf("addPartitionsToTxn", errorOf({ topic: name, partition }), version),
+    })),
+  }));
+}
+
+function exists(image: MetadataImage, topic: string, partition: number): boolean {
+  return (image.topic(topic)?.partition(partition) ?? null) !== null;
+}

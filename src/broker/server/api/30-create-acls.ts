@@ -1,0 +1,24 @@
+/**
+ * CreateAcls, versions 1-3 (KIP-140): adds ACLs. Each has its own result; one that exists already is no error.
+ *
+ *   v1  prefixes (KIP-290)
+ *   v3  rules for users (KIP-373)
+ *
+ * Needs ALTER on the cluster.
+ */
+import { errorFields } from "../../../protocol/wire/errors.js";
+import { CLUSTER_DENIED, NO_AUTHORIZER } from "../access.js";
+import { alterRules } from "../alter-rules.js";
+import { handler } from "../handler.js";
+import { readRule } from "./access-rules.js";
+
+export const createAcls = handler("CreateAcls", async (services, request, context) => {
+  const refuseAll = (refusal: typeof NO_AUTHORIZER) => ({ body: { results: request.creations.map(() => refusal) } });
+  if (!context.may("alter", "cluster")) return refuseAll(CLUSTER_DENIED);
+  if (services.authorizer.rules === undefined) return refuseAll(NO_AUTHORIZER);
+
+  const rules = request.creations.map(readRule);
+  const valid = rules.flatMap((rule) => ("error" in rule ? [] : rule));
+  const outcomeOf = await alterRules(services.coordination, "add", valid);
+  return { body: { results: rules.map((rule) => errorFields("error" in rule ? rule : outcomeOf(rule))) } };
+});

@@ -1,0 +1,48 @@
+/**
+ * DeleteAcls, versions 1-3 (KIP-140): removes the ACLs that match, and returns them. Each filter has its own result.
+ *
+ *   v1  prefixes (KIP-290)
+ *   v3  rules for users (KIP-373)
+ *
+ * Needs ALTER on the cluster.
+ */
+import { errorFields } from "../../../protocol/wire/errors.js";
+import type { Acl } from "../../../protocol/security/acl/acl.js";
+import { CLUSTER_DENIED, NO_AUTHORIZER } from "../access.js";
+import { DONE } from "../admin.js";
+import { alterRules } from "../alter-rules.js";
+import { handler } from "../handler.js";
+import { entryFields, readFilter, resourceFields } from "./access-rules.js";
+
+/** How long to wait until this broker has the newest ACLs: the filter may be meant for one that was created a moment ago. */
+const UP_TO_DATE_MS = 10_000;
+
+export const deleteAcls = handler("DeleteAcls", async (services, request, context) => {
+  const refuseAll = (refusal: typeof NO_AUTHORIZER) => ({
+    body: { filterResults: request.filters.map(() => refusal) },
+  });
+  if (!context.may("alter", "cluster")) return refuseAll(CLUSTER_DENIED);
+  const { rules } = services.authorizer;
+  if (rules === undefined) return refuseAll(NO_AUTHORIZER);
+  if (!(await services.coordination.confirmLease(UP_TO_DATE_MS))) return refuseAll(NO_CONTROLLER);
+
+  const found = request.filters.map((requested) => {
+    const filter = readFilter(requested);
+    if ("error" in filter) return filter;
+    return [...rules.matching(filter)].flatMap(({ resource, entries }) =>
+      entries.map((entry): Acl => ({ ...resource, ...entry })),
+    );
+  });
+  const matching = found.flatMap((one) => ("error" in one ? [] : one));
+  const outcomeOf = await alterRules(services.coordination, "remove", matching);
+  const fieldsOf = (rule: Acl) => ({ ...errorFields(outcomeOf(rule)), ...resourceFields(rule), ...entryFields(rule) });
+  const filterResults = found.map((one) =>
+    "error" in one ? errorFields(one) : { ...errorFields(DONE), matchingAcls: one.map(fieldsOf) },
+  );
+  return { body: { filterResults } };
+});
+
+const NO_CONTROLLER = errorFields({
+  error: "REQUEST_TIMED_OUT",
+  message: "no controller confirmed that this broker has the newest ACLs: retry",
+});

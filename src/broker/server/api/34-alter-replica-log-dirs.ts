@@ -1,0 +1,34 @@
+/**
+ * AlterReplicaLogDirs, versions 1-2: moves replicas of this broker to another of its log directories, or says where one that it does not have yet is created.
+ *
+ * Needs ALTER on the cluster. The response does not wait for the copies: DescribeLogDirs shows them as future replicas.
+ */
+import { groupBy } from "../../../platform/base/group-by.js";
+import { errorCode } from "../../../protocol/wire/errors.js";
+import { handler } from "../handler.js";
+
+const DENIED = { error: "CLUSTER_AUTHORIZATION_FAILED", message: null } as const;
+
+export const alterReplicaLogDirs = handler("AlterReplicaLogDirs", async ({ replicas }, request, context) => {
+  const isAllowed = context.may("alter", "cluster");
+  const rate = request.bytesPerSecond > 0n ? Number(request.bytesPerSecond) : Infinity;
+  const named = request.dirs.flatMap(({ path, topics }) =>
+    topics.flatMap(({ name: topic, partitions }) => partitions.map((partition) => ({ topic, partition, path, rate }))),
+  );
+  const moves = new Map(named.map((move) => [`${move.topic}/${move.partition}`, move])); // the last one counts
+  const answers = [];
+  for (const move of moves.values())
+    answers.push({ ...move, ...(isAllowed ? await replicas.moves.move(move) : DENIED) });
+  const results = Array.from(
+    groupBy(answers, ({ topic }) => topic),
+    ([topicName, some]) => ({
+      topicName,
+      partitions: some.map(({ partition, error, message }) => ({
+        partitionIndex: partition,
+        errorCode: errorCode(error),
+        errorMessage: message,
+      })),
+    }),
+  );
+  return { body: { results } };
+});

@@ -1,0 +1,110 @@
+/**
+ * DescribeLogDirs, versions 1-5: this broker's log directories, and the partitions in each with their sizes.
+ *
+ *   v3  an error for the whole response
+ *   v4  the volume's size (KIP-827)
+ *   v5  whether the directory is cordoned (KIP-1066)
+ *
+ * Needs DESCRIBE on the cluster. Stray logs are listed under their folder's name, since nothing else shows that they take up space.
+ */
+import { groupBy } from "../../../platform/base/group-by.js";
+import type { MetadataImage } from "../../../controller/metadata/image.js";
+import { errorCode } from "../../../protocol/wire/errors.js";
+import type { CompactionState } from "../../replication/compaction/replica-compaction.js";
+import type { EarlyDeletion } from "../../replication/disks/early-deletions.js";
+import { handler } from "../handler.js";
+import type { BrokerServices } from "../services.js";
+
+type Named = { readonly topic: string; readonly partition: number };
+
+const keyOf = ({ topic, partition }: Named) => `${topic}/${partition}`;
+
+export const describeLogDirs = handler("DescribeLogDirs", async (services, request, context) => {
+  const { replicas, coordination, world } = services;
+  if (!context.may("describe", "cluster")) return { body: { errorCode: errorCode("CLUSTER_AUTHORIZATION_FAILED") } };
+  const named = request.topics?.flatMap(({ topic, partitions }) =>
+    partitions.map((partition) => keyOf({ topic, partition })),
+  );
+  const wanted = named === undefined ? null : new Set(named);
+  const isWanted = (one: Named) => wanted === null || wanted.has(keyOf(one));
+  const held = () =>
+    request.topics === null ? replicas.held : namedReplicas(replicas, coordination.image, request.topics);
+  const directories = await replicas.describeDirectories(request.topics === null ? undefined : held);
+  const compaction = new Map(
+    Array.from(replicas.compaction.states(held()), (one) => [keyOf(one), [compactionFields(one)]]),
+  );
+  const moveFailures = new Map(Array.from(held(), (one) => [keyOf(one), replicas.moves.failureOf(one)]));
+  const futures = groupBy([...replicas.moves.futures()].filter(isWanted), ({ path }) => path);
+
+  const results = directories.map(({ path: logDir, failure, ...directory }) => {
+    if (failure !== null) return { logDir, errorCode: errorCode("KAFKA_STORAGE_ERROR"), failure };
+    const logs = [
+      ...directory.replicas.map((one) => ({
+        ...logFields(one),
+        damagedFrom: BigInt(one.corruptFrom ?? -1),
+        compaction: compaction.get(keyOf(one)) ?? [],
+        moveFailure: moveFailures.get(keyOf(one)) ?? null,
+      })),
+      ...(futures.get(logDir) ?? []).map((one) => ({ ...logFields(one), isFutureKey: true })),
+    ];
+    const topics = Array.from(
+      groupBy(logs, ({ topic }) => topic),
+      ([name, partitions]) => ({ name, partitions }),
+    );
+    const strays = directory.strays.map(({ name, bytes }) => ({
+      name,
+      partitions: [{ partitionSize: BigInt(bytes) }],
+    }));
+    return {
+      logDir,
+      topics: [...topics, ...strays],
+      totalBytes: BigInt(directory.totalBytes),
+      usableBytes: BigInt(directory.freeBytes),
+      isCordoned: replicas.directories.isCordoned(logDir),
+      level: directory.level,
+      reserveBytes: BigInt(directory.reserveBytes),
+      deletedEarly: replicas.pressure
+        .deletedEarly(logDir)
+        .filter(isWanted)
+        .map((one) => deletionFields(one, world.clock.wallMs())),
+    };
+  });
+  return { body: { results } };
+});
+
+/** Looked up, so that a question about a few costs little among 100,000. */
+function namedReplicas(
+  replicas: BrokerServices["replicas"],
+  image: MetadataImage,
+  topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[],
+) {
+  return new Set(
+    topics.flatMap(({ topic, partitions }) => {
+      const id = image.topic(topic)?.id;
+      return id === undefined ? [] : partitions.flatMap((partition) => replicas.replica(id, partition) ?? []);
+    }),
+  );
+}
+
+function logFields({ topic, partition, bytes, lag }: Named & { readonly bytes: number; readonly lag: number }) {
+  return { topic, partitionIndex: partition, partitionSize: BigInt(bytes), offsetLag: BigInt(lag) };
+}
+
+function deletionFields(one: EarlyDeletion & Named, nowMs: number) {
+  const ageMs = (atMs: number) => BigInt(Math.max(0, Math.round(nowMs - atMs)));
+  return {
+    ...{ topic: one.topic, partition: one.partition, from: BigInt(one.from), to: BigInt(one.to) },
+    ...{ records: BigInt(one.records), bytes: BigInt(one.bytes) },
+    ...{ firstAgeMs: ageMs(one.firstMs), lastAgeMs: ageMs(one.lastMs) },
+  };
+}
+
+function compactionFields({ cleanBytes, dirtyBytes, heldBytes, heldBy, failed }: CompactionState) {
+  return {
+    cleanBytes: BigInt(cleanBytes),
+    dirtyBytes: BigInt(dirtyBytes),
+    heldBytes: BigInt(heldBytes),
+    heldBy,
+    failed,
+  };
+}

@@ -1,0 +1,17 @@
+/**
+ * DeleteGroups, versions 0-2: deletes groups without members, with their offsets. The versions differ in their encoding only.
+ *
+ * Needs DELETE on each group. A group that is named twice has one result.
+ */
+import { errorCode } from "../../../protocol/wire/errors.js";
+import { handler } from "../handler.js";
+
+export const deleteGroups = handler("DeleteGroups", async (services, request, context) => {
+  const remove = async (groupId: string) =>
+    context.may("delete", "group", groupId) ? await services.groups.delete(groupId) : "GROUP_AUTHORIZATION_FAILED";
+  const results = [...new Set(request.groupsNames)].map(async (groupId) => ({
+    groupId,
+    errorCode: errorCode(await remove(groupId)),
+  }));
+  return { body: { results: await Promise.all(results) } };
+});

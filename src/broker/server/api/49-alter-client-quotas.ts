@@ -1,0 +1,56 @@
+/**
+ * AlterClientQuotas, versions 0-1 (KIP-546): sets and removes quotas. Each entity has its own result. The versions differ in their encoding only.
+ *
+ * Needs ALTER_CONFIGS on the cluster. Unlike in Kafka, an entity of type ip has to be an address, not a host name.
+ */
+import type { SecurityAlteration } from "../../../controller/coordination/admin.js";
+import { errorFields } from "../../../protocol/wire/errors.js";
+import type { AlterClientQuotasRequest } from "../../../protocol/wire/messages/49-alter-client-quotas.js";
+import { readOperations, readOwner } from "../../../protocol/security/quotas/alteration.js";
+import { DENIED } from "../access.js";
+import { alterEach, DONE, splitDuplicates, type Outcome, type Verdict } from "../admin.js";
+import { alterSecurity } from "../alter-security.js";
+import { handler } from "../handler.js";
+import { keptEntry } from "../quotas/kept-quotas.js";
+
+type Entry = AlterClientQuotasRequest["entries"][number];
+type Verdicts = readonly (readonly [Entry, Verdict<SecurityAlteration>])[];
+
+export const alterClientQuotas = handler("AlterClientQuotas", async (services, { entries, validateOnly }, context) => {
+  const verdicts: Verdicts = context.may("alter-configs", "cluster")
+    ? validated(entries)
+    : entries.map((entry) => [entry, DENIED.cluster]);
+  const altered = await alterEach(verdicts, async (alterations) =>
+    validateOnly ? alterations.map(() => DONE) : await alterSecurity(services.coordination, alterations),
+  );
+  return { body: { entries: altered.map(([{ entity }, outcome]) => ({ entity, ...errorFields(outcome) })) } };
+});
+
+/** An entity that is named twice is not changed: it is not clear which of the two is meant. */
+function validated(entries: readonly Entry[]): Verdicts {
+  const verdicts = entries.map((entry) => [entry, validate(entry)] as const);
+  const keyOf = ({ type, name }: SecurityAlteration) => `${type}/${name}`;
+  const valid = verdicts.flatMap(([, one]) => ("change" in one ? [one.change] : []));
+  const duplicates = new Set(splitDuplicates(valid, keyOf).duplicates);
+  return verdicts.map(([entry, one]) => [
+    entry,
+    "change" in one && duplicates.has(keyOf(one.change)) ? duplicate(entry) : one,
+  ]);
+}
+
+function validate(entry: Entry): Verdict<SecurityAlteration> {
+  const owner = readOwner(entry.entity);
+  if (!owner.ok) return { error: "INVALID_REQUEST", message: owner.wrong };
+  if (new Set(entry.ops.map(({ key }) => key)).size < entry.ops.length) return duplicate(entry);
+  const changes = readOperations(owner.value, entry.ops);
+  if (!changes.ok) return { error: "INVALID_REQUEST", message: changes.wrong };
+  return { change: { ...keptEntry(owner.value), changes: changes.value } };
+}
+
+function duplicate({ entity }: Entry): Outcome {
+  const names = entity.map(({ entityType, entityName }) => `${entityType}=${entityName}`);
+  return {
+    error: "INVALID_REQUEST",
+    message: `Ignoring duplicate entity ClientQuotaEntity(entries={${names.join(", ")}})`,
+  };
+}

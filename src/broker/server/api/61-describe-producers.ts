@@ -1,0 +1,35 @@
+/**
+ * DescribeProducers, version 0: a partition's producers, and their open transactions (KIP-664). Every replica serves it, so that the replicas of a partition can be
+ * compared.
+ *
+ * Needs READ on each topic.
+ */
+import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
+import { handler } from "../handler.js";
+
+export const describeProducers = handler("DescribeProducers", ({ replicas }, { topics }, context) => {
+  const refused = (partitionIndex: number, error: ErrorName) => ({
+    partitionIndex,
+    errorCode: errorCode(error),
+    activeProducers: [],
+  });
+  const described = topics.map(({ name, partitionIndexes }) => {
+    const allowed = context.may("read", "topic", name);
+    const partitions = partitionIndexes.map((partitionIndex) => {
+      if (!allowed) return refused(partitionIndex, "TOPIC_AUTHORIZATION_FAILED");
+      const found = replicas.describeProducers({ topic: name, partition: partitionIndex });
+      if (!found.ok) return refused(partitionIndex, found.error);
+      const activeProducers = found.value.map((one) => ({
+        producerId: one.producerId,
+        producerEpoch: one.producerEpoch,
+        lastSequence: one.lastSequence,
+        lastTimestamp: BigInt(one.lastTimestampMs),
+        coordinatorEpoch: one.coordinatorEpoch,
+        currentTxnStartOffset: BigInt(one.openSince ?? -1),
+      }));
+      return { partitionIndex, errorCode: errorCode("NONE"), activeProducers };
+    });
+    return { name, partitions };
+  });
+  return { body: { topics: described } };
+});

@@ -1,0 +1,28 @@
+/**
+ * GetTelemetrySubscriptions, version 0 (KIP-714): tells a client which of its metrics to push, and gives it an instance id if it has none.
+ *
+ * Needs no right. Sums are asked for as running totals, where Kafka asks for deltas: Prometheus wants totals, and they stay right when a client turns to another broker.
+ */
+import { NO_UUID } from "../../../platform/base/ids.js";
+import { errorCode } from "../../../protocol/wire/errors.js";
+import { handler } from "../handler.js";
+import { identityOf } from "../telemetry/client-identity.js";
+import { ACCEPTED_CODECS } from "../telemetry/client-telemetry.js";
+
+export const getTelemetrySubscriptions = handler("GetTelemetrySubscriptions", (services, request, context) => {
+  const { telemetry, world } = services;
+  const clientInstanceId = request.clientInstanceId === NO_UUID ? world.random.uuid() : request.clientInstanceId;
+  const subscribed = telemetry.subscribe(clientInstanceId, identityOf(clientInstanceId, context));
+  if (subscribed === null) return { body: { errorCode: errorCode("THROTTLING_QUOTA_EXCEEDED") } };
+  return {
+    body: {
+      clientInstanceId,
+      subscriptionId: subscribed.subscriptionId,
+      acceptedCompressionTypes: ACCEPTED_CODECS,
+      pushIntervalMs: subscribed.intervalMs,
+      telemetryMaxBytes: telemetry.maxBytes,
+      deltaTemporality: false,
+      requestedMetrics: subscribed.metrics,
+    },
+  };
+});

@@ -1,0 +1,18 @@
+/**
+ * PushTelemetry, version 0 (KIP-714): takes a client's metrics.
+ *
+ * Needs no right. Only what a subscription asks of this client is kept.
+ */
+import { NO_UUID } from "../../../platform/base/ids.js";
+import { errorCode } from "../../../protocol/wire/errors.js";
+import { handler } from "../handler.js";
+import { identityOf } from "../telemetry/client-identity.js";
+
+/** Kafka gives these ids to nobody. */
+const RESERVED: readonly string[] = [NO_UUID, "AAAAAAAAAAAAAAAAAAAAAQ"];
+
+export const pushTelemetry = handler("PushTelemetry", ({ telemetry }, request, context) => {
+  const id = request.clientInstanceId;
+  const error = RESERVED.includes(id) ? "INVALID_REQUEST" : telemetry.push(request, identityOf(id, context));
+  return { body: { errorCode: errorCode(error) } };
+});

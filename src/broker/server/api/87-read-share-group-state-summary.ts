@@ -1,0 +1,23 @@
+/**
+ * ReadShareGroupStateSummary, versions 0-1: the start offsets of share partitions. It fences nobody (KIP-932).
+ *
+ *   v1  the number of completed records, for the lag (KIP-1226)
+ *
+ * Needs CLUSTER_ACTION on the cluster, or the session token of another broker.
+ */
+import { givenUpToWire } from "../../../protocol/wire/internal/given-up.js";
+import { handler } from "../handler.js";
+import { serveShareState } from "./share-state.js";
+
+export const readShareGroupStateSummary = handler("ReadShareGroupStateSummary", (services, request, context) =>
+  serveShareState(services, request, context, {
+    request: () => ({ kind: "summary" }),
+    result: ({ stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, givenUp }) => ({
+      stateEpoch,
+      leaderEpoch,
+      startOffset: BigInt(startOffset),
+      deliveryCompleteCount,
+      givenUp: givenUpToWire(givenUp),
+    }),
+  }),
+);

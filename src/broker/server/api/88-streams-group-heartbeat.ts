@@ -1,0 +1,149 @@
+/**
+ * StreamsGroupHeartbeat, version 0: a thread of Kafka Streams joins its group with the topology (epoch 0), keeps its session alive, reports its tasks, and leaves (epoch -1).
+ * The response has its tasks, the group's statuses, and the endpoints for interactive queries (KIP-1071).
+ *
+ * Needs READ on the group, and DESCRIBE on all topics of the topology. Internal topics are created if the client has CREATE on the cluster or on each of them.
+ * Refused as by Kafka 4.3: static members, regular expressions for source topics, warm-up tasks, offsets of tasks, and a changed topology.
+ */
+import { refuse, type Refusal } from "../../groups/member.js";
+import { WAITING_INTERVAL_MS, type Heartbeat } from "../../groups/streams/heartbeat.js";
+import { listed, STATUS_CODES } from "../../groups/streams/status.js";
+import { fromLists, toLists } from "../../groups/streams/tasks.js";
+import {
+  byText,
+  topicsOf,
+  topologyOf,
+  whyInvalid,
+  type InternalTopic,
+  type Topology,
+} from "../../groups/streams/topology.js";
+import { CLUSTER_METADATA_TOPIC, isInternalTopic } from "../../../controller/metadata/topic-name.js";
+import { errorCode } from "../../../protocol/wire/errors.js";
+import type { StreamsGroupHeartbeatRequest } from "../../../protocol/wire/messages/88-streams-group-heartbeat.js";
+import { DENIED } from "../access.js";
+import { isTopicName } from "../describe.js";
+import { handler } from "../handler.js";
+import { chargePartitions } from "../quotas/mutations.js";
+import type { RequestContext } from "../request-context.js";
+import type { BrokerServices } from "../services.js";
+
+const LEAVES = -1;
+const CLIENT_TAGS_MAX = 100;
+/** Texts quote what clients have sent. One that is too long for the protocol would cost each member of the group its connection. */
+const TEXT_MAX_LENGTH = 2_000;
+const cut = (text: string) => text.slice(0, TEXT_MAX_LENGTH);
+
+export const streamsGroupHeartbeat = handler("StreamsGroupHeartbeat", async (services, request, context) => {
+  const outcome =
+    refusal(request, context) ??
+    (await services.groups.streams.heartbeat(request.groupId, asHeartbeat(request, context)));
+  if (!outcome.ok)
+    return { body: { errorCode: errorCode(outcome.error), errorMessage: cut(outcome.message), status: [] } };
+  const { epoch, heartbeatIntervalMs, assignment, statuses, missingTopics, endpoints } = outcome;
+  const obstacle = missingTopics.length === 0 ? null : createMissing(services, context, missingTopics);
+  const isCreating = missingTopics.length > 0 && obstacle === null;
+  return {
+    body: {
+      memberId: request.memberId,
+      memberEpoch: epoch,
+      heartbeatIntervalMs: isCreating ? Math.min(heartbeatIntervalMs, WAITING_INTERVAL_MS) : heartbeatIntervalMs,
+      status: statuses.map(({ code, detail }) => ({
+        statusCode: STATUS_CODES[code],
+        statusDetail: cut(
+          code === "MISSING_INTERNAL_TOPICS" ? `${detail} ${obstacle ?? "They are being created."}` : detail,
+        ),
+      })),
+      ...(assignment && toLists(assignment)),
+      ...(epoch !== LEAVES && {
+        endpointInformationEpoch: endpoints.epoch,
+        partitionsByUserEndpoint: endpoints.epoch === request.endpointInformationEpoch ? null : endpoints.list,
+      }),
+    },
+  };
+});
+
+/** Begins to create the topics, with the client's permissions and quota. @returns what stands in the way, or null */
+function createMissing(services: BrokerServices, context: RequestContext, topics: readonly InternalTopic[]) {
+  const names = topics.map(({ name }) => name);
+  const denied = context.could("create", "cluster")
+    ? []
+    : names.filter((name) => !context.may("create", "topic", name));
+  if (denied.length > 0) return `The client has no permission to create ${listed(denied)}.`;
+  const { internalTopics } = services.groups.streams;
+  const paid = chargePartitions(services.quotas, context, internalTopics.due(topics), {
+    strictSince: 0,
+    partitions: (topic) => topic.partitions,
+  });
+  internalTopics.create(paid.within, (errors) => paid.settle(errors));
+  if (paid.beyond.length > 0) return "Their creation waits for the client's quota, controller_mutation_rate.";
+  const failures = internalTopics.failures(topics);
+  return failures.length === 0 ? null : `Creation has failed: ${listed(failures)}.`;
+}
+
+function asHeartbeat(request: StreamsGroupHeartbeatRequest, context: RequestContext): Heartbeat {
+  const { activeTasks, standbyTasks, warmupTasks } = request;
+  return {
+    memberId: request.memberId,
+    epoch: request.memberEpoch,
+    clientId: context.clientId ?? "",
+    clientHost: `/${context.connection.remoteHost}`,
+    rackId: request.rackId,
+    rebalanceTimeoutMs: request.rebalanceTimeoutMs < 0 ? null : request.rebalanceTimeoutMs,
+    topology: request.topology && topologyOf(request.topology),
+    processId: request.processId,
+    endpoint: request.userEndpoint,
+    clientTags: request.clientTags?.toSorted((a, b) => byText(a.key, b.key)) ?? null,
+    owned: activeTasks && standbyTasks && warmupTasks && fromLists({ activeTasks, standbyTasks, warmupTasks }),
+    shutdown: request.shutdownApplication,
+    connection: context.connection.number,
+  };
+}
+
+/** In the order of Kafka's checks. */
+function refusal(request: StreamsGroupHeartbeatRequest, context: RequestContext): Refusal | null {
+  const { topology } = request;
+  if (!context.may("read", "group", request.groupId)) return refuse(DENIED.group.error, DENIED.group.message);
+  const ofTopics = topology && checkTopics(topology, context);
+  if (ofTopics !== null) return ofTopics;
+  const wrong = whatIsUnsupported(request) ?? whatIsWrong(request);
+  if (wrong !== null) return refuse("INVALID_REQUEST", wrong);
+  const invalid = topology && whyInvalid(topology);
+  return invalid === null ? null : refuse("STREAMS_INVALID_TOPOLOGY", invalid);
+}
+
+function checkTopics(topology: Topology, context: RequestContext): Refusal | null {
+  const names = [...new Set(topicsOf(topology))];
+  const reserved = names.filter((name) => isInternalTopic(name) || name === CLUSTER_METADATA_TOPIC);
+  if (reserved.length > 0)
+    return refuse("STREAMS_INVALID_TOPOLOGY", `A topology cannot use the cluster's own topics: ${listed(reserved)}.`);
+  const invalid = names.filter((name) => !isTopicName(name)).map((name) => JSON.stringify(name));
+  if (invalid.length > 0) return refuse("STREAMS_INVALID_TOPOLOGY", `Invalid topic names: ${listed(invalid)}.`);
+  const isHidden = names.some((name) => !context.may("describe", "topic", name));
+  return isHidden ? refuse(DENIED.topic.error, DENIED.topic.message) : null;
+}
+
+function whatIsUnsupported(request: StreamsGroupHeartbeatRequest): string | null {
+  if (request.instanceId !== null)
+    return "Streams groups have no static members: remove group.instance.id, or use group.protocol=classic.";
+  if (request.topology?.subtopologies.some(({ sourceTopicRegex }) => sourceTopicRegex.length > 0) === true)
+    return "Streams groups cannot read topics by a regular expression: name them, or use group.protocol=classic.";
+  if (request.taskOffsets !== null || request.taskEndOffsets !== null) return "Offsets of tasks are not supported.";
+  return (request.warmupTasks?.length ?? 0) > 0 ? "Warm-up tasks are not supported." : null;
+}
+
+function whatIsWrong(request: StreamsGroupHeartbeatRequest): string | null {
+  const { memberEpoch: epoch, topology } = request;
+  const lists = [request.activeTasks, request.standbyTasks, request.warmupTasks];
+  if (request.memberId.trim() === "") return "A member id cannot be empty.";
+  if (request.groupId.trim() === "") return "A group id cannot be empty.";
+  if (request.rackId?.trim() === "") return "A rack id cannot be empty.";
+  if (epoch < LEAVES) return `Invalid member epoch ${epoch}.`;
+  if ((request.clientTags?.length ?? 0) > CLIENT_TAGS_MAX)
+    return `A member may have ${CLIENT_TAGS_MAX} client tags at most.`;
+  if (lists.includes(null) && lists.some((list) => list !== null))
+    return "Active, standby and warm-up tasks are reported together, or not at all.";
+  if (epoch !== 0) return topology === null ? null : "Only a member that joins sends a topology.";
+  if (request.rebalanceTimeoutMs < 0) return "A member that joins needs a rebalance timeout.";
+  if (lists.some((list) => list?.length !== 0)) return "A member that joins has to send empty lists of tasks.";
+  return topology === null ? "A member that joins needs a topology." : null;
+}

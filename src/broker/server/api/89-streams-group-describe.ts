@@ -1,0 +1,56 @@
+/**
+ * StreamsGroupDescribe, version 0: describes streams groups, their topologies, and their members' current and target tasks (KIP-1071).
+ *
+ * Needs DESCRIBE on each group, and on all topics of its topology. Groups of other kinds are not found.
+ */
+import { toLists } from "../../groups/streams/tasks.js";
+import { topicsOf } from "../../groups/streams/topology.js";
+import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
+import { authorizedOperations, DENIED } from "../access.js";
+import { handler } from "../handler.js";
+import type { RequestContext } from "../request-context.js";
+import type { BrokerServices } from "../services.js";
+
+export const streamsGroupDescribe = handler("StreamsGroupDescribe", async (services, request, context) => ({
+  body: {
+    groups: await Promise.all(
+      // A group that is named more than once is returned once. This bounds the size of the response.
+      [...new Set(request.groupIds)].map(async (groupId) => {
+        const group = await describe(services, context, groupId);
+        if (!request.includeAuthorizedOperations || "errorCode" in group) return group;
+        return { ...group, authorizedOperations: authorizedOperations(context, "group", groupId) };
+      }),
+    ),
+  },
+}));
+
+async function describe(services: BrokerServices, context: RequestContext, groupId: string) {
+  const refuse = (error: ErrorName, errorMessage: string | null) => ({
+    groupId,
+    errorCode: errorCode(error),
+    errorMessage,
+  });
+  if (!context.may("describe", "group", groupId)) return refuse(DENIED.group.error, DENIED.group.message);
+  if (groupId === "") return refuse("INVALID_GROUP_ID", null);
+  const described = await services.groups.streams.describe(groupId);
+  if (!described.ok) return refuse(described.error, null);
+  if (described.value === null) return refuse("GROUP_ID_NOT_FOUND", `There is no streams group ${groupId}.`);
+  const { state, epoch, targetEpoch, topology, members } = described.value;
+  const isHidden = topology !== null && topicsOf(topology).some((topic) => !context.may("describe", "topic", topic));
+  if (isHidden) return refuse(DENIED.topic.error, "The group uses topics that the client may not describe.");
+  return {
+    groupId,
+    groupState: state,
+    groupEpoch: epoch,
+    assignmentEpoch: targetEpoch,
+    topology,
+    members: members.map(({ id, profile: { endpoint, ...profile }, current, target }) => ({
+      ...profile,
+      memberId: id,
+      memberEpoch: current.epoch,
+      userEndpoint: endpoint,
+      assignment: toLists(current.assigned),
+      targetAssignment: toLists(target),
+    })),
+  };
+}

@@ -1,0 +1,76 @@
+/**
+ * DescribeShareGroupOffsets, versions 0-1: the start offsets of share groups, below which every record is done (KIP-932).
+ *
+ *   v1  the lag (KIP-1226)
+ *
+ * A tagged field of ours asks for the numbers of records that were given up.
+ *
+ * Needs DESCRIBE on each group and topic. A client that asks for all topics of a group gets those that it may describe.
+ */
+import { NO_UUID } from "../../../platform/base/ids.js";
+import type { ShareTopicOffsets } from "../../groups/share/offsets.js";
+import { errorFields } from "../../../protocol/wire/errors.js";
+import { givenUpToWire, NONE_GIVEN_UP } from "../../../protocol/wire/internal/given-up.js";
+import type { DescribeShareGroupOffsetsRequest } from "../../../protocol/wire/messages/90-describe-share-group-offsets.js";
+import { DENIED } from "../access.js";
+import { handler } from "../handler.js";
+import type { RequestContext } from "../request-context.js";
+import type { BrokerServices } from "../services.js";
+
+type AskedGroup = DescribeShareGroupOffsetsRequest["groups"][number];
+
+/** Otherwise a few bytes of a request would ask for all partitions of a group, a million times. */
+const REPEATED = { error: "INVALID_REQUEST", message: "The request names this group twice." } as const;
+
+export const describeShareGroupOffsets = handler("DescribeShareGroupOffsets", async (services, request, context) => {
+  const seen = new Set<string>();
+  const groups = request.groups.map(async (group) => {
+    if (seen.has(group.groupId)) return { groupId: group.groupId, ...errorFields(REPEATED) };
+    seen.add(group.groupId);
+    return await describe(services, context, group, request);
+  });
+  return { body: { groups: await Promise.all(groups) } };
+});
+
+async function describe(
+  services: BrokerServices,
+  context: RequestContext,
+  { groupId, topics }: AskedGroup,
+  { asksGivenUp }: DescribeShareGroupOffsetsRequest,
+) {
+  if (!context.may("describe", "group", groupId)) return { groupId, ...errorFields(DENIED.group) };
+  const denied = new Set(topics?.filter(({ topicName }) => !context.may("describe", "topic", topicName)));
+  const asked = topics
+    ?.filter((one) => !denied.has(one))
+    .map(({ topicName: topic, partitions }) => ({ topic, partitions }));
+  const found = await services.groups.share.describeOffsets(groupId, asked ?? null);
+  if (!found.ok) return { groupId, ...errorFields(found) };
+  const refused = [...denied].map(({ topicName, partitions }) => ({
+    topicName,
+    partitions: partitions.map((partitionIndex) => ({
+      partitionIndex,
+      startOffset: -1n,
+      ...errorFields(DENIED.topic),
+    })),
+  }));
+  const shown = found.topics.filter(({ topic }) => topics !== null || context.could("describe", "topic", topic));
+  return { groupId, topics: [...shown.map((one) => topicResponse(one, { asksGivenUp })), ...refused] };
+}
+
+function topicResponse(
+  { topic, topicId, offsets }: ShareTopicOffsets,
+  { asksGivenUp }: { readonly asksGivenUp: boolean },
+) {
+  return {
+    topicName: topic,
+    topicId: topicId ?? NO_UUID,
+    partitions: offsets.map(({ partition, startOffset, leaderEpoch, lag, givenUp = NONE_GIVEN_UP, failure }) => ({
+      partitionIndex: partition,
+      startOffset: BigInt(startOffset),
+      leaderEpoch,
+      lag: BigInt(lag),
+      givenUp: asksGivenUp ? givenUpToWire(givenUp) : [],
+      ...(failure && errorFields(failure)),
+    })),
+  };
+}

@@ -1,0 +1,53 @@
+/**
+ * AlterShareGroupOffsets, version 0: sets the start offsets of a share group without members, and forgets what was delivered from these partitions. It creates a group that
+ * does not exist (KIP-932). Of a partition that is named twice the last offset counts.
+ *
+ * Needs READ on the group and on each topic.
+ */
+import { NO_UUID } from "../../../platform/base/ids.js";
+import { NO_GROUP_ID, refuse, type Refusal } from "../../groups/member.js";
+import type { StartOffset } from "../../groups/share/lifecycle.js";
+import type { TopicImage } from "../../../controller/metadata/image.js";
+import { errorFields } from "../../../protocol/wire/errors.js";
+import { DENIED } from "../access.js";
+import { handler } from "../handler.js";
+
+export const NO_TOPIC = refuse("UNKNOWN_TOPIC_OR_PARTITION", "The topic or partition does not exist.");
+export const TOPIC_DENIED = refuse(DENIED.topic.error, DENIED.topic.message);
+
+export const alterShareGroupOffsets = handler("AlterShareGroupOffsets", async (services, request, context) => {
+  const { groupId } = request;
+  if (!context.may("read", "group", groupId)) return { body: errorFields(DENIED.group) };
+  if (groupId === "") return { body: errorFields(NO_GROUP_ID) };
+  const offsets = new Map<string, StartOffset>();
+  const topics = request.topics.map(({ topicName, partitions }) => {
+    const isAllowed = context.may("read", "topic", topicName);
+    const topic = isAllowed ? services.coordination.image.topic(topicName) : null;
+    const items = partitions.map(({ partitionIndex: partition, startOffset }) => {
+      const key = `${topicName}/${partition}`;
+      const refusal = isAllowed ? check(topic, partition, startOffset) : TOPIC_DENIED;
+      if (refusal === null && topic !== null)
+        offsets.set(key, { topicId: topic.id, topicName, partition, startOffset: Number(startOffset) });
+      return { partition, key, refusal };
+    });
+    return { topicName, topicId: topic?.id ?? NO_UUID, items };
+  });
+  const altered = await services.groups.share.alterOffsets(groupId, [...offsets.values()]);
+  if (!altered.ok) return { body: errorFields(altered) };
+  const failures = new Map([...offsets.keys()].map((key, i) => [key, altered.each[i]]));
+  const responses = topics.map(({ topicName, topicId, items }) => ({
+    topicName,
+    topicId,
+    partitions: items.map(({ partition, key, refusal }) => {
+      const failure = refusal ?? failures.get(key);
+      return { partitionIndex: partition, ...(failure && errorFields(failure)) };
+    }),
+  }));
+  return { body: { responses } };
+});
+
+function check(topic: TopicImage | null, partition: number, startOffset: bigint): Refusal | null {
+  if ((topic?.partition(partition) ?? null) === null) return NO_TOPIC;
+  if (startOffset >= -1n && startOffset <= Number.MAX_SAFE_INTEGER) return null;
+  return refuse("INVALID_REQUEST", `Invalid start offset ${startOffset}.`);
+}

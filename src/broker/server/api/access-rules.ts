@@ -1,0 +1,73 @@
+/** Converts ACLs and their filters between requests and our types. */
+import type { DescribeAclsRequest } from "../../../protocol/wire/messages/29-describe-acls.js";
+import type { CreateAclsRequest } from "../../../protocol/wire/messages/30-create-acls.js";
+import type { AclFilter } from "../../../protocol/security/acl/filter.js";
+import {
+  CLUSTER,
+  OPERATION_CODES,
+  RESOURCE_CODES,
+  type AclOperation,
+  type AclResourceType,
+} from "../../../protocol/security/acl/operation.js";
+import type { AclEntry, Resource, Acl } from "../../../protocol/security/acl/acl.js";
+import type { Outcome } from "../admin.js";
+
+const ANY = 1;
+const PATTERN_CODES = { match: 2, literal: 3, prefixed: 4 } as const;
+const PERMISSION_CODES = { deny: 2, allow: 3 } as const;
+
+type Creation = CreateAclsRequest["creations"][number];
+
+function wrong(message: string): Outcome {
+  return { error: "INVALID_REQUEST", message };
+}
+
+export function readFilter(requested: DescribeAclsRequest): AclFilter | Outcome {
+  const type = named<AclResourceType>(RESOURCE_CODES, requested.resourceTypeFilter);
+  const pattern = named<keyof typeof PATTERN_CODES>(PATTERN_CODES, requested.patternTypeFilter);
+  const operation = named<AclOperation>(OPERATION_CODES, requested.operation);
+  const permission = named<AclEntry["permission"]>(PERMISSION_CODES, requested.permissionType);
+  if (type === undefined || pattern === undefined)
+    return wrong("the filter has an unknown resource type or pattern type");
+  if (operation === undefined || permission === undefined)
+    return wrong("the filter has an unknown operation or permission");
+  const { resourceNameFilter: name, principalFilter: principal, hostFilter: host } = requested;
+  return { type, pattern, name, principal, host, operation, permission };
+}
+
+/** A new rule has to name each of its parts: "any" is for filters only. */
+export function readRule(requested: Creation): Acl | Outcome {
+  const { resourceName: name, principal, host } = requested;
+  const type = named<AclResourceType>(RESOURCE_CODES, requested.resourceType) ?? null;
+  const pattern = named<keyof typeof PATTERN_CODES>(PATTERN_CODES, requested.resourcePatternType) ?? null;
+  const operation = named<AclOperation>(OPERATION_CODES, requested.operation) ?? null;
+  const permission = named<AclEntry["permission"]>(PERMISSION_CODES, requested.permissionType) ?? null;
+  if (type === null) return wrong(`resource type ${requested.resourceType} has no ACLs`);
+  if (type === "cluster" && name !== CLUSTER) return wrong(`the only resource of type cluster is ${CLUSTER}`);
+  if (name === "") return wrong("the resource name is empty");
+  if (pattern === null || pattern === "match") return wrong("the pattern type has to be literal or prefixed");
+  if (operation === null) return wrong(`operation ${requested.operation} has no ACLs`);
+  if (permission === null) return wrong("the permission has to be allow or deny");
+  if (!principal.includes(":")) return wrong(`${principal} is not a valid principal: the format is User:NAME`);
+  return { type, pattern, name, permission, operation, host, principal };
+}
+
+/** A rule's fields in responses. */
+export function resourceFields({ type, pattern, name }: Resource) {
+  return { resourceType: RESOURCE_CODES[type], resourceName: name, patternType: PATTERN_CODES[pattern] };
+}
+
+export function entryFields({ principal, host, operation, permission }: AclEntry) {
+  return {
+    principal,
+    host,
+    operation: OPERATION_CODES[operation],
+    permissionType: PERMISSION_CODES[permission],
+  };
+}
+
+/** Null: any. Undefined: unknown code. */
+function named<Name extends string>(codes: { readonly [name in Name]: number }, code: number): Name | null | undefined {
+  if (code === ANY) return null;
+  return (Object.keys(codes) as Name[]).find((name) => codes[name] === code); // all keys are names
+}

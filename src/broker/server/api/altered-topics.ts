@@ -1,0 +1,36 @@
+/** Shared by CreateTopics and CreatePartitions: sends what the client may do to the controller, and lists what is refused before that. */
+import type { AdminCommand } from "../../../controller/coordination/admin.js";
+import { errorFields } from "../../../protocol/wire/errors.js";
+import { DENIED } from "../access.js";
+import { adminDeadline, resultAt, splitDuplicates, TOPIC_NAMED_TWICE } from "../admin.js";
+import { chargePartitions, QUOTA_EXCEEDED } from "../quotas/mutations.js";
+import type { RequestContext } from "../request-context.js";
+import type { BrokerServices } from "../services.js";
+
+export async function alterTopics<Topic extends { readonly name: string }>(
+  { coordination, quotas }: BrokerServices,
+  context: RequestContext,
+  { topics, timeoutMs }: { readonly topics: readonly Topic[]; readonly timeoutMs: number },
+  alteration: {
+    readonly isAllowed: (name: string) => boolean;
+    /** The first version with THROTTLING_QUOTA_EXCEEDED. */
+    readonly strictSince: number;
+    /** How many it creates. */
+    readonly partitions: (topic: Topic) => number;
+    readonly command: (topics: readonly Topic[]) => AdminCommand;
+  },
+) {
+  const { unique, duplicates } = splitDuplicates(topics, ({ name }) => name);
+  const denied = new Set(unique.filter(({ name }) => !alteration.isAllowed(name)));
+  const allowed = unique.filter((topic) => !denied.has(topic));
+  const paid = chargePartitions(quotas, context, allowed, alteration);
+  const reply = await coordination.admin(alteration.command(paid.within), adminDeadline(timeoutMs));
+  const results = paid.within.map(({ name }, i) => ({ ...resultAt(reply, i), name }));
+  paid.settle(results.map(({ error }) => error));
+  const refused = [
+    ...paid.beyond.map(({ name }) => ({ name, ...errorFields(QUOTA_EXCEEDED) })),
+    ...Array.from(denied, ({ name }) => ({ name, ...errorFields(DENIED.topic) })),
+    ...duplicates.map((name) => ({ name, ...errorFields(TOPIC_NAMED_TWICE) })),
+  ];
+  return { results, refused, sharedConfigs: reply.sharedConfigs };
+}

@@ -1,0 +1,94 @@
+/**
+ * Logs denied requests: one line for each, however many resources it names, with `access` in the field `log`. Clients retry denied requests at once, so the lines a second are
+ * limited for each client and in total; of the others only the number is logged.
+ */
+import { API_NAMES } from "../../protocol/wire/apis.js";
+import { principalText } from "../../protocol/security/principal.js";
+import type { Operation, ResourceType } from "../../protocol/security/acl/operation.js";
+import type { Logger } from "../../platform/world/logger.js";
+import type { World } from "../../platform/world/world.js";
+import type { RequestContext } from "./request-context.js";
+
+/** The first resource that was denied (or allowed) in a request, and how many more there were. */
+export interface AccessCheck {
+  readonly operation: Operation;
+  readonly type: ResourceType;
+  readonly name: string;
+  more: number;
+}
+
+const WINDOW_MS = 1_000;
+const CLIENT_LINES = 5;
+const ALL_LINES = 50;
+/** Names that clients make up may be long. */
+const NAME_MAX = 249;
+
+export class AuditLog {
+  readonly #logger: Logger;
+  /** Lines in this second, by client. */
+  readonly #lines = new Map<string, number>();
+  #written = 0;
+  #leftOut = 0;
+
+  constructor(readonly world: Pick<World, "logger" | "clock">) {
+    this.#logger = world.logger.with({ log: "access" });
+  }
+
+  /** Whether allowed requests are logged too. */
+  get logsAllowed(): boolean {
+    return this.#logger.logsDebug === true;
+  }
+
+  /** Called when a request is completed. */
+  note(api: number, context: RequestContext): void {
+    const { denied, allowed } = context;
+    if (denied !== null) this.#deny(api, context, denied);
+    else if (allowed !== null) this.#logger.debug(facts(api, context, allowed, "allowed"), "access allowed");
+  }
+
+  #deny(api: number, context: RequestContext, denied: AccessCheck): void {
+    const { principal, remoteHost } = context.connection;
+    const client = `${principalText(principal)} ${remoteHost}`;
+    const lines = this.#lines.get(client) ?? 0;
+    if (lines >= CLIENT_LINES || this.#written >= ALL_LINES) {
+      this.#leftOut++;
+      return;
+    }
+    if (this.#written++ === 0) this.world.clock.after(WINDOW_MS, () => this.#begin());
+    this.#lines.set(client, lines + 1);
+    this.#logger.info({ event: "access-denied", ...facts(api, context, denied, "denied") }, "access denied");
+  }
+
+  /** Begins another second. */
+  #begin(): void {
+    const leftOut = this.#leftOut;
+    this.#lines.clear();
+    this.#written = 0;
+    this.#leftOut = 0;
+    if (leftOut > 0)
+      this.#logger.info({ event: "access-denials-left-out", requests: leftOut }, "more requests were denied access");
+  }
+}
+
+function facts(
+  api: number,
+  { connection, clientId }: RequestContext,
+  check: AccessCheck,
+  result: "allowed" | "denied",
+) {
+  return {
+    principal: short(principalText(connection.principal)),
+    host: connection.remoteHost,
+    listener: connection.listener,
+    client: short(clientId ?? ""),
+    api: API_NAMES.get(api),
+    operation: check.operation,
+    resource: `${check.type}:${short(check.name)}`,
+    ...(check.more > 0 ? { more: check.more } : {}),
+    result,
+  };
+}
+
+function short(name: string): string {
+  return name.length <= NAME_MAX ? name : `${name.slice(0, NAME_MAX)}…`;
+}

@@ -1,0 +1,64 @@
+/** Creates topics on first use (auto.create.topics.enable). The client does not wait: it retries until the topic is there. */
+import type { AdminResult } from "../../controller/coordination/admin.js";
+import type { Coordination } from "../../controller/coordination/coordination.js";
+import type { World } from "../../platform/world/world.js";
+import type { BrokerSettings } from "./broker-settings-view.js";
+
+const DEADLINE_MS = 30_000;
+const PENDING_MAX = 1_000;
+/** How many refusals are remembered. */
+const LOGGED_MAX = 1_000;
+
+export class AutoTopicCreation {
+  readonly #pending = new Set<string>();
+  /** Clients retry, so each refusal is logged once. */
+  readonly #logged = new Set<string>();
+  /** Topics whose last attempt has failed. */
+  readonly #refused = new Set<string>();
+
+  constructor(
+    readonly world: World,
+    readonly coordination: Coordination,
+    readonly settings: BrokerSettings,
+  ) {}
+
+  get isEnabled(): boolean {
+    return this.settings.flag("auto.create.topics.enable");
+  }
+
+  /** Whether a client that asks again can expect the topic. */
+  isExpected(name: string): boolean {
+    return !this.#refused.has(name);
+  }
+
+  create(names: readonly string[]): void {
+    if (names.length === 0 || !this.isEnabled) return;
+    const fresh = [...new Set(names)]
+      .filter((name) => !this.#pending.has(name))
+      .slice(0, Math.max(0, PENDING_MAX - this.#pending.size));
+    if (fresh.length === 0) return;
+    for (const name of fresh) this.#pending.add(name);
+    this.world.own(this.#create(fresh), "creating topics on first use");
+  }
+
+  async #create(names: readonly string[]): Promise<void> {
+    const topics = names.map((name) => ({ name, partitions: -1, replicationFactor: -1, assignments: [], configs: [] }));
+    const reply = await this.coordination.admin({ kind: "create-topics", topics, validateOnly: false }, DEADLINE_MS);
+    for (const result of reply.results) {
+      this.#refused.delete(result.name);
+      if (result.error === "NONE" || result.error === "TOPIC_ALREADY_EXISTS") continue;
+      if (this.#refused.size >= LOGGED_MAX) this.#refused.clear();
+      this.#refused.add(result.name);
+      this.#logRefusal(result);
+    }
+    for (const name of names) this.#pending.delete(name);
+  }
+
+  #logRefusal({ name, error, message }: AdminResult): void {
+    const refusal = error === "INVALID_REPLICATION_FACTOR" ? `${message}` : `${name}: ${error}`; // the first is the same for every topic
+    if (this.#logged.has(refusal)) return;
+    if (this.#logged.size >= LOGGED_MAX) this.#logged.clear();
+    this.#logged.add(refusal);
+    this.world.logger.warn({ topic: name, error, detail: message }, "topic was not created on first use");
+  }
+}

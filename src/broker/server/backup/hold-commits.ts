@@ -1,0 +1,33 @@
+/**
+ * HoldCommits, version 0, an API of ours: transactions that are coordinated here wait with their commit, until the hold is ended, expires, or its connection closes. The
+ * response comes once those that were decided before have all their markers. With a negative time it only waits for that, and holds nothing.
+ *
+ * Needs CLUSTER_ACTION or ALTER on the cluster, like WriteTxnMarkers.
+ */
+import { errorFields } from "../../../protocol/wire/errors.js";
+import { TRANSACTIONS_TOPIC } from "../../transactions/transactions-topic.js";
+import { CLUSTER_DENIED } from "../access.js";
+import { handler } from "../handler.js";
+
+const late = (message: string) => ({ body: errorFields({ error: "REQUEST_TIMED_OUT", message }) });
+
+export const holdCommits = handler("HoldCommits", async ({ transactions, coordination }, { forMs }, context) => {
+  if (!context.could("cluster-action", "cluster") && !context.may("alter", "cluster")) return { body: CLUSTER_DENIED };
+  const { connection } = context;
+  const { holds } = transactions;
+  if (forMs < 0) {
+    const obstacle = await transactions.whenMarked(-forMs);
+    if (obstacle !== null) return late(obstacle);
+  } else if (forMs === 0) {
+    if (!holds.end(connection)) return late("the hold has expired");
+  } else {
+    if (!holds.begin(connection, forMs, (end) => connection.onClose(end))) return late("too many holds at once");
+    const obstacle = await transactions.whenMarked(forMs);
+    if (obstacle !== null) {
+      holds.end(connection);
+      return late(obstacle);
+    }
+  }
+  const partitionCount = coordination.image.topic(TRANSACTIONS_TOPIC)?.partitionCount ?? 0;
+  return { body: { partitionCount, coordinated: transactions.coordinated() } };
+});

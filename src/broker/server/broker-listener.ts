@@ -1,0 +1,122 @@
+/** Accepts connections on one listener, within the limits on their number, and closes idle ones. */
+import { OPEN_LISTENER, type ListenerSecurity } from "../../protocol/security/listener-security.js";
+import type { World } from "../../platform/world/world.js";
+import type { Connection, Listener, NetworkFault, Remote } from "../../platform/world/network.js";
+import { ClientConnection } from "./connection.js";
+import { type Addressed, dialledHost, type OriginOf } from "./dialled-address.js";
+import { requirementsOf, foreignProtocolOf } from "./foreign-protocols.js";
+import { connectionLimits, type ConnectionLimits } from "./quotas/connection-limits.js";
+import { RefusalLog } from "./refusal-log.js";
+import type { BrokerServices } from "./services.js";
+
+const SWEEP_MS = 5_000;
+/** How long a closing listener waits for responses to be sent. Clients retry requests that take longer, such as a waiting fetch, at another broker. */
+const DRAIN_MS = 500;
+const POLL_MS = 10;
+
+export class BrokerListener {
+  readonly #connections = new Set<ClientConnection>();
+  readonly #refusalLog: RefusalLog;
+  #listener: Listener | null = null;
+  #closed = false;
+  #accepted = 0;
+
+  constructor(
+    readonly services: BrokerServices,
+    readonly name: string,
+    readonly bind: { readonly host: string; readonly port: number },
+    readonly security: ListenerSecurity = OPEN_LISTENER,
+    /** Shared by the broker's listeners. */
+    readonly limits: ConnectionLimits = connectionLimits(services, null),
+    /** Set if clients are told the address that they have dialled. */
+    readonly originOf: OriginOf | null = null,
+  ) {
+    this.#refusalLog = new RefusalLog(services.world.clock);
+  }
+
+  /** The port it listens on; 0 before open. */
+  get port(): number {
+    return this.#listener?.port ?? 0;
+  }
+
+  get connectionCount(): number {
+    return this.#connections.size;
+  }
+
+  async open(): Promise<void> {
+    const { sasl, tls } = this.security;
+    if (sasl !== null) await this.services.authenticator.prepare(this.name, sasl);
+    const where = {
+      ...this.bind,
+      ...(tls === null ? {} : { tls, onRefused: this.#logRefused }),
+      welcomes: this.#mayConnect,
+    };
+    this.#listener = await this.world.network.listen(where, (connection) => this.#accept(connection));
+    this.#sweepLater();
+  }
+
+  /** Stops accepting connections, and closes the open ones once their responses are sent, or after a moment. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    await this.#listener?.close();
+    for (let leftMs = DRAIN_MS; leftMs > 0 && [...this.#connections].some((one) => one.hasPending); leftMs -= POLL_MS)
+      await this.world.clock.sleep(POLL_MS);
+    for (const connection of [...this.#connections]) connection.close();
+  }
+
+  get world(): World {
+    return this.services.world;
+  }
+
+  readonly #logRefused = ({ host }: Remote, { message }: NetworkFault, sent: Uint8Array | null): void => {
+    const foreign =
+      sent === null ? null : foreignProtocolOf(sent, "tls", requirementsOf(this.security, this.services.settings));
+    const detail = foreign ?? message;
+    if (this.#refusalLog.isDue(host, detail))
+      this.world.logger.warn({ client: host, listener: this.name, detail }, "TLS handshake failed");
+  };
+
+  /** Called before the TLS handshake. */
+  readonly #mayConnect = ({ host }: Remote): boolean =>
+    !this.#closed && !this.#isRefused(host, this.limits.refusal(this.name, host));
+
+  #isRefused(host: string, setting: string | null): boolean {
+    if (setting === null) return false;
+    if (this.#refusalLog.isDue(host, setting))
+      this.world.logger.warn(
+        { client: host, listener: this.name, connections: this.#connections.size, setting },
+        "connection refused: too many connections",
+      );
+    return true;
+  }
+
+  #accept(connection: Connection): void {
+    const { host } = connection.remote;
+    if (this.#closed || this.#isRefused(host, this.limits.beyond(this.name, host))) return connection.destroy();
+    const as = { ...this.#addressed(connection), number: ++this.#accepted, security: this.security };
+    const client = new ClientConnection(this.services, connection, as, this.#refusalLog, () => {
+      this.#connections.delete(client);
+      leave();
+    });
+    this.#connections.add(client);
+    const leave = this.limits.enter(this.name, host, client);
+  }
+
+  #addressed(connection: Connection): Addressed {
+    const { name: listener, originOf } = this;
+    if (originOf === null) return { listener };
+    let found: { readonly host: string | null } | undefined;
+    return { listener, dialledHost: () => (found ??= { host: dialledHost(connection, originOf) }).host };
+  }
+
+  #sweepLater(): void {
+    this.world.clock.after(SWEEP_MS, () => {
+      if (this.#closed) return;
+      const limitMs = this.services.settings.number("connections.max.idle.ms");
+      const now = this.world.clock.nowMs();
+      if (limitMs > 0)
+        for (const one of [...this.#connections]) if (!one.busy && now - one.lastActiveMs > limitMs) one.close();
+      this.#sweepLater();
+    });
+  }
+}

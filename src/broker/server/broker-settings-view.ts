@@ -1,0 +1,93 @@
+/** A broker's effective settings (setting-layers.ts). They are read from the newest image, so that a change takes effect at once. */
+import type { NodeId } from "../../platform/base/ids.js";
+import {
+  BROKER_SETTINGS,
+  brokerSetting,
+  isFor,
+  type BrokerSetting,
+} from "../../controller/metadata/broker-settings.js";
+import type { MetadataImage } from "../../controller/metadata/image.js";
+import {
+  brokerLayers,
+  layeredValues,
+  type BrokerDefaults,
+  type SettingValue,
+} from "../../controller/metadata/setting-layers.js";
+
+/** The static settings, from the node's file and environment. */
+export interface StaticSettings {
+  has(name: string): boolean;
+  text(name: string): string | null;
+  given(): readonly (readonly [string, string])[];
+}
+
+export class BrokerSettings {
+  #cachedImage: MetadataImage | null = null;
+  readonly #texts = new Map<string, string | null>();
+  readonly #numbers = new Map<string, number>();
+
+  constructor(
+    readonly nodeId: NodeId,
+    readonly fixed: StaticSettings,
+    readonly image: () => MetadataImage,
+  ) {}
+
+  /** Some are read for each fetch, so values are cached until there is a newer image. */
+  text(name: string): string | null {
+    this.#refresh();
+    let found = this.#texts.get(name);
+    if (found === undefined) this.#texts.set(name, (found = this.layers(name)[0]?.value ?? null));
+    return found;
+  }
+
+  number(name: string): number {
+    this.#refresh();
+    let found = this.#numbers.get(name);
+    if (found === undefined) this.#numbers.set(name, (found = Number(this.text(name))));
+    return found;
+  }
+
+  flag(name: string): boolean {
+    return this.text(name) === "true";
+  }
+
+  /** Every layer that has a value, the effective one first. */
+  layers(name: string): readonly SettingValue[] {
+    const setting = brokerSetting(name);
+    if (setting === null) return [];
+    const layers = brokerLayers(this.image(), this.defaults);
+    const effective = setting.update === "read-only" ? layers.filter(({ source }) => source === "static") : layers; // the metadata may have a value from an earlier build
+    return layeredValues(setting, [setting], effective);
+  }
+
+  definition(name: string): BrokerSetting | null {
+    return brokerSetting(name);
+  }
+
+  /** The names of all settings that apply under this node's coordinator, sorted. */
+  names(): readonly string[] {
+    const coordinator = this.fixed.text("kontiki.coordination") === "zookeeper" ? "zookeeper" : "raft";
+    const ofAll = BROKER_SETTINGS.filter((setting) => isFor(setting, coordinator)).map((setting) => setting.name);
+    const image = this.image();
+    const given = [
+      ...image.config("broker", String(this.nodeId)).keys(),
+      ...image.config("broker", "").keys(),
+      ...this.fixed.given().map(([name]) => name),
+    ];
+    const ofListeners = given.filter((name) => name.startsWith("listener.name.") && brokerSetting(name) !== null);
+    return [...ofAll, ...new Set(ofListeners)].sort();
+  }
+
+  /** The defaults for topics in this node's file. */
+  get defaults(): BrokerDefaults {
+    return { brokerId: this.nodeId, given: (name) => (this.fixed.has(name) ? this.fixed.text(name) : null) };
+  }
+
+  #refresh(): void {
+    const image = this.image();
+    if (image === this.#cachedImage) return;
+    this.#texts.clear();
+    this.#numbers.clear();
+    this.#cachedImage = image;
+  }
+}

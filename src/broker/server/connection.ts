@@ -1,0 +1,324 @@
+/**
+ * One client connection: reads requests, and sends the responses in order. A request that cannot be parsed closes this connection only.
+ *
+ *   bytes ─▶ FrameSplitter ─┬▶ RequestQueue ─▶ dispatch ─▶ RequestQueue ─┬▶ bytes
+ *                           └▶ a follower's TailFeed ────────────────────┘
+ */
+import { assert } from "../../platform/base/assert.js";
+import { Later } from "../../platform/base/later.js";
+import { FrameSplitter, ProtocolError } from "../../protocol/wire/frame.js";
+import { decodeReport } from "../../protocol/wire/internal/tail.js";
+import type { TailFeed } from "../replication/leader/tail-feed.js";
+import { OPEN_LISTENER, type ListenerSecurity } from "../../protocol/security/listener-security.js";
+import type { SaslServerOptions } from "../../protocol/security/sasl/server-options.js";
+import type { Connection } from "../../platform/world/network.js";
+import type { TlsPeer } from "../../platform/world/tls.js";
+import { ANONYMOUS, type Principal } from "./authorizer.js";
+import { dispatch, type RefusalFacts } from "./dispatch.js";
+import { requirementsOf, OPENING_BYTES, foreignProtocolOf } from "./foreign-protocols.js";
+import type { Reply } from "./handler.js";
+import { provesReplica } from "./peers/node-proof.js";
+import type { RefusalLog } from "./refusal-log.js";
+import type { ConnectionContext } from "./request-context.js";
+import { RequestQueue, type Slot } from "./request-queue.js";
+import type { Gate } from "./sasl/gate.js";
+import type { BrokerServices } from "./services.js";
+
+const FRAME_LIMIT = "socket.request.max.bytes";
+/** Requests of one connection that are in progress, or wait to begin. */
+const PIPELINE_MAX = 64;
+/** Bytes of waiting requests, before the connection is paused. */
+const WAITING_MAX_BYTES = 1 << 20;
+/** How long a closing connection waits for its responses to be sent. */
+const LINGER_MS = 1_000;
+
+export class ClientConnection {
+  readonly #splitter: FrameSplitter;
+  readonly #queue = new RequestQueue<Uint8Array, Reply>(
+    { slots: PIPELINE_MAX, waitingBytes: WAITING_MAX_BYTES },
+    (frame) => frame.length,
+  );
+  readonly #context: ConnectionContext;
+  readonly #security: ListenerSecurity;
+  readonly #closers = new Set<() => void>();
+  /** Waits that end early once another request has arrived, or none can. */
+  readonly #onNext = new Set<() => void>();
+  /** The first bytes, until there are enough to recognise the protocol. */
+  #opening: Uint8Array | null = new Uint8Array(0);
+  /** Once a follower has sent a report. */
+  #tail: TailFeed | null = null;
+  #isBeginning = false;
+  #ended = false;
+  #finishing = false;
+  /** The stream cannot be split into requests any more. Earlier ones get their responses, then the connection is closed. */
+  #broken = false;
+  /** A request was refused: no later one begins; the responses to earlier ones are still sent. */
+  #refused = false;
+  #paused = false;
+  #lingering = false;
+  #congested = false;
+  /** Throttles that are not over. Meanwhile no request is read or begins, but responses are sent (KIP-219). */
+  #throttles = 0;
+  /** When the last bytes arrived, for connections.max.idle.ms. */
+  lastActiveMs: number;
+
+  constructor(
+    readonly services: BrokerServices,
+    readonly connection: Connection,
+    {
+      listener,
+      number,
+      security = OPEN_LISTENER,
+      ...dialled
+    }: Pick<ConnectionContext, "listener" | "number" | "dialledHost"> & { readonly security?: ListenerSecurity },
+    readonly refusalLog: RefusalLog,
+    readonly onEnd: () => void,
+  ) {
+    this.#security = security;
+    this.#splitter = new FrameSplitter(services.settings.number(FRAME_LIMIT), services.frames);
+    this.lastActiveMs = services.world.clock.nowMs();
+    this.#context = {
+      listener,
+      number,
+      ...dialled,
+      sinceMs: this.lastActiveMs,
+      remoteHost: connection.remote.host,
+      remotePort: connection.remote.port,
+      protocol: security.protocol,
+      tls: connection.tls ?? null,
+      get sendsFiles() {
+        return connection.sendsFiles === true; // checked on the first fetch, since the first check takes some milliseconds
+      },
+      principal: principalOf(connection.tls ?? null, security),
+      gate: null,
+      softwareName: "",
+      softwareVersion: "",
+      isFinished: false,
+      onClose: (callback) => {
+        this.#closers.add(callback);
+        return () => this.#closers.delete(callback);
+      },
+      onNext: (callback) => {
+        this.#onNext.add(callback);
+        this.#notifyNext();
+        return () => this.#onNext.delete(callback);
+      },
+    };
+    if (security.sasl !== null) this.#context.gate = this.#gate(security.sasl);
+    connection.onData((chunk) => this.#receive(chunk));
+    connection.onFinish(() => {
+      this.#finishing = true; // a half-closed client still gets its responses
+      this.#context.isFinished = true;
+      this.#context.onFinish?.();
+      this.#notifyNext();
+      this.#flush();
+    });
+    connection.onDrain(() => {
+      this.#congested = false;
+      this.#tail?.onDrain();
+      this.#run();
+    });
+    connection.onEnd(() => this.#end());
+  }
+
+  /** Until the client has authenticated, only small requests are accepted. */
+  #gate(serving: SaslServerOptions): Gate {
+    const { authenticator, settings } = this.services;
+    this.#splitter.limit(serving.receiveMaxBytes, "sasl.server.max.receive.size");
+    const gate = authenticator.gate(serving, this.#context, {
+      opened: (principal) => {
+        this.#context.principal = principal;
+        this.#splitter.limit(settings.number(FRAME_LIMIT), FRAME_LIMIT);
+      },
+      drop: () => this.close(),
+      isOpen: () => !this.#ended,
+    });
+    this.#closers.add(() => gate.close());
+    return gate;
+  }
+
+  get busy(): boolean {
+    return !this.#queue.idle;
+  }
+
+  /** A response has not been sent yet. */
+  get hasPending(): boolean {
+    return this.busy || this.connection.queuedBytes() > 0;
+  }
+
+  close(): void {
+    this.connection.destroy();
+  }
+
+  #receive(chunk: Uint8Array): void {
+    if (this.#ended || this.#broken || this.#refused) return;
+    this.lastActiveMs = this.services.world.clock.nowMs();
+    if (this.#opening !== null && this.#isForeign(this.#opening, chunk)) this.#broken = true;
+    else this.#cut(chunk);
+    if (this.#tail === null || this.#queue.hasNext || this.#broken) this.#run();
+  }
+
+  #isForeign(before: Uint8Array, chunk: Uint8Array): boolean {
+    const opening = Buffer.concat([before, chunk.subarray(0, OPENING_BYTES)]).subarray(0, OPENING_BYTES);
+    this.#opening = opening.length < OPENING_BYTES ? opening : null;
+    const sent = foreignProtocolOf(opening, "kafka", requirementsOf(this.#security, this.services.settings));
+    if (sent === null) return false;
+    const { listener, remoteHost: client } = this.#context;
+    if (this.refusalLog.isDue(client, sent))
+      this.services.world.logger.warn({ client, listener, sent }, "connection closed: not a Kafka client");
+    return true;
+  }
+
+  #cut(chunk: Uint8Array): void {
+    try {
+      for (const frame of this.#splitter.push(chunk)) {
+        const report = this.#context.isFollower === true ? decodeReport(frame) : null;
+        if (report !== null) {
+          (this.#tail ??= this.#openTail()).onReport(report);
+          continue;
+        }
+        this.services.tracing.recorder?.came(frame);
+        this.#queue.push(frame);
+      }
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      this.#logRefusal(
+        { api: undefined, version: undefined, detail: error.message },
+        "connection closed: invalid request",
+      );
+      this.#broken = true;
+    }
+  }
+
+  #openTail(): TailFeed {
+    const { replicas, coordination, times } = this.services;
+    const tail = replicas.feedTail({
+      isCongested: () => this.#congested,
+      send: (parts, release) => {
+        if (!this.connection.write(parts, release)) this.#congested = true;
+      },
+      onDelivered: (waitedMs) => times.followers.record(waitedMs),
+      proves: (id, brokerEpoch) => provesReplica(coordination, this.#context, id, brokerEpoch),
+    });
+    this.#closers.add(() => tail.close());
+    return tail;
+  }
+
+  /** Begins requests, sends responses, and pauses the connection while too many requests wait. */
+  #run(): void {
+    while (!this.#ended && !this.#congested && this.#throttles === 0 && !this.#refused) {
+      const next = this.#queue.take();
+      if (next === null) break;
+      this.#isBeginning = true;
+      this.#begin(next.frame, next.slot);
+      this.#isBeginning = false;
+    }
+    this.#notifyNext();
+    this.#flush();
+    if (this.#ended) return;
+    const hold = this.#queue.full || this.#congested || this.#throttles > 0;
+    if (hold === this.#paused) return;
+    this.#paused = hold;
+    if (hold) this.connection.pause();
+    else this.connection.resume();
+  }
+
+  #notifyNext(): void {
+    if (this.#onNext.size === 0 || (!this.#queue.hasNext && !this.#finishing)) return;
+    const callbacks = [...this.#onNext]; // one may begin a request that adds another
+    this.#onNext.clear();
+    for (const callback of callbacks) callback();
+  }
+
+  #begin(frame: Uint8Array, slot: Slot<Reply>): void {
+    const { world } = this.services;
+    const begun = dispatch(this.services, frame, {
+      connection: this.#context,
+      admit: () => {
+        this.#queue.admit(slot);
+        if (!this.#isBeginning && this.#queue.hasNext) world.clock.soon(() => this.#run());
+      },
+      recycle: () => this.#splitter.recycle(frame),
+      logRefusal: this.#logRefusal,
+    });
+    if (!(begun instanceof Later || "api" in begun)) return this.#complete(slot, begun);
+    const complete = (reply: Reply) => {
+      this.#complete(slot, reply);
+      if (!this.#isBeginning) this.#run();
+    };
+    if (begun instanceof Later) begun.take(complete);
+    else world.own(begun.reply.then(complete), `handling api ${begun.api}`);
+  }
+
+  #complete(slot: Slot<Reply>, reply: Reply): void {
+    if (this.#ended) return reply.release?.(); // the client is gone
+    if (reply.drop) this.#refused = true;
+    if (reply.throttleMs > 0) this.#throttle(reply.throttleMs);
+    this.#queue.answer(slot, reply);
+  }
+
+  /** Logs why the connection is closed. */
+  readonly #logRefusal = (facts: RefusalFacts, message: string): void => {
+    const { listener, remoteHost: client } = this.#context;
+    if (this.refusalLog.isDue(client, `${message} ${facts.api} ${facts.version}`))
+      this.services.world.logger.info({ client, listener, ...facts }, message);
+  };
+
+  /** Closes the connection. Responses get a moment to be sent, also if the client keeps its side open. */
+  #drop(): void {
+    this.#refused = true;
+    if (this.connection.queuedBytes() === 0) return this.connection.destroy();
+    if (this.#lingering) return;
+    this.#lingering = true;
+    this.connection.finish();
+    const timer = this.services.world.clock.after(LINGER_MS, () => this.connection.destroy());
+    this.#closers.add(() => timer.cancel());
+  }
+
+  #flush(): void {
+    if (this.#ended) return;
+    const replies = this.#queue.ready();
+    for (const reply of replies) {
+      if (reply.drop) {
+        if (reply.parts.length > 0) this.connection.write(reply.parts);
+        for (const unsent of replies.slice(replies.indexOf(reply))) unsent.release?.();
+        this.#drop();
+        return;
+      }
+      if (reply.parts.length === 0) continue;
+      reply.trace?.sent();
+      const more =
+        reply.release === null ? this.connection.write(reply.parts) : this.connection.write(reply.parts, reply.release);
+      if (!more) this.#congested = true;
+    }
+    if (!this.#queue.idle) return;
+    if (this.#broken) this.#drop();
+    else if (this.#finishing) this.connection.finish();
+  }
+
+  #throttle(ms: number): void {
+    this.#throttles++;
+    const timer = this.services.world.clock.after(ms, () => {
+      this.#closers.delete(cancel);
+      this.#throttles--;
+      this.#run();
+    });
+    const cancel = () => timer.cancel();
+    this.#closers.add(cancel);
+  }
+
+  #end(): void {
+    assert(!this.#ended, "a connection ends once");
+    this.#ended = true;
+    this.#context.isFinished = true;
+    for (const closer of [...this.#closers]) closer();
+    this.#closers.clear();
+    for (const reply of this.#queue.abandon()) reply.release?.();
+    this.onEnd();
+  }
+}
+
+/** Without SASL, the client's certificate is its identity. */
+function principalOf(tls: TlsPeer | null, security: ListenerSecurity): Principal {
+  return tls === null || tls.subject === null || security.sasl !== null ? ANONYMOUS : security.principalOf(tls.subject);
+}

@@ -1,0 +1,18 @@
+/**
+ * DescribeCoordination, version 0, an API of ours: each controller's own role, term, vote and log, or what this broker sees of ZooKeeper. It needs no leader, and responds
+ * within a second.
+ *
+ * Needs DESCRIBE on the cluster.
+ */
+import { brokerReport } from "../../../controller/coordination/report.js";
+import { CLUSTER_DENIED } from "../access.js";
+import { handler } from "../handler.js";
+
+export const describeCoordination = handler(
+  "DescribeCoordination",
+  async ({ nodeId, coordination }, { asksCoordinator }, context) => {
+    if (!context.may("describe", "cluster")) return { body: CLUSTER_DENIED };
+    const report = await brokerReport(nodeId, coordination, asksCoordinator ? "all" : "own");
+    return { body: { report: report === null ? null : Buffer.from(JSON.stringify(report)) } };
+  },
+);

@@ -1,0 +1,14 @@
+/**
+ * ReplaceLogDir, version 0, an API of ours: this broker uses the empty disk in the folder of a failed one, for `kontiki disks replace`.
+ *
+ * Needs ALTER on the cluster. The response does not wait until the replicas are fetched again.
+ */
+import { errorCode } from "../../../protocol/wire/errors.js";
+import { handler } from "../handler.js";
+
+export const replaceLogDir = handler("ReplaceLogDir", async ({ replicas }, { path }, context) => {
+  if (!context.may("alter", "cluster")) return { body: { errorCode: errorCode("CLUSTER_AUTHORIZATION_FAILED") } };
+  const outcome = await replicas.replaceDirectory(path);
+  if (!outcome.ok) return { body: { errorCode: errorCode(outcome.error), errorMessage: outcome.message } };
+  return { body: { replicas: outcome.replicas, leaderless: outcome.leaderless } };
+});

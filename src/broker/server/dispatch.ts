@@ -1,0 +1,195 @@
+/** Handles one request: decodes the header, calls the API's handler, and encodes its response. */
+import { Later, type Eventually } from "../../platform/base/later.js";
+import { isPromise } from "../../platform/base/realm.js";
+import { APIS, type ApiName } from "../../protocol/wire/apis.js";
+import { errorCode } from "../../protocol/wire/errors.js";
+import {
+  decodeRequestHeader,
+  encodeResponseFrame,
+  ProtocolError,
+  type RequestHeader,
+} from "../../protocol/wire/frame.js";
+import { AppendCopiedRequest } from "../../protocol/wire/internal/append-copied.js";
+import { DescribeMetricsRequest } from "../../protocol/wire/internal/describe-metrics.js";
+import { DescribeCoordinationRequest } from "../../protocol/wire/internal/describe-coordination.js";
+import { DescribeEventsRequest } from "../../protocol/wire/internal/describe-events.js";
+import { ProduceRequest } from "../../protocol/wire/messages/00-produce.js";
+import { SaslHandshakeRequest } from "../../protocol/wire/messages/17-sasl-handshake.js";
+import { ApiVersionsRequest, ApiVersionsResponse } from "../../protocol/wire/messages/18-api-versions.js";
+import { SaslAuthenticateRequest } from "../../protocol/wire/messages/36-sasl-authenticate.js";
+import { DescribeQuorumRequest } from "../../protocol/wire/messages/55-describe-quorum.js";
+import { REPLICA_SOFTWARE } from "../replication/follower/replica-handshake.js";
+import { NODE } from "../../protocol/security/principal.js";
+import { unsupportedApiVersions } from "./api/18-api-versions.js";
+import { CLUSTER } from "./authorizer.js";
+import { errorResponse, type WholeError } from "./error-answers.js";
+import { clientSettings } from "./foreign-protocols.js";
+import type { Handler, Reply } from "./handler.js";
+import { RequestContext, type RequestParts } from "./request-context.js";
+import type { Gate } from "./sasl/gate.js";
+import type { HandlerResult, BrokerServices } from "./services.js";
+import { HANDLERS } from "./table.js";
+
+/** What a request needs of its connection. */
+export interface Arrival extends Pick<RequestParts, "connection" | "admit" | "recycle"> {
+  /** Logs why the connection is closed. */
+  logRefusal(facts: RefusalFacts, message: string): void;
+}
+
+export interface RefusalFacts {
+  readonly api: number | undefined;
+  readonly version: number | undefined;
+  readonly detail?: string;
+}
+
+/** The reply, now or later. */
+export type Dispatched = Reply | Later<Reply> | { readonly api: number; readonly reply: Promise<Reply> };
+
+/** The largest request that is decoded before authentication; the response may be ten times as long. */
+const INTERRUPTION_MAX_BYTES = 64 * 1024;
+
+const DIAGNOSES: ReadonlySet<number> = new Set([
+  DescribeQuorumRequest.key,
+  DescribeEventsRequest.key,
+  DescribeCoordinationRequest.key,
+  DescribeMetricsRequest.key,
+]);
+
+const DROP: Reply = { parts: [], release: null, drop: true, throttleMs: 0 };
+
+/** An invalid or unsupported request closes the connection. */
+export function dispatch(services: BrokerServices, frame: Uint8Array, arrival: Arrival): Dispatched {
+  const { gate } = arrival.connection;
+  if (gate?.takesTokens === true) return { api: SaslAuthenticateRequest.key, reply: bareToken(gate, frame) };
+  let header: RequestHeader | null = null;
+  try {
+    header = decodeRequestHeader(frame);
+    if (gate?.isInterruptedBy(header.apiKey) === true) return interrupted(gate, header, frame);
+    const refusal = gate === null ? null : gate.refusal(header.apiKey);
+    if (refusal !== null) {
+      arrival.logRefusal(
+        { api: header.apiKey, version: header.apiVersion, detail: refusal },
+        "connection closed: request before authentication",
+      );
+      return DROP;
+    }
+    if (header.apiKey === SaslHandshakeRequest.key) logNeedlessLogin(header, arrival);
+    const handler = HANDLERS.get(header.apiKey);
+    if (handler === undefined || !handler.speaks(header.apiVersion)) return unsupported(header, arrival);
+    return handle(services, handler, header, frame, arrival);
+  } catch (error) {
+    if (!(error instanceof ProtocolError)) throw error;
+    const facts = { api: header?.apiKey, version: header?.apiVersion, detail: error.message };
+    arrival.logRefusal(facts, "connection closed: invalid request");
+    return DROP;
+  }
+}
+
+function handle(
+  services: BrokerServices,
+  handler: Handler,
+  { apiKey, apiVersion, clientId, correlationId, bytes }: RequestHeader,
+  frame: Uint8Array,
+  { connection, admit, recycle, logRefusal }: Arrival,
+): Dispatched {
+  const { admission, authorizer, coordination, quotas, times, tracing, world } = services;
+  const body = frame.subarray(bytes);
+  const context = new RequestContext({ authorizer, connection, version: apiVersion, clientId, admit, recycle });
+  const isReplica = connection.softwareName === REPLICA_SOFTWARE;
+  if (tracing.recorder !== null && !isReplica)
+    context.trace = tracing.recorder.begin(apiKey, frame, { clientId, host: connection.remoteHost });
+  const ofThisApi = times.of(apiKey, isReplica);
+  const beganMs = world.clock.nowMs();
+  const dropped = (error: unknown, release: Reply["release"]): Reply => {
+    if (!(error instanceof ProtocolError)) throw error;
+    const facts = { api: apiKey, version: apiVersion, detail: error.message };
+    world.logger.error(facts, "connection closed: response could not be encoded"); // the node goes on
+    return { ...DROP, release };
+  };
+  let spentMs = 0;
+  const encode = (result: HandlerResult<unknown>): Reply => {
+    ofThisApi.record(world.clock.nowMs() - beganMs);
+    if (context.denied !== null || context.allowed !== null) authorizer.audit?.note(apiKey, context);
+    if (quotas.inForce) {
+      const producedBytes = apiKey === ProduceRequest.key || apiKey === AppendCopiedRequest.key ? body.length : 0;
+      quotas.settle(context, { producedBytes, spentMs, hasResponse: result.body !== null });
+    }
+    try {
+      const reply = handler.reply(result, context, correlationId);
+      return context.trace === null ? reply : context.trace.answered(reply);
+    } catch (error) {
+      return dropped(error, result.release ?? null);
+    }
+  };
+  const result =
+    admission.isOpen || isAlwaysServed(apiKey, context)
+      ? handler.handle(services, body, context)
+      : admission.wait().then((isOpen): Eventually<HandlerResult<unknown>> => {
+          if (isOpen) return handler.handle(services, body, context);
+          const detail = coordination.awaits ?? "all brokers of this cluster are fenced";
+          logRefusal({ api: apiKey, version: apiVersion, detail }, "connection closed: this broker is not ready");
+          return { body: null, drop: true };
+        });
+  if (quotas.inForce) spentMs = world.clock.nowMs() - beganMs;
+  context.trace?.handled();
+  if (result instanceof Later) return result.map(encode);
+  if (!isPromise(result)) return encode(result);
+  return { api: apiKey, reply: result.then(encode, (error: unknown) => dropped(error, null)) };
+}
+
+/** These are served before the broker is ready: they help to find out why it is not. Only super users and other nodes are known by then. */
+function isAlwaysServed(apiKey: number, { parts: { authorizer, connection } }: RequestContext): boolean {
+  if (apiKey === ApiVersionsRequest.key) return true;
+  if (apiKey === DescribeEventsRequest.key && connection.principal === NODE) return true;
+  return DIAGNOSES.has(apiKey) && authorizer.allows(connection, "describe", "cluster", CLUSTER);
+}
+
+/** The response is ILLEGAL_SASL_STATE, which does not say what to change. So the log does. */
+function logNeedlessLogin(
+  { apiKey: api, apiVersion: version }: RequestHeader,
+  { connection, logRefusal }: Arrival,
+): void {
+  const { protocol } = connection;
+  if (protocol.startsWith("SASL_")) return;
+  const detail = `this listener has no SASL: set ${clientSettings({ protocol, mechanisms: [] })}`;
+  logRefusal({ api, version, detail }, "SASL handshake refused");
+}
+
+/** After version 0 of SaslHandshake, tokens are sent without headers, and a failure only closes the connection. */
+async function bareToken(gate: Gate, token: Uint8Array): Promise<Reply> {
+  const result = await gate.authenticate(token);
+  if (result === null || result.error !== "NONE") return DROP;
+  const length = Buffer.alloc(4);
+  length.writeInt32BE(result.token.length);
+  return { parts: [length, result.token], release: null, drop: false, throttleMs: 0 };
+}
+
+/** A request in place of a SASL token gets an error response, and the connection is closed. @throws ProtocolError */
+function interrupted(gate: Gate, header: RequestHeader, frame: Uint8Array): Dispatched {
+  const { apiKey, apiVersion, correlationId, bytes } = header;
+  const name = APIS.find(({ request }) => request.key === apiKey && request.speaks(apiVersion))?.name;
+  const isRead = name !== undefined && frame.length <= INTERRUPTION_MAX_BYTES;
+  const body = isRead ? errorResponse(apiKey, apiVersion, frame.subarray(bytes), illegalSaslState(name)) : null;
+  const parts = body === null ? [] : encodeResponseFrame(apiKey, apiVersion, correlationId, body);
+  return { api: apiKey, reply: gate.interrupt(name ?? `API ${apiKey}`).then(() => ({ ...DROP, parts })) };
+}
+
+/** The same message as Kafka's, which has the names of APIs in capitals. */
+function illegalSaslState(api: ApiName): WholeError {
+  const name = api.replaceAll(/(?<!^)[A-Z]/g, "_$&").toUpperCase();
+  return {
+    errorCode: errorCode("ILLEGAL_SASL_STATE"),
+    why: `Unexpected Kafka request of type ${name} during SASL authentication.`,
+    meaning: "Request is not valid given the current SASL state.",
+  };
+}
+
+/** An unsupported version of ApiVersions gets a response (KIP-511); of any other API it closes the connection. */
+function unsupported({ apiKey, apiVersion, correlationId }: RequestHeader, arrival: Arrival): Reply {
+  if (apiKey !== ApiVersionsRequest.key) {
+    arrival.logRefusal({ api: apiKey, version: apiVersion }, "connection closed: unsupported API or version");
+    return DROP;
+  }
+  const body = ApiVersionsResponse.encode(unsupportedApiVersions(), 0);
+  return { parts: encodeResponseFrame(apiKey, 0, correlationId, body), release: null, drop: false, throttleMs: 0 };
+}

@@ -1,0 +1,145 @@
+/**
+ * The events of all nodes, as one broker gathers them. It asks each of them itself, so it needs neither a quorum nor its session. How a node fails to answer is an
+ * answer too: it tells a killed node from a frozen one, and from one that is cut off.
+ *
+ *   client ──DescribeEvents──▶ broker ─┬─ DescribeEvents, own only ──▶ each other broker, on the inter-broker listener
+ *                                      └─ Events ─────────────────────▶ each controller of the quorum, on its port
+ */
+import { asBuffer } from "../../../platform/base/bytes.js";
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { Coordination } from "../../../controller/coordination/coordination.js";
+import type { ControllerAddress } from "../../../controller/coordination/wire.js";
+import type { BrokerImage } from "../../../controller/metadata/image.js";
+import { DescribeEventsRequest, DescribeEventsResponse } from "../../../protocol/wire/internal/describe-events.js";
+import type { EventSource, EventsView, Reach } from "../../../platform/base/events.js";
+import { dialOnce, type DialEnd } from "../../../platform/world/dial-once.js";
+import type { RpcAddress } from "../../../platform/world/rpc.js";
+import { within } from "../../../platform/world/within.js";
+import type { World } from "../../../platform/world/world.js";
+import type { PeerLinks } from "../peers/peer-links.js";
+import { askController } from "./controller-calls.js";
+import type { Report } from "./merge.js";
+import { select, type EventQuery, type Selection } from "./select.js";
+import { ANSWER_MS, Turns } from "./turns.js";
+
+/** The port of a node that has not answered by then is dialled, for the rest of its time. */
+const DOUBT_MS = 400;
+const GATHERINGS_MAX = 64;
+
+export interface ClusterEventsParts {
+  readonly nodeId: NodeId;
+  readonly coordination: Pick<Coordination, "image" | "quorum" | "awaits" | "controller" | "onSession">;
+  readonly links: Pick<PeerLinks, "ask">;
+}
+
+type Answer = Selection & Required<Pick<EventSource, "state">>;
+
+export class ClusterEvents {
+  readonly #startedMs: number;
+  readonly #turns: Turns;
+  #gatherings = 0;
+  #lostMs: number | null = null;
+
+  constructor(
+    readonly world: World,
+    readonly parts: ClusterEventsParts,
+  ) {
+    const { clock, events } = world;
+    const { coordination } = parts;
+    this.#startedMs = clock.wallMs();
+    this.#turns = new Turns(clock);
+    coordination.onSession((state) => {
+      if (state === "lost" && this.#lostMs === null) {
+        this.#lostMs = clock.nowMs();
+        events.note({ kind: "controller-lost" });
+      } else if ((state === "fenced" || state === "active") && this.#lostMs !== null) {
+        const afterMs = Math.round(clock.nowMs() - this.#lostMs);
+        this.#lostMs = null;
+        events.note({ kind: "controller-found", controller: coordination.controller, afterMs });
+      }
+    });
+  }
+
+  /** What this broker has noted itself. Null while too many clients ask at once. */
+  async own(query: EventQuery): Promise<readonly Report[] | null> {
+    const { nodeId: node, coordination } = this.parts;
+    const selection = await this.#turns.take(() => select(this.world.events, node, query));
+    if (selection === null) return null;
+    const diskSilentMs = Math.round(this.world.disk.silentMs);
+    const state = { startedMs: this.#startedMs, awaits: coordination.awaits, diskSilentMs };
+    return [{ source: { node, role: "broker", reach: "answered", state }, ...selection }];
+  }
+
+  /** Brokers first, each in the order of ids. Null while too many clients ask at once. */
+  async gather(query: EventQuery): Promise<readonly Report[] | null> {
+    const own = await this.own(query);
+    if (own === null || this.#gatherings >= GATHERINGS_MAX) return null;
+    const { nodeId, coordination } = this.parts;
+    const others = coordination.image.brokers().filter((one) => one.id !== nodeId && one.unregistered !== true);
+    this.#gatherings++;
+    const reports = await Promise.all([
+      ...others.map((one) => this.#report(one.id, "broker", one.nodePort, () => this.#askBroker(one, query))),
+      ...(coordination.quorum?.controllers() ?? []).map((one) =>
+        this.#report(one.id, "controller", one, () => this.#askController(one, query)),
+      ),
+    ]);
+    this.#gatherings--;
+    const rank = ({ source }: Report) => (source.role === "broker" ? 0 : 1);
+    return [...own, ...reports].sort((a, b) => rank(a) - rank(b) || a.source.node - b.source.node);
+  }
+
+  async #askBroker({ id }: BrokerImage, query: EventQuery): Promise<Answer | null> {
+    const value = { ...query, sinceMs: BigInt(query.sinceMs), ownOnly: true };
+    const question = { request: DescribeEventsRequest, response: DescribeEventsResponse, version: 0, value };
+    const response = await this.parts.links.ask(id, "events", { ...question, keepsFrame: true }, ANSWER_MS);
+    const view = response?.errorCode === 0 ? viewIn(response.json) : null;
+    if (view === null) return null;
+    const { by, events, hasMore, sources } = view;
+    const state = sources[0]?.state; // missing if it has not taken this broker for one
+    if (by !== id || state === undefined) return null;
+    return { noted: events.map((event) => ({ event, batch: null })), hasMore, state };
+  }
+
+  async #askController(controller: ControllerAddress, query: EventQuery): Promise<Answer | null> {
+    const { clusterId } = this.parts.coordination.image;
+    const { id, host, port } = controller;
+    const response = await askController(this.world, { host, port }, { ...query, clusterId }, ANSWER_MS);
+    return response?.node === id ? response : null;
+  }
+
+  async #report(node: NodeId, role: EventSource["role"], at: RpcAddress, ask: () => Promise<Answer | null>) {
+    const { clock, network } = this.world;
+    const beganMs = clock.nowMs();
+    // A connection may just have ended for the timeout of an earlier request.
+    const asked = ask().then((answer) => answer ?? (clock.nowMs() - beganMs < ANSWER_MS ? ask() : null));
+    const answered = ({ state, ...selection }: Answer): Report => ({
+      source: { node, role, reach: "answered", state },
+      ...selection,
+    });
+    const early = await within(clock, DOUBT_MS, asked, null);
+    if (early !== null) return answered(early);
+    const leftMs = ANSWER_MS - DOUBT_MS;
+    const dialled = within(clock, leftMs, dialOnce(network, at, leftMs), "timed-out" as const);
+    const late = await within(clock, leftMs, asked, "late" as const);
+    const hasWaited = late === "late" || clock.nowMs() - beganMs >= ANSWER_MS;
+    if (late !== null && late !== "late") return answered(late);
+    return { source: { node, role, reach: reachOf(await dialled, hasWaited) }, noted: [], hasMore: false };
+  }
+}
+
+/** @param hasWaited the request has timed out. One to a process that is gone fails at once, so a refused dial proves nothing then. */
+function reachOf(dial: DialEnd, hasWaited: boolean): Reach {
+  if (dial === null) return hasWaited ? "silent" : "declined";
+  if (dial === "refused") return hasWaited ? "silent" : "refused";
+  return dial === "nameless" ? "refused" : "unreachable";
+}
+
+/** Null if it cannot be read: that must not end the broker that asks. */
+function viewIn(json: Uint8Array): EventsView | null {
+  try {
+    const view = JSON.parse(asBuffer(json).toString()) as EventsView; // as describe-events.ts makes it
+    return Array.isArray(view.events) && Array.isArray(view.sources) ? view : null;
+  } catch {
+    return null;
+  }
+}

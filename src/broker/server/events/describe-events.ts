@@ -1,0 +1,56 @@
+/**
+ * DescribeEvents, version 0, an API of ours: what has happened to nodes and partitions, and why. This broker answers for all nodes, and says which did not answer.
+ *
+ * Events of a topic need DESCRIBE on it, those of nodes DESCRIBE on the cluster. What the client may not see is left out; it is refused if that is all that it asks for.
+ */
+import { errorFields } from "../../../protocol/wire/errors.js";
+import { NODE } from "../../../protocol/security/principal.js";
+import type { ClusterEvent, EventsView } from "../../../platform/base/events.js";
+import { CLUSTER_DENIED, DENIED } from "../access.js";
+import { handler } from "../handler.js";
+import type { RequestContext } from "../request-context.js";
+import { merge, withDiskTimes } from "./merge.js";
+import { LIMIT_MAX, type EventQuery } from "./select.js";
+
+export const describeEvents = handler("DescribeEvents", async ({ events, nodeId, world }, request, context) => {
+  const { topic, partition, node, limit, ownOnly } = request;
+  if (limit < 1 || limit > LIMIT_MAX) return refused("INVALID_REQUEST", `the limit must be from 1 to ${LIMIT_MAX}`);
+  if (partition >= 0 && topic === null) return refused("INVALID_REQUEST", "a partition needs its topic");
+  const isPeer = context.connection.principal === NODE;
+  const seesNodes = isPeer || context.could("describe", "cluster");
+  if (topic !== null && !context.may("describe", "topic", topic)) return { body: errorFields(DENIED.topic) };
+  const seesPartitions = request.ofPartitions && (topic !== null || context.mayWithAny("describe", "topic"));
+  if (!seesNodes && !seesPartitions && !context.may("describe", "cluster")) return { body: CLUSTER_DENIED };
+
+  const sinceMs = Math.min(Math.max(0, Number(request.sinceMs)), Number.MAX_SAFE_INTEGER);
+  const wanted = { ofNodes: request.ofNodes && seesNodes, ofPartitions: seesPartitions };
+  const query: EventQuery = { topic, partition, node, sinceMs, limit, ...wanted };
+  const reports = await (ownOnly ? events.own(query) : events.gather(query));
+  if (reports === null) return refused("THROTTLING_QUOTA_EXCEEDED", "too many clients ask at once: try again");
+
+  const nowMs = world.clock.wallMs();
+  const sources = reports.map(({ source }) =>
+    seesNodes ? source : { node: source.node, role: source.role, reach: source.reach },
+  );
+  const merged = merge(reports, limit);
+  const visible = merged.events.flatMap((event) => visiblePart(event, context, seesNodes));
+  const view: EventsView = {
+    by: nodeId,
+    nowMs,
+    events: withDiskTimes(visible, sources, nowMs),
+    hasMore: merged.hasMore,
+    seesNodes,
+    sources,
+  };
+  return { body: { json: Buffer.from(JSON.stringify(view)) } };
+});
+
+function visiblePart(event: ClusterEvent, context: RequestContext, seesNodes: boolean): readonly ClusterEvent[] {
+  if (!("topics" in event)) return seesNodes ? [event] : [];
+  const topics = event.topics.filter(({ topic }) => context.could("describe", "topic", topic));
+  return topics.length === 0 ? [] : [{ ...event, topics, unlisted: seesNodes ? event.unlisted : 0 }];
+}
+
+function refused(error: "INVALID_REQUEST" | "THROTTLING_QUOTA_EXCEEDED", message: string) {
+  return { body: errorFields({ error, message }) };
+}

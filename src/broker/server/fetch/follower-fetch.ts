@@ -1,0 +1,107 @@
+/**
+ * A follower's fetch in a session. Only partitions that have moved, and those that the request lists, are checked, so the cost of a fetch does not grow with the number
+ * of partitions. Sent records are not sent again before the follower lists the partition with its next offset: until they are synced it leaves the partition out, and
+ * fetches the others. (To send them twice would do no harm: the follower ignores what it did not request.)
+ */
+import type { FetchRequest } from "../../../protocol/wire/messages/01-fetch.js";
+import { HIGH_WATERMARK_WAIT_MS } from "../../replication/leader/leader-view.js";
+import type { FetchedPartition, FetchOptions } from "../../replication/replicas.js";
+import type { RequestContext } from "../request-context.js";
+import type { FetchServices } from "../services.js";
+import { fetchBody, hasChanges, rememberSent, type FetchResult, type Found } from "./response.js";
+import type { Round, Session, SessionPartition } from "./sessions.js";
+
+export async function followerFetch(
+  services: FetchServices,
+  request: FetchRequest,
+  { version, connection }: Pick<RequestContext, "version" | "connection">,
+  { listed, incremental }: Pick<Round, "listed" | "incremental">,
+  { session, replica }: { readonly session: Session; readonly replica: NonNullable<FetchOptions["replica"]> },
+): Promise<FetchResult> {
+  const { clock } = services.world;
+  const deadline = clock.nowMs() + request.maxWaitMs;
+  session.wake?.(); // a follower has one fetch at a time: an earlier one that still waits has lost its connection
+  for (const one of listed) {
+    one.awaited = false;
+    session.dirty.add(one);
+    if (session.watches.has(one)) continue;
+    const stop = services.replicas.watch(one.topicId, one.partition, () => mark(session, one));
+    session.watches.set(one, stop);
+  }
+  let isCutShort = false; // the connection has ended, or the follower has sent its next request
+  const cutShort = () => {
+    isCutShort = true;
+    session.wake?.();
+  };
+  const forgets = [connection.onClose(cutShort), connection.onNext?.(cutShort)];
+
+  let sendByMs = Infinity;
+  for (;;) {
+    const checked = [...session.dirty];
+    session.dirty.clear();
+    const read = await services.replicas.fetch(checked, {
+      maxWaitMs: 0,
+      minBytes: 0,
+      maxBytes: Math.min(request.maxBytes, services.settings.number("fetch.max.bytes")),
+      isolation: "read-uncommitted",
+      replica,
+      onCancel: () => undefined,
+    });
+    const each = checked.map((one, i): Found => ({ one, found: read.partitions[i] as FetchedPartition })); // one for each item
+    const bytes = each.reduce((sum, { found }) => sum + found.bytes, 0);
+    const urgent = bytes >= Math.max(1, request.minBytes) || !incremental || each.some(isUrgent);
+    const nowMs = clock.nowMs();
+    const unsent = urgent ? [] : each.filter((one) => one.found.heldMs === 0 && hasChanges(one, true));
+    if (unsent.length > 0) sendByMs = Math.min(sendByMs, nowMs + HIGH_WATERMARK_WAIT_MS);
+    const leftMs = Math.min(deadline, sendByMs) - nowMs;
+
+    if (!urgent && leftMs > 0 && !isCutShort) {
+      read.release();
+      const moved = session.dirty.size > 0; // during the read
+      for (const { one } of unsent) session.dirty.add(one);
+      const held = each.filter(({ found }) => found.heldMs > 0);
+      const heldMs = held.reduce((ms, { found }) => Math.min(ms, found.heldMs), Infinity);
+      if (!moved) await moveOrDeadline(services, session, Math.min(leftMs, heldMs));
+      for (const { one } of held) session.dirty.add(one);
+      continue;
+    }
+
+    for (const forget of forgets) forget?.();
+    for (const { one, found } of each) {
+      if (found.bytes > 0) {
+        one.awaited = true;
+        session.dirty.delete(one); // it may have moved during the read
+      } else if ((bytes > 0 || found.heldMs > 0) && found.writtenEnd > one.fetchOffset) session.dirty.add(one); // there was no room for it
+    }
+    const changed = each.filter((one) => hasChanges(one, incremental));
+    rememberSent(changed);
+    const to = { version, connection, image: services.coordination.image };
+    return { body: fetchBody(session.id, changed, to), release: read.release };
+  }
+}
+
+/** Is there something that must not wait until the deadline for more bytes? A new log start must not: DeleteRecords waits until all followers have it. */
+function isUrgent({ one, found }: Found): boolean {
+  return found.error !== "NONE" || found.diverging !== null || found.logStart !== one.sentLogStart;
+}
+
+function mark(session: Session, one: SessionPartition): void {
+  if (one.awaited) return;
+  session.dirty.add(one);
+  session.wake?.();
+}
+
+/** Resolves at the end of the tick in which a partition has moved, or after `leftMs`. */
+function moveOrDeadline({ world }: FetchServices, session: Session, leftMs: number): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = world.clock.after(leftMs, () => {
+      session.wake = null;
+      resolve();
+    });
+    session.wake = () => {
+      session.wake = null;
+      timer.cancel();
+      world.clock.soon(resolve);
+    };
+  });
+}

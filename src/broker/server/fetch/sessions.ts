@@ -1,0 +1,251 @@
+/**
+ * Incremental fetch sessions (KIP-227): the request and the response list only what has changed. Sessions are a cache: a reader whose session was evicted
+ * begins another one. A request has the session's id and its next epoch:
+ *
+ *   0, -1   a full fetch without a session          id, -1   ends that session; a full fetch
+ *   0, 0    a full fetch that begins a session      id, 0    ends that session; a full fetch that begins another
+ *   id, n   only what has changed since request n - 1, from 1 on
+ */
+import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import type { FetchRequest } from "../../../protocol/wire/messages/01-fetch.js";
+import type { FetchItem } from "../../replication/replicas.js";
+
+/** Neither an offset, nor the -1 of an error. */
+export const NEVER_SENT = -2;
+
+export interface SessionPartition extends FetchItem {
+  readonly key: string;
+  readonly topic: string; // "" when asked for by id
+  readonly topicId: Uuid;
+  readonly partition: number;
+  maxBytes: number;
+  fetchOffset: bigint;
+  logStart: bigint;
+  currentEpoch: number;
+  lastFetchedEpoch: number;
+  /** As in the last response, or NEVER_SENT. */
+  sentHighWatermark: number;
+  sentLogStart: number;
+  /** Of a follower: records from `fetchOffset` on were sent. Nothing more is sent before it lists its next offset. */
+  awaited: boolean;
+}
+
+export interface Session {
+  readonly id: number;
+  epoch: number; // expected next
+  readonly usesIds: boolean;
+  /** The follower; null for a consumer's session. */
+  readonly replica: number | null;
+  readonly createdMs: number;
+  usedMs: number;
+  partitions: Map<string, SessionPartition>;
+  /** Of a follower: partitions that may have changes, longest waiting first. */
+  readonly dirty: Set<SessionPartition>;
+  /** Of a follower: unsubscribes from each partition. */
+  readonly watches: Map<SessionPartition, () => void>;
+  /** Set while a fetch waits. */
+  wake: (() => void) | null;
+}
+
+/** The partitions of one request, with those of its session. */
+export interface Round {
+  readonly error: ErrorName;
+  readonly sessionId: number;
+  /** The response lists changes only. */
+  readonly incremental: boolean;
+  readonly partitions: readonly SessionPartition[];
+  /** The partitions in the request itself. */
+  readonly listed: readonly SessionPartition[];
+  readonly session: Session | null;
+  /** Moves served partitions to the end, so that none starves. Null without a session. */
+  readonly rotate: ((served: readonly SessionPartition[]) => void) | null;
+}
+
+const EVICT_AFTER_MS = 120_000;
+const FINAL_EPOCH = -1;
+
+export class FetchSessions {
+  readonly #sessions = new Map<number, Session>();
+
+  /**
+   * @param slots the current max.incremental.fetch.session.cache.slots
+   * @param draw a fraction from 0 to 1, for an id that is hard to guess
+   */
+  constructor(
+    readonly slots: () => number,
+    readonly draw: () => number,
+  ) {}
+
+  get count(): number {
+    return this.#sessions.size;
+  }
+
+  resolve(
+    request: FetchRequest,
+    options: { readonly version: number; readonly nowMs: number; readonly replica: number | null },
+  ): Round {
+    const usesIds = options.version >= 13;
+    if (options.version < 7 || request.sessionEpoch === FINAL_EPOCH || request.sessionEpoch === 0) {
+      if (request.sessionId !== 0) this.#end(request.sessionId);
+      const partitions = [...listed(request, usesIds).values()];
+      const without: Round = {
+        error: "NONE",
+        sessionId: 0,
+        incremental: false,
+        partitions,
+        listed: partitions,
+        session: null,
+        rotate: null,
+      };
+      if (options.version < 7 || request.sessionEpoch === FINAL_EPOCH) return without;
+      const session = this.#begin(usesIds, options);
+      if (session === null) return without;
+      for (const one of partitions) session.partitions.set(one.key, one);
+      return { ...without, sessionId: session.id, session, rotate: rotation(session) };
+    }
+    const session = this.#sessions.get(request.sessionId);
+    const refuse = (error: ErrorName): Round => ({
+      error,
+      sessionId: 0,
+      incremental: false,
+      partitions: [],
+      listed: [],
+      session: null,
+      rotate: null,
+    });
+    if (session === undefined) return refuse("FETCH_SESSION_ID_NOT_FOUND");
+    if (request.sessionEpoch !== session.epoch) return refuse("INVALID_FETCH_SESSION_EPOCH");
+    if (session.usesIds !== usesIds) return refuse("FETCH_SESSION_TOPIC_ID_ERROR");
+    session.epoch = session.epoch === 0x7fffffff ? 1 : session.epoch + 1;
+    session.usedMs = options.nowMs;
+    for (const topic of request.forgottenTopicsData)
+      for (const partition of topic.partitions)
+        forget(session, keyOf({ topic: topic.topic, topicId: topic.topicId, partition }));
+    const named: SessionPartition[] = [];
+    for (const one of listed(request, usesIds).values()) {
+      const { key } = one;
+      const known = session.partitions.get(key);
+      if (known === undefined) session.partitions.set(key, one);
+      named.push(known ?? one);
+      if (known !== undefined && known.currentEpoch !== one.currentEpoch) known.sentHighWatermark = NEVER_SENT; // a follower resets it with each leader epoch
+      if (known?.fetchOffset === one.fetchOffset && session.replica !== null) known.sentHighWatermark = NEVER_SENT; // it may have dropped the last response, and its consumers would wait for the next record
+      if (known !== undefined && session.replica !== null && Number(one.logStart) < known.sentLogStart)
+        known.sentLogStart = NEVER_SENT; // it came while the follower was truncating its log, and was not applied
+      if (known === undefined) continue;
+      known.maxBytes = one.maxBytes;
+      known.fetchOffset = one.fetchOffset;
+      known.logStart = one.logStart;
+      known.currentEpoch = one.currentEpoch;
+      known.lastFetchedEpoch = one.lastFetchedEpoch;
+      known.lastLookup = null;
+    }
+    const partitions = session.replica !== null ? [] : [...session.partitions.values()]; // a follower's are checked when they change
+    return {
+      error: "NONE",
+      sessionId: session.id,
+      incremental: true,
+      partitions,
+      listed: named,
+      session,
+      rotate: rotation(session),
+    };
+  }
+
+  /**
+   * The response will be empty because of a quota, and the reader will fetch the same offsets again. A session that began with this request ends, since its reader has not
+   * received its partitions. @returns the session id for the response
+   */
+  withhold({ sessionId, incremental }: Round): number {
+    if (incremental) return sessionId;
+    if (sessionId !== 0) this.#end(sessionId);
+    return 0;
+  }
+
+  #end(id: number): void {
+    const session = this.#sessions.get(id);
+    if (session === undefined) return;
+    this.#sessions.delete(id);
+    for (const stop of session.watches.values()) stop();
+    session.watches.clear();
+    session.dirty.clear();
+  }
+
+  /** Evicts the session that was unused longest; for a follower also a consumer's session in use. */
+  #begin(usesIds: boolean, options: { readonly nowMs: number; readonly replica: number | null }): Session | null {
+    // A follower has one session: an earlier one belonged to a connection that has ended.
+    if (options.replica !== null)
+      for (const one of [...this.#sessions.values()]) if (one.replica === options.replica) this.#end(one.id);
+    if (this.#sessions.size >= this.slots()) {
+      const stale = [...this.#sessions.values()]
+        .sort((a, b) => a.usedMs - b.usedMs)
+        .find(
+          (one) => options.nowMs - one.usedMs > EVICT_AFTER_MS || (options.replica !== null && one.replica === null),
+        );
+      if (stale === undefined) return null;
+      this.#end(stale.id);
+    }
+    let id = 0;
+    while (id === 0 || this.#sessions.has(id)) id = 1 + Math.floor(this.draw() * 0x7ffffffe);
+    const session: Session = {
+      id,
+      epoch: 1,
+      usesIds,
+      replica: options.replica,
+      createdMs: options.nowMs,
+      usedMs: options.nowMs,
+      partitions: new Map(),
+      dirty: new Set(),
+      watches: new Map(),
+      wake: null,
+    };
+    this.#sessions.set(id, session);
+    return session;
+  }
+}
+
+function listed(request: FetchRequest, usesIds: boolean): Map<string, SessionPartition> {
+  const found = new Map<string, SessionPartition>();
+  for (const { topic, topicId, partitions } of request.topics) {
+    for (const one of partitions) {
+      const partition: SessionPartition = {
+        key: keyOf({ topic, topicId, partition: one.partition }),
+        ref: usesIds ? { topicId, partition: one.partition } : { topic, partition: one.partition },
+        topic,
+        topicId,
+        partition: one.partition,
+        maxBytes: one.partitionMaxBytes,
+        fetchOffset: one.fetchOffset,
+        logStart: one.logStartOffset,
+        currentEpoch: one.currentLeaderEpoch,
+        lastFetchedEpoch: one.lastFetchedEpoch,
+        sentHighWatermark: NEVER_SENT,
+        sentLogStart: NEVER_SENT,
+        awaited: false,
+        knownHighWatermark: null,
+        lastLookup: null,
+      };
+      found.set(partition.key, partition);
+    }
+  }
+  return found;
+}
+
+function keyOf(one: { readonly topic: string; readonly topicId: Uuid; readonly partition: number }): string {
+  return `${one.topicId === NO_UUID ? one.topic : one.topicId}/${one.partition}`;
+}
+
+function forget(session: Session, key: string): void {
+  const one = session.partitions.get(key);
+  if (one === undefined) return;
+  session.partitions.delete(key);
+  session.dirty.delete(one);
+  session.watches.get(one)?.();
+  session.watches.delete(one);
+}
+
+function rotation(session: Session): (served: readonly SessionPartition[]) => void {
+  return (served) => {
+    for (const one of served) if (session.partitions.delete(one.key)) session.partitions.set(one.key, one);
+  };
+}

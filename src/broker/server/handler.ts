@@ -1,0 +1,58 @@
+/** Joins the messages of an API with the function that handles it: decode, handle, encode. */
+import type { Eventually } from "../../platform/base/later.js";
+import { messagesOf, type ApiName, type Messages, type OwnApiName } from "../../protocol/wire/apis.js";
+import { encodeResponse } from "../../protocol/wire/frame.js";
+import type { Infer, Input } from "../../protocol/wire/schema.js";
+import type { RequestContext } from "./request-context.js";
+import type { HandlerResult, BrokerServices } from "./services.js";
+import type { RequestTrace } from "./trace/request-trace.js";
+
+/** The encoded response to one request, or the end of the connection. */
+export interface Reply {
+  /** Empty: nothing is sent. */
+  readonly parts: readonly Uint8Array[];
+  /** Called once the parts are sent: their memory is reused. */
+  readonly release: (() => void) | null;
+  /** The connection is closed once the parts, if any, are sent. */
+  readonly drop: boolean;
+  /** How long the connection is not read afterwards. */
+  readonly throttleMs: number;
+  readonly trace?: RequestTrace;
+}
+
+/** One API of the table, its types hidden: what `handle` returns goes to the same handler's `reply`. */
+export interface Handler {
+  readonly key: number;
+  speaks(version: number): boolean;
+  /** @throws ProtocolError from decoding */
+  handle(services: BrokerServices, body: Uint8Array, context: RequestContext): Eventually<HandlerResult<unknown>>;
+  /** @throws ProtocolError if this version cannot encode the response */
+  reply(result: HandlerResult<unknown>, context: RequestContext, correlationId: number): Reply;
+}
+
+type Handle<Request, Response> = (
+  services: BrokerServices,
+  request: Request,
+  context: RequestContext,
+) => Eventually<HandlerResult<Response>>;
+
+export function handler<Name extends ApiName | OwnApiName>(
+  api: Name,
+  handle: Handle<Infer<Messages<Name>["request"]>, Input<Messages<Name>["response"]>>,
+): Handler {
+  const { request, response } = messagesOf(api);
+  return {
+    key: request.key,
+    speaks: (version) => request.speaks(version),
+    handle: (services, body, context) => handle(services, request.decode(body, context.version), context),
+    reply(result, { version, throttleMs }, correlationId) {
+      const release = result.release ?? null;
+      if (result.drop === true) return { parts: [], release, drop: true, throttleMs: 0 };
+      if (result.body === null) return { parts: [], release, drop: false, throttleMs };
+      const fields = result.body as Input<typeof response>; // made by `handle` above
+      const body = throttleMs > 0 ? { ...fields, throttleTimeMs: throttleMs } : fields;
+      const parts = encodeResponse(response, version, correlationId, body);
+      return { parts, release, drop: result.isLast === true, throttleMs };
+    },
+  };
+}

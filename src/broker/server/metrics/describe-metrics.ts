@@ -1,0 +1,101 @@
+/**
+ * DescribeMetrics, version 0, an API of ours: the build of a node, and the largest series of each of its metrics.
+ *
+ * Needs DESCRIBE_CONFIGS on the cluster. Left out: series of topics and groups without DESCRIBE on them, and what clients have pushed, whose labels may be anything.
+ */
+import { groupBy } from "../../../platform/base/group-by.js";
+import { nodeId, type NodeId } from "../../../platform/base/ids.js";
+import { errorFields } from "../../../protocol/wire/errors.js";
+import type {
+  DescribeMetricsRequest,
+  DescribeMetricsResponse,
+} from "../../../protocol/wire/internal/describe-metrics.js";
+import type { Infer, Input } from "../../../protocol/wire/schema.js";
+import type { Clock } from "../../../platform/world/clock.js";
+import { CLUSTER_DENIED } from "../access.js";
+import { handler } from "../handler.js";
+import type { RequestContext } from "../request-context.js";
+import type { HandlerResult } from "../services.js";
+import type { Metric, Reporting } from "./node-report.js";
+
+const SERIES_MAX = 1_000;
+/** Longer labels are cut: a string of this API has at most 32,767 bytes, and so may a group's name alone. */
+const LABELS_MAX_LENGTH = 1_000;
+/** Series between two pauses, in which clients are served. */
+const TURN_SERIES = 5_000;
+const PUSHED = "kafka_client_";
+
+interface Services {
+  readonly nodeId: NodeId;
+  readonly reporting: Reporting;
+  readonly world: { readonly clock: Pick<Clock, "yield"> };
+}
+
+export const describeMetrics = handler("DescribeMetrics", metricsFor);
+
+export async function metricsFor(
+  { nodeId: own, reporting: { reports }, world }: Services,
+  request: Infer<typeof DescribeMetricsRequest>,
+  context: Pick<RequestContext, "may" | "could">,
+): Promise<HandlerResult<Input<typeof DescribeMetricsResponse>>> {
+  if (!context.may("describe-configs", "cluster")) return { body: CLUSTER_DENIED };
+  if (reports === null) return unavailable("this node has no metrics yet");
+  const isOwn = request.nodeId < 0 || request.nodeId === own;
+  const report = await (isOwn ? reports.own() : reports.ofController(nodeId(request.nodeId)));
+  if (typeof report === "string") return unavailable(report);
+  const most = Math.max(1, Math.min(request.seriesMax, SERIES_MAX));
+  const isVisible = visibility(context);
+  const metrics = [];
+  for (const [name, parts] of groupBy(report.metrics, (one) => one.name)) {
+    if (name.startsWith(PUSHED)) continue;
+    const found = await largest(parts, most, isVisible, world.clock);
+    if (found.count > 0) metrics.push({ name, ...found });
+  }
+  return { body: { ...report, metrics } };
+}
+
+const unavailable = (message: string) => ({ body: errorFields({ error: "BROKER_NOT_AVAILABLE", message }) });
+
+const LABEL = /(\w+)="((?:[^"\\]|\\[^])*)"/g;
+const NAMES: ReadonlyMap<string, "topic" | "group"> = new Map([
+  ["topic", "topic"],
+  ["group", "group"],
+  ["consumergroup", "group"],
+]);
+
+/** Whether the client may know each name in a series' labels. */
+function visibility(context: Pick<RequestContext, "could">): (labels: string) => boolean {
+  const known = new Map<string, boolean>();
+  return (labels) => {
+    for (const [label, key = "", escaped = ""] of labels.matchAll(LABEL)) {
+      const type = NAMES.get(key);
+      if (type === undefined) continue;
+      if (!known.has(label)) known.set(label, context.could("describe", type, unescaped(escaped)));
+      if (known.get(label) !== true) return false;
+    }
+    return true;
+  };
+}
+
+const unescaped = (value: string): string => value.replace(/\\([^])/g, (_, one: string) => (one === "n" ? "\n" : one));
+
+/** In the order in which they came, unless some had to be left out. */
+async function largest(
+  parts: readonly Metric[],
+  most: number,
+  isVisible: (labels: string) => boolean,
+  clock: Pick<Clock, "yield">,
+) {
+  let series: { readonly labels: string; readonly value: number }[] = [];
+  let count = 0;
+  const cut = () => series.sort((a, b) => b.value - a.value).slice(0, most);
+  for (const { labels: all, values } of parts)
+    for (const [i, labels] of all.entries()) {
+      if (i % TURN_SERIES === TURN_SERIES - 1) await clock.yield();
+      if (!isVisible(labels)) continue;
+      count++;
+      series.push({ labels: labels.slice(0, LABELS_MAX_LENGTH), value: values[i] ?? NaN });
+      if (series.length >= most + SERIES_MAX) series = cut();
+    }
+  return { count, series: count > most ? cut() : series };
+}

@@ -1,0 +1,28 @@
+/** What a node says about its build and its metrics. Only src/node knows the process around a broker, so it makes the reports. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { Samples } from "../../../platform/world/meter.js";
+
+export interface Metric extends Samples {
+  readonly name: string;
+}
+
+export interface NodeReport {
+  readonly version: string;
+  readonly runtime: string;
+  readonly system: string;
+  readonly cores: number;
+  readonly memoryMb: number;
+  /** A name comes once for each role that has it. */
+  readonly metrics: readonly Metric[];
+}
+
+export interface NodeReports {
+  own(): Promise<NodeReport>;
+  /** Of a controller without a broker. @returns a sentence if there is none */
+  ofController(id: NodeId): Promise<NodeReport | string>;
+}
+
+export interface Reporting {
+  /** Null in a simulation, and until the node has started. */
+  reports: NodeReports | null;
+}

@@ -1,0 +1,155 @@
+/**
+ * Verifies for partition leaders on this broker that a producer's transaction may write to the partition. Its coordinator is on this broker, or on another one, which
+ * receives AddPartitionsToTxn (KIP-890). If the producer's previous transaction has not ended completely, it retries for a moment.
+ */
+import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
+import type { NodeId } from "../../../platform/base/ids.js";
+import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
+import {
+  AddPartitionsToTxnRequest,
+  AddPartitionsToTxnResponse,
+} from "../../../protocol/wire/messages/24-add-partitions-to-txn.js";
+import type { TransactionalProducer, TransactionVerifier } from "../../replication/transaction-verifier.js";
+import type { TopicPartition, TransactionCoordinator } from "../../transactions/coordinator.js";
+import type { World } from "../../../platform/world/world.js";
+import { Batches, type Pending } from "./batches.js";
+import type { PeerLinks } from "./peer-links.js";
+
+const VERSION = 5;
+const DEADLINE_MS = 5_000;
+/** Partitions of one request. */
+const QUESTIONS_MAX = 5_000;
+/** Pending verifications for one coordinator. */
+const WAITING_MAX = 200_000;
+const RETRY_LEAST_MS = 1;
+
+interface Question {
+  readonly producer: TransactionalProducer;
+  readonly where: TopicPartition;
+  readonly add: boolean;
+}
+type Questions = readonly Pending<Question, ErrorName>[];
+
+export interface QuestionParts {
+  readonly nodeId: NodeId;
+  readonly links: Pick<PeerLinks, "ask" | "renew">;
+  readonly settings: { number(name: string): number };
+  /** A function, since the coordinator is created after the replicas, which use this class. */
+  readonly transactions: () => TransactionCoordinator;
+}
+
+export class TransactionQuestions implements TransactionVerifier {
+  readonly #batches = new Map<NodeId, Batches<Question, ErrorName>>();
+
+  constructor(
+    readonly world: World,
+    readonly parts: QuestionParts,
+  ) {}
+
+  async verify(
+    producer: TransactionalProducer,
+    { topic, partition }: TopicPartition,
+    { add }: { readonly add: boolean },
+  ): Promise<ErrorName> {
+    const { clock } = this.world;
+    const { settings } = this.parts;
+    const untilMs = clock.nowMs() + settings.number("add.partitions.to.txn.retry.backoff.max.ms");
+    const backoffMs = boundedDelayMs(settings.number("add.partitions.to.txn.retry.backoff.ms"), RETRY_LEAST_MS);
+    while (true) {
+      const error = await this.#ask({ producer, where: { topic, partition }, add });
+      if (error !== "CONCURRENT_TRANSACTIONS" || clock.nowMs() + backoffMs > untilMs) return error;
+      await clock.sleep(backoffMs);
+    }
+  }
+
+  async #ask(question: Question): Promise<ErrorName> {
+    const coordinator = this.parts.transactions().coordinatorOf(question.producer.transactionalId);
+    if (coordinator === null) return "COORDINATOR_NOT_AVAILABLE";
+    let batches = this.#batches.get(coordinator);
+    if (batches === undefined) {
+      const isHere = coordinator === this.parts.nodeId;
+      batches = new Batches<Question, ErrorName>(this.world.clock, QUESTIONS_MAX, (questions) =>
+        isHere ? this.#askHere(questions) : this.#askThere(coordinator, questions),
+      );
+      this.#batches.set(coordinator, batches);
+    }
+    return batches.waiting >= WAITING_MAX ? "COORDINATOR_NOT_AVAILABLE" : await batches.add(question);
+  }
+
+  /** Each producer's result is returned as soon as it is there. */
+  #askHere(questions: Questions): Promise<void> {
+    for (const { producer, add, items } of byProducer(questions)) {
+      const partitions = items.map(({ item }) => item.where);
+      const verified = this.parts.transactions().verifyPartitions(producer, partitions, { add });
+      this.world.own(
+        verified.then((errors) => items.forEach(({ resolve }, i) => resolve(errors[i] ?? "UNKNOWN_SERVER_ERROR"))),
+        "verifying a transaction",
+      );
+    }
+    return Promise.resolve();
+  }
+
+  async #askThere(coordinator: NodeId, questions: Questions): Promise<void> {
+    const groups = byProducer(questions);
+    const value = { transactions: groups.map(transactionOf) };
+    const question = {
+      request: AddPartitionsToTxnRequest,
+      response: AddPartitionsToTxnResponse,
+      version: VERSION,
+      value,
+    };
+    const response = await this.parts.links.ask(coordinator, "questions", question, DEADLINE_MS);
+    const refusal = response === null ? "NETWORK_EXCEPTION" : this.#refusalOf(response, coordinator);
+    groups.forEach(({ items }, i) => {
+      const errors = new Map<string, ErrorName>();
+      for (const { name, resultsByPartition } of response?.resultsByTransaction[i]?.topicResults ?? [])
+        for (const { partitionIndex, partitionErrorCode } of resultsByPartition)
+          errors.set(`${name} ${partitionIndex}`, errorName(partitionErrorCode));
+      for (const { item, resolve } of items) {
+        const error = errors.get(`${item.where.topic} ${item.where.partition}`);
+        resolve(error ?? (refusal === "NONE" ? "COORDINATOR_NOT_AVAILABLE" : refusal));
+      }
+    });
+  }
+
+  /** The other broker may not know our registration yet. That is no error of the producer. */
+  #refusalOf({ errorCode }: AddPartitionsToTxnResponse, coordinator: NodeId): ErrorName {
+    const error = errorName(errorCode);
+    if (error !== "CLUSTER_AUTHORIZATION_FAILED") return error;
+    this.parts.links.renew(coordinator, "questions");
+    return "COORDINATOR_NOT_AVAILABLE";
+  }
+}
+
+interface OfProducer {
+  readonly producer: TransactionalProducer;
+  readonly add: boolean;
+  readonly items: Pending<Question, ErrorName>[];
+}
+
+function byProducer(questions: Questions): readonly OfProducer[] {
+  const groups = new Map<string, OfProducer>();
+  for (const one of questions) {
+    const { producer, add } = one.item;
+    const key = `${producer.producerId} ${producer.producerEpoch} ${add} ${producer.transactionalId}`;
+    const group = groups.get(key);
+    if (group === undefined) groups.set(key, { producer, add, items: [one] });
+    else group.items.push(one);
+  }
+  return [...groups.values()];
+}
+
+function transactionOf({ producer, add, items }: OfProducer) {
+  const topics = new Map<string, number[]>();
+  for (const { item } of items) {
+    const { topic, partition } = item.where;
+    const partitions = topics.get(topic);
+    if (partitions === undefined) topics.set(topic, [partition]);
+    else partitions.push(partition);
+  }
+  return {
+    ...producer,
+    verifyOnly: !add,
+    topics: [...topics].map(([name, partitions]) => ({ name, partitions })),
+  };
+}

@@ -1,0 +1,36 @@
+/** Allocates producer ids from blocks that the controller assigns to this broker. */
+import type { Coordination } from "../../controller/coordination/coordination.js";
+
+export type ProducerIdOutcome =
+  { readonly ok: true; readonly id: bigint } | { readonly ok: false; readonly error: "COORDINATOR_LOAD_IN_PROGRESS" };
+
+export class ProducerIds {
+  #next = 0n;
+  #end = 0n;
+  #refill: Promise<boolean> | null = null;
+
+  constructor(readonly coordination: Coordination) {}
+
+  /**
+   * Waits for the controller when the block is used up; concurrent callers share one request. Whatever its error is, clients have to retry: a producer without a
+   * transactional id has no coordinator to look for, and fails on any other error than this one.
+   */
+  async next(): Promise<ProducerIdOutcome> {
+    while (this.#next === this.#end) {
+      this.#refill ??= this.#fill();
+      if (!(await this.#refill)) return { ok: false, error: "COORDINATOR_LOAD_IN_PROGRESS" };
+    }
+    const id = this.#next;
+    this.#next += 1n;
+    return { ok: true, id };
+  }
+
+  async #fill(): Promise<boolean> {
+    const block = await this.coordination.allocateProducerIds();
+    this.#refill = null;
+    if (!block.ok) return false;
+    this.#next = block.first;
+    this.#end = block.first + BigInt(block.count);
+    return true;
+  }
+}

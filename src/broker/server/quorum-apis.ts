@@ -1,0 +1,17 @@
+/** APIs that need a Raft quorum. They are not advertised if ZooKeeper coordinates the cluster, as by a broker of Apache Kafka on ZooKeeper. */
+import { errorFields } from "../../protocol/wire/errors.js";
+import { DescribeQuorumRequest } from "../../protocol/wire/messages/55-describe-quorum.js";
+import { AddRaftVoterRequest } from "../../protocol/wire/messages/80-add-raft-voter.js";
+import { RemoveRaftVoterRequest } from "../../protocol/wire/messages/81-remove-raft-voter.js";
+
+export const QUORUM_APIS: ReadonlySet<number> = new Set([
+  DescribeQuorumRequest.key,
+  AddRaftVoterRequest.key,
+  RemoveRaftVoterRequest.key,
+]);
+
+/** The response to a client that sends one anyway. */
+export const NO_QUORUM = errorFields({
+  error: "UNSUPPORTED_VERSION",
+  message: "this cluster is not coordinated by a Raft quorum",
+});

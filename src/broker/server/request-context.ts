@@ -1,0 +1,131 @@
+/** The context of one request: its connection and client, and what the client may do. */
+import {
+  CLUSTER,
+  type Authorizer,
+  type Operation,
+  type Principal,
+  type Requester,
+  type ResourceType,
+} from "./authorizer.js";
+import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
+import type { MetadataImage } from "../../controller/metadata/image.js";
+import type { SecurityProtocol } from "../../protocol/security/listener-security.js";
+import type { TlsPeer } from "../../platform/world/tls.js";
+import type { AccessCheck } from "./audit-log.js";
+import type { Addressed } from "./dialled-address.js";
+import type { Gate } from "./sasl/gate.js";
+import type { RequestTrace } from "./trace/request-trace.js";
+
+/** A connection and its client. */
+export interface ConnectionContext extends Requester, Addressed {
+  readonly protocol: SecurityProtocol;
+  /** The client's port. */
+  readonly remotePort?: number;
+  /** Null on a connection without TLS. */
+  readonly tls: TlsPeer | null;
+  /** Whether records can be sent from their files. */
+  readonly sendsFiles?: boolean;
+  /** Rises with each connection that the listener accepts. */
+  readonly number: number;
+  /** When it was accepted, on the monotonic clock. */
+  readonly sinceMs: number;
+  principal: Principal; // anonymous until the client has authenticated
+  /** SASL authentication. Null on a listener without SASL, and for nodes of this cluster, which have sent their session token. */
+  gate: Gate | null;
+  /** From ApiVersions v3+ (KIP-511). */
+  softwareName: string;
+  softwareVersion: string;
+  /** A Fetch has shown that it is another broker's: it may send the reports of a tail. */
+  isFollower?: boolean;
+  /** Calls back when the connection ends; returns how to unsubscribe. */
+  onClose(callback: () => void): () => void;
+  /** Calls back once the client's next request has arrived, at once if it is there; returns how to unsubscribe. */
+  onNext?(callback: () => void): () => void;
+  /** Called when the client has half-closed the connection: it may still read, or be gone. */
+  onFinish?: () => void;
+  /** The client sends nothing more, as when its process has ended. `onNext` calls back then, too. */
+  isFinished?: boolean;
+}
+
+export interface RequestParts {
+  readonly authorizer: Authorizer;
+  readonly connection: ConnectionContext;
+  readonly version: number;
+  readonly clientId: string | null;
+  admit(): void;
+  recycle(): void;
+}
+
+export class RequestContext {
+  /** The throttle time of the response; the connection is not read meanwhile. 0 within the quotas. */
+  throttleMs = 0;
+  /** For the audit log: what was denied, and if that is logged too, what was allowed. */
+  denied: AccessCheck | null = null;
+  allowed: AccessCheck | null = null;
+  /** Set if the request is traced. */
+  trace: RequestTrace | null = null;
+
+  constructor(readonly parts: RequestParts) {}
+
+  get connection(): ConnectionContext {
+    return this.parts.connection;
+  }
+
+  /** The request's API version. */
+  get version(): number {
+    return this.parts.version;
+  }
+
+  get clientId(): string | null {
+    return this.parts.clientId;
+  }
+
+  /** May the client do that? A denial is logged. There is one cluster; every other resource has to be named. */
+  may(operation: Operation, type: "cluster"): boolean;
+  may(operation: Operation, type: ResourceType, name: string): boolean;
+  may(operation: Operation, type: ResourceType, name = CLUSTER): boolean {
+    const { authorizer, connection } = this.parts;
+    const allowed = authorizer.allows(connection, operation, type, name);
+    if (!allowed) this.denied = noted(this.denied, operation, type, name);
+    else if (authorizer.audit?.logsAllowed === true) this.allowed = noted(this.allowed, operation, type, name);
+    return allowed;
+  }
+
+  /** The same for a topic, which later versions name by id. An unknown id is allowed: the lookup of the topic fails later. */
+  mayUseTopic(
+    operation: Operation,
+    { name, topicId }: { readonly name: string; readonly topicId: Uuid },
+    image: MetadataImage,
+  ): boolean {
+    const known = topicId === NO_UUID ? name : image.topicById(topicId)?.name;
+    return known === undefined || this.may(operation, "topic", known);
+  }
+
+  /** The same without a log line: for alternative rights, and for what is only left out of the response. */
+  could(operation: Operation, type: "cluster"): boolean;
+  could(operation: Operation, type: ResourceType, name: string): boolean;
+  could(operation: Operation, type: ResourceType, name = CLUSTER): boolean {
+    return this.parts.authorizer.allows(this.parts.connection, operation, type, name);
+  }
+
+  /** May the client do that with at least one resource of that type? */
+  mayWithAny(operation: Operation, type: ResourceType): boolean {
+    return this.parts.authorizer.allowsAny(this.parts.connection, operation, type);
+  }
+
+  /** Lets the connection's next request begin before the response to this one. */
+  admit(): void {
+    this.parts.admit();
+  }
+
+  /** The request's bytes are no longer used: their memory can be reused. Optional: without it they are garbage collected. */
+  recycle(): void {
+    this.parts.recycle();
+  }
+}
+
+function noted(before: AccessCheck | null, operation: Operation, type: ResourceType, name: string): AccessCheck {
+  if (before === null) return { operation, type, name, more: 0 };
+  before.more++;
+  return before;
+}

@@ -1,0 +1,82 @@
+/**
+ * The order of one connection's requests and responses. Requests begin one at a time, as in Kafka, but the next one may begin as soon as the one before is
+ * *admitted*: for a Produce, once its batches have their offsets. Responses are sent in the order of the requests.
+ */
+import { assert } from "../../platform/base/assert.js";
+
+export interface Slot<Response> {
+  state: "running" | "admitted" | "answered";
+  answer: Response | null;
+}
+
+export class RequestQueue<Frame, Response> {
+  readonly #waiting: Frame[] = [];
+  readonly #slots: Slot<Response>[] = [];
+  #waitingBytes = 0;
+
+  constructor(
+    readonly limits: { readonly slots: number; readonly waitingBytes: number },
+    readonly sizeOf: (frame: Frame) => number,
+  ) {}
+
+  push(frame: Frame): void {
+    this.#waiting.push(frame);
+    this.#waitingBytes += this.sizeOf(frame);
+  }
+
+  /** The next request, if it may begin. */
+  take(): { readonly frame: Frame; readonly slot: Slot<Response> } | null {
+    const last = this.#slots.at(-1);
+    if (this.#slots.length >= this.limits.slots || (last !== undefined && last.state === "running")) return null;
+    const frame = this.#waiting.shift();
+    if (frame === undefined) return null;
+    this.#waitingBytes -= this.sizeOf(frame);
+    const slot: Slot<Response> = { state: "running", answer: null };
+    this.#slots.push(slot);
+    return { frame, slot };
+  }
+
+  admit(slot: Slot<Response>): void {
+    if (slot.state === "running") slot.state = "admitted";
+  }
+
+  answer(slot: Slot<Response>, answer: Response): void {
+    assert(slot.state !== "answered", "a request has one response");
+    slot.state = "answered";
+    slot.answer = answer;
+  }
+
+  /** Responses that may be sent now, oldest first. */
+  ready(): Response[] {
+    const out: Response[] = [];
+    for (let head = this.#slots[0]; head !== undefined && head.state === "answered"; head = this.#slots[0]) {
+      if (head.answer !== null) out.push(head.answer);
+      this.#slots.shift();
+    }
+    return out;
+  }
+
+  /** True while the connection should be paused. */
+  get full(): boolean {
+    return this.#waiting.length >= this.limits.slots || this.#waitingBytes >= this.limits.waitingBytes;
+  }
+
+  /** Another request waits. */
+  get hasNext(): boolean {
+    return this.#waiting.length > 0;
+  }
+
+  get idle(): boolean {
+    return this.#waiting.length === 0 && this.#slots.length === 0;
+  }
+
+  /** The connection has ended. @returns responses that were not sent, so that their memory is released */
+  abandon(): Response[] {
+    const out: Response[] = [];
+    for (const slot of this.#slots) if (slot.answer !== null) out.push(slot.answer);
+    this.#slots.length = 0;
+    this.#waiting.length = 0;
+    this.#waitingBytes = 0;
+    return out;
+  }
+}

@@ -1,0 +1,181 @@
+/** SASL authentication of a broker: its users, password checks, token keys, counts and log lines. Each connection has a Gate. */
+import type { Coordination } from "../../../controller/coordination/coordination.js";
+import type { Principal } from "../../../protocol/security/principal.js";
+import { AttemptLog } from "../../../protocol/security/sasl/attempt-log.js";
+import type { Exchange, Step } from "../../../protocol/security/sasl/exchange.js";
+import type { Mechanism } from "../../../protocol/security/sasl/mechanisms.js";
+import { BearerExchange } from "../../../protocol/security/sasl/oauthbearer.js";
+import { PlainExchange } from "../../../protocol/security/sasl/plain.js";
+import { ScramExchange } from "../../../protocol/security/sasl/scram-server.js";
+import type { SaslServerOptions } from "../../../protocol/security/sasl/server-options.js";
+import { Users } from "../../../protocol/security/sasl/users.js";
+import { sameText } from "../../../protocol/security/same-text.js";
+import type { World } from "../../../platform/world/world.js";
+import type { ConnectionContext } from "../request-context.js";
+import type { StaticSettings } from "../broker-settings-view.js";
+import { AuthenticationCounts } from "./authentication-counts.js";
+import { Gate } from "./gate.js";
+import { notesOnUsers, STORED, STORED_ONLY, takesStored } from "./known-users.js";
+import { PasswordChecks } from "./password-checks.js";
+import { TokenKeys } from "./token-keys.js";
+
+const NONCE_BYTES = 24;
+const SECRET_BYTES = 32;
+/** The longest user name in a log line. */
+const SHOWN_LENGTH = 100;
+
+type Client = Pick<ConnectionContext, "listener" | "protocol" | "remoteHost">;
+
+export class Authenticator {
+  #users: Users | null = null;
+  #passwords: PasswordChecks | null = null;
+  readonly #log = new AttemptLog();
+  readonly #keys = new Map<SaslServerOptions, TokenKeys>();
+  /** By listener. */
+  readonly counts = new Map<string, AuthenticationCounts>();
+
+  constructor(
+    readonly world: World,
+    readonly coordination: Pick<Coordination, "image" | "onSession">,
+    readonly settings: StaticSettings,
+  ) {}
+
+  /** Called before the listener opens. */
+  async prepare(listener: string, serving: SaslServerOptions): Promise<void> {
+    this.counts.set(listener, new AuthenticationCounts());
+    const warn = (notes: readonly string[]) => {
+      for (const note of notes) this.world.logger.warn({ listener }, note);
+    };
+    warn(serving.notes);
+    let knowsUsers = false;
+    this.coordination.onSession((state) => {
+      if (knowsUsers || state !== "active") return;
+      knowsUsers = true;
+      warn(notesOnUsers(serving, this.settings.text(STORED), this.coordination.image));
+    });
+    if (serving.tokens === null) return;
+    const keys = new TokenKeys(this.world, serving.tokens);
+    this.#keys.set(serving, keys);
+    await keys.open();
+  }
+
+  /** @param on.opened  the client has authenticated. @param on.drop  ends the connection */
+  gate(
+    serving: SaslServerOptions,
+    client: Client,
+    on: { readonly opened: (principal: Principal) => void; readonly drop: () => void; readonly isOpen: () => boolean },
+  ): Gate {
+    return new Gate({
+      clock: this.world.clock,
+      protocol: client.protocol,
+      serving,
+      counts: this.#countsOf(client.listener),
+      begin: (mechanism) => this.#begin(mechanism, serving),
+      settle: (exchange, step) =>
+        this.#settle(exchange, step, { serving, address: client.remoteHost, isOpen: on.isOpen }),
+      refused: (mechanism, { user, reason }) => this.#logFailure(client, { mechanism, user, reason }),
+      ...on,
+    });
+  }
+
+  close(): void {
+    this.#passwords?.close();
+    for (const keys of this.#keys.values()) keys.close();
+  }
+
+  /** Created for the first client. */
+  get #known(): Users {
+    const { coordination, world } = this;
+    this.#users ??= new Users((name) => coordination.image.config("user", name), world.random.bytes(SECRET_BYTES));
+    return this.#users;
+  }
+
+  #countsOf(listener: string): AuthenticationCounts {
+    let counts = this.counts.get(listener);
+    if (counts === undefined) this.counts.set(listener, (counts = new AuthenticationCounts()));
+    return counts;
+  }
+
+  #begin(mechanism: Mechanism, { administrator }: SaslServerOptions): Exchange {
+    switch (mechanism) {
+      case "PLAIN":
+        return new PlainExchange();
+      case "OAUTHBEARER":
+        return new BearerExchange();
+      default:
+        return new ScramExchange(mechanism, {
+          nonce: Buffer.from(this.world.random.bytes(NONCE_BYTES)).toString("base64url"),
+          credentialOf: (user) => this.#known.credential(mechanism, user, administrator),
+        });
+    }
+  }
+
+  async #settle(
+    exchange: Exchange,
+    step: Step,
+    { serving, address, isOpen }: { serving: SaslServerOptions; address: string; isOpen: () => boolean },
+  ): Promise<Exclude<Step, { readonly do: `check-${string}` }> | null> {
+    for (let next = step; ;) {
+      if (next.do === "check-token") {
+        const keys = this.#keys.get(serving);
+        const verdict = await keys?.judge(next.token);
+        next = exchange.judged(verdict ?? { ok: false, reason: "no keys are known" });
+      } else if (next.do === "check-password") {
+        const { user, password } = next;
+        const reason = await this.#refusal(serving, { address, user, password, isWanted: isOpen });
+        if (reason === "crowded") return null;
+        next = exchange.judged(reason === null ? { ok: true, user, untilMs: null } : { ok: false, reason });
+      } else return next;
+    }
+  }
+
+  /**
+   * Checks the listener's own users first. A wrong password takes the same time for every user.
+   *
+   * @returns why the password is refused; null: it is correct; "crowded": it was not checked, and the connection is closed without a response
+   */
+  async #refusal(
+    serving: SaslServerOptions,
+    asked: {
+      readonly address: string;
+      readonly user: string;
+      readonly password: string;
+      readonly isWanted: () => boolean;
+    },
+  ): Promise<string | null> {
+    const { plainUsers, administrator } = serving;
+    const { address, user, password, isWanted } = asked;
+    const own = plainUsers?.get(user);
+    if (own !== undefined && sameText(own, password)) return null;
+    const known = this.#known.anyCredential(user, administrator);
+    this.#passwords ??= new PasswordChecks(this.world);
+    const checked = await this.#passwords.check(address, { ...known, user, password, isWanted });
+    if (checked === null) {
+      this.#logFailure({ listener: "", remoteHost: address }, { mechanism: "PLAIN", user, reason: CROWDED });
+      return "crowded";
+    }
+    if (!checked) return WRONG;
+    const isTaken =
+      administrator?.name === user || takesStored(plainUsers, this.settings.text(STORED), this.coordination.image);
+    return isTaken ? null : STORED_ONLY;
+  }
+
+  #logFailure(
+    { listener, remoteHost: client }: Pick<Client, "listener" | "remoteHost">,
+    { mechanism, user, reason }: { readonly mechanism: string; readonly user: string | null; readonly reason: string },
+  ): void {
+    const leftOut = this.#log.due(client, this.world.clock.nowMs());
+    if (leftOut === null) return;
+    const shown = {
+      mechanism: mechanism.slice(0, SHOWN_LENGTH),
+      ...(user === null ? {} : { user: user.slice(0, SHOWN_LENGTH) }),
+    };
+    this.world.logger.warn(
+      { client, listener, ...shown, reason, ...(leftOut > 0 ? { leftOut } : {}) },
+      "connection closed: authentication failed",
+    );
+  }
+}
+
+const WRONG = "wrong user name or password";
+const CROWDED = "too many pending password checks";

@@ -1,0 +1,269 @@
+/**
+ * SASL authentication of one connection. Until the client has authenticated, only three APIs are served; afterwards all of them, until its session expires. Then it has to
+ * re-authenticate on the same connection (KIP-368), with the same mechanism and as the same user.
+ *
+ *   SaslHandshake ──▶ handshake ──▶ an exchange ◀──▶ authenticate ◀── SaslAuthenticate
+ *                                       │    └──▶ the principal, and its session
+ *                                       └──▶ interrupt ◀── anything else
+ */
+import type { SecurityProtocol } from "../../../protocol/security/listener-security.js";
+import type { Principal } from "../../../protocol/security/principal.js";
+import type { Exchange, Refused, Step } from "../../../protocol/security/sasl/exchange.js";
+import { NOTHING } from "../../../protocol/security/sasl/exchange.js";
+import { isMechanism, type Mechanism } from "../../../protocol/security/sasl/mechanisms.js";
+import type { SaslServerOptions } from "../../../protocol/security/sasl/server-options.js";
+import type { Clock } from "../../../platform/world/clock.js";
+import { clientSettings } from "../foreign-protocols.js";
+import type { AuthenticationCounts } from "./authentication-counts.js";
+
+const SASL_HANDSHAKE = 17;
+const API_VERSIONS = 18;
+const SASL_AUTHENTICATE = 36;
+/** The time for authentication, from the start of the connection. */
+export const PROOF_MS = 10_000;
+/** The least time between two re-authentications, as in Kafka. */
+const RENEWAL_APART_MS = 1_000;
+
+/** What a gate needs of its connection and its broker. */
+export interface GateParts {
+  readonly clock: Clock;
+  /** The listener's. */
+  readonly protocol: SecurityProtocol;
+  readonly serving: SaslServerOptions;
+  readonly counts: AuthenticationCounts;
+  /** Creates the server's side of a mechanism. */
+  begin(mechanism: Mechanism): Exchange;
+  /** Carries out the checks that a step needs, until there is a step for the client. Null: the broker is overloaded, and the connection is closed. */
+  settle(exchange: Exchange, step: Step): Promise<Exclude<Step, { readonly do: `check-${string}` }> | null>;
+  /** Called when the client has authenticated or re-authenticated. */
+  opened(principal: Principal): void;
+  refused(mechanism: string, why: Pick<Refused, "user" | "reason">): void;
+  /** Closes the connection without a response. */
+  drop(): void;
+}
+
+export interface Handshaken {
+  readonly error: "NONE" | "UNSUPPORTED_SASL_MECHANISM" | "ILLEGAL_SASL_STATE";
+  readonly mechanisms: readonly string[];
+  /** The connection is closed after this response. */
+  readonly isLast: boolean;
+}
+
+export interface AuthenticationReply {
+  readonly error: "NONE" | "SASL_AUTHENTICATION_FAILED" | "ILLEGAL_SASL_STATE";
+  readonly message: string;
+  readonly token: Uint8Array;
+  /** The time until the client has to re-authenticate; 0: never. */
+  readonly lifetimeMs: number;
+  readonly isLast: boolean;
+}
+
+interface Attempt {
+  readonly mechanism: Mechanism;
+  readonly exchange: Exchange;
+  readonly beganMs: number;
+  /** It began with version 0 of SaslHandshake: tokens have no header. */
+  readonly isBare: boolean;
+  /** The authentication has failed, and the client was informed; the protocol requires one more token before the error. */
+  lost: Pick<Refused, "user" | "reason"> | null;
+}
+
+interface Session {
+  readonly mechanism: Mechanism;
+  readonly principal: Principal;
+  /** The session's end on the monotonic clock; Infinity: that of the connection. */
+  readonly untilMs: number;
+  /** When the last re-authentication began. */
+  renewedMs: number;
+}
+
+export class Gate {
+  #attempt: Attempt | null = null;
+  #session: Session | null = null;
+  readonly #limit: { cancel(): void };
+
+  constructor(readonly parts: GateParts) {
+    this.#limit = parts.clock.after(PROOF_MS, () => {
+      parts.counts.failed++;
+      parts.refused(this.#attempt?.mechanism ?? "none", {
+        user: null,
+        reason: `no authentication within ${PROOF_MS} ms`,
+      });
+      parts.drop();
+    });
+  }
+
+  /** The client has authenticated. */
+  get isOpen(): boolean {
+    return this.#session !== null;
+  }
+
+  /** The client sends a token next, without a request header. */
+  get takesTokens(): boolean {
+    return this.#attempt?.isBare === true;
+  }
+
+  /** Is this request sent in place of a token? Then `interrupt` has to be called. */
+  isInterruptedBy(apiKey: number): boolean {
+    return this.#attempt !== null && apiKey !== SASL_AUTHENTICATE;
+  }
+
+  /** Checks each request. @returns why it is refused, which closes the connection; null: it is served */
+  refusal(apiKey: number): string | null {
+    if (this.#attempt !== null) return apiKey === SASL_AUTHENTICATE ? null : "SaslAuthenticate has to be sent first";
+    const session = this.#session;
+    if (session === null)
+      return apiKey === SASL_HANDSHAKE || apiKey === API_VERSIONS
+        ? null
+        : `the client has not authenticated: set ${this.#clientSettings}`;
+    if (session.untilMs === Infinity || this.parts.clock.nowMs() < session.untilMs) return null;
+    if (apiKey === SASL_HANDSHAKE) return null;
+    this.parts.counts.expired++;
+    return "the session has expired, and the client has not re-authenticated";
+  }
+
+  get #clientSettings(): string {
+    const { protocol, serving } = this.parts;
+    return clientSettings({ protocol, mechanisms: serving.mechanisms });
+  }
+
+  /** @returns null if the connection is closed without a response */
+  async handshake(name: string, version: number): Promise<Handshaken | null> {
+    const { clock, serving } = this.parts;
+    const { mechanisms } = serving;
+    const nowMs = clock.nowMs();
+    const session = this.#session;
+    if (session !== null) {
+      if (session.untilMs === Infinity || nowMs - session.renewedMs < RENEWAL_APART_MS)
+        return { error: "ILLEGAL_SASL_STATE", mechanisms: [], isLast: false };
+      session.renewedMs = nowMs;
+    }
+    if (!isMechanism(name) || !mechanisms.includes(name)) {
+      const reason = `this mechanism is not enabled: set ${this.#clientSettings}`;
+      await this.#fail(name, { user: null, reason }, nowMs);
+      return session === null ? { error: "UNSUPPORTED_SASL_MECHANISM", mechanisms, isLast: true } : null;
+    }
+    this.#attempt = {
+      mechanism: name,
+      exchange: this.parts.begin(name),
+      beganMs: nowMs,
+      isBare: version === 0,
+      lost: null,
+    };
+    return { error: "NONE", mechanisms, isLast: false };
+  }
+
+  /** @returns null if the connection is closed without a response */
+  async authenticate(token: Uint8Array): Promise<AuthenticationReply | null> {
+    const attempt = this.#attempt;
+    if (attempt === null) return { ...AUTHENTICATED_ALREADY, token: NOTHING, lifetimeMs: 0, isLast: false };
+    const requestedMs = this.parts.clock.nowMs();
+    const { mechanism, exchange } = attempt;
+    const session = this.#session;
+    if (session !== null && session.mechanism !== mechanism) {
+      // Without a response the client reconnects, and authenticates with its new mechanism. After an error response it would give up.
+      const reason = `the session began with another mechanism, ${session.mechanism}`;
+      await this.#fail(mechanism, { user: session.principal.name, reason }, requestedMs);
+      return null;
+    }
+    const step = await this.parts.settle(exchange, exchange.take(token));
+    if (step === null) return null;
+    switch (step.do) {
+      case "challenge":
+        attempt.lost = step.lost ?? null;
+        return { error: "NONE", message: "", token: step.token, lifetimeMs: 0, isLast: false };
+      case "refuse":
+        return await this.#refuse(mechanism, step, requestedMs);
+      case "accept": {
+        const principal = { type: "User", name: step.user };
+        const before = session?.principal ?? principal;
+        if (before.name !== principal.name) {
+          const clientMessage = `Cannot change principals during re-authentication from User.${before.name}: User.${step.user}`;
+          return await this.#refuse(
+            mechanism,
+            { user: step.user, reason: "the session began with another user", clientMessage },
+            requestedMs,
+          );
+        }
+        return { ...this.#open(attempt, principal, step.untilMs), token: step.token };
+      }
+    }
+  }
+
+  /** Another request was sent in place of a token, so the authentication has failed. Resolves when the error may be sent. */
+  async interrupt(api: string): Promise<void> {
+    const { mechanism = "none", lost = null } = this.#attempt ?? {};
+    const reason = `${api} was sent in place of SaslAuthenticate`;
+    await this.#fail(mechanism, lost ?? { user: null, reason }, this.parts.clock.nowMs());
+  }
+
+  /** The client has authenticated by other means than SASL. */
+  pass(principal: Principal): void {
+    this.close();
+    this.parts.opened(principal);
+  }
+
+  /** The connection has ended. */
+  close(): void {
+    this.#limit.cancel();
+  }
+
+  #open(
+    { mechanism, beganMs }: Attempt,
+    principal: Principal,
+    untilMs: number | null,
+  ): Omit<AuthenticationReply, "token"> {
+    const { clock, counts, serving } = this.parts;
+    const nowMs = clock.nowMs();
+    const maxMs = serving.maxReauthMs(mechanism) || Infinity;
+    const lifetimeMs = Math.min(maxMs, untilMs === null ? Infinity : Math.max(0, untilMs - clock.wallMs()));
+    if (this.#session === null) counts.succeeded++;
+    else counts.renewed(nowMs - beganMs);
+    this.#session = {
+      mechanism,
+      principal,
+      untilMs: nowMs + lifetimeMs,
+      renewedMs: this.#session?.renewedMs ?? -Infinity,
+    };
+    this.#attempt = null;
+    this.close();
+    this.parts.opened(principal);
+    const toldMs = lifetimeMs === Infinity ? 0 : Math.floor(lifetimeMs);
+    return { error: "NONE", message: "", lifetimeMs: toldMs, isLast: false };
+  }
+
+  async #refuse(
+    mechanism: Mechanism,
+    { user, reason, clientMessage }: Omit<Refused, "do">,
+    requestedMs: number,
+  ): Promise<AuthenticationReply> {
+    const again = this.#session === null ? "authentication" : "re-authentication";
+    await this.#fail(mechanism, { user, reason }, requestedMs);
+    return {
+      error: "SASL_AUTHENTICATION_FAILED",
+      message:
+        clientMessage ??
+        `Authentication failed during ${again} due to invalid credentials with SASL mechanism ${mechanism}`,
+      token: NOTHING,
+      lifetimeMs: 0,
+      isLast: true,
+    };
+  }
+
+  /** The delay begins with the request, so that the time of the response does not reveal how long the password check took. */
+  async #fail(mechanism: string, why: Pick<Refused, "user" | "reason">, requestedMs: number): Promise<void> {
+    const { clock, counts, serving } = this.parts;
+    this.close();
+    if (this.#session === null) counts.failed++;
+    else counts.failedAnew++;
+    this.parts.refused(mechanism, why);
+    const leftMs = requestedMs + serving.failureDelayMs - clock.nowMs();
+    if (leftMs > 0) await clock.sleep(leftMs);
+  }
+}
+
+/** The same message as Kafka's. */
+const AUTHENTICATED_ALREADY = {
+  error: "ILLEGAL_SASL_STATE",
+  message: "SaslAuthenticate request received after successful authentication",
+} as const;

@@ -1,0 +1,132 @@
+/**
+ * Checks PLAIN passwords against SCRAM credentials. Each check takes milliseconds, so they run in a separate thread, one at a time, and client addresses take turns: a client
+ * that floods the broker with wrong passwords only delays itself. Correct passwords are cached.
+ */
+import { createHmac, timingSafeEqual } from "node:crypto";
+import { credentialOf, type ScramMechanism } from "../../../protocol/security/scram.js";
+import { PASSWORD_JOB } from "../../../protocol/security/sasl/password-job.js";
+import type { KnownCredential } from "../../../protocol/security/sasl/scram-server.js";
+import type { Timer } from "../../../platform/world/clock.js";
+import type { OwnWorker, World } from "../../../platform/world/world.js";
+
+export interface PasswordCheck {
+  readonly user: string;
+  readonly password: string;
+  readonly mechanism: ScramMechanism;
+  readonly credential: KnownCredential;
+  /** False once the client has disconnected. */
+  isWanted(): boolean;
+}
+
+interface Order extends PasswordCheck {
+  readonly answer: (isRight: boolean) => void;
+}
+
+const WAITING_MAX = 10_000;
+const WAITING_PER_ADDRESS_MAX = 1_000;
+const KNOWN_MAX = 10_000;
+/** After a wrong password the thread pauses for so many times as long as the check took: guessing uses a third of a core at most. */
+const REST = 2;
+/** After this idle time the thread ends, to free its memory. */
+const IDLE_MS = 60_000;
+
+export class PasswordChecks {
+  readonly #secret: Uint8Array;
+  /** By client address; the first is next. */
+  readonly #waiting = new Map<string, Order[]>();
+  #waitingCount = 0;
+  /** Cached passwords by user, as HMACs with a key of this process. */
+  readonly #known = new Map<string, { readonly storedKey: Uint8Array; readonly seal: Buffer }>();
+  #worker: OwnWorker | null = null;
+  #isBusy = false;
+  #idle: Timer | null = null;
+  #isClosed = false;
+
+  constructor(readonly world: World) {
+    this.#secret = world.random.bytes(32);
+  }
+
+  /** Null if too many checks wait, in total or from this address. */
+  check(address: string, check: PasswordCheck): Promise<boolean> | null {
+    if (this.#isKnown(check)) return Promise.resolve(true);
+    const own = this.#waiting.get(address) ?? [];
+    if (this.#isClosed || this.#waitingCount >= WAITING_MAX || own.length >= WAITING_PER_ADDRESS_MAX) return null;
+    return new Promise((answer) => {
+      own.push({ ...check, answer });
+      this.#waiting.set(address, own);
+      this.#waitingCount++;
+      if (!this.#isBusy) this.world.own(this.#work(), "checking passwords");
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#waiting.clear();
+    this.#idle?.cancel();
+    this.#worker?.end();
+  }
+
+  async #work(): Promise<void> {
+    const { clock } = this.world;
+    this.#isBusy = true;
+    this.#idle?.cancel();
+    for (let order = this.#next(); order !== null && !this.#isClosed; order = this.#next()) {
+      const beganMs = clock.nowMs();
+      const isRight = order.isWanted() && (await this.#isRight(order));
+      order.answer(isRight);
+      const tookMs = clock.nowMs() - beganMs;
+      if (!isRight && tookMs > 0) await clock.sleep(REST * tookMs);
+    }
+    this.#isBusy = false;
+    if (this.#isClosed) return;
+    this.#idle = clock.after(IDLE_MS, () => {
+      this.#worker?.end();
+      this.#worker = null;
+    });
+  }
+
+  #next(): Order | null {
+    const first = this.#waiting.entries().next().value;
+    if (first === undefined) return null;
+    const [address, orders] = first;
+    const order = orders.shift();
+    this.#waiting.delete(address);
+    if (orders.length > 0) this.#waiting.set(address, orders); // behind all other addresses
+    if (order === undefined) return null;
+    this.#waitingCount--;
+    return order;
+  }
+
+  async #isRight(check: Order): Promise<boolean> {
+    const { mechanism, credential, password } = check;
+    const { salt, iterations } = credential;
+    this.#worker ??= this.world.worker();
+    const saltedPassword = await this.#worker.run(PASSWORD_JOB, Buffer.from(password), {
+      mechanism,
+      salt: Buffer.from(salt).toString("base64"),
+      iterations,
+    });
+    const { storedKey } = credentialOf(mechanism, { salt, iterations, saltedPassword });
+    const isRight = timingSafeEqual(storedKey, credential.storedKey) && credential.isReal;
+    if (isRight) this.#remember(check);
+    return isRight;
+  }
+
+  #remember(check: PasswordCheck): void {
+    if (this.#known.size >= KNOWN_MAX) this.#known.clear();
+    this.#known.set(check.user, { storedKey: check.credential.storedKey, seal: this.#sealOf(check) });
+  }
+
+  #isKnown(check: PasswordCheck): boolean {
+    const known = this.#known.get(check.user);
+    if (known === undefined || !check.credential.isReal) return false;
+    return (
+      Buffer.compare(known.storedKey, check.credential.storedKey) === 0 &&
+      timingSafeEqual(known.seal, this.#sealOf(check))
+    );
+  }
+
+  #sealOf({ user, password }: PasswordCheck): Buffer {
+    return createHmac("sha256", this.#secret).update(`${user.length}/${user}${password}`).digest();
+  }
+}

@@ -1,0 +1,71 @@
+/** The parts of the broker that API handlers use. src/node creates them. */
+import type { BufferPool } from "../../platform/base/buffer-pool.js";
+import type { NodeId } from "../../platform/base/ids.js";
+import type { Coordination } from "../../controller/coordination/coordination.js";
+import type { GroupCoordinator } from "../groups/coordinator.js";
+import type { Persister } from "../share/persister.js";
+import type { SharePartitions } from "../share/share-partitions.js";
+import type { ShareCoordinator } from "../share/state/coordinator.js";
+import type { TransactionCoordinator } from "../transactions/coordinator.js";
+import type { Authorizer } from "./authorizer.js";
+import type { ClusterEvents } from "./events/cluster-events.js";
+import type { FetchSessions } from "./fetch/sessions.js";
+import type { ReplicaManager } from "../replication/replica-manager.js";
+import type { World } from "../../platform/world/world.js";
+import type { BrokerSettings } from "./broker-settings-view.js";
+import type { AutoTopicCreation } from "./auto-create.js";
+import type { Admission } from "./admission.js";
+import type { Reporting } from "./metrics/node-report.js";
+import type { PeerLinks } from "./peers/peer-links.js";
+import type { ProducerIds } from "./producer-ids.js";
+import type { ClientQuotas } from "./quotas/client-quotas.js";
+import type { RequestTimes } from "./request-times.js";
+import type { Authenticator } from "./sasl/authenticator.js";
+import type { ClientTelemetry } from "./telemetry/client-telemetry.js";
+import type { Tracing } from "./trace/recorder.js";
+
+export interface BrokerServices {
+  readonly world: World;
+  readonly nodeId: NodeId;
+  readonly settings: BrokerSettings;
+  readonly coordination: Coordination;
+  readonly admission: Pick<Admission, "isOpen" | "wait">;
+  readonly authorizer: Authorizer;
+  /** For listeners with SASL. */
+  readonly authenticator: Authenticator;
+  readonly replicas: ReplicaManager;
+  readonly fetchSessions: FetchSessions;
+  readonly groups: GroupCoordinator;
+  readonly transactions: TransactionCoordinator;
+  readonly share: SharePartitions;
+  readonly shareState: ShareCoordinator;
+  readonly persister: Persister;
+  readonly producerIds: ProducerIds;
+  readonly peers: Pick<PeerLinks, "linkState">;
+  readonly autoCreation: AutoTopicCreation;
+  readonly quotas: ClientQuotas;
+  readonly telemetry: ClientTelemetry;
+  readonly events: ClusterEvents;
+  readonly times: RequestTimes;
+  readonly tracing: Tracing;
+  readonly reporting: Reporting;
+  /** Memory for large requests. */
+  readonly frames: BufferPool;
+}
+
+/** What a fetch needs. */
+export type FetchServices = Pick<BrokerServices, "world" | "replicas" | "coordination" | "fetchSessions" | "quotas"> & {
+  readonly settings: Pick<BrokerSettings, "number" | "flag">;
+};
+
+/** What a handler returns. */
+export interface HandlerResult<Body> {
+  /** Null: no response is sent (Produce with acks=0). */
+  readonly body: Body | null;
+  /** Closes the connection instead (an error with acks=0). */
+  readonly drop?: boolean;
+  /** Closes the connection once the response is sent. */
+  readonly isLast?: boolean;
+  /** Called once the response is sent, or the connection has ended: the body's memory is reused. */
+  readonly release?: () => void;
+}

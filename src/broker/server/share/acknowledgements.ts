@@ -1,0 +1,72 @@
+/** The acknowledgements of ShareFetch and ShareAcknowledge: checked, and handed to their share partitions. */
+import type { Uuid } from "../../../platform/base/ids.js";
+import { DELAY_MAX_MS } from "../../../protocol/wire/messages/78-share-fetch.js";
+import type { ShareAcknowledgeRequest } from "../../../protocol/wire/messages/79-share-acknowledge.js";
+import { keyOf } from "../../replication/replica.js";
+import { ACKNOWLEDGE_TYPES, type Acknowledgement } from "../../share/in-flight/acknowledge.js";
+import { refusal, type Refusal } from "../../share/refusal.js";
+import type { Member, TopicPartition } from "../../share/sessions.js";
+import type { BrokerServices } from "../services.js";
+
+type Request = Pick<ShareAcknowledgeRequest, "topics" | "isRenewAck">;
+type Batch = Request["topics"][number]["partitions"][number]["acknowledgementBatches"][number];
+
+/** Longer reasons are cut: they stay in memory until their dead letters are written. */
+const REASON_MAX_CHARACTERS = 1_024;
+/** In one partition of a request. It is more than any partition has in flight, unless the broker's bounds are raised very far. */
+const RUNS_MAX = 100_000;
+
+export interface AcknowledgedPartition extends TopicPartition {
+  readonly refusal: Refusal | null;
+}
+
+export function hasAcknowledgements({ topics }: Request): boolean {
+  return topics.some(({ partitions }) => partitions.some((one) => one.acknowledgementBatches.length > 0));
+}
+
+/** They take effect before this returns. One result for each partition of the request; of two entries for a partition the last counts, as in Kafka. */
+export function acknowledgeAll(
+  { share }: BrokerServices,
+  member: Member,
+  request: Request,
+  check: (where: TopicPartition) => Refusal | null,
+): Promise<readonly AcknowledgedPartition[]> {
+  const listed = new Map<string, { readonly topicId: Uuid; readonly partition: number; batches: readonly Batch[] }>();
+  for (const { topicId, partitions } of request.topics)
+    for (const { partitionIndex: partition, acknowledgementBatches: batches } of partitions)
+      listed.set(keyOf(topicId, partition), { topicId, partition, batches });
+  const one = async (where: TopicPartition, batches: readonly Batch[]): Promise<Refusal | null> => {
+    const unusable = check(where);
+    if (unusable?.error === "UNKNOWN_TOPIC_ID") return unusable;
+    const runs = toRuns(batches, request.isRenewAck);
+    if (typeof runs === "string") return refusal("INVALID_REQUEST", runs);
+    return unusable ?? (runs.length === 0 ? null : await share.acknowledge(member, where, runs));
+  };
+  return Promise.all(
+    Array.from(listed.values(), async ({ batches, ...where }) => ({ ...where, refusal: await one(where, batches) })),
+  );
+}
+
+/** Consecutive offsets with the same type; or what is wrong, in a sentence. */
+export function toRuns(batches: readonly Batch[], isRenewAck: boolean): readonly Acknowledgement[] | string {
+  const runs: Acknowledgement[] = [];
+  let previousLast = -1n;
+  for (const { firstOffset, lastOffset, acknowledgeTypes: types, reason: given, delayMs } of batches) {
+    if (firstOffset > lastOffset || firstOffset < previousLast) return "Acknowledged offsets have to ascend.";
+    if (types.length !== 1 && BigInt(types.length) !== lastOffset - firstOffset + 1n)
+      return "An acknowledgement batch needs one type, or one for each offset.";
+    previousLast = lastOffset;
+    const [first, last] = [Number(firstOffset), Number(lastOffset)];
+    const reason = given?.slice(0, REASON_MAX_CHARACTERS) ?? null;
+    for (let from = 0, to = 1; from < types.length; from = to++) {
+      while (to < types.length && types[to] === types[from]) to++;
+      const type = ACKNOWLEDGE_TYPES[types[from] ?? -1];
+      if (type === undefined) return `Unknown acknowledge type ${types[from]}.`;
+      if (type === "renew" && !isRenewAck) return "A request that renews locks needs IsRenewAck, from version 2 on.";
+      if (runs.length === RUNS_MAX) return `More than ${RUNS_MAX} acknowledgements for one partition.`;
+      const delay = delayMs > 0 && { delay: { ms: Math.min(delayMs, DELAY_MAX_MS) } };
+      runs.push({ first: first + from, last: to === types.length ? last : first + to - 1, type, reason, ...delay });
+    }
+  }
+  return runs;
+}

@@ -1,0 +1,69 @@
+/** What ShareFetch and ShareAcknowledge have in common: who may ask, for which partitions, and how partitions are listed in a response. */
+import { groupBy } from "../../../platform/base/group-by.js";
+import type { Uuid } from "../../../platform/base/ids.js";
+import type { MetadataImage } from "../../../controller/metadata/image.js";
+import { SHARE_GROUPS_LEVEL } from "../../../controller/metadata/records.js";
+import { refusal, type Refusal } from "../../share/refusal.js";
+import type { Member, TopicPartition } from "../../share/sessions.js";
+import { DENIED } from "../access.js";
+import { leaderEndpoints } from "../describe.js";
+import type { RequestContext } from "../request-context.js";
+import type { BrokerServices } from "../services.js";
+
+/** That of a uuid, as in Kafka. */
+const MEMBER_ID_MAX_CHARACTERS = 36;
+
+export function memberOf(
+  { coordination }: BrokerServices,
+  { groupId, memberId }: { readonly groupId: string | null; readonly memberId: string | null },
+  context: RequestContext,
+): Member | Refusal {
+  if (groupId === null) return refusal("INVALID_REQUEST", "A group id is required.");
+  if (!context.may("read", "group", groupId)) return DENIED.group;
+  if (coordination.image.featureLevel < SHARE_GROUPS_LEVEL)
+    return refusal(
+      "UNSUPPORTED_VERSION",
+      "Share groups are not enabled in this cluster until a member has joined one.",
+    );
+  if (memberId === null || memberId === "" || memberId.length > MEMBER_ID_MAX_CHARACTERS)
+    return refusal("INVALID_REQUEST", `A member id has 1 to ${MEMBER_ID_MAX_CHARACTERS} characters.`);
+  return { groupId, memberId };
+}
+
+/** Why the client cannot use a partition; null if it can. The permission for each topic is checked once. */
+export function partitionCheck(image: MetadataImage, context: RequestContext): (of: TopicPartition) => Refusal | null {
+  const allowed = new Map<Uuid, boolean>();
+  return ({ topicId, partition }) => {
+    const topic = image.topicById(topicId);
+    if (topic === null) return refusal("UNKNOWN_TOPIC_ID");
+    if (!allowed.has(topicId)) allowed.set(topicId, context.may("read", "topic", topic.name));
+    if (allowed.get(topicId) !== true) return DENIED.topic;
+    return partition >= 0 && partition < topic.partitionCount ? null : refusal("UNKNOWN_TOPIC_OR_PARTITION");
+  };
+}
+
+/** The partitions by topic. Those that are led elsewhere name their leader, so that the client need not ask for metadata (KIP-951). */
+export function listPartitions<Row extends TopicPartition, Fields>(
+  { coordination: { image } }: BrokerServices,
+  { connection }: RequestContext,
+  rows: readonly Row[],
+  describe: (row: Row) => { readonly fields: Fields; readonly refusals: readonly (Refusal | null)[] },
+) {
+  const leaders: number[] = [];
+  const listed = (row: Row) => {
+    const { fields, refusals } = describe(row);
+    if (!refusals.some((one) => one?.error === "NOT_LEADER_OR_FOLLOWER"))
+      return { partitionIndex: row.partition, ...fields };
+    const partition = image.topicById(row.topicId)?.partition(row.partition);
+    const currentLeader = { leaderId: partition?.leader ?? -1, leaderEpoch: partition?.leaderEpoch ?? -1 };
+    leaders.push(currentLeader.leaderId);
+    return { partitionIndex: row.partition, ...fields, currentLeader };
+  };
+  const responses = Array.from(
+    groupBy(rows, ({ topicId }) => topicId),
+    ([topicId, some]) => ({ topicId, partitions: some.map(listed) }),
+  );
+  return { responses, nodeEndpoints: leaderEndpoints(image, leaders, connection) };
+}
+
+export const NO_ERROR = refusal("NONE");

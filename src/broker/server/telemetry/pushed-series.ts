@@ -1,0 +1,131 @@
+/** The newest values that each client has pushed, as metrics of this node. What does not fit the limits is dropped; what is there already keeps its place. */
+import type { Uuid } from "../../../platform/base/ids.js";
+import { SampleList, type Meter, type Samples, type Scrape } from "../../../platform/world/meter.js";
+import type { Attributes, PushedMetric } from "./otlp.js";
+import { metricName, seriesLabels } from "./series-names.js";
+
+export interface SeriesLimits {
+  readonly names: number;
+  readonly series: number;
+  /** Characters of the names and labels of all series: what they take of the page, and about what they take of memory. */
+  readonly characters: number;
+}
+
+export const BROKER_LIMITS: SeriesLimits = { names: 2_000, series: 100_000, characters: 16 * 1024 * 1024 };
+export const CLIENT_LIMITS: SeriesLimits = { names: 500, series: 5_000, characters: 1024 * 1024 };
+
+/** By the text of their labels. */
+type Values = Map<string, number>;
+
+interface OfClient {
+  readonly byName: Map<string, Values>;
+  series: number;
+  characters: number;
+}
+
+export class PushedSeries {
+  readonly #clients = new Map<Uuid, OfClient>();
+  /** The same values by name. Each name is a metric of the meter. */
+  readonly #names = new Map<string, Set<Values>>();
+  #series = 0;
+  #characters = 0;
+
+  constructor(
+    readonly meter: Meter,
+    readonly limits = { broker: BROKER_LIMITS, client: CLIENT_LIMITS },
+  ) {}
+
+  get count(): number {
+    return this.#series;
+  }
+
+  /**
+   * Replaces all that the client has pushed before.
+   *
+   * @param own labels of each of its series, which tell it from all other clients
+   * @returns how many series were dropped
+   */
+  replace(id: Uuid, own: Attributes, metrics: readonly PushedMetric[]): number {
+    const before = this.#release(id);
+    const client: OfClient = { byName: new Map(), series: 0, characters: 0 };
+    this.#clients.set(id, client);
+    let dropped = 0;
+    let tries = 2 * this.limits.client.series; // labels are costly, also those of a series that is then dropped
+    for (const metric of metrics) {
+      const name = metricName(metric);
+      for (const { attributes, value } of metric.points) {
+        if (!Number.isFinite(value)) continue; // an average of nothing
+        const labels = this.#isFull(client) || tries-- <= 0 ? null : seriesLabels(own, attributes);
+        if (name === null || labels === null) dropped++;
+        else {
+          const base = metric.isDelta ? (before?.byName.get(name)?.get(labels) ?? 0) : 0;
+          if (!this.#add(client, name, labels, base + value)) dropped++;
+        }
+      }
+    }
+    this.#forgetUnused(before);
+    return dropped;
+  }
+
+  remove(id: Uuid): void {
+    this.#forgetUnused(this.#release(id));
+  }
+
+  #isFull(client: OfClient): boolean {
+    return client.series >= this.limits.client.series || this.#series >= this.limits.broker.series;
+  }
+
+  #add(client: OfClient, name: string, labels: string, value: number): boolean {
+    const { limits } = this;
+    const characters = name.length + labels.length;
+    if (client.characters + characters > limits.client.characters) return false;
+    if (this.#characters + characters > limits.broker.characters) return false;
+    const values = client.byName.get(name) ?? this.#addName(client, name);
+    if (values === null || values.has(labels)) return false;
+    values.set(labels, value);
+    client.series++;
+    client.characters += characters;
+    this.#series++;
+    this.#characters += characters;
+    return true;
+  }
+
+  #addName(client: OfClient, name: string): Values | null {
+    if (client.byName.size >= this.limits.client.names) return null;
+    let all = this.#names.get(name);
+    if (all === undefined) {
+      if (this.#names.size >= this.limits.broker.names) return null;
+      this.#names.set(name, (all = new Set()));
+      this.meter.observe(name, "Pushed by clients.", (scrape) => this.#read(name, scrape));
+    }
+    const values: Values = new Map();
+    client.byName.set(name, values);
+    all.add(values);
+    return values;
+  }
+
+  #release(id: Uuid): OfClient | null {
+    const client = this.#clients.get(id);
+    if (client === undefined) return null;
+    this.#clients.delete(id);
+    for (const [name, values] of client.byName) this.#names.get(name)?.delete(values);
+    this.#series -= client.series;
+    this.#characters -= client.characters;
+    return client;
+  }
+
+  #forgetUnused(released: OfClient | null): void {
+    for (const name of released?.byName.keys() ?? []) {
+      if (this.#names.get(name)?.size !== 0) continue;
+      this.#names.delete(name);
+      this.meter.forget?.(name);
+    }
+  }
+
+  async #read(name: string, scrape: Scrape): Promise<Samples> {
+    await scrape.pause();
+    const samples = new SampleList();
+    for (const values of this.#names.get(name) ?? []) for (const [labels, value] of values) samples.add(labels, value);
+    return samples;
+  }
+}

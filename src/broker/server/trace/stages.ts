@@ -1,0 +1,58 @@
+/**
+ * Computes how long a request spent in each stage.
+ *
+ *   came ─queue─▶ begun ─log─▶ written ─┬─sync──────┬─▶ committed ─answer─▶ answered ─queue─▶ sent ─send─▶ left
+ *                                       └─followers─┘
+ *   of a fetch:   begun ─(waits for records: not counted)─▶ found ─log─▶ answered
+ */
+import type { TraceSlowResponse } from "../../../protocol/wire/internal/trace-slow.js";
+import type { AppendStages } from "../../replication/leader/append-trace.js";
+
+/** Times on the monotonic clock; Infinity until they are reached. */
+export interface Marks {
+  readonly cameMs: number;
+  readonly begunMs: number;
+  /** When a fetch had records: at once, unless it had to wait. */
+  readonly foundMs: number;
+  readonly answeredMs: number;
+  readonly sentMs: number;
+  readonly leftMs: number;
+}
+
+export type Stages = TraceSlowResponse["requests"][number]["stages"];
+
+/** @param append the slowest partition; null if nothing was appended. @param nowMs the end of requests in progress */
+export function stagesOf(marks: Marks, append: AppendStages | null, nowMs: number): Stages {
+  const left = Math.min(marks.leftMs, nowMs);
+  const sent = Math.min(marks.sentMs, left);
+  const answered = Math.min(marks.answeredMs, sent);
+  const queueMs = marks.begunMs - marks.cameMs + (sent - answered);
+  const sendMs = left - sent;
+  if (append === null) {
+    const found = Math.min(marks.foundMs, answered);
+    return { queueMs, logMs: answered - found, syncMs: 0, followersMs: 0, answerMs: 0, sendMs };
+  }
+  const written = Math.min(append.writtenMs, answered);
+  const since = (ms: number) => Math.max(0, Math.min(ms, answered) - written);
+  const [syncMs, followersMs] = [since(append.syncedMs), since(append.replicatedMs)];
+  const answerMs = answered - written - Math.max(syncMs, followersMs);
+  return { queueMs, logMs: written - marks.begunMs, syncMs, followersMs, answerMs, sendMs };
+}
+
+/** How long each stage delayed the request: of two concurrent ones only the longer counts. */
+export function heldUp(stages: Stages): Stages {
+  return stages.syncMs > stages.followersMs ? { ...stages, followersMs: 0 } : { ...stages, syncMs: 0 };
+}
+
+export function totalMs(stages: Stages): number {
+  const { queueMs, logMs, syncMs, followersMs, answerMs, sendMs } = heldUp(stages);
+  return queueMs + logMs + syncMs + followersMs + answerMs + sendMs;
+}
+
+export function slowest(partitions: readonly AppendStages[]): AppendStages | null {
+  const endMs = (one: AppendStages) => Math.max(one.writtenMs, one.syncedMs, one.replicatedMs);
+  return partitions.reduce<AppendStages | null>(
+    (found, one) => (found === null || endMs(one) > endMs(found) ? one : found),
+    null,
+  );
+}

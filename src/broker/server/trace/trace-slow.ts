@@ -1,0 +1,49 @@
+/**
+ * TraceSlow, version 0, an API of ours: records where slow requests spend their time, for as long as the client requests and stays connected, and returns them.
+ *
+ * Needs ALTER on the cluster: it costs the node some time, and returns names of clients and topics.
+ */
+import { errorCode } from "../../../protocol/wire/errors.js";
+import type { Clock } from "../../../platform/world/clock.js";
+import { CLUSTER_DENIED } from "../access.js";
+import { handler } from "../handler.js";
+import type { RequestContext } from "../request-context.js";
+import { Recorder } from "./recorder.js";
+
+const FOR_MAX_MS = 600_000;
+/** Garbage collections are reported a little late. */
+const LATE_MS = 10;
+
+export const traceSlow = handler("TraceSlow", async (services, { forMs, overMs }, context) => {
+  const { tracing, world } = services;
+  if (!context.may("alter", "cluster")) return { body: CLUSTER_DENIED };
+  if (forMs < 0 || forMs > FOR_MAX_MS || !(overMs >= 0))
+    return refused(`a trace runs for ${FOR_MAX_MS / 1_000} s at most, and its threshold must not be negative`);
+  if (tracing.recorder !== null) return refused("another trace is running on this node: retry when it is over");
+  if (forMs === 0) return { body: {} };
+  const recorder = new Recorder(world, overMs);
+  tracing.recorder = recorder;
+  await timeOrEnd(world.clock, forMs, context);
+  tracing.recorder = null;
+  await world.clock.sleep(LATE_MS);
+  return { body: recorder.end() };
+});
+
+function refused(errorMessage: string) {
+  return { body: { errorCode: errorCode("INVALID_REQUEST"), errorMessage } };
+}
+
+/** Resolves when the time is over, or the client has disconnected or half-closed its connection: our command does neither before the response. */
+function timeOrEnd(clock: Clock, forMs: number, { connection }: RequestContext): Promise<void> {
+  return new Promise((resolve) => {
+    const end = () => {
+      timer.cancel();
+      forget();
+      delete connection.onFinish;
+      resolve();
+    };
+    const timer = clock.after(forMs, end);
+    const forget = connection.onClose(end);
+    connection.onFinish = end;
+  });
+}

@@ -1,0 +1,103 @@
+/** Creates an internal topic when a client first looks for its coordinator, as Kafka does. */
+import type { Coordination } from "../../controller/coordination/coordination.js";
+import { defaultReplicationFactor } from "../../controller/metadata/default-replication-factor.js";
+import { tooFewBrokers } from "../../controller/metadata/too-few-brokers.js";
+import { internalTopicSettings } from "../../controller/metadata/topic-name.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import type { World } from "../../platform/world/world.js";
+
+const CREATE_DEADLINE_MS = 30_000;
+const SEGMENT_LEAST_BYTES = 1024 * 1024;
+
+export interface InternalTopic {
+  readonly name: string;
+  /** In messages: "committed offsets". */
+  readonly contents: string;
+  /** In the log, while the topic is missing: "groups have no coordinator". */
+  readonly consequence: string;
+  readonly partitions: number;
+  readonly replicationFactor: number;
+  /** The broker setting that has this factor. */
+  readonly factorSetting: Parameters<typeof tooFewBrokers>[0]["setting"];
+  /** See default-replication-factor.ts. */
+  readonly brokersExpected: number;
+  readonly segmentBytes: number;
+  /** `min.insync.replicas`, at most the replication factor; left out for the cluster's default. */
+  readonly minInSync?: number;
+}
+
+export class InternalTopicCreation {
+  #creating = false;
+  /** Why the last attempt to create the topic failed. Clients retry all the time, so each reason is logged once. */
+  #failure: string | null = null;
+
+  constructor(
+    readonly world: World,
+    readonly coordination: Coordination,
+    readonly topic: InternalTopic,
+  ) {}
+
+  /** Creates the topic, unless that is under way. @returns the message for the client meanwhile */
+  begin(): string {
+    if (!this.#creating) {
+      this.#creating = true;
+      this.world.own(this.#create(), `creating ${this.topic.name}`);
+    }
+    return this.#failure === null
+      ? `The topic of ${this.topic.contents} is being created.`
+      : `The topic of ${this.topic.contents} cannot be created: ${this.#failure}.`;
+  }
+
+  async #create(): Promise<void> {
+    const { name, partitions, segmentBytes, minInSync } = this.topic;
+    const replicationFactor = this.#factor;
+    const configs = [
+      ...[...internalTopicSettings(name)].map(([name, value]) => ({ name, value })),
+      { name: "compression.type", value: "producer" },
+      // The broker's setting may be as low as 1, a topic's segment.bytes 1 MiB. Smaller ones, for tests, go into Kafka's internal setting.
+      {
+        name: segmentBytes < SEGMENT_LEAST_BYTES ? "internal.segment.bytes" : "segment.bytes",
+        value: String(segmentBytes),
+      },
+      ...(minInSync === undefined
+        ? []
+        : [{ name: "min.insync.replicas", value: String(Math.min(minInSync, replicationFactor)) }]),
+    ];
+    const reply = await this.coordination.admin(
+      {
+        kind: "create-topics",
+        topics: [{ name, partitions, replicationFactor, assignments: [], configs }],
+        validateOnly: false,
+      },
+      CREATE_DEADLINE_MS,
+    );
+    this.#creating = false;
+    const result = reply.results[0];
+    const error = reply.error ?? result?.error ?? "NONE";
+    const before = this.#failure;
+    this.#failure =
+      error === "NONE" || error === "TOPIC_ALREADY_EXISTS"
+        ? null
+        : this.#explain(error, reply.message ?? result?.message ?? null);
+    if (this.#failure === null || this.#failure === before) return;
+    this.world.logger.warn(
+      { topic: name, partitions, replicationFactor, error, detail: this.#failure },
+      `${this.topic.consequence}: their topic was not created`,
+    );
+  }
+
+  get #factor(): number {
+    return defaultReplicationFactor(this.coordination.image.brokers(), {
+      factor: this.topic.replicationFactor,
+      expected: this.topic.brokersExpected,
+    });
+  }
+
+  #explain(error: ErrorName, message: string | null): string {
+    const factor = this.#factor;
+    const live = this.coordination.image.brokers().filter((broker) => !broker.fenced).length;
+    if (error === "INVALID_REPLICATION_FACTOR" && live > 0 && factor > live)
+      return tooFewBrokers({ setting: this.topic.factorSetting, factor, live });
+    return message === null ? error : `${error}, ${message}`;
+  }
+}

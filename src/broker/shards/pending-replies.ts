@@ -1,0 +1,45 @@
+/** Requests that wait until their records are committed. Each gets one reply: null, or the error. */
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import type { CoordinatorWrite } from "./shard.js";
+
+export type Reply = (refusal: ErrorName | null) => void;
+
+export class PendingReplies {
+  readonly #pending = new Set<Reply>();
+
+  get size(): number {
+    return this.#pending.size;
+  }
+
+  /** @returns `reply`, wrapped: only the first call counts */
+  add(reply: Reply): Reply {
+    const once: Reply = (refusal) => {
+      if (this.#pending.delete(once)) reply(refusal);
+    };
+    this.#pending.add(once);
+    return once;
+  }
+
+  /** `reply` for a write: called with null once that is committed. */
+  ofWrite(reply: Reply): Pick<CoordinatorWrite, "refused" | "late" | "committed"> {
+    const once = this.add(reply);
+    return { refused: once, late: () => once("REQUEST_TIMED_OUT"), committed: () => once(null) };
+  }
+
+  /** This broker no longer leads the partition. */
+  close(): void {
+    for (const reply of [...this.#pending]) reply("NOT_LEADER_OR_FOLLOWER");
+  }
+}
+
+/** The errors for a client whose record the log has refused, or not committed in time. Those of producers are left out: clients get them as they are. */
+export const CLIENT_ERRORS: {
+  readonly [error in ErrorName]?: "COORDINATOR_NOT_AVAILABLE" | "NOT_COORDINATOR" | "UNKNOWN_SERVER_ERROR";
+} = {
+  NOT_ENOUGH_REPLICAS: "COORDINATOR_NOT_AVAILABLE",
+  REQUEST_TIMED_OUT: "COORDINATOR_NOT_AVAILABLE",
+  NOT_LEADER_OR_FOLLOWER: "NOT_COORDINATOR",
+  KAFKA_STORAGE_ERROR: "NOT_COORDINATOR",
+  MESSAGE_TOO_LARGE: "UNKNOWN_SERVER_ERROR",
+  RECORD_LIST_TOO_LARGE: "UNKNOWN_SERVER_ERROR",
+};

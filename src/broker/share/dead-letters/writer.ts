@@ -1,0 +1,202 @@
+/**
+ * Writes dead letters. Each share partition with dead records has a loop: find the destination, read, produce with acks=all. Whatever fails is tried again, with
+ * each new image and after a pause, so nothing is given up. An obstacle that lasts is logged, counted and shown by `kontiki groups describe`.
+ */
+import { Semaphore } from "../../../platform/base/semaphore.js";
+import type { Coordination } from "../../../controller/coordination/coordination.js";
+import { shareGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import { Signal } from "../../../platform/world/signal.js";
+import type { World } from "../../../platform/world/world.js";
+import type { SharePartitionKey } from "../persister.js";
+import { keyText } from "../state/share-state.js";
+import type { DeadLetters, DeadRecords, SendOutcome } from "./dead-letters.js";
+import { destinationOf, OPT_IN, type Destination, type LetterPartition, type LetterSettings } from "./destination.js";
+import { fillBatch, type SourceReplicas } from "./fill-batch.js";
+import { LetterBatch } from "./letter.js";
+import { LetterMetrics } from "./letter-metrics.js";
+import { LetterQueue } from "./letter-queue.js";
+
+const RETRY = { leastMs: 10, mostMs: 1_000 };
+/** A shorter obstacle is not reported: a change of leader, a topic that is being created. */
+export const BLOCKED_AFTER_MS = 2_000;
+const CREATE_DEADLINE_MS = 30_000;
+/** Batches in memory at a time. */
+const WRITING_MAX = 64;
+const TOO_LARGE: ReadonlySet<ErrorName> = new Set(["MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE"]);
+
+export interface LetterProducer {
+  /** NONE once all in-sync replicas have the batch. After any other error it may have been written or not. */
+  produce(
+    to: LetterPartition,
+    batch: Uint8Array,
+  ): Promise<{ readonly error: ErrorName; readonly message: string | null }>;
+}
+
+export interface WriterParts {
+  readonly coordination: Pick<Coordination, "image" | "onImage" | "admin">;
+  readonly settings: LetterSettings;
+  readonly replicas: SourceReplicas;
+  readonly producer: LetterProducer;
+}
+
+interface Lane {
+  readonly key: SharePartitionKey;
+  readonly queue: LetterQueue;
+  /** Halved when a batch is refused as too large although it seemed to fit. No copy is left out for that: the leader may not know the new limit yet. */
+  maxLetters: number;
+  failure: { readonly sinceMs: number; why: string; logged: string | null } | null;
+}
+
+export class DeadLetterWriter implements DeadLetters {
+  readonly #lanes = new Map<string, Lane>();
+  readonly #creating = new Map<string, Promise<string>>();
+  readonly #imageChanged: Signal;
+  readonly #metrics: LetterMetrics;
+  readonly #writing = new Semaphore(WRITING_MAX);
+  #closed = false;
+
+  constructor(
+    readonly world: World,
+    readonly parts: WriterParts,
+  ) {
+    this.#imageChanged = new Signal(world);
+    this.#metrics = new LetterMetrics(world.meter, {
+      isEnabled: (groupId) => this.isEnabled(groupId),
+      waiting: () =>
+        [...this.#lanes.values()].map(({ key, queue }) => ({
+          groupId: key.groupId,
+          records: queue.records,
+          isBlocked: this.obstacle(key) !== null,
+        })),
+    });
+    parts.coordination.onImage(() => this.#imageChanged.notify());
+  }
+
+  isEnabled(groupId: string): boolean {
+    const { coordination, settings } = this.parts;
+    return shareGroupSettings(coordination.image, groupId, settings).deadLetterTopic !== null;
+  }
+
+  send(key: SharePartitionKey, ranges: readonly DeadRecords[], isWanted: () => boolean): Promise<SendOutcome> {
+    return new Promise((resolve) => {
+      const name = keyText(key);
+      const known = this.#lanes.get(name);
+      const lane = known ?? { key, queue: new LetterQueue(), maxLetters: Infinity, failure: null };
+      lane.queue.add({ ranges, isWanted, resolve });
+      if (known !== undefined) return;
+      this.#lanes.set(name, lane);
+      this.world.own(this.#run(name, lane), "writing dead letters");
+    });
+  }
+
+  obstacle(key: SharePartitionKey): string | null {
+    const failure = this.#lanes.get(keyText(key))?.failure ?? null;
+    return failure === null || failure.logged === null ? null : failure.why;
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#imageChanged.notify();
+  }
+
+  async #run(name: string, lane: Lane): Promise<void> {
+    const { coordination } = this.parts;
+    while (!this.#closed && !lane.queue.isEmpty) {
+      const { image } = coordination;
+      const why = await this.#writing.run(() => this.#attempt(lane));
+      const pauseMs = this.#note(lane, why);
+      if (why !== null && coordination.image === image && !this.#closed) await this.#imageChanged.wait(pauseMs);
+    }
+    this.#lanes.delete(name);
+    lane.queue.end("abandoned");
+  }
+
+  /** @returns what is in the way; null after progress */
+  async #attempt(lane: Lane): Promise<string | null> {
+    lane.queue.dropUnwanted();
+    if (this.#closed || lane.queue.isEmpty) {
+      lane.failure = null; // it is the next leader's to report
+      return null;
+    }
+    const destination = destinationOf(this.parts.coordination.image, this.parts.settings, lane.key);
+    switch (destination.kind) {
+      case "none":
+        lane.queue.end("disabled");
+        return null;
+      case "blocked":
+        return destination.why;
+      case "create":
+        return await this.#create(destination.topic);
+      case "write":
+        return await this.#write(lane, destination);
+    }
+  }
+
+  async #write(lane: Lane, to: Destination & { readonly kind: "write" }): Promise<string | null> {
+    const { coordination, replicas, producer } = this.parts;
+    const { groupId, topicId, partition } = lane.key;
+    const topic = coordination.image.topicById(topicId)?.name;
+    if (topic === undefined) return "the source topic has been deleted";
+    const rules = {
+      copies: to.copies,
+      maxBytes: to.maxBytes,
+      maxLetters: lane.maxLetters,
+      wallMs: this.world.clock.wallMs(),
+    };
+    const batch = new LetterBatch({ groupId, topic, partition }, rules);
+    const progress = await fillBatch(replicas, lane.key, lane.queue.ranges, batch);
+    if (typeof progress === "string") return progress;
+    if (batch.count > 0) {
+      const { error, message } = await producer.produce(to, batch.build());
+      this.#metrics.produced(groupId, error === "NONE" ? batch : null);
+      lane.maxLetters = TOO_LARGE.has(error) ? batch.count / 2 : Infinity;
+      if (error !== "NONE") return `${to.topic}-${to.partition} refuses them: ${message ?? error}`;
+    }
+    lane.queue.written(progress);
+    return null;
+  }
+
+  /** @returns why letters still wait */
+  #create(topic: string): Promise<string> {
+    const create = async () => {
+      const configs = [{ name: OPT_IN, value: "true" }];
+      const topics = [{ name: topic, partitions: -1, replicationFactor: -1, assignments: [], configs }];
+      const reply = await this.parts.coordination.admin(
+        { kind: "create-topics", topics, validateOnly: false },
+        CREATE_DEADLINE_MS,
+      );
+      this.#creating.delete(topic);
+      const error = reply.error ?? reply.results[0]?.error ?? "NONE";
+      if (error === "NONE" || error === "TOPIC_ALREADY_EXISTS") return `topic ${topic} is being created`;
+      return `topic ${topic} cannot be created: ${reply.message ?? reply.results[0]?.message ?? error}`;
+    };
+    const creating = this.#creating.get(topic) ?? create();
+    this.#creating.set(topic, creating);
+    return creating;
+  }
+
+  /** Logs each obstacle that lasts once, and its end. @returns the pause before the next attempt */
+  #note(lane: Lane, why: string | null): number {
+    const { clock, logger } = this.world;
+    const { groupId: group, topicId, partition } = lane.key;
+    const where = { group, topic: this.parts.coordination.image.topicById(topicId)?.name, partition };
+    if (why === null) {
+      if (lane.failure?.logged != null)
+        logger.info({ event: "dead-letters-resumed", ...where }, "dead letters are no longer blocked");
+      lane.failure = null;
+      return 0;
+    }
+    const failure = (lane.failure ??= { sinceMs: clock.nowMs(), why, logged: null });
+    const forMs = clock.nowMs() - failure.sinceMs;
+    failure.why = why;
+    if (forMs >= BLOCKED_AFTER_MS && failure.logged !== why) {
+      failure.logged = why;
+      logger.warn(
+        { event: "dead-letters-blocked", ...where, detail: why },
+        "dead letters cannot be written: their records are kept",
+      );
+    }
+    return Math.min(RETRY.mostMs, Math.max(RETRY.leastMs, forMs / 2));
+  }
+}

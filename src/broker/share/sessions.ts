@@ -1,0 +1,155 @@
+/**
+ * Share sessions: the partitions that a member fetches from this broker, and the epoch of its next request. Unlike a fetch session, one is never evicted. It ends with its
+ * final request, or with the connection that opened it.
+ */
+import type { Uuid } from "../../platform/base/ids.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import { keyOf } from "../replication/replica.js";
+import { refusal, type Refusal } from "./refusal.js";
+
+export const INITIAL_EPOCH = 0;
+export const FINAL_EPOCH = -1;
+const INT32_MAX = 0x7fffffff;
+/** Partitions that do not exist count too. */
+export const SESSION_PARTITIONS_MAX = 20_000;
+/** All sessions together have at most so many for each session that the broker allows: a million by default, or some 150 MB. */
+const MEAN_PARTITIONS_MAX = 500;
+
+export interface TopicPartition {
+  readonly topicId: Uuid;
+  readonly partition: number;
+}
+
+export interface SessionPartition extends TopicPartition {
+  /** What the last response said of it; null before the first. */
+  reported: ErrorName | null;
+}
+
+export interface Member {
+  readonly groupId: string;
+  readonly memberId: string;
+}
+
+export interface ShareSession extends Member {
+  epoch: number;
+  /** Those that were served longest ago come first. */
+  readonly partitions: Map<string, SessionPartition>;
+  isClosed: boolean;
+  /** Called when it ends. */
+  readonly closers: Set<() => void>;
+}
+
+export interface SessionParts {
+  readonly maxSessions: () => number;
+  /** Not called for a session that its member replaces: it keeps its records. */
+  readonly onMemberGone: (member: Member) => void;
+}
+
+export class ShareSessions {
+  readonly #byGroup = new Map<string, Map<string, ShareSession>>();
+  #count = 0;
+
+  constructor(readonly parts: SessionParts) {}
+
+  get count(): number {
+    return this.#count;
+  }
+
+  get partitionCount(): number {
+    let count = 0;
+    for (const sessions of this.#byGroup.values())
+      for (const { partitions } of sessions.values()) count += partitions.size;
+    return count;
+  }
+
+  /** Ends a session that has grown, if all together have too many partitions now. */
+  closeIfExcessive(session: ShareSession): Refusal | null {
+    const max = Math.max(SESSION_PARTITIONS_MAX, MEAN_PARTITIONS_MAX * this.parts.maxSessions());
+    if (this.partitionCount <= max) return null;
+    this.close(session);
+    return refusal(
+      "SHARE_SESSION_LIMIT_REACHED",
+      `The share sessions of this broker have at most ${max} partitions: raise group.share.max.share.sessions.`,
+    );
+  }
+
+  hasAny(groupId: string): boolean {
+    return this.#byGroup.has(groupId);
+  }
+
+  open(
+    { groupId, memberId }: Member,
+    connection: { onClose(callback: () => void): () => void },
+  ): ShareSession | Refusal {
+    const replaced = this.#byGroup.get(groupId)?.get(memberId);
+    if (replaced !== undefined) this.#remove(replaced);
+    const maxSessions = this.parts.maxSessions();
+    if (this.#count >= maxSessions)
+      return refusal(
+        "SHARE_SESSION_LIMIT_REACHED",
+        `This broker has ${maxSessions} share sessions, its group.share.max.share.sessions.`,
+      );
+    const session: ShareSession = {
+      groupId,
+      memberId,
+      epoch: 1,
+      partitions: new Map(),
+      isClosed: false,
+      closers: new Set(),
+    };
+    session.closers.add(connection.onClose(() => this.close(session)));
+    this.#byGroup.set(groupId, (this.#byGroup.get(groupId) ?? new Map<string, ShareSession>()).set(memberId, session));
+    this.#count++;
+    return session;
+  }
+
+  /** The session of a request that is not the first. Its epoch is used up. */
+  resume({ groupId, memberId }: Member, epoch: number): ShareSession | Refusal {
+    if (epoch === INITIAL_EPOCH)
+      return refusal("INVALID_SHARE_SESSION_EPOCH", "Only ShareFetch opens a share session.");
+    const session = this.#byGroup.get(groupId)?.get(memberId);
+    if (session === undefined) return refusal("SHARE_SESSION_NOT_FOUND");
+    if (epoch === FINAL_EPOCH) return session;
+    if (epoch !== session.epoch)
+      return refusal("INVALID_SHARE_SESSION_EPOCH", `Expected share session epoch ${session.epoch}, got ${epoch}.`);
+    session.epoch = epoch === INT32_MAX ? 1 : epoch + 1;
+    return session;
+  }
+
+  close(session: ShareSession): void {
+    if (session.isClosed) return;
+    this.#remove(session);
+    this.parts.onMemberGone(session);
+  }
+
+  #remove(session: ShareSession): void {
+    const sessions = this.#byGroup.get(session.groupId);
+    sessions?.delete(session.memberId);
+    if (sessions?.size === 0) this.#byGroup.delete(session.groupId);
+    this.#count--;
+    session.isClosed = true;
+    for (const closer of session.closers) closer();
+  }
+}
+
+/** @returns false if the session would have too many partitions */
+export function updateSession(
+  { partitions }: ShareSession,
+  added: readonly TopicPartition[],
+  forgotten: readonly TopicPartition[],
+): boolean {
+  for (const { topicId, partition } of added) {
+    const key = keyOf(topicId, partition);
+    if (partitions.has(key)) continue;
+    if (partitions.size >= SESSION_PARTITIONS_MAX) return false;
+    partitions.set(key, { topicId, partition, reported: null });
+  }
+  for (const { topicId, partition } of forgotten) partitions.delete(keyOf(topicId, partition));
+  return true;
+}
+
+/** Moves a partition that has been served behind the others, so that a busy one does not starve them. */
+export function rotate({ partitions }: ShareSession, served: SessionPartition): void {
+  const key = keyOf(served.topicId, served.partition);
+  if (partitions.delete(key)) partitions.set(key, served);
+}

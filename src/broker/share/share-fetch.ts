@@ -1,0 +1,239 @@
+/**
+ * One share fetch: waits for its turn in the partitions of its session, reads, acquires, and waits until the raised delivery counts are stored.
+ *
+ *   queued ──its turn, and records──▶ read ─▶ acquire ─▶ leaves the queues ─▶ committed ─▶ locks start ─▶ response
+ *                                                                                └─ not committed, or the member is gone: undone
+ */
+import { offset } from "../../platform/base/ids.js";
+import { LogError } from "../log/partition-log.js";
+import type { ReplicaManager } from "../replication/replica-manager.js";
+import { DiskFault } from "../../platform/world/disk.js";
+import type { World } from "../../platform/world/world.js";
+import { acquire, heldBy, readEnd, type Demand } from "./in-flight/acquire.js";
+import { countOf, type Holder, type Range } from "./in-flight/ranges.js";
+import { readBatches, recordsOf, type Batches } from "./log-reader.js";
+import { refusal, type Refusal } from "./refusal.js";
+import type { SessionPartition } from "./sessions.js";
+import { SharePartition } from "./share-partition.js";
+
+export interface FetchOptions extends Demand {
+  readonly member: Omit<Holder, "sinceMs">;
+  readonly maxWaitMs: number;
+  readonly minBytes: number;
+  readonly maxBytes: number;
+  /** Would these bytes exceed the client's quota? Then they are not acquired, and the fetch ends. */
+  readonly withholds: (bytes: number) => boolean;
+  /** The response would reach nobody who can acknowledge it. */
+  readonly isGone: () => boolean;
+  /** Receives a function that ends the wait early. */
+  readonly onCancel: (cancel: () => void) => void;
+}
+
+export interface Fetched {
+  readonly of: SessionPartition;
+  readonly refusal: Refusal | null;
+  readonly acquired: readonly Range[];
+  readonly records: readonly Uint8Array[];
+}
+
+export interface FetchOutcome {
+  /** One for each partition, in order. */
+  readonly partitions: readonly Fetched[];
+  /** Gives the memory of the records back. */
+  release(): void;
+}
+
+export interface FetchParts {
+  readonly replicas: Pick<ReplicaManager, "fetch">;
+  readonly open: (of: SessionPartition) => SharePartition | Refusal;
+}
+
+interface Entry {
+  readonly of: SessionPartition;
+  partition: SharePartition | null;
+  refusal: Refusal | null;
+  holder: Holder | null;
+  acquired: readonly Range[];
+  records: readonly Uint8Array[];
+}
+
+const NONE: readonly never[] = [];
+
+export class ShareFetch {
+  readonly #entries: readonly Entry[];
+  readonly #releases: (() => void)[] = [];
+  #records = 0;
+  #bytes = 0;
+  /** The next look at the partitions is the last. */
+  #isDue: boolean;
+  #isWithheld = false;
+  #isWoken = false;
+  #resume: (() => void) | null = null;
+
+  constructor(
+    readonly world: World,
+    readonly parts: FetchParts,
+    partitions: readonly SessionPartition[],
+    readonly options: FetchOptions,
+  ) {
+    this.#entries = partitions.map((of) => ({
+      of,
+      partition: null,
+      refusal: null,
+      holder: null,
+      acquired: NONE,
+      records: NONE,
+    }));
+    this.#isDue = options.maxWaitMs <= 0;
+  }
+
+  async run(): Promise<FetchOutcome> {
+    const timer = this.#isDue ? null : this.world.clock.after(this.options.maxWaitMs, this.#cancel);
+    this.options.onCancel(this.#cancel);
+    await this.#acquireAny();
+    timer?.cancel();
+    for (const { partition } of this.#entries) partition?.dequeue(this.#wake);
+    await this.#store();
+    return { partitions: this.#entries, release: () => this.#releases.forEach((release) => release()) };
+  }
+
+  readonly #wake = (): void => {
+    this.#isWoken = true;
+    this.#resume?.();
+  };
+
+  readonly #cancel = (): void => {
+    this.#isDue = true;
+    this.#wake();
+  };
+
+  async #acquireAny(): Promise<void> {
+    while (!this.options.isGone()) {
+      this.#isWoken = false;
+      for (const entry of this.#entries) this.#open(entry);
+      const isLast = this.#isDue || this.#hasErrorsToReport();
+      const isEnough = isLast || this.#hasMinBytes();
+      if (!isEnough) for (const { partition } of this.#entries) partition?.passTurn(this.#wake);
+      const hasRead = isEnough && (await this.#acquireAll());
+      if (isLast || this.#records > 0 || this.#isWithheld) return;
+      if (hasRead)
+        await this.world.clock.yield(); // nothing but gaps or aborted records, and there may be millions
+      else await new Promise<void>((resolve) => (this.#isWoken ? resolve() : (this.#resume = resolve)));
+    }
+  }
+
+  /** Joins the partition's queue, again if its state has to be loaded again. */
+  #open(entry: Entry): void {
+    const closed = entry.partition?.closed;
+    if (entry.refusal !== null || closed === null) return;
+    const found = closed === undefined || closed.isStale === true ? this.parts.open(entry.of) : closed;
+    entry.partition = found instanceof SharePartition ? found : null;
+    if (found instanceof SharePartition) found.enqueue(this.#wake);
+    else entry.refusal = found;
+  }
+
+  /** An error that the member knows already does not end the wait for its other partitions: it would ask again at once. */
+  #hasErrorsToReport(): boolean {
+    const entries = this.#entries;
+    const isNews = ({ refusal, of }: Entry) => refusal !== null && refusal.error !== of.reported;
+    return entries.some(isNews) || entries.every(({ refusal }) => refusal !== null);
+  }
+
+  /** Also true if waiting would not add records. */
+  #hasMinBytes(): boolean {
+    const { minBytes, maxRecords } = this.options;
+    if (minBytes <= 1) return true;
+    let [bytes, offsets] = [0, 0];
+    for (const { partition } of this.#entries) {
+      const from = partition?.offerTo(this.#wake) ?? null;
+      if (partition === null || from === null) continue;
+      offsets += partition.readableEnd - from;
+      bytes += bytesFrom(partition, from, minBytes);
+    }
+    return bytes >= minBytes || offsets >= maxRecords;
+  }
+
+  /** @returns whether anything was read */
+  async #acquireAll(): Promise<boolean> {
+    let hasRead = false;
+    for (const entry of this.#entries) {
+      if (this.#records >= this.options.maxRecords || this.#bytes >= this.options.maxBytes) break;
+      const from = entry.partition?.offerTo(this.#wake) ?? null;
+      if (entry.partition === null || from === null) continue;
+      hasRead = true;
+      await this.#read(entry, entry.partition, from);
+      if (this.#isWithheld) break;
+    }
+    return hasRead;
+  }
+
+  async #read(entry: Entry, partition: SharePartition, from: number): Promise<void> {
+    const { maxRecords, batchSize, isStrict, maxBytes } = this.options;
+    const rules = partition.parts.rules();
+    const demand = { maxRecords: maxRecords - this.#records, batchSize, isStrict };
+    const read = await readBatches(this.parts.replicas, {
+      ref: entry.of,
+      leaderEpoch: partition.leaderEpoch,
+      isolation: rules.isolationLevel === "read_committed" ? "read-committed" : "read-uncommitted",
+      from,
+      upTo: partition.state === null ? from : readEnd(partition.state, demand, rules),
+      maxBytes: maxBytes - this.#bytes,
+    });
+    if (typeof read !== "string") {
+      if (this.#acquire(entry, partition, read, demand)) this.#releases.push(read.release);
+      else read.release();
+    } else if (read === "OFFSET_OUT_OF_RANGE" || read === "FENCED_LEADER_EPOCH") partition.onReplicaMoved();
+    else this.#fail(entry, refusal(read));
+  }
+
+  /** @returns whether records of `read` go into the response */
+  #acquire(entry: Entry, partition: SharePartition, read: Batches, demand: Demand): boolean {
+    if (partition.state === null) return false;
+    const holder = { ...this.options.member, sinceMs: partition.nowMs };
+    const state = acquire(partition.state, read, holder, demand, partition.parts.rules());
+    const acquired = heldBy(state, holder);
+    const records = recordsOf(read, acquired);
+    const bytes = records.reduce((sum, { length }) => sum + length, 0);
+    if (this.#bytes > 0 && this.#bytes + bytes > this.options.maxBytes) return false; // only the first batch may (KIP-74)
+    this.#isWithheld = this.options.withholds(bytes);
+    if (this.#isWithheld) return false;
+    partition.change(state);
+    if (acquired.length === 0) return false;
+    this.#records += countOf(acquired, () => true);
+    this.#bytes += bytes;
+    Object.assign(entry, { holder, acquired, records });
+    return true;
+  }
+
+  #fail(entry: Entry, why: Refusal): void {
+    entry.partition?.dequeue(this.#wake);
+    entry.partition = null;
+    entry.refusal = why;
+  }
+
+  /** If the coordinator does not answer, the response is empty: Kafka's clients know no error for that. */
+  async #store(): Promise<void> {
+    const taken = this.#entries.filter(({ holder }) => holder !== null);
+    const failures = await Promise.all(taken.map(async ({ partition }) => (await partition?.committed()) ?? null));
+    const isGone = this.options.isGone();
+    for (const [i, entry] of taken.entries()) {
+      const { partition, holder } = entry;
+      if (partition === null || holder === null) continue;
+      const isDelivered = failures[i] === null && partition.closed === null && !isGone;
+      partition.settle(holder, { isDelivered });
+      if (!isDelivered) Object.assign(entry, { acquired: NONE, records: NONE });
+      if (partition.closed !== null && partition.closed.isStale !== true) entry.refusal = partition.closed;
+    }
+  }
+}
+
+/** How much a read from there would return, up to `maxBytes`. An error counts as enough: the read reports it. */
+function bytesFrom({ replica, readableEnd }: SharePartition, from: number, maxBytes: number): number {
+  try {
+    const plan = replica.log.plan(offset(from), { maxBytes, upTo: readableEnd, wholeFirstBatch: true });
+    return plan.full ? maxBytes : plan.bytes;
+  } catch (error) {
+    if (error instanceof LogError || error instanceof DiskFault) return maxBytes;
+    throw error;
+  }
+}

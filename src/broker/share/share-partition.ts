@@ -1,0 +1,334 @@
+/**
+ * One share partition on its leader: drives the decisions of `in-flight/`. It lives from the first fetch until it is idle, the leadership moves, or the stored state turns
+ * out to be no longer this one's. Locks end with it.
+ */
+import { assert } from "../../platform/base/assert.js";
+import type { ShareGroupSettings } from "../../controller/metadata/effective-group-settings.js";
+import type { GivenUp } from "../../protocol/wire/internal/given-up.js";
+import type { ReplicaManager } from "../replication/replica-manager.js";
+import type { Replica } from "../replication/replica.js";
+import type { Timer } from "../../platform/world/clock.js";
+import { expiryOf, type Expiry } from "../../platform/world/expiry.js";
+import type { World } from "../../platform/world/world.js";
+import type { ShareCounts } from "./counts.js";
+import type { DeadLetters, DeadRecords } from "./dead-letters/dead-letters.js";
+import { Delays } from "./delays.js";
+import { FetchQueue } from "./fetch-queue.js";
+import { withGivenUp } from "./given-up.js";
+import { acknowledge, type Acknowledgement } from "./in-flight/acknowledge.js";
+import { dropBelow, nextOffset } from "./in-flight/acquire.js";
+import { checkInFlight, countOf, isDone, NOT_STARTED } from "./in-flight/ranges.js";
+import type { Holder, InFlight, Limits, Lock } from "./in-flight/ranges.js";
+import { endDelay, expireLocks, giveUpExhausted, nextExpiryMs, onLettersWritten } from "./in-flight/release.js";
+import { releaseMember, startLocks, takeLetters, undoAcquisition } from "./in-flight/release.js";
+import { fromStored } from "./in-flight/stored.js";
+import { loadState, toRefusal, type LoadParts } from "./load-state.js";
+import type { SharePartitionKey } from "./persister.js";
+import { NOT_LEADER, refusal, type Refusal } from "./refusal.js";
+import { StateWriter, type Failed, type Write } from "./state-writer.js";
+
+export type GroupRules = ShareGroupSettings & Limits & { readonly hasDeadLetters: boolean };
+
+export interface PartitionParts extends LoadParts {
+  readonly replicas: Pick<ReplicaManager, "listOffset" | "watch">;
+  readonly deadLetters: DeadLetters;
+  readonly counts: ShareCounts;
+  readonly rules: () => GroupRules;
+  readonly onClosed: () => void;
+}
+
+/** `isStale`: this broker still leads, and the state has to be read again. */
+export type Closed = Refusal & { readonly isStale?: true };
+
+/** A leader that hands out nothing writes nothing, so no write tells it that the group's offsets were altered. It asks this often. */
+const VALIDATE_MS = 5_000;
+const STALE: Closed = { ...refusal("NOT_LEADER_OR_FOLLOWER", "The group's offsets were changed."), isStale: true };
+
+export class SharePartition {
+  /** Null while it is loading. */
+  state: InFlight | null = null;
+  closed: Closed | null = null;
+  leaderEpoch: number;
+  stateEpoch = -1;
+  /** When a request last named it. */
+  usedMs: number;
+  expiredLocks = 0;
+  /** The stored counts may include an acquisition that was undone. Only this memory knows that it was no delivery. */
+  hasUndone = false;
+  readonly #fetches = new FetchQueue();
+  readonly #clock: Expiry["sessions"];
+  readonly #delays: Delays;
+  readonly #unwatch: () => void;
+  #writer: StateWriter | null = null;
+  /** It is stored in the same write as the records that it counts, so that none is counted twice. */
+  #givenUp: GivenUp | undefined;
+  #nextOffset = Infinity;
+  /** The last write has failed. Nothing is acquired then, or each fetch would wait here with the records of its other partitions. */
+  #isStalled = false;
+  /** Nothing is acquired before the next validation. */
+  #isDistrusted = false;
+  #expiry: { readonly atMs: number; readonly timer: Timer } | null = null;
+  /** Infinity while a read is in flight. */
+  #validatedMs = Infinity;
+
+  constructor(
+    readonly world: World,
+    readonly key: SharePartitionKey,
+    readonly replica: Replica,
+    readonly parts: PartitionParts,
+  ) {
+    this.leaderEpoch = replica.epoch;
+    this.usedMs = world.clock.nowMs();
+    this.#clock = expiryOf(world).sessions;
+    this.#delays = new Delays(world, (delay) => this.state !== null && this.#set(endDelay(this.state, delay)));
+    this.#unwatch = parts.replicas.watch(key.topicId, key.partition, () => this.onReplicaMoved());
+    world.own(this.#load(), "loading a share partition");
+  }
+
+  /** The time of locks. */
+  get nowMs(): number {
+    return this.#clock.nowMs();
+  }
+
+  get isWriting(): boolean {
+    return this.#writer?.isWriting === true;
+  }
+
+  /** Nothing is lost if it leaves memory. */
+  get isIdle(): boolean {
+    const isBusy = this.state?.ranges.some(({ lock, letter }) => lock !== null || letter !== null) === true;
+    return !isBusy && !this.isWriting && this.#fetches.isEmpty && this.#delays.isEmpty;
+  }
+
+  /** The end of what the group may read. */
+  get readableEnd(): number {
+    return this.parts.rules().isolationLevel === "read_committed"
+      ? this.replica.lastStable
+      : this.replica.highWatermark;
+  }
+
+  /** Offsets up to the high watermark that are not done (KIP-1226). */
+  get lag(): number {
+    const { state, replica } = this;
+    return state === null ? 0 : Math.max(0, replica.highWatermark - state.start - countOf(state.ranges, isDone));
+  }
+
+  lockLeftMs(lock: Lock | null): number {
+    if (lock?.untilMs === NOT_STARTED) return this.parts.rules().recordLockDurationMs;
+    return lock === null ? 0 : Math.max(0, lock.untilMs - this.nowMs);
+  }
+
+  enqueue(wake: () => void): void {
+    this.#fetches.add(wake);
+    if (this.state !== null) this.#plan(this.state); // the settings may have changed
+    this.usedMs = this.world.clock.nowMs();
+    if (this.#isDistrusted || this.usedMs - this.#validatedMs > VALIDATE_MS) this.validate();
+  }
+
+  dequeue(wake: () => void): void {
+    this.#fetches.delete(wake);
+    this.#wakeFirst();
+  }
+
+  /** Where this fetch may acquire now; null if there is nothing, or it is not its turn. */
+  offerTo(wake: () => void): number | null {
+    return this.#hasRecords && this.#fetches.hasTurn(wake) ? this.#nextOffset : null;
+  }
+
+  /** This fetch waits for more than there is: the next one may have it. */
+  passTurn(wake: () => void): void {
+    if (!this.#hasRecords || this.#fetches.first !== wake) return;
+    this.#fetches.pass(wake);
+    this.#wakeFirst();
+  }
+
+  /** Resolves once the acknowledgements are committed. After COORDINATOR_NOT_AVAILABLE they may still take effect. */
+  async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<Refusal | null> {
+    this.usedMs = this.world.clock.nowMs();
+    if (this.state === null) return refusal("INVALID_RECORD_STATE", "Nothing is held: the partition was loaded again.");
+    const rules = this.parts.rules();
+    const renewUntilMs = rules.mayRenew ? this.nowMs + rules.recordLockDurationMs : null;
+    const outcome = acknowledge(this.state, acknowledgements, { memberId, renewUntilMs }, rules);
+    if (!outcome.ok) return outcome;
+    if (acknowledgements.some(({ delay }) => delay !== undefined)) this.#delays.start(outcome.state);
+    this.change(outcome.state);
+    return await this.committed();
+  }
+
+  /** Null once every change until now is stored. */
+  async committed(): Promise<Refusal | null> {
+    const outcome = await this.#writer?.committed();
+    return outcome === undefined || outcome.ok ? null : (this.closed ?? toRefusal(outcome));
+  }
+
+  /** Ends an acquisition whose write is over. */
+  settle(holder: Holder, { isDelivered }: { readonly isDelivered: boolean }): void {
+    if (this.state === null) return;
+    const untilMs = this.nowMs + this.parts.rules().recordLockDurationMs;
+    this.hasUndone ||= !isDelivered;
+    if (isDelivered) this.#set(startLocks(this.state, holder, untilMs));
+    else this.change(undoAcquisition(this.state, holder));
+  }
+
+  release(memberId: string): void {
+    if (this.state !== null) this.change(releaseMember(this.state, memberId, this.parts.rules()));
+  }
+
+  /** Takes the next state, and has it stored. */
+  change(next: InFlight): void {
+    if (next === this.state || this.closed !== null) return;
+    const { state, letters } = takeLetters(next);
+    if (letters.length > 0 && !this.parts.rules().hasDeadLetters) return this.#archive(state, letters, "dropped");
+    this.#set(state);
+    this.#writer?.save(state, this.#givenUp);
+    if (letters.length > 0) this.world.own(this.#sendLetters(letters), "writing dead letters");
+  }
+
+  /** The group may be empty now, which is when its offsets are altered. */
+  distrust(): void {
+    this.#isDistrusted = this.state !== null;
+  }
+
+  /** Asks whether the stored state is still this one's. Fetches go on meanwhile: their writes would be fenced. */
+  validate(): void {
+    if (this.#validatedMs === Infinity) return;
+    this.#validatedMs = Infinity;
+    this.world.own(this.#validate(), "validating a share partition");
+  }
+
+  /** Locks survive the very next leader epoch, since no other broker can have led in between. */
+  onReplicaMoved(): void {
+    const { role, epoch, log } = this.replica;
+    if (role.name !== "leader" || log.isClosed) return this.close(NOT_LEADER);
+    if (epoch > this.leaderEpoch + 1) return this.close({ ...NOT_LEADER, isStale: true });
+    this.leaderEpoch = epoch;
+    if (this.state !== null) this.change(dropBelow(this.state, log.start));
+    this.#fetches.requeuePassed();
+    this.#wakeFirst();
+  }
+
+  close(why: Closed): void {
+    if (this.closed !== null) return;
+    this.closed = why;
+    this.state = null;
+    this.#nextOffset = Infinity;
+    this.#unwatch();
+    this.#expiry?.timer.cancel();
+    this.#delays.close();
+    this.#writer?.close();
+    this.parts.onClosed();
+    for (const wake of this.#fetches.all) wake();
+  }
+
+  readonly #isWanted = (): boolean => this.closed === null;
+
+  async #load(): Promise<void> {
+    const { key, leaderEpoch, parts, usedMs: beganMs } = this;
+    const { offsetReset } = parts.rules();
+    const loaded = await loadState(this.world, parts, { key, leaderEpoch, offsetReset, isWanted: this.#isWanted });
+    if (this.closed !== null) return;
+    if ("error" in loaded) return this.close(loaded);
+    const { stored, startOffset } = loaded;
+    this.stateEpoch = stored.stateEpoch;
+    this.#givenUp = stored.givenUp;
+    this.#validatedMs = this.world.clock.nowMs();
+    parts.counts.onLoaded(this.#validatedMs - beganMs);
+    this.#writer = new StateWriter(this.world, stored, this.#write);
+    const state = dropBelow(fromStored({ ...stored, startOffset }, parts.rules()), this.replica.log.start);
+    this.change(giveUpExhausted(state, parts.rules()));
+    const { topic, partition, log } = this.replica;
+    if (state.end > log.end)
+      this.world.logger.warn(
+        { group: key.groupId, topic, partition, endOffset: state.end, logEnd: log.end },
+        "share group is ahead of the log: it skips new records up to there, unless its offsets are reset",
+      );
+  }
+
+  readonly #write: Write = async (changes) => {
+    const { key, stateEpoch, leaderEpoch } = this;
+    const write = { ...changes, stateEpoch, leaderEpoch };
+    const outcome = await this.parts.persister.write(key, write, { isWanted: this.#isWanted });
+    this.#isStalled = !outcome.ok;
+    if (outcome.ok) this.#wakeFirst();
+    else if (this.closed === null) this.#onFailed(outcome);
+    return outcome;
+  };
+
+  async #validate(): Promise<void> {
+    const committedStart = this.#writer?.startOffset ?? -1;
+    const read = await this.parts.persister.read(this.key, this.leaderEpoch, { isWanted: this.#isWanted });
+    this.#validatedMs = this.world.clock.nowMs();
+    if (!read.ok) this.#closeIfFenced(read);
+    else if (read.value.stateEpoch !== this.stateEpoch || read.value.startOffset < committedStart) this.close(STALE);
+    this.#isDistrusted = false;
+    this.#wakeFirst();
+  }
+
+  #onFailed(failed: Failed): void {
+    if (this.#closeIfFenced(failed) || !this.parts.counts.onWriteFailed(this.world.clock.nowMs())) return;
+    const { topic, partition } = this.replica;
+    this.world.logger.warn(
+      { group: this.key.groupId, topic, partition, detail: failed.message },
+      "share state could not be written: no records are delivered until it is",
+    );
+  }
+
+  #closeIfFenced(failed: Failed): boolean {
+    if (failed.error === "FENCED_STATE_EPOCH" || failed.error === "INVALID_REQUEST") this.close(STALE);
+    else if (failed.error === "FENCED_LEADER_EPOCH") this.close(toRefusal(failed));
+    return this.closed !== null;
+  }
+
+  /** Only records that are stored as archiving get a letter: any other could still be delivered and accepted after a failover. */
+  async #sendLetters(letters: readonly DeadRecords[]): Promise<void> {
+    while ((await this.committed()) !== null) if (this.closed !== null) return;
+    const outcome = await this.parts.deadLetters.send(this.key, letters, this.#isWanted);
+    if (outcome !== "abandoned" && this.state !== null)
+      this.#archive(this.state, letters, outcome === "written" ? "lettered" : "dropped");
+  }
+
+  #archive(state: InFlight, records: readonly DeadRecords[], kind: "lettered" | "dropped"): void {
+    this.#givenUp = withGivenUp(this.#givenUp, records, { kind, wallMs: this.world.clock.wallMs() });
+    this.change(onLettersWritten(state, records));
+  }
+
+  #set(state: InFlight): void {
+    checkInFlight(state);
+    assert(state.start >= (this.state?.start ?? 0), "the start offset of a share partition never falls");
+    this.#fetches.requeuePassed();
+    this.state = state;
+    this.#plan(state);
+    this.#armExpiry(nextExpiryMs(state));
+    this.#wakeFirst();
+  }
+
+  #plan(state: InFlight): void {
+    this.#nextOffset = nextOffset(state, this.parts.rules());
+  }
+
+  get #hasRecords(): boolean {
+    if (this.#isStalled || this.#isDistrusted) return false;
+    return this.#nextOffset < this.replica.highWatermark && this.#nextOffset < this.readableEnd;
+  }
+
+  #wakeFirst(): void {
+    if (!this.#fetches.isEmpty && this.#hasRecords) this.#fetches.first?.();
+  }
+
+  /** An earlier timer is left alone: it finds nothing, and sets the next. */
+  #armExpiry(atMs: number): void {
+    if (atMs >= (this.#expiry?.atMs ?? Infinity)) return;
+    this.#expiry?.timer.cancel();
+    this.#expiry = { atMs, timer: this.#clock.after(Math.max(0, atMs - this.nowMs), () => this.#expire(atMs)) };
+  }
+
+  #expire(atMs: number): void {
+    this.#expiry = null;
+    if (this.state === null) return;
+    const nowMs = Math.max(atMs, this.nowMs);
+    this.expiredLocks += countOf(this.state.ranges, ({ lock }) => (lock?.untilMs ?? Infinity) <= nowMs);
+    const state = expireLocks(this.state, nowMs, this.parts.rules());
+    this.change(state);
+    this.#armExpiry(nextExpiryMs(state));
+  }
+}

@@ -1,0 +1,206 @@
+/**
+ * The door of `share/`: the share partitions that this broker leads (KIP-932). In a share group many members read one partition; each record is locked for one of them,
+ * and acknowledged by itself.
+ *
+ *   ShareFetch, ShareAcknowledge ─▶ sessions.ts ─▶ share-fetch.ts ─▶ share-partition.ts ─▶ state-writer.ts ─▶ persister.ts ─▶ state/ (the coordinator)
+ *                                                    log-reader.ts      in-flight/ decides      dead-letters/
+ *
+ * Unlike Kafka, the raised delivery count is stored before records leave. So no record is delivered beyond its limit however often leaders die, and a deposed leader
+ * delivers nothing. An acknowledgement is answered once it is committed.
+ */
+import type { Coordination } from "../../controller/coordination/coordination.js";
+import { shareGroupSettings, type BrokerNumbers } from "../../controller/metadata/effective-group-settings.js";
+import type { ReplicaManager } from "../replication/replica-manager.js";
+import { keyOf, type Replica } from "../replication/replica.js";
+import type { Timer } from "../../platform/world/clock.js";
+import type { World } from "../../platform/world/world.js";
+import { ShareCounts } from "./counts.js";
+import type { DeadLetters } from "./dead-letters/dead-letters.js";
+import type { Acknowledgement } from "./in-flight/acknowledge.js";
+import type { ShareInspection, SharePartitionInspection } from "./inspection.js";
+import type { Persister } from "./persister.js";
+import { NOT_LEADER, refusal, type Refusal } from "./refusal.js";
+import { rotate, ShareSessions } from "./sessions.js";
+import type { Member, SessionPartition, ShareSession, TopicPartition } from "./sessions.js";
+import { ShareFetch, type FetchOptions, type FetchOutcome } from "./share-fetch.js";
+import { SharePartition, type GroupRules } from "./share-partition.js";
+
+export interface SharePartitionsParts {
+  readonly replicas: Pick<ReplicaManager, "fetch" | "listOffset" | "replica" | "watch">;
+  readonly coordination: Pick<Coordination, "image">;
+  readonly settings: BrokerNumbers;
+  readonly persister: Persister;
+  readonly deadLetters: DeadLetters;
+}
+
+/** A partition in which nothing is held leaves memory once no request has named it for so long, or its group has no session here. */
+export const IDLE_MS = 300_000;
+const SWEEP_MS = 30_000;
+
+interface Group {
+  readonly partitions: Map<string, SharePartition>;
+  readonly rules: () => GroupRules;
+}
+
+export class SharePartitions {
+  readonly sessions: ShareSessions;
+  readonly counts = new ShareCounts();
+  readonly #groups = new Map<string, Group>();
+  #waitingFetches = 0;
+  /** Runs only while a partition is in memory. */
+  #sweep: Timer | null = null;
+  #isClosed = false;
+
+  constructor(
+    readonly world: World,
+    readonly parts: SharePartitionsParts,
+  ) {
+    this.sessions = new ShareSessions({
+      maxSessions: () => parts.settings.number("group.share.max.share.sessions"),
+      onMemberGone: (member) => this.#onMemberGone(member),
+    });
+  }
+
+  get waitingFetches(): number {
+    return this.#waitingFetches;
+  }
+
+  /** The group's settings in force. */
+  rules(groupId: string): GroupRules {
+    return (this.#groups.get(groupId)?.rules ?? this.#rulesOf(groupId))();
+  }
+
+  /** Takes effect before it returns, and resolves once that is committed. */
+  async acknowledge(member: Member, where: TopicPartition, acknowledgements: readonly Acknowledgement[]) {
+    const partition = this.#groups.get(member.groupId)?.partitions.get(keyOf(where.topicId, where.partition));
+    const failure =
+      partition === undefined
+        ? this.#whyMissing(where)
+        : await partition.acknowledge(member.memberId, acknowledgements);
+    this.counts.requests.acknowledges++;
+    if (failure === null) this.counts.onAcknowledged(acknowledgements);
+    else this.counts.requests.failedAcknowledges++;
+    return failure;
+  }
+
+  /** @param partitions of the session, which exist and which the client may read */
+  async fetch(
+    session: ShareSession,
+    partitions: readonly SessionPartition[],
+    options: FetchOptions,
+  ): Promise<FetchOutcome> {
+    const parts = { replicas: this.parts.replicas, open: (of: SessionPartition) => this.#open(session.groupId, of) };
+    this.#waitingFetches++;
+    const outcome = await new ShareFetch(this.world, parts, partitions, options).run();
+    this.#waitingFetches--;
+    for (const { of, acquired, refusal } of outcome.partitions) {
+      if (acquired.length > 0) rotate(session, of);
+      this.counts.requests.fetches++;
+      if (refusal !== null) this.counts.requests.failedFetches++;
+    }
+    return outcome;
+  }
+
+  /** Those in memory, of one group or of all. */
+  partitions(groupId?: string): readonly SharePartition[] {
+    const groups = groupId === undefined ? [...this.#groups.values()] : [this.#groups.get(groupId)];
+    return groups.flatMap((group) => [...(group?.partitions.values() ?? [])]);
+  }
+
+  inspect(): ShareInspection {
+    const partitions = this.partitions().flatMap(inspectPartition);
+    return { partitions, sessions: this.sessions.count, waitingFetches: this.#waitingFetches };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const partition of this.partitions()) partition.close(NOT_LEADER);
+  }
+
+  #open(groupId: string, { topicId, partition, reported }: SessionPartition): SharePartition | Refusal {
+    const key = keyOf(topicId, partition);
+    const known = this.#groups.get(groupId)?.partitions.get(key);
+    if (known !== undefined) {
+      if (reported === null) known.validate(); // new in its session: offsets are altered while a group has no members
+      return known;
+    }
+    const replica = this.#leaderOf({ topicId, partition });
+    if (replica === null) return NOT_LEADER;
+    const group = this.#groups.get(groupId) ?? { partitions: new Map(), rules: this.#rulesOf(groupId) };
+    const onClosed = () => {
+      group.partitions.delete(key);
+      if (group.partitions.size === 0) this.#groups.delete(groupId);
+      this.#planSweep();
+    };
+    const parts = { ...this.parts, counts: this.counts, rules: group.rules, onClosed };
+    const opened = new SharePartition(this.world, { groupId, topicId, partition }, replica, parts);
+    group.partitions.set(key, opened);
+    this.#groups.set(groupId, group);
+    this.#planSweep();
+    return opened;
+  }
+
+  #leaderOf({ topicId, partition }: TopicPartition): Replica | null {
+    const replica = this.parts.replicas.replica(topicId, partition);
+    return !this.#isClosed && replica?.role.name === "leader" && !replica.log.isClosed ? replica : null;
+  }
+
+  #whyMissing(where: TopicPartition): Refusal {
+    if (this.#leaderOf(where) === null) return NOT_LEADER;
+    return refusal("UNKNOWN_TOPIC_OR_PARTITION", "The group holds nothing in this partition."); // Kafka's error
+  }
+
+  /** They are read again with each new image. */
+  #rulesOf(groupId: string): () => GroupRules {
+    const { coordination, settings, deadLetters } = this.parts;
+    let known: { readonly image: unknown; readonly rules: GroupRules } | null = null;
+    return () => {
+      const { image } = coordination;
+      if (known?.image === image) return known.rules;
+      const rules = { ...shareGroupSettings(image, groupId, settings), hasDeadLetters: deadLetters.isEnabled(groupId) };
+      known = { image, rules };
+      return rules;
+    };
+  }
+
+  #onMemberGone({ groupId, memberId }: Member): void {
+    for (const partition of this.partitions(groupId)) {
+      partition.release(memberId);
+      if (!this.sessions.hasAny(groupId)) partition.distrust();
+    }
+  }
+
+  #closeIfIdle(partition: SharePartition): void {
+    const isWanted = this.sessions.hasAny(partition.key.groupId) || partition.hasUndone;
+    const isUsed = isWanted && this.world.clock.nowMs() - partition.usedMs < IDLE_MS;
+    if (!isUsed && partition.isIdle) partition.close({ ...NOT_LEADER, isStale: true });
+  }
+
+  #planSweep(): void {
+    if (this.#groups.size === 0) {
+      this.#sweep?.cancel();
+      this.#sweep = null;
+      return;
+    }
+    this.#sweep ??= this.world.clock.after(SWEEP_MS, () => {
+      this.#sweep = null;
+      for (const partition of this.partitions()) this.#closeIfIdle(partition);
+      this.#planSweep();
+    });
+  }
+}
+
+function inspectPartition(partition: SharePartition): readonly SharePartitionInspection[] {
+  const { key, replica, state, leaderEpoch, stateEpoch, isWriting } = partition;
+  if (state === null) return [];
+  const ranges = state.ranges.map(({ first, last, state, deliveryCount, lock }) => ({
+    first,
+    last,
+    state,
+    deliveryCount,
+    memberId: lock?.holder.memberId ?? null,
+    lockLeftMs: partition.lockLeftMs(lock),
+  }));
+  const { start: startOffset, end: endOffset } = state;
+  return [{ ...key, topic: replica.topic, leaderEpoch, stateEpoch, startOffset, endOffset, isWriting, ranges }];
+}

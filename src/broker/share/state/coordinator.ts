@@ -1,0 +1,179 @@
+/**
+ * The door of `state/`: the share coordinator (KIP-932). It keeps, for each share partition, the start offset and the states of the records above it, in the
+ * partition of `__share_group_state` that the key hashes to. Partition leaders and group coordinators reach it through a `Persister`.
+ *
+ *   request ─▶ decide.ts ─▶ state-records.ts ─▶ log ─▶ committed ─▶ reply
+ */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { Coordination } from "../../../controller/coordination/coordination.js";
+import { SHARE_GROUPS_LEVEL } from "../../../controller/metadata/records.js";
+import { SHARE_STATE_TOPIC } from "../../../controller/metadata/topic-name.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import { coordinatorPartition } from "../../../protocol/wire/hashes.js";
+import { coordinatorUnknown, findCoordinator, type CoordinatorLocation } from "../../shards/find-coordinator.js";
+import { InternalTopicCreation } from "../../shards/internal-topic.js";
+import { CLIENT_ERRORS } from "../../shards/pending-replies.js";
+import { CoordinatorRuntime, type CoordinatorReplicas } from "../../shards/runtime.js";
+import { samples, type Meter } from "../../../platform/world/meter.js";
+import type { World } from "../../../platform/world/world.js";
+import type { SharePartitionKey } from "../persister.js";
+import { decide, type StateRequest } from "./decide.js";
+import { ShareProgress } from "./progress.js";
+import { hasPartition, keyText, NO_STATE, type StateView } from "./share-state.js";
+import { PRUNE_LEAST_BYTES, StateShard } from "./state-shard.js";
+
+/** Below the default max.message.bytes of a topic, with room for a header. */
+const BATCH_MAX_BYTES = 1_000_000;
+const NOT_IN_USE = "No share group has been used since this cluster was upgraded.";
+const MESSAGES: { readonly [error in ErrorName]?: string } = {
+  NOT_COORDINATOR: "This broker does not coordinate the share partition.",
+  COORDINATOR_LOAD_IN_PROGRESS: "The share coordinator is loading.",
+  COORDINATOR_NOT_AVAILABLE: "The share coordinator cannot confirm its state.",
+};
+
+export interface StateRefusal {
+  readonly ok: false;
+  readonly error: ErrorName;
+  readonly message: string;
+}
+
+/** With the state after the request. */
+export type StateOutcome = { readonly ok: true; readonly value: StateView } | StateRefusal;
+
+/** A broker of this cluster, with the time at which its connection was accepted (Infinity for this broker), or a client with CLUSTER_ACTION. */
+export type Sender = { readonly linkedMs: number } | "client";
+
+export interface ShareCoordinatorParts {
+  readonly replicas: CoordinatorReplicas;
+  readonly coordination: Coordination;
+  readonly settings: { number(name: string): number };
+}
+
+export class ShareCoordinator {
+  readonly commitTimeoutMs: number;
+  readonly progress = new ShareProgress();
+  readonly #world: World;
+  readonly #coordination: Coordination;
+  readonly #runtime: CoordinatorRuntime<StateShard>;
+  readonly #topic: InternalTopicCreation;
+  readonly #updatesPerSnapshot: number;
+  #writes = 0;
+
+  constructor(world: World, { replicas, coordination, settings }: ShareCoordinatorParts) {
+    const segmentBytes = settings.number("share.coordinator.state.topic.segment.bytes");
+    this.#world = world;
+    this.#coordination = coordination;
+    this.#updatesPerSnapshot = settings.number("share.coordinator.snapshot.update.records.per.snapshot");
+    this.commitTimeoutMs = settings.number("share.coordinator.write.timeout.ms");
+    this.#runtime = new CoordinatorRuntime(world, replicas, coordination, {
+      topic: SHARE_STATE_TOPIC,
+      shard: () => new StateShard(world, coordination, Math.min(PRUNE_LEAST_BYTES, segmentBytes)),
+      loadBytes: settings.number("share.coordinator.load.buffer.size"),
+      batchMaxBytes: BATCH_MAX_BYTES,
+      commitTimeoutMs: this.commitTimeoutMs,
+    });
+    this.#topic = new InternalTopicCreation(world, coordination, {
+      name: SHARE_STATE_TOPIC,
+      contents: "share group state",
+      consequence: "share groups have no state",
+      partitions: settings.number("share.coordinator.state.topic.num.partitions"),
+      replicationFactor: settings.number("share.coordinator.state.topic.replication.factor"),
+      factorSetting: "share.coordinator.state.topic.replication.factor",
+      brokersExpected: settings.number("kontiki.brokers.expected"),
+      segmentBytes,
+      minInSync: settings.number("share.coordinator.state.topic.min.isr"),
+    });
+    this.#observe(world.meter);
+    coordination.onImage((_image, _previous, { topicsDeleted }) => {
+      if (topicsDeleted.size === 0) return;
+      for (const { loaded, shard } of this.#runtime.contexts()) if (loaded) shard.dropDeletedTopics();
+    });
+  }
+
+  /** The coordinator of a share partition, on the listener that the client connected to. The first call creates the topic. */
+  find(key: SharePartitionKey, listener: string): CoordinatorLocation {
+    const place = findCoordinator(this.#coordination.image, SHARE_STATE_TOPIC, keyText(key), listener);
+    return place ?? coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", this.#createTopic());
+  }
+
+  /** The same for this broker. @returns the reason while there is none */
+  coordinatorOf(key: SharePartitionKey): NodeId | string {
+    const topic = this.#coordination.image.topic(SHARE_STATE_TOPIC);
+    if (topic === null) return this.#createTopic();
+    const index = coordinatorPartition(keyText(key), topic.partitionCount);
+    return topic.partition(index)?.leader ?? `${SHARE_STATE_TOPIC}-${index} has no leader.`;
+  }
+
+  /** Decides in this turn, and resolves once what the outcome rests on is committed. */
+  async serve(key: SharePartitionKey, request: StateRequest, sender: Sender): Promise<StateOutcome> {
+    const { image } = this.#coordination;
+    const name = keyText(key);
+    const found = this.#runtime.find(name);
+    if (!found.ok) return refusal(found.error);
+    if (image.featureLevel < SHARE_GROUPS_LEVEL) return refusal("COORDINATOR_NOT_AVAILABLE", NOT_IN_USE);
+    const { context } = found;
+    const { shard } = context;
+    // These two do not commute. One that was sent before this broker became coordinator may have been retried elsewhere since, and followed by others.
+    if ((request.kind === "initialize" || request.kind === "delete") && sender !== "client")
+      if (sender.linkedMs < shard.loadedMs)
+        return refusal("CLUSTER_AUTHORIZATION_FAILED", "The connection is older than this coordinator.");
+    const state = shard.state(name);
+    const decision = decide(state, request, {
+      partition: key.partition,
+      exists: hasPartition(image, key),
+      isFromBroker: sender !== "client",
+      updatesPerSnapshot: this.#updatesPerSnapshot,
+      wallMs: this.#world.clock.wallMs(),
+    });
+    if (decision.do === "reply" || decision.do === "refuse") {
+      const error = await this.#runtime.confirm(context);
+      if (error !== null) return refusal(error);
+      return decision.do === "reply" ? served(state) : refusal(decision.error, decision.message);
+    }
+    const error = await new Promise<ErrorName | null>((resolve) => shard.change(name, key, decision, resolve));
+    if (error === null && request.kind === "write") this.#writes++;
+    if (error === null) this.progress.note(key.groupId, state, decision.next, this.#world.clock.wallMs());
+    if (error === null) return served(decision.next);
+    const message = `${SHARE_STATE_TOPIC}-${context.partition} has not committed the record: ${error}.`;
+    return refusal(CLIENT_ERRORS[error] ?? "COORDINATOR_NOT_AVAILABLE", message);
+  }
+
+  /** Plain data, by partition led here. The states include what is not committed yet. */
+  inspect() {
+    return this.#runtime.contexts().map(({ partition, loaded, shard }) => ({
+      partition,
+      loaded,
+      loadedMs: shard.loadedMs,
+      states: [...shard.entries()].map(({ key, state }) => ({ ...key, ...state })),
+    }));
+  }
+
+  close(): void {
+    this.#runtime.close();
+  }
+
+  #observe(meter: Meter): void {
+    const prefix = "kafka_server_share_coordinator_metrics";
+    const count = (isLoaded: boolean) => this.#runtime.contexts().filter(({ loaded }) => loaded === isLoaded).length;
+    meter.observe(`${prefix}_write_total`, "Writes of share state that were committed here.", () => this.#writes);
+    meter.observe(`${prefix}_num_partitions`, `Partitions of ${SHARE_STATE_TOPIC} that are led here.`, () =>
+      samples([
+        [{ state: "loading" }, count(false)],
+        [{ state: "active" }, count(true)],
+      ]),
+    );
+  }
+
+  #createTopic(): string {
+    return this.#coordination.image.featureLevel < SHARE_GROUPS_LEVEL ? NOT_IN_USE : this.#topic.begin();
+  }
+}
+
+function served(state: StateView | null): StateOutcome {
+  if (state === null) return { ok: true, value: NO_STATE };
+  return { ok: true, value: state.leaderEpoch < 0 ? { ...state, leaderEpoch: 0 } : state };
+}
+
+export function refusal(error: ErrorName, message = MESSAGES[error] ?? error): StateRefusal {
+  return { ok: false, error, message };
+}

@@ -1,0 +1,40 @@
+/** How many records each share group has finished over the last hour, in the partitions whose state is stored here. */
+import { History } from "../../../platform/base/history.js";
+import { DELIVERY_STATE, type ShareState } from "../persister.js";
+
+/** With one more, all counts begin anew. */
+const GROUPS_MAX = 10_000;
+
+export class ShareProgress {
+  readonly #groups = new Map<string, { readonly sinceMs: number; readonly moved: History }>();
+  #clearedMs = 0;
+
+  /** @param before null: it had no state */
+  note(groupId: string, before: ShareState | null, after: ShareState | null, wallMs: number): void {
+    if (after === null || after.startOffset < 0) return;
+    const hadBegun = before !== null && before.startOffset >= 0;
+    let group = this.#groups.get(groupId);
+    if (group === undefined) {
+      if (this.#groups.size >= GROUPS_MAX) {
+        this.#groups.clear();
+        this.#clearedMs = wallMs;
+      }
+      this.#groups.set(groupId, (group = { sinceMs: hadBegun ? this.#clearedMs : wallMs, moved: new History(1) }));
+    }
+    if (hadBegun) group.moved.add(wallMs, 0, doneUpTo(after) - doneUpTo(before));
+  }
+
+  /** `sinceMs`: wall time from which every change here is counted. */
+  of(groupId: string): { readonly sinceMs: number; readonly moved: History | null } {
+    return this.#groups.get(groupId) ?? { sinceMs: this.#clearedMs, moved: null };
+  }
+}
+
+/** Where the group would be if all that it has done had no gaps. */
+export function doneUpTo({ startOffset, stateBatches }: ShareState): number {
+  let offset = startOffset;
+  for (const { firstOffset, lastOffset, deliveryState } of stateBatches)
+    if (deliveryState === DELIVERY_STATE.acknowledged || deliveryState === DELIVERY_STATE.archived)
+      offset += lastOffset + 1 - firstOffset;
+  return offset;
+}

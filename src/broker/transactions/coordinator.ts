@@ -1,0 +1,354 @@
+/** The entry to `transactions/`: the requests that a transaction coordinator serves, as plain data. Each goes to the shard of its transactional id. */
+import type { NodeId } from "../../platform/base/ids.js";
+import type { Coordination } from "../../controller/coordination/coordination.js";
+import { NeededFeatures } from "../../controller/coordination/needed-features.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import { coordinatorPartition } from "../../protocol/wire/hashes.js";
+import type { ReplicaManager } from "../replication/replica-manager.js";
+import type { TransactionalProducer } from "../replication/transaction-verifier.js";
+import { findCoordinator, coordinatorUnknown, type CoordinatorLocation } from "../shards/find-coordinator.js";
+import { InternalTopicCreation } from "../shards/internal-topic.js";
+import { CLIENT_ERRORS } from "../shards/pending-replies.js";
+import { CoordinatorRuntime, type Outcome, type Unavailable } from "../shards/runtime.js";
+import { within } from "../../platform/world/within.js";
+import type { World } from "../../platform/world/world.js";
+import { begin } from "./begin.js";
+import { CommitHolds, HOLD_MAX_MS, unmarkedAfter } from "./commit-holds.js";
+import { describeTransaction, matches } from "./describe.js";
+import { abortOpen, end, isOverdue } from "./end.js";
+import { Housekeeping } from "./housekeeping.js";
+import { HangingTransactions, type CoordinatorLinks } from "./hanging-transactions.js";
+import { MarkerWriter, type MarkerLinks } from "./markers.js";
+import { addPartitions, verifyPartitions } from "./partitions.js";
+import { NEEDS_PRODUCER_ID, refuse, type DecideContext, type Decision, type Transaction } from "./transaction.js";
+import { TransactionShard } from "./transaction-shard.js";
+import { TRANSACTIONS_TOPIC } from "./transactions-topic.js";
+
+/** Below the default max.message.bytes of a topic, with room for a header. */
+const BATCH_MAX_BYTES = 1_000_000;
+/** No longer than the shortest request timeout of clients. */
+const COMMIT_TIMEOUT_MS = 5_000;
+/** How long a request may wait for the markers of the last transaction. One from another broker holds up all producers there, since they share a connection. */
+const ENDING_WAIT_MS = { client: 500, broker: 20 };
+
+const YIELD_AFTER_MS = 5;
+
+type Rule<Reply> = (transaction: Transaction | null, context: DecideContext) => Decision<Reply>;
+
+export interface TopicPartition {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+export interface InitProducerRequest {
+  readonly transactionalId: string;
+  readonly timeoutMs: number;
+  /** The id and epoch that the producer has (KIP-360); null for a new one. */
+  readonly current: { readonly producerId: bigint; readonly producerEpoch: number } | null;
+}
+
+/** Of every change. The last one: the transaction has more partitions than fit into a record. */
+type ChangeError =
+  Unavailable | "INVALID_REQUEST" | "PRODUCER_FENCED" | "CONCURRENT_TRANSACTIONS" | "UNKNOWN_SERVER_ERROR";
+export type BeginError = ChangeError | "INVALID_TRANSACTION_TIMEOUT";
+export type AddError = ChangeError | "INVALID_PRODUCER_ID_MAPPING";
+export type VerifyError = AddError | "TRANSACTION_ABORTABLE";
+export type EndError = ChangeError | "INVALID_PRODUCER_ID_MAPPING" | "INVALID_TXN_STATE";
+export type DescribeError = Unavailable | "INVALID_REQUEST";
+
+/** With the producer's id and epoch from now on. */
+export type ProducerOutcome<Error extends ErrorName> =
+  | { readonly ok: true; readonly producerId: bigint; readonly producerEpoch: number }
+  | { readonly ok: false; readonly error: Error };
+
+export interface TransactionDescription {
+  /** Kafka's name: Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit, CompleteAbort, PrepareEpochFence, Dead. */
+  readonly state: string;
+  readonly timeoutMs: number;
+  readonly startedMs: number; // wall time, -1 without one
+  readonly producerId: bigint;
+  readonly producerEpoch: number;
+  readonly partitions: readonly TopicPartition[];
+}
+
+export interface TransactionFilter {
+  readonly states: readonly string[];
+  readonly producerIds: readonly bigint[];
+  /** Only those that run for longer; -1 for all. */
+  readonly longerThanMs: number;
+}
+
+export interface ListedTransaction {
+  readonly transactionalId: string;
+  readonly producerId: bigint;
+  readonly state: string;
+}
+
+export interface TransactionParts {
+  readonly nodeId: NodeId;
+  readonly replicas: ReplicaManager;
+  readonly coordination: Coordination;
+  readonly settings: { number(name: string): number; flag(name: string): boolean };
+  readonly producerIds: {
+    next(): Promise<{ readonly ok: true; readonly id: bigint } | { readonly ok: false; readonly error: Unavailable }>;
+  };
+  /** Requests to other brokers. */
+  readonly links: MarkerLinks & CoordinatorLinks;
+}
+
+export class TransactionCoordinator {
+  readonly holds: CommitHolds;
+  readonly #world: World;
+  readonly #coordination: Coordination;
+  readonly #producerIds: TransactionParts["producerIds"];
+  readonly #runtime: CoordinatorRuntime<TransactionShard>;
+  readonly #topic: InternalTopicCreation;
+  readonly #features: NeededFeatures;
+  readonly #work: readonly { close(): void }[];
+  readonly #timeoutMaxMs: number;
+
+  constructor(world: World, parts: TransactionParts) {
+    const { replicas, coordination, settings, producerIds } = parts;
+    const markers = new MarkerWriter(world, parts);
+    this.#world = world;
+    this.#coordination = coordination;
+    this.#producerIds = producerIds;
+    this.#timeoutMaxMs = settings.number("transaction.max.timeout.ms");
+    this.#runtime = new CoordinatorRuntime(world, replicas, coordination, {
+      topic: TRANSACTIONS_TOPIC,
+      shard: () => new TransactionShard(world, markers),
+      loadBytes: settings.number("transaction.state.log.load.buffer.size"),
+      batchMaxBytes: BATCH_MAX_BYTES,
+      commitTimeoutMs: COMMIT_TIMEOUT_MS,
+    });
+    this.#topic = new InternalTopicCreation(world, coordination, {
+      name: TRANSACTIONS_TOPIC,
+      contents: "transactions",
+      consequence: "transactions have no coordinator",
+      partitions: settings.number("transaction.state.log.num.partitions"),
+      replicationFactor: settings.number("transaction.state.log.replication.factor"),
+      factorSetting: "transaction.state.log.replication.factor",
+      brokersExpected: settings.number("kontiki.brokers.expected"),
+      segmentBytes: settings.number("transaction.state.log.segment.bytes"),
+      minInSync: settings.number("transaction.state.log.min.isr"),
+    });
+    this.#features = new NeededFeatures(world, coordination, "transactions");
+    this.holds = new CommitHolds(world.clock);
+    this.#work = [
+      this.holds,
+      markers,
+      new Housekeeping(world, this.#runtime, settings, (id) => this.#abortOverdue(id)),
+      new HangingTransactions(world, parts, this),
+    ];
+  }
+
+  /** The broker that coordinates a transactional id, on the listener that the client connected to. The first call creates their topic. */
+  find(transactionalId: string, listener: string): CoordinatorLocation {
+    const missing = this.#features.missing();
+    if (missing !== null) return coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", missing);
+    const place = findCoordinator(this.#coordination.image, TRANSACTIONS_TOPIC, transactionalId, listener);
+    return place ?? coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", this.#topic.begin());
+  }
+
+  /** The same for another broker that asks about partitions; null while there is none. */
+  coordinatorOf(transactionalId: string): NodeId | null {
+    const topic = this.#coordination.image.topic(TRANSACTIONS_TOPIC);
+    return topic?.partition(coordinatorPartition(transactionalId, topic.partitionCount))?.leader ?? null;
+  }
+
+  // ---- producers
+
+  /** InitProducerId: fences the producer that had the id before, and aborts what it left open. */
+  async begin({ transactionalId, timeoutMs, current }: InitProducerRequest): Promise<ProducerOutcome<BeginError>> {
+    if (transactionalId === "") return refused("INVALID_REQUEST");
+    if (timeoutMs <= 0 || timeoutMs > this.#timeoutMaxMs) return refused("INVALID_TRANSACTION_TIMEOUT");
+    return await this.#decide<ProducerOutcome<BeginError>>(
+      transactionalId,
+      (transaction, context) => begin(transaction, { timeoutMs, current }, context),
+      refused,
+    );
+  }
+
+  /** All or none: one bad partition fails all. */
+  async addPartitions(
+    producer: TransactionalProducer,
+    partitions: readonly TopicPartition[],
+  ): Promise<"NONE" | AddError> {
+    return await this.#add({ producer, partitions, epochRises: false }, "client");
+  }
+
+  /** For partition leaders: one error for each. With `add` a partition joins the transaction first (KIP-890). */
+  async verifyPartitions(
+    producer: TransactionalProducer,
+    partitions: readonly TopicPartition[],
+    { add }: { readonly add: boolean },
+  ): Promise<readonly ("NONE" | VerifyError)[]> {
+    const { transactionalId } = producer;
+    const all = (error: "NONE" | VerifyError) => partitions.map(() => error);
+    if (add) return all(await this.#add({ producer, partitions, epochRises: true }, "broker"));
+    if (transactionalId === "") return all("INVALID_REQUEST");
+    const verified = await this.#runtime.read(transactionalId, (shard) =>
+      verifyPartitions(shard.flushed(transactionalId), producer, partitions),
+    );
+    return verified.ok ? verified.value : all(verified.error);
+  }
+
+  async #add(
+    request: Parameters<typeof addPartitions>[1] & { readonly producer: TransactionalProducer },
+    from: keyof typeof ENDING_WAIT_MS,
+  ): Promise<"NONE" | AddError> {
+    return await this.#decide<"NONE" | AddError>(
+      request.producer.transactionalId,
+      (transaction, context) => addPartitions(transaction, request, context),
+      (error) => error,
+      from,
+    );
+  }
+
+  /** EndTxn: resolves once the decision is committed. The markers follow. */
+  async end(
+    producer: TransactionalProducer,
+    { commit, epochRises }: { readonly commit: boolean; readonly epochRises: boolean },
+  ): Promise<ProducerOutcome<EndError>> {
+    const isHeld = () => commit && this.holds.isHeld;
+    if (isHeld()) await this.holds.wait();
+    return await this.#decide<ProducerOutcome<EndError>>(
+      producer.transactionalId,
+      (transaction, context) =>
+        isHeld() ? refuse("CONCURRENT_TRANSACTIONS") : end(transaction, { producer, commit, epochRises }, context),
+      refused,
+    );
+  }
+
+  async #abortOverdue(transactionalId: string): Promise<void> {
+    const rule: Rule<null> = (transaction, context) => {
+      if (transaction === null || !isOverdue(transaction, context.wallMs)) return { do: "reply", reply: null };
+      const next = abortOpen(transaction, context);
+      return next === null ? NEEDS_PRODUCER_ID : { do: "write", next, reply: null };
+    };
+    await this.#decide(transactionalId, rule, () => null); // if it fails, the next round tries again
+  }
+
+  // ---- admin requests
+
+  /** Null for an unknown id. */
+  async describe(transactionalId: string): Promise<Outcome<TransactionDescription | null, DescribeError>> {
+    if (transactionalId === "") return refused("INVALID_REQUEST");
+    return await this.#runtime.read(transactionalId, (shard) => {
+      const transaction = shard.flushed(transactionalId);
+      return transaction && describeTransaction(transaction);
+    });
+  }
+
+  /** The ids that are coordinated here. */
+  async list(filter: TransactionFilter): Promise<Outcome<readonly ListedTransaction[], Unavailable>> {
+    const read = await this.#runtime.readAll((shard) => this.#list(shard, filter));
+    return read.ok ? { ok: true, value: read.value.flat() } : read;
+  }
+
+  /** Yields every few milliseconds: there may be millions of ids. */
+  async #list({ all }: TransactionShard, filter: TransactionFilter): Promise<readonly ListedTransaction[]> {
+    const { clock } = this.#world;
+    const producerIds = new Set(filter.producerIds);
+    const listed: ListedTransaction[] = [];
+    let sinceMs = clock.nowMs();
+    for (const transactionalId of all.ids()) {
+      const transaction = all.get(transactionalId);
+      if (transaction !== null && matches(transaction, filter, producerIds, clock.wallMs()))
+        listed.push({ transactionalId, producerId: transaction.producerId, state: transaction.status });
+      if (clock.nowMs() - sinceMs < YIELD_AFTER_MS) continue;
+      await clock.yield();
+      sinceMs = clock.nowMs();
+    }
+    return listed;
+  }
+
+  /** Waits until all commits that are decided by now have their markers. @returns null if they have, else what is in the way */
+  async whenMarked(withinMs: number): Promise<string | null> {
+    const before = this.#runtime.contexts();
+    if (before.some(({ loaded }) => !loaded)) return "a transaction coordinator is loading";
+    for (const { shard } of before) shard.log.flush();
+    const shards = before.map(({ shard }) => shard);
+    const unmarked = await unmarkedAfter(this.#world.clock, Math.min(withinMs, HOLD_MAX_MS), shards);
+    if (unmarked !== null) return unmarked;
+    const errors = await Promise.all(before.map((context) => this.#runtime.confirm(context)));
+    const isSame = this.#runtime.contexts().every((context) => before.includes(context));
+    return isSame && errors.every((error) => error === null) ? null : "a transaction coordinator has moved";
+  }
+
+  /** The partitions that are led here; the epoch is -1 while one is loading. */
+  coordinated(): readonly { readonly partition: number; readonly leaderEpoch: number }[] {
+    return this.#runtime
+      .contexts()
+      .map(({ partition, loaded, shard }) => ({ partition, leaderEpoch: loaded ? shard.log.epoch : -1 }));
+  }
+
+  /** Plain data, by partition led here. */
+  inspect() {
+    return this.#runtime.contexts().map(({ partition, loaded, shard }) => ({
+      partition,
+      loaded,
+      ids: shard.all.size,
+      open: shard.open.size,
+      ending: shard.ending.size,
+    }));
+  }
+
+  close(): void {
+    for (const one of this.#work) one.close();
+    this.#runtime.close();
+  }
+
+  /**
+   * Has the shard decide, with a new producer id if it needs one, and replies once that is allowed. While the markers of the last transaction are written, which takes a few
+   * milliseconds, the request waits: a client would back off for much longer before it retries.
+   */
+  async #decide<Reply>(
+    transactionalId: string,
+    rule: Rule<Reply>,
+    refusal: (error: Unavailable | "INVALID_REQUEST" | "UNKNOWN_SERVER_ERROR") => Reply,
+    from: keyof typeof ENDING_WAIT_MS = "client",
+  ): Promise<Reply> {
+    if (transactionalId === "") return refusal("INVALID_REQUEST");
+    const untilMs = this.#world.clock.nowMs() + ENDING_WAIT_MS[from];
+    let newProducerId: bigint | null = null;
+    while (true) {
+      const found = this.#runtime.find(transactionalId);
+      if (!found.ok) return refusal(found.error);
+      const { context } = found;
+      const decided = await context.shard.decide(transactionalId, rule, newProducerId);
+      const leftMs = untilMs - this.#world.clock.nowMs();
+      if ("reply" in decided && errorOf(decided.reply) === "CONCURRENT_TRANSACTIONS" && leftMs > 0) {
+        if (context.shard.ending.has(transactionalId)) {
+          await within(this.#world.clock, leftMs, context.shard.whenEnded(transactionalId), undefined);
+          continue;
+        }
+      }
+      switch (decided.kind) {
+        case "needs-producer-id": {
+          const drawn = await this.#producerIds.next();
+          if (!drawn.ok) return refusal(drawn.error);
+          newProducerId = drawn.id;
+          break;
+        }
+        case "committed":
+          return decided.reply;
+        case "refused":
+          return refusal(CLIENT_ERRORS[decided.error] ?? "COORDINATOR_NOT_AVAILABLE");
+        case "read": {
+          const error = await this.#runtime.confirm(context);
+          return error === null ? decided.reply : refusal(error);
+        }
+      }
+    }
+  }
+}
+
+function refused<Error extends ErrorName>(error: Error) {
+  return { ok: false, error } as const;
+}
+
+function errorOf(reply: unknown): unknown {
+  if (typeof reply === "string") return reply;
+  return typeof reply === "object" && reply !== null && "error" in reply ? reply.error : null;
+}

@@ -1,0 +1,229 @@
+/**
+ * All transactional ids of one partition of `__transaction_state`. A rule decides on the state of an id; its record is appended, and then replayed. Once the decision to end a
+ * transaction is committed, the markers are written to its partitions, and then a record that completes it.
+ */
+import { assert } from "../../platform/base/assert.js";
+import type { TransactionEnd } from "../log/partition-log.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import { ProtocolError } from "../../protocol/wire/schema.js";
+import { Deadlines } from "../shards/deadlines.js";
+import { PendingReplies } from "../shards/pending-replies.js";
+import type { CoordinatorLog, CoordinatorShard } from "../shards/shard.js";
+import type { StoredRecord } from "../shards/stored-record.js";
+import type { World } from "../../platform/world/world.js";
+import { complete } from "./end.js";
+import type { MarkerWriter } from "./markers.js";
+import { decodeTransactionRecord, transactionRecord } from "./transaction-records.js";
+import {
+  checkTransaction,
+  isEnding,
+  isOpen,
+  type DecideContext,
+  type Decision,
+  type Partitions,
+  type Transaction,
+} from "./transaction.js";
+import { TransactionTable } from "./transaction-table.js";
+
+/** The end of a transaction, for all its partitions. */
+export interface EndedTransaction extends TransactionEnd {
+  readonly transactionalId: string;
+  readonly partitions: Partitions;
+}
+
+export type Decided<Reply> =
+  | { readonly kind: "needs-producer-id" }
+  /** Its record is committed. */
+  | { readonly kind: "committed"; readonly reply: Reply }
+  /** Nothing was written. The reply rests on replayed records, which may not be committed yet. */
+  | { readonly kind: "read"; readonly reply: Reply }
+  /** The log refused the record, or its outcome is not known in time. */
+  | { readonly kind: "refused"; readonly error: ErrorName };
+
+/** Before the record that completes a transaction is written again. */
+const RETRY_MS = 500;
+
+export class TransactionShard implements CoordinatorShard {
+  readonly #transactions = new TransactionTable();
+  /** Ids with an open transaction, which may time out. */
+  readonly #open = new Set<string>();
+  readonly #ending = new Set<string>();
+  /** Ids with a write that is not appended yet: at most one each. */
+  readonly #queued = new Set<string>();
+  readonly #replies = new PendingReplies();
+  readonly #onEnded = new Map<string, (() => void)[]>();
+  readonly #deadlines: Deadlines;
+  #log: CoordinatorLog | null = null;
+  #skipped = 0;
+
+  constructor(
+    readonly world: World,
+    readonly markers: Pick<MarkerWriter, "write">,
+  ) {
+    this.#deadlines = new Deadlines(world.clock);
+  }
+
+  // ---- reads: of replayed records; CoordinatorRuntime.confirm lets the reply out once they are committed
+
+  /** The state of an id once its queued write is appended: decisions rest on what the log has. */
+  flushed(transactionalId: string): Transaction | null {
+    if (this.#queued.has(transactionalId)) this.log.flush();
+    return this.#transactions.get(transactionalId);
+  }
+
+  get all(): Pick<TransactionTable, "size" | "get" | "ids"> {
+    return this.#transactions;
+  }
+
+  get open(): ReadonlySet<string> {
+    return this.#open;
+  }
+
+  get ending(): ReadonlySet<string> {
+    return this.#ending;
+  }
+
+  /** Resolves when the ending transaction is complete, or this broker is no longer its coordinator. */
+  async whenEnded(transactionalId: string): Promise<void> {
+    if (!this.#ending.has(transactionalId) || this.#log?.leading !== true) return;
+    await new Promise<void>((resolve) => {
+      const waiting = this.#onEnded.get(transactionalId);
+      if (waiting === undefined) this.#onEnded.set(transactionalId, [resolve]);
+      else waiting.push(resolve);
+    });
+  }
+
+  // ---- changes
+
+  /** Has a rule decide, and writes its record. */
+  async decide<Reply>(
+    transactionalId: string,
+    rule: (transaction: Transaction | null, context: DecideContext) => Decision<Reply>,
+    newProducerId: bigint | null = null,
+  ): Promise<Decided<Reply>> {
+    const before = this.flushed(transactionalId);
+    const decision = rule(before, { wallMs: this.world.clock.wallMs(), newProducerId });
+    if (decision.do === "needs-producer-id") return { kind: "needs-producer-id" };
+    if (decision.do === "reply") return { kind: "read", reply: decision.reply };
+    checkTransaction(decision.next, before);
+    const error = await this.#write(transactionalId, decision.next);
+    return error === null ? { kind: "committed", reply: decision.reply } : { kind: "refused", error };
+  }
+
+  /** Deletes an id that was not used since `beforeMs`. @returns false if it is in use */
+  expire(transactionalId: string, beforeMs: number): boolean {
+    const transaction = this.flushed(transactionalId);
+    if (transaction === null || isOpen(transaction) || isEnding(transaction) || transaction.changedMs > beforeMs)
+      return false;
+    void this.#write(transactionalId, null);
+    return true;
+  }
+
+  // ---- the log's side
+
+  replay(record: StoredRecord): void {
+    try {
+      const { transactionalId, transaction } = decodeTransactionRecord(record);
+      this.#replay(transactionalId, transaction);
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      this.#skipped++; // a client has produced it to this topic; the rest must load all the same
+    }
+  }
+
+  /** There are no transactional writes to this topic. */
+  replayMarker(): void {}
+
+  onLoaded(log: CoordinatorLog): void {
+    this.#log = log;
+    if (this.#skipped > 0)
+      this.world.logger.warn({ records: this.#skipped }, "skipped unreadable records of the transactions topic");
+    for (const transactionalId of this.#ending) this.#writeMarkers(transactionalId);
+  }
+
+  onClosed(): void {
+    this.#deadlines.close();
+    this.#replies.close();
+    const waiting = [...this.#onEnded.values()].flat();
+    this.#onEnded.clear();
+    for (const resolve of waiting) resolve();
+  }
+
+  get log(): CoordinatorLog {
+    assert(this.#log !== null, "a partition is used once it is loaded");
+    return this.#log;
+  }
+
+  // ---- inside
+
+  #replay(transactionalId: string, transaction: Transaction | null): void {
+    if (transaction === null) this.#transactions.delete(transactionalId);
+    else this.#transactions.set(transactionalId, transaction);
+    if (transaction !== null && isOpen(transaction)) this.#open.add(transactionalId);
+    else this.#open.delete(transactionalId);
+    if (transaction !== null && isEnding(transaction)) this.#ending.add(transactionalId);
+    else if (this.#ending.delete(transactionalId)) {
+      for (const resolve of this.#onEnded.get(transactionalId) ?? []) resolve();
+      this.#onEnded.delete(transactionalId);
+    }
+  }
+
+  /** @returns null once committed */
+  #write(transactionalId: string, next: Transaction | null): Promise<ErrorName | null> {
+    return new Promise((resolve) => {
+      const reply = this.#replies.ofWrite(resolve);
+      this.#queued.add(transactionalId);
+      this.log.write({
+        ...reply,
+        records: [transactionRecord(transactionalId, next)],
+        refused: (error) => {
+          this.#queued.delete(transactionalId);
+          reply.refused(error);
+        },
+        appended: () => {
+          this.#queued.delete(transactionalId);
+          this.#replay(transactionalId, next);
+        },
+        committed: () => {
+          reply.committed();
+          if (next !== null && isEnding(next)) this.#writeMarkers(transactionalId);
+        },
+      });
+    });
+  }
+
+  /** The decision is committed: markers are written, and then a record that completes the transaction. */
+  #writeMarkers(transactionalId: string): void {
+    const ended = this.#transactions.get(transactionalId);
+    assert(ended !== null && isEnding(ended), "a decision stands until it is completed");
+    const { producerId, producerEpoch, status, epochRises, partitions, changedMs } = ended;
+    const written = this.markers.write(
+      {
+        transactionalId,
+        producerId,
+        producerEpoch,
+        commit: status === "PrepareCommit",
+        epochRises,
+        partitions,
+        coordinatorEpoch: this.log.epoch,
+        decidedMs: changedMs,
+      },
+      () => this.log.leading,
+    );
+    this.world.own(
+      written.then(() => this.#complete(transactionalId, ended)),
+      "writing transaction markers",
+    );
+  }
+
+  async #complete(transactionalId: string, ended: Transaction): Promise<void> {
+    if (!this.log.leading) return;
+    assert(this.flushed(transactionalId) === ended, "a decision stands until it is completed");
+    const error = await this.#write(transactionalId, complete(ended, this.world.clock.wallMs()));
+    // A record that was appended stands, however late it is committed: the next transaction may be ending by now.
+    if (error === null || !this.log.leading || this.#transactions.get(transactionalId) !== ended) return;
+    this.#deadlines.at(this.world.clock.nowMs() + RETRY_MS, () =>
+      this.world.own(this.#complete(transactionalId, ended), "completing a transaction"),
+    );
+  }
+}

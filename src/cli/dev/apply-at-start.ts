@@ -1,0 +1,56 @@
+/** `kontiki dev -f`: the file of a production cluster on a small one without logins. */
+import { forDevelopment, problemsText } from "../../tools/cluster-file/cluster-file.js";
+import { loadClusterFile, type LoadedFile } from "../../tools/cluster-file/load.js";
+import { print } from "../../platform/host/process/process.js";
+import { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { CliError, traceOf, UsageError } from "../../client/cluster/errors.js";
+import { addresses } from "../options.js";
+import { note, printLine } from "../output/note.js";
+import { inWorld } from "../run-command.js";
+import { applyFile } from "../../tools/apply/apply.js";
+import { summaryOf } from "../runs/apply.js";
+
+const TIMEOUT_MS = 30_000;
+
+interface FileAtStart {
+  readonly hasFailed: boolean;
+  /** Once the nodes run. If it fails it says why, and stops them. */
+  apply(bootstrap: string, nodes: { readonly stopping: boolean; stop(): void }, then: () => void): void;
+}
+
+/** Reads the file before any node starts. @throws UsageError */
+export function fileAtStart(path: string, count: number): FileAtStart {
+  const loaded = loadClusterFile(path, {
+    select: (file) => {
+      if (file.users.length + file.acls.length > 0)
+        note(`users and ACLs of ${path} are left out: clients of this cluster do not log in`);
+      return forDevelopment(file, { nodes: count, hasLogins: false });
+    },
+  });
+  if (loaded.problems.length > 0) throw new UsageError(problemsText(path, loaded.problems));
+  const file = {
+    hasFailed: false,
+    apply: (...[bootstrap, nodes, then]: Parameters<FileAtStart["apply"]>) =>
+      void applyAt(bootstrap, loaded).then(then, (error: unknown) => {
+        if (nodes.stopping) return;
+        printLine(`kontiki: ${error instanceof CliError ? error.message : traceOf(error)}`);
+        file.hasFailed = true;
+        nodes.stop();
+      }),
+  };
+  return file;
+}
+
+async function applyAt(bootstrap: string, loaded: LoadedFile): Promise<void> {
+  const { path } = loaded;
+  const report = await inWorld(async (world) => {
+    const client = await KafkaClient.connect(world, addresses(bootstrap), TIMEOUT_MS);
+    return applyFile(client, loaded, {}).finally(() => client.close());
+  });
+  const summary = summaryOf(path, report);
+  if (report.problems.length > 0)
+    throw new CliError(
+      `${problemsText(path, report.problems)}\n${summary}; change the file, or start without -f and use "kontiki apply"`,
+    );
+  print(`${report.outcome === "applied" ? `${path}: ` : ""}${summary}\n`);
+}

@@ -1,0 +1,47 @@
+/** `kontiki control`: one request to the control API, for where there is no curl, as in our image. */
+import { askLocally } from "../../platform/host/http/local.js";
+import { exitCode, onOutputClosed, print, printError } from "../../platform/host/process/process.js";
+import { NetworkFault } from "../../platform/world/network.js";
+import { USAGE } from "../command-line.js";
+import { CliError, UsageError } from "../../client/cluster/errors.js";
+
+export interface ControlOptions {
+  readonly port: number;
+  readonly ascii?: boolean;
+}
+
+interface Request {
+  readonly method: string;
+  readonly path: string;
+  readonly json: string | undefined;
+}
+
+/** Statuses that say that the request is wrong. */
+const WRONG: readonly number[] = [400, 404, 405, 413];
+
+export async function control({ method, path, json = "" }: Request, { port, ascii }: ControlOptions): Promise<void> {
+  if (!/^(GET|POST|DELETE)$/i.test(method)) throw new UsageError(`${method}: the method must be GET, POST or DELETE`);
+  if (!/^\/[!-~]*$/.test(path))
+    throw new UsageError(`${path}: the path must begin with /, and have %XX for spaces and what is not ASCII`);
+  const request = { method: method.toUpperCase(), target: path, body: Buffer.from(json) };
+  const { status, body } = await askLocally(port, request).catch((error: unknown) => {
+    if (!(error instanceof NetworkFault) || error.code !== "refused") throw error;
+    throw new CliError(`nothing listens on port ${port}: start "kontiki dev --control ${port}"`);
+  });
+  const answer = parsed(body, port);
+  onOutputClosed(() => undefined);
+  if (status === 200) return print(ascii === true ? escaped(body) : body);
+  printError(`kontiki: ${String(answer?.error ?? `status ${status}`)}\n`); // as it is: `fail` would add advice to names of errors in it
+  exitCode(WRONG.includes(status) ? USAGE : 1);
+}
+
+function parsed(body: string, port: number): { readonly error?: unknown } | null {
+  try {
+    return JSON.parse(body) as { readonly error?: unknown } | null;
+  } catch {
+    throw new CliError(`what listens on port ${port} is not the control API of "kontiki dev --control"`);
+  }
+}
+
+const escaped = (json: string): string =>
+  json.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);

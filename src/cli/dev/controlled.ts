@@ -1,0 +1,136 @@
+/** `kontiki dev --control`: a test cluster in this process, which tests in any language steer over HTTP. */
+import { loadSettings } from "../../node/load-settings.js";
+import { isSettingName } from "../../node/settings.js";
+import { errorMessage, isErrorNamed } from "../../platform/base/realm.js";
+import { NodeEvents } from "../../platform/host/process/node-events.js";
+import {
+  deadline,
+  environment,
+  exit,
+  exportLine,
+  onNpmGone,
+  onOutputClosed,
+  onStopSignal,
+  print,
+  printError,
+  uptimeMs,
+} from "../../platform/host/process/process.js";
+import { serveControl } from "../../testing/kit/control/control.js";
+import { Session } from "../../testing/kit/control/session.js";
+import { FIXED } from "../../testing/kit/node-settings.js";
+import { checkOptions } from "../../testing/kit/options.js";
+import type { Settings, TestCluster, TestClusterOptions } from "../../testing/kit/types.js";
+import { NetworkFault } from "../../platform/world/network.js";
+import type { DevOptions } from "./dev.js";
+import { CliError, UsageError } from "../../client/cluster/errors.js";
+import { note } from "../output/note.js";
+
+export interface ControlledOptions extends DevOptions {
+  /** The port of the control API; 0: a free one. */
+  readonly control: number;
+  readonly clock?: "real" | "manual";
+  readonly host?: string;
+  readonly idle?: boolean;
+}
+
+const IMPATIENT_MS = 1_000;
+
+/** @param hasData whether --data was given: it has a default */
+export async function runControlled(options: ControlledOptions, { hasData }: { hasData: boolean }): Promise<void> {
+  if (hasData)
+    throw new UsageError(
+      "--data: with --control the nodes' disks are in memory, so that they can lose writes and be restored: leave out one of the two",
+    );
+  if (options.coordination !== "raft" || options.zookeeper !== undefined)
+    throw new UsageError(
+      "--control: its nodes run on a simulated clock and network, which no ZooKeeper shares: leave out --control, or --coordination zookeeper and --zookeeper",
+    );
+  if (typeof options.console === "number")
+    throw new UsageError(
+      "--console: its requests would set off the faults of a test cluster: leave out --console or --control",
+    );
+  let url = "";
+  if (options.file !== undefined) (await import("./apply-at-start.js")).fileAtStart(options.file, options.nodes); // refuses a wrong one
+  const session = new Session(clusterOptions(options), (cluster) => print(readyText(cluster, url)));
+  onOutputClosed(() => undefined); // the cluster runs on when the output is closed
+  const { port } = await serveControl(session, options.control).catch(portInUse("--control"));
+  url = `http://127.0.0.1:${port}`;
+  closeOnStop(session);
+  if (options.idle === true) print(`no cluster runs before POST /start\ncontrol: ${url}\n`);
+  else await session.start().catch(portInUse("--port")).catch(refusedFile);
+}
+
+/** @throws UsageError, SettingsError */
+function clusterOptions({ nodes, port, clock, host, file }: ControlledOptions): TestClusterOptions {
+  const given = {
+    nodes,
+    ...(port === 0 ? {} : { port }),
+    ...(clock && { clock }),
+    ...(file !== undefined && { from: file }),
+    ...(host !== undefined && { host }),
+  };
+  try {
+    checkOptions(given);
+  } catch (error) {
+    if (!isErrorNamed(error, "RangeError") && !isErrorNamed(error, "TypeError")) throw error;
+    throw new UsageError(`--${error.message}`); // it begins with the name, which the option has too
+  }
+  const events = new NodeEvents(print, (ms, then) => void deadline(ms, then));
+  const log = (line: string) => events.line((JSON.parse(line) as { node: number }).node, line);
+  return { ...given, settings: settingsOfEnvironment(), log };
+}
+
+/** As a node reads them. Those that make the nodes a cluster are overridden, as without --control. */
+function settingsOfEnvironment(): Settings {
+  const { settings, warnings } = loadSettings(null, environment());
+  for (const warning of warnings) note(warning);
+  const isTaken = (name: string) => !FIXED.test(name) && (isSettingName(name) || name.startsWith("listener.name."));
+  return Object.fromEntries(settings.given().filter(([name]) => isTaken(name)));
+}
+
+const portInUse =
+  (option: string) =>
+  (error: unknown): never => {
+    if (!(error instanceof NetworkFault) || error.code !== "address-in-use") throw error;
+    const port = /:(\d+)$/.exec(errorMessage(error.cause))?.[1];
+    throw new CliError(
+      `${port === undefined ? "a port" : `port ${port}`} is in use: stop the program that listens there, or choose another ${option}; 0 picks a free one`,
+    );
+  };
+
+function refusedFile(error: unknown): never {
+  throw errorMessage(error).startsWith("from: ") ? new CliError(errorMessage(error).slice("from: ".length)) : error;
+}
+
+function closeOnStop(session: Session): void {
+  let sinceMs: number | null = null;
+  const stop = () => {
+    if (sinceMs !== null) return;
+    sinceMs = uptimeMs();
+    print("\nstopping\n");
+    session.close().then(
+      () => exit(0),
+      (error: unknown) => (printError(`kontiki: ${errorMessage(error)}\n`), exit(1)),
+    );
+  };
+  onNpmGone(stop);
+  // Under npm one Ctrl-C may arrive twice. Only a later one ends a close that waits for a call.
+  onStopSignal(() => (sinceMs !== null && uptimeMs() - sinceMs >= IMPATIENT_MS ? exit(1) : stop()));
+}
+
+/** Scripts wait for the line that begins with "control: ". */
+function readyText({ bootstrap, bootstrapServers }: TestCluster, url: string): string {
+  return `
+kontiki is ready: a test cluster of ${bootstrap.length === 1 ? "one node" : `${bootstrap.length} nodes`}, all in this process
+data: in memory (gone at the end)
+brokers: ${bootstrapServers}
+control: ${url}
+
+  curl ${url}/   # lists the calls
+  curl ${url}/advance -d '{"duration": "7d"}'
+  ${exportLine("KONTIKI_BOOTSTRAP", bootstrapServers)}   # for kontiki's own commands
+
+Ctrl-C stops it.
+
+`;
+}

@@ -1,0 +1,232 @@
+/** `kontiki dev`: a cluster on this machine, one process per node, with a line for each event. */
+
+import type { Coordinator } from "../../node/coordinator-settings.js";
+import { nodeSettings } from "../../node/dev-settings.js";
+import { coordinatorBelow, OWN_ZOOKEEPER } from "../../node/folders.js";
+import { lockFile } from "../../platform/host/disk/lock.js";
+import { isPortFree } from "../../platform/host/network/free-ports.js";
+import {
+  absolutePath,
+  deadline,
+  exit,
+  exportLine,
+  onNpmGone,
+  onOutputClosed,
+  onStopSignal,
+  print,
+  readTextFile,
+  uptimeMs,
+} from "../../platform/host/process/process.js";
+import { NodeEvents } from "../../platform/host/process/node-events.js";
+import { listFolder, makeTemporaryFolder, removeFolder } from "../../platform/host/disk/temporary.js";
+import { counted } from "../../platform/base/counted.js";
+import { addressText } from "../../platform/world/address.js";
+import { DevProcesses } from "./processes.js";
+import { CliError, UsageError } from "../../client/cluster/errors.js";
+import { note } from "../output/note.js";
+import { reviveCommand, serveRevive } from "./revive.js";
+
+export interface DevOptions {
+  readonly nodes: number;
+  readonly port: number;
+  readonly data: string;
+  readonly ephemeral?: boolean;
+  /** Applied before the cluster is reported as ready. */
+  readonly file?: string;
+  readonly coordination: Coordinator;
+  /** `zookeeper.connect` of a running ensemble; left out: a server is started if the nodes need one. */
+  readonly zookeeper?: string;
+  /** Milliseconds until a killed node starts again; left out: never. */
+  readonly restartAfter?: number | "never";
+  /** The console's port; false: there is none. */
+  readonly console?: number | false;
+}
+
+/** Controller ports, and the port of a ZooKeeper server, are this far above the client ports. */
+const COORDINATION_OFFSET = 1_000;
+/** The default of --bootstrap-server. */
+const DEFAULT_PORT = 9092;
+const HOST = "127.0.0.1";
+const IMPATIENT_MS = 1_000;
+
+export async function runDev(options: DevOptions): Promise<void> {
+  const { nodes, port, coordination } = options;
+  checkOptions(options);
+  const file =
+    options.file === undefined ? null : (await import("./apply-at-start.js")).fileAtStart(options.file, nodes);
+  if (!options.ephemeral) await checkDataDirectory(options);
+  const ports = Array.from({ length: nodes }, (_, i) => port + i);
+  const above = ports.map((one) => one + COORDINATION_OFFSET);
+  const own = { host: HOST, port: port + COORDINATION_OFFSET };
+  const startsZooKeeper = coordination === "zookeeper" && options.zookeeper === undefined;
+  await checkPorts(ports, coordination === "raft" ? above : startsZooKeeper ? [own.port] : [], options.data);
+  if (options.zookeeper !== undefined) await checkZooKeeper(options.zookeeper);
+  const data = options.ephemeral ? await makeTemporaryFolder("kontiki-dev-") : absolutePath(options.data);
+  const zookeeper = coordination === "raft" ? null : (options.zookeeper ?? addressText(own));
+
+  let stopRequestedMs = 0;
+  onOutputClosed(() => undefined); // the nodes run on when the output is closed
+  const showReady = (url: string | null) => print(readyText(ports, processes, options, { data, zookeeper, url }));
+  const ready = () => void consoleUrl.then(showReady);
+  const processes: DevProcesses = new DevProcesses(
+    new NodeEvents(print, (ms, then) => void deadline(ms, then)),
+    {
+      onReady: () => (file === null ? ready() : file.apply(`${HOST}:${port}`, processes, ready)),
+      onEnd: (well) => void end(options.ephemeral ? data : null, well && file?.hasFailed !== true ? 0 : 1),
+    },
+    { afterMs: typeof options.restartAfter === "number" ? options.restartAfter : null, revive: reviveCommand(port) },
+  );
+  if (startsZooKeeper) processes.startZooKeeper(own, data);
+  processes.startNodes(
+    ports.map(
+      (_, index) =>
+        nodeSettings({ index, count: nodes, ports, controllerPorts: above, data, zookeeper })
+          .set("kontiki.controller.accepts", "PLAINTEXT") // on loopback only
+          .set("kontiki.console.listener", ""), // or all would take the one of the environment
+    ),
+  );
+  const consoleUrl = startConsole(options, ports);
+  const stop = () => {
+    stopRequestedMs = uptimeMs();
+    processes.stop();
+  };
+  onNpmGone(() => {
+    if (!processes.stopping) stop();
+  });
+  onStopSignal(() => {
+    // Under npm one Ctrl-C may arrive twice, from the terminal and from npm. Only a later one kills the nodes.
+    if (processes.stopping && uptimeMs() - stopRequestedMs >= IMPATIENT_MS) processes.kill();
+    if (processes.stopping) return;
+    print("\nstopping\n");
+    stop();
+  });
+  if (!(await serveRevive(ports, (ids, waitMs) => processes.revive(ids, waitMs))))
+    note('"kontiki revive" cannot reach this cluster: does another "kontiki dev" have the same --port?');
+}
+
+/** Loaded while the nodes start. @returns its address */
+async function startConsole(options: DevOptions, ports: readonly number[]): Promise<string | null> {
+  if (options.console === false) return null;
+  const { startDevConsole } = await import("./console.js");
+  return startDevConsole(
+    options.console,
+    ports.map((port) => ({ host: HOST, port })),
+  );
+}
+
+function checkOptions({ nodes, port, coordination, zookeeper, ephemeral }: DevOptions): void {
+  if (![1, 3, 5].includes(nodes))
+    throw new UsageError(`--nodes ${nodes}: must be 1, 3 or 5; one more node than that tolerates no more failures`);
+  if (port < 1 || port + COORDINATION_OFFSET + nodes > 65_536)
+    throw new UsageError(`--port ${port}: must be from 1 to ${65_535 - COORDINATION_OFFSET - nodes}`);
+  if (zookeeper !== undefined && coordination !== "zookeeper")
+    throw new UsageError("--zookeeper: add --coordination zookeeper");
+  if (zookeeper !== undefined && ephemeral)
+    throw new UsageError(
+      "--ephemeral: the ZooKeeper that --zookeeper names would remember topics whose records are gone: leave out one of the two",
+    );
+}
+
+/** @param above ports of the controllers or the ZooKeeper server. @throws CliError */
+async function checkPorts(ports: readonly number[], above: readonly number[], data: string): Promise<void> {
+  for (const one of [...ports, ...above]) {
+    const use = ports.includes(one) ? "" : `, and the nodes coordinate on ports ${COORDINATION_OFFSET} above --port`;
+    if (!(await isPortFree(ports.includes(one) ? "localhost" : HOST, one)))
+      throw new CliError(
+        `port ${one} is in use${use}: stop the program that listens there, or choose another --port (beside a cluster that uses ${data} also another --data, or --ephemeral)`,
+      );
+  }
+}
+
+/** Checked here, since each node would log and wait. @throws UsageError */
+async function checkZooKeeper(connect: string): Promise<void> {
+  const [{ checkZooKeeper }, { inWorld }] = await Promise.all([
+    import("../../testing/lab/check-zookeeper.js"),
+    import("../run-command.js"),
+  ]);
+  const wrong = await inWorld((world) => checkZooKeeper(world, connect));
+  if (wrong !== null) throw new UsageError(`--zookeeper: ${wrong}`);
+}
+
+/** The data directory must be empty, or belong to a stopped cluster with as many nodes and the same coordination. @throws CliError */
+async function checkDataDirectory({ data: given, nodes, coordination, zookeeper }: DevOptions): Promise<void> {
+  const folder = absolutePath(given);
+  const names = listFolder(folder) ?? [];
+  const present = names.filter((name) => /^node-\d+$/.test(name));
+  const clusters = new Set(
+    present.flatMap(
+      (name) => /^cluster\.id=(.+)$/m.exec(readTextFile(`${folder}/${name}/meta.properties`) ?? "")?.[1] ?? [],
+    ),
+  );
+  const isFounded = clusters.size > 0; // an interrupted first start leaves empty folders of some nodes
+  if (isFounded && present.length !== nodes)
+    throw new CliError(
+      `${given} belongs to a cluster of ${counted(present.length, "node")}: start it with --nodes ${present.length}, or choose another folder with --data`,
+    );
+  if (clusters.size > 1)
+    throw new CliError(
+      `${given} holds nodes of different clusters, ${[...clusters].join(" and ")}: choose another folder with --data`,
+    );
+  // The folder of a killed node is unlocked while other nodes of its cluster still run, so all are checked.
+  for (const name of present) {
+    const lock = await lockFile(`${folder}/${name}/.lock`);
+    if (lock === null)
+      throw new CliError(
+        `${given} is in use by a cluster that runs: stop it, or choose another folder with --data or --ephemeral`,
+      );
+    lock.release();
+  }
+  const before = coordinatorBelow(folder);
+  if (before !== null && before !== coordination)
+    throw new CliError(
+      `${given} belongs to a cluster that is coordinated by ${before}: start it with --coordination ${before}, or choose another folder with --data`,
+    );
+  const isElsewhere = coordination === "zookeeper" && isFounded && !names.includes(OWN_ZOOKEEPER);
+  if (isElsewhere && zookeeper === undefined)
+    throw new CliError(
+      `${given} belongs to a cluster on a ZooKeeper elsewhere: name that with --zookeeper, or choose another folder with --data`,
+    );
+}
+
+/** @param temporary folder that is removed */
+async function end(temporary: string | null, code: number): Promise<void> {
+  if (temporary !== null) await removeFolder(temporary);
+  exit(code);
+}
+
+interface Started {
+  readonly nodes: readonly { readonly pid?: number | undefined }[];
+  readonly zookeeper: { readonly pid?: number | undefined } | null;
+}
+
+/** Each command names all nodes, so that it works while one of them is down. */
+export function readyText(
+  ports: readonly number[],
+  { nodes: children, zookeeper: server }: Started,
+  options: Pick<DevOptions, "ephemeral" | "data">,
+  {
+    data,
+    zookeeper,
+    url = null,
+  }: { readonly data: string; readonly zookeeper: string | null; readonly url?: string | null },
+): string {
+  const nodes = children.length;
+  const servers = ports.map((port) => `${HOST}:${port}`).join(",");
+  const replicas = nodes >= 3 ? "topics have 3 replicas, 2 of which must be in sync" : "topics have 1 replica";
+  const coordinated =
+    zookeeper === null ? "" : `\nzookeeper: ${zookeeper}${server === null ? "" : `, process ${server.pid}`}`;
+  const address =
+    ports[0] === DEFAULT_PORT ? "" : `\n  ${exportLine("KONTIKI_BOOTSTRAP", servers)}   # for kontiki's own commands`;
+  return `
+kontiki is ready: ${nodes === 1 ? "one node" : `${nodes} nodes`} in ${Math.round(uptimeMs())} ms, ${replicas}
+data: ${options.ephemeral ? `${data} (removed at the end)` : options.data}
+processes: ${children.map((child) => child.pid).join(", ")}${coordinated}${url === null ? "" : `\nconsole: ${url}`}
+
+  kcat -b ${servers} -L
+  new Kafka({ brokers: [${ports.map((port) => `"${HOST}:${port}"`).join(", ")}] })   // kafkajs
+  kafka-topics.sh --bootstrap-server ${servers} --list${address}
+
+Ctrl-C stops it.
+
+`;
+}

@@ -1,0 +1,179 @@
+/** The processes of `kontiki dev`: the nodes, and a ZooKeeper server if they need one. They start together, and again after a crash; the server stops last. */
+import { OWN_TICK_MS } from "../../node/dev-settings.js";
+import { startNodeProcess, type Child } from "../../platform/host/process/child.js";
+import type { NodeEvents } from "../../platform/host/process/node-events.js";
+import { pathBeside, pause, print, uptimeMs } from "../../platform/host/process/process.js";
+import { planRestart, restartText } from "./restarts.js";
+import type { Revived } from "./revive.js";
+
+const MAIN = pathBeside(__dirname, "../../main.js");
+
+type End = Parameters<Parameters<Child["onExit"]>[0]>[0];
+
+interface DevHooks {
+  onReady(): void;
+  /** All processes have exited. `well`: after a stop, not after a failure. */
+  onEnd(well: boolean): void;
+}
+
+interface Restarts {
+  /** Null: never. */
+  readonly afterMs: number | null;
+  /** The command that brings a node back, as the user types it. */
+  readonly revive: string;
+}
+
+/** A node or the ZooKeeper server, through all its processes. */
+interface Member {
+  /** Null for the server. */
+  readonly id: number | null;
+  readonly name: string;
+  readonly spawn: () => Child;
+  state:
+    | { readonly is: "starting"; readonly child: Child }
+    | { readonly is: "ready"; readonly child: Child; readonly sinceMs: number }
+    | { readonly is: "down"; readonly returns: boolean };
+  restarts: number;
+  /** Called when it is no longer starting. */
+  readonly waiters: (() => void)[];
+}
+
+const childOf = ({ state }: Member): readonly Child[] => (state.is === "down" ? [] : [state.child]);
+
+export class DevProcesses {
+  stopping = false;
+  readonly #members: Member[] = [];
+  #wasReady = false;
+  #failed = false;
+
+  constructor(
+    readonly events: NodeEvents,
+    readonly hooks: DevHooks,
+    readonly restarts: Restarts,
+  ) {}
+
+  /** Those that run. */
+  get nodes(): readonly Child[] {
+    return this.#members.filter(({ id }) => id !== null).flatMap(childOf);
+  }
+
+  get zookeeper(): Child | null {
+    return this.#members.filter(({ id }) => id === null).flatMap(childOf)[0] ?? null;
+  }
+
+  /** @param data parent of its data directory */
+  startZooKeeper(at: { readonly host: string; readonly port: number }, data: string): void {
+    const place = ["--host", at.host, "--port", String(at.port), "--data", data, "--tick", String(OWN_TICK_MS)];
+    this.#add(null, () => {
+      const child = startNodeProcess({ script: MAIN, arguments: ["zookeeper", ...place] });
+      child.onErrorLine((line) => this.events.line("zookeeper", line)); // its log
+      return child;
+    });
+  }
+
+  /** @param settings of each node, by name */
+  startNodes(settings: readonly ReadonlyMap<string, string>[]): void {
+    for (const [i, own] of settings.entries()) {
+      const id = i + 1;
+      const environment = Object.fromEntries(
+        [...own].map(([name, value]) => [`KAFKA_${name.toUpperCase().replaceAll(".", "_")}`, value]),
+      );
+      this.#add(id, () => {
+        const child = startNodeProcess({ script: MAIN, arguments: ["node"], environment });
+        child.onLine((line) => this.events.line(id, line));
+        child.onErrorLine((line) => print(`node ${id}: ${line}\n`));
+        return child;
+      });
+    }
+  }
+
+  /**
+   * Starts those that are down, and waits until they are ready or down again.
+   * @param ids null: all. The ZooKeeper server is always included, since no node can start without it
+   */
+  async revive(ids: readonly number[] | null, waitMs: number): Promise<readonly Revived[]> {
+    const missing = this.#members.filter(
+      ({ id, state }) => state.is !== "ready" && (id === null || ids === null || ids.includes(id)),
+    );
+    for (const member of missing) {
+      member.restarts = 0;
+      if (member.state.is === "down" && !this.stopping) this.#start(member);
+    }
+    const starting = missing.filter(({ state }) => state.is === "starting");
+    const settled = starting.map(({ waiters }) => new Promise<void>((resolve) => waiters.push(resolve)));
+    await Promise.race([Promise.all(settled), pause(waitMs)]);
+    return missing.map((one) => ({ name: one.name, state: one.state.is, pid: childOf(one)[0]?.pid ?? null }));
+  }
+
+  stop(): void {
+    this.stopping = true;
+    for (const node of this.nodes) node.signal("SIGTERM");
+    this.#endAfterLastNode();
+  }
+
+  kill(): void {
+    for (const child of this.#members.flatMap(childOf)) child.signal("SIGKILL");
+  }
+
+  #add(id: number | null, spawn: () => Child): void {
+    const name = id === null ? "zookeeper" : `node ${id}`;
+    const member: Member = { id, name, spawn, state: { is: "down", returns: true }, restarts: 0, waiters: [] };
+    this.#members.push(member);
+    this.#start(member);
+  }
+
+  #start(member: Member): void {
+    const child = member.spawn();
+    member.state = { is: "starting", child };
+    child.onExit((end) => this.#onExit(member, child, end));
+    if (this.#wasReady) print(`${member.name} starts again as process ${child.pid}\n`);
+    if (member.id === null)
+      member.state = { is: "ready", child, sinceMs: uptimeMs() }; // it sends no message
+    else child.onMessage(() => this.#onReady(member, child));
+  }
+
+  #onReady(member: Member, child: Child): void {
+    if (member.state.is !== "starting" || member.state.child !== child) return;
+    member.state = { is: "ready", child, sinceMs: uptimeMs() };
+    for (const waiter of member.waiters.splice(0)) waiter();
+    if (this.#wasReady) return print(`${member.name} is back\n`);
+    this.#wasReady = this.#members.every(({ state }) => state.is === "ready");
+    if (this.#wasReady) this.hooks.onReady();
+  }
+
+  #onExit(member: Member, child: Child, { code, signal }: End): void {
+    const { state, restarts } = member;
+    if (state.is === "down" || state.child !== child) return; // a process that could not be started reports that twice
+    const readyForMs = state.is === "ready" ? uptimeMs() - state.sinceMs : null;
+    const restart = planRestart({ code, readyForMs, restarts }, this.restarts.afterMs);
+    const down = { is: "down", returns: restart.kind === "later" } as const;
+    member.state = down;
+    for (const waiter of member.waiters.splice(0)) waiter();
+    if (this.stopping) return this.#endAfterLastNode();
+
+    const exited = `${member.name} exited (${signal ?? `code ${code}`})`;
+    if (!this.#wasReady) return this.#fail(exited); // the others cannot start without it
+    if (!this.#members.some(({ id, state }) => id !== null && (state.is !== "down" || state.returns)))
+      return this.#fail(`${exited}; ${restart.kind === "given-up" ? "it keeps failing, and " : ""}no node is left`);
+    const meanwhile = member.id === null ? "metadata cannot change without it; " : "";
+    print(`${exited}; ${meanwhile}${restartText(restart, this.restarts.revive)}\n`);
+    if (restart.kind !== "later") return;
+    member.restarts = restart.restarts;
+    void pause(restart.delayMs).then(() => {
+      if (member.state === down && !this.stopping) this.#start(member); // unless it was revived meanwhile
+    });
+  }
+
+  #fail(line: string): void {
+    print(`${line}\n`);
+    this.#failed = true;
+    this.stop();
+  }
+
+  /** The server stops after the nodes, which close their sessions when they stop. */
+  #endAfterLastNode(): void {
+    if (this.nodes.length > 0) return;
+    if (this.zookeeper === null) this.hooks.onEnd(!this.#failed);
+    else this.zookeeper.signal("SIGTERM");
+  }
+}

@@ -1,0 +1,84 @@
+/** `kontiki stop`: asks a node on this machine to prepare its shutdown, shows what it waits for, and stops it. */
+import { isWildcard, readAddress, type Address } from "../../node/addresses.js";
+import { loadSettings } from "../../node/load-settings.js";
+import type { StopAnswer } from "../../node/stopping.js";
+import { commandOverHttp } from "../../platform/host/http/command.js";
+import { environment, exit, pause, print, printError } from "../../platform/host/process/process.js";
+import { addressText } from "../../platform/world/address.js";
+import { NetworkFault } from "../../platform/world/network.js";
+import { CliError } from "../../client/cluster/errors.js";
+
+export interface StopOptions {
+  /** Files with the node's settings. */
+  readonly config?: readonly string[];
+  readonly at?: Address;
+  /** In ms. */
+  readonly wait: number;
+  /** Leaves it to a signal to end the process. */
+  readonly prepare?: boolean;
+}
+
+/** The default kontiki.http.listener of the container image. */
+const DEFAULT: Address = { host: "127.0.0.1", port: 8080 };
+const RETRY_MS = 250;
+const TIMEOUT_MS = 5_000;
+/** The exit code if the deadline passed before the shutdown was safe. */
+const UNSAFE = 3;
+
+export async function stopNode({ config, at = listenerOf(config), wait, prepare }: StopOptions): Promise<never> {
+  const where = addressText(at);
+  const printed = new Set<string>();
+  const printOnce = (text: string): void => {
+    if (!printed.has(text)) printError(`${text}\n`);
+    printed.add(text);
+  };
+  const path = `/stop?waitMs=${wait}${prepare ? "" : "&end=true"}`;
+  for (let last: StopAnswer | null = null; ;) {
+    const answer: StopAnswer | null = await ask(at, path, last !== null);
+    if (answer === null && last?.phase !== "safe")
+      throw new CliError(`the node at ${where} exited before it reported that this is safe`);
+    if (last?.phase !== "safe") for (const wait of answer?.waits ?? []) printOnce(`waiting: ${wait}`);
+    if (answer !== null) last = answer;
+    if (last?.phase === "stays") throw new CliError(`node ${last.node} keeps running: its stop was cancelled`);
+    if (last?.phase === "safe" && (answer === null || prepare)) {
+      for (const one of last.broke) printOnce(`broken: ${one}`);
+      for (const one of last.costs) printOnce(`until it is back: ${one}`);
+      print(`node ${last.node} ${prepare ? "can be ended" : "has stopped"}\n`);
+      return exit(last.broke.length > 0 ? UNSAFE : 0);
+    }
+    await pause(RETRY_MS);
+  }
+}
+
+/** Null once the node has exited. */
+async function ask(at: Address, path: string, wasThere: boolean): Promise<StopAnswer | null> {
+  const where = addressText(at);
+  try {
+    const { status, body } = await commandOverHttp({ ...at, path, timeoutMs: TIMEOUT_MS });
+    if (status === 200) return JSON.parse(body) as StopAnswer;
+    throw new CliError(
+      status === 403
+        ? `${where} accepts this only from its own machine: run the command there`
+        : `the program at ${where} is not a node that can be stopped this way (HTTP status ${status})`,
+    );
+  } catch (error) {
+    if (!(error instanceof NetworkFault)) throw error;
+    if (wasThere && (error.code === "refused" || error.code === "reset")) return null;
+    throw new CliError(
+      `no node answers at ${where}: ${error.message}. Give its settings with --config, or its kontiki.http.listener with --at`,
+    );
+  }
+}
+
+/** @throws CliError, SettingsError */
+function listenerOf(files?: readonly string[]): Address {
+  const { settings } = loadSettings(files ?? null, environment());
+  const text = settings.text("kontiki.http.listener") ?? "";
+  if (text === "" && files === undefined) return DEFAULT;
+  if (text === "")
+    throw new CliError(
+      "this node has no kontiki.http.listener to reach it: send its process a SIGTERM instead, which does the same",
+    );
+  const { host, port } = readAddress(text.replace(/^http:\/\//, ""), "kontiki.http.listener");
+  return { host: host === "" || isWildcard(host) ? "localhost" : host, port };
+}

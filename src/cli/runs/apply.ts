@@ -1,0 +1,135 @@
+/** `kontiki apply` at a terminal: what is printed where, and the exit code. */
+import { counted } from "../../platform/base/counted.js";
+import { problemsText } from "../../tools/cluster-file/cluster-file.js";
+import { FILE_MAX_BYTES, loadClusterFile, type LoadedFile } from "../../tools/cluster-file/load.js";
+import { onOutputClosed, pause, print, uptimeMs } from "../../platform/host/process/process.js";
+import { commandOn } from "../../tools/common/advice.js";
+import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import { type ClusterOptions, USAGE } from "../command-line.js";
+import { UsageError } from "../../client/cluster/errors.js";
+import { readInput } from "../input.js";
+import { confirmation } from "../output/confirm.js";
+import { withProgress } from "../output/live-line.js";
+import { note, printLine } from "../output/note.js";
+import { inWorld, show, withCluster } from "../run-command.js";
+import { applyFile, type ApplyOptions, type Report } from "../../tools/apply/apply.js";
+import { changesTable } from "../../tools/apply/text.js";
+
+const RETRY_MS = 1_000;
+const NOTHING = "nothing was changed";
+
+export interface ApplyGiven
+  extends
+    ClusterOptions,
+    Pick<ApplyOptions, "dryRun" | "deleteTopics" | "deleteRecords" | "setPasswords" | "throttle" | "wait"> {
+  readonly file: string;
+  readonly check?: boolean;
+  readonly yes?: boolean;
+  readonly brokers?: number;
+  readonly timeout: number;
+  readonly preflight?: boolean;
+}
+
+export async function runApply(given: ApplyGiven): Promise<void> {
+  onOutputClosed(() => undefined); // `| head` must not end it half done
+  const loaded =
+    given.file === "-"
+      ? loadClusterFile("standard input", { bytes: await readInput(FILE_MAX_BYTES) })
+      : loadClusterFile(given.file);
+  const shown = new Set<string>();
+  const showNotes = (notes: readonly string[]) => {
+    for (const one of notes) if (!shown.has(one)) note(one);
+    for (const one of notes) shown.add(one);
+  };
+  let isPlanShown = false;
+  const onPlan: ApplyOptions["onPlan"] = (changes, notes) => {
+    if (given.json !== true) print(`${changesTable(changes)}\n\n`);
+    isPlanShown = true;
+    showNotes(notes);
+  };
+  const isWrong = loaded.problems.length > 0;
+  const report = isWrong ? { ...empty("refused"), problems: loaded.problems } : await reportOf(loaded, given, onPlan);
+
+  const { outcome, changes, problems } = report;
+  if (given.json !== true && !isPlanShown && changes.length > 0) print(`${changesTable(changes)}\n\n`);
+  showNotes(report.notes);
+  if (problems.length > 0) printLine(problemsText(loaded.path, problems));
+  const isFailure = problems.length > 0 || (given.check === true && outcome === "planned");
+  const data = { file: loaded.path, ...report };
+  await show(given, { text: summaryOf(loaded.path, report), data, exitCode: isWrong ? USAGE : isFailure ? 1 : 0 });
+}
+
+const empty = (outcome: Report["outcome"]): Report => ({ outcome, changes: [], problems: [], notes: [] });
+
+async function reportOf(
+  loaded: LoadedFile,
+  given: ApplyGiven,
+  onPlan: NonNullable<ApplyOptions["onPlan"]>,
+): Promise<Report> {
+  const { preflight = false, brokers } = given;
+  const dryRun = given.dryRun === true || given.check === true || preflight;
+  const options = { ...given, dryRun, onPlan, ask: confirmation(given.yes) };
+  const apply = (client: KafkaClient) =>
+    withProgress((line) =>
+      applyFile(client, loaded, {
+        ...line,
+        ...options,
+        ...(preflight && brokers !== undefined && { plannedBrokers: brokers }),
+      }),
+    );
+  try {
+    if (preflight) return await withCluster(given, "decision", apply, inWorld).catch(withoutCluster);
+    if (brokers !== undefined) await waitForBrokers(given, brokers);
+    return await withCluster(given, "decision", apply, inWorld);
+  } catch (error) {
+    if (error instanceof CliError && !error.message.includes(NOTHING)) error.message += `\n  ${NOTHING}`;
+    throw error;
+  }
+}
+
+/** The upgrade may be what repairs the cluster, or what lets this command in. */
+function withoutCluster(error: unknown): Report {
+  if (!(error instanceof CliError) || error instanceof UsageError) throw error;
+  return { ...empty("planned"), notes: [`only the file was checked: ${error.message.replace(`\n  ${NOTHING}`, "")}`] };
+}
+
+/** @throws CliError with the last reason */
+async function waitForBrokers(given: ApplyGiven, count: number): Promise<void> {
+  const untilMs = uptimeMs() + given.timeout;
+  const look = async (client: KafkaClient) => {
+    const up = (await client.metadata([])).brokers.length;
+    if (up < count) throw new Retriable(`${up} of ${counted(count, "broker")} ${up === 1 ? "is" : "are"} up`);
+  };
+  for (let said = ""; ; await pause(RETRY_MS)) {
+    try {
+      return await withCluster(given, "decision", look, inWorld);
+    } catch (error) {
+      if (!(error instanceof CliError) || error instanceof UsageError || uptimeMs() >= untilMs) throw error;
+      const [reason = ""] = error.message.split("\n");
+      if (reason !== said) note(`waiting for the cluster: ${reason}`);
+      said = reason;
+    }
+  }
+}
+
+export function summaryOf(path: string, { outcome, changes }: Report): string {
+  const all = counted(changes.length, "change");
+  switch (outcome) {
+    case "unchanged":
+      return `the cluster is as ${path} says: nothing to change`;
+    case "planned":
+      return changes.length === 0 ? `${path} is valid` : `${all} to make; ${NOTHING}`;
+    case "refused":
+      return NOTHING;
+    case "applied": {
+      const moving = changes.find(({ status }) => status === "moving");
+      if (moving === undefined) return `${all} made`;
+      return `${all} made; replicas are moving: "${commandOn("topics describe", moving.name)}" shows them`;
+    }
+    case "failed": {
+      const left = changes.filter(({ status }) => status !== "done" && status !== "moving");
+      const statuses = new Map<object, string>(left.map((one) => [one, one.status]));
+      return `${changes.length - left.length} of ${all} made, and these not; apply the file again to continue:\n${changesTable(left, (one) => statuses.get(one) ?? "")}`;
+    }
+  }
+}

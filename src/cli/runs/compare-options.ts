@@ -1,0 +1,52 @@
+/** The options of `kontiki compare`. */
+import type { CompareOptions } from "../../testing/lab/compare/compare.js";
+import { ARMS, METRICS, type Arm, type MetricId } from "../../testing/lab/compare/results.js";
+import { UsageError } from "../../client/cluster/errors.js";
+import { VERSION } from "../../client/connection/version.js";
+
+export interface CompareGiven {
+  readonly arms?: readonly string[];
+  readonly zookeeper: string;
+  /** "3", or "5-12" */
+  readonly rounds?: string;
+  readonly profile: CompareOptions["profile"];
+  readonly metrics?: readonly string[];
+  readonly full?: boolean;
+}
+
+const ROUNDS = { quick: "2", full: "5-12" };
+
+/** @throws UsageError */
+export function compareOptions(given: CompareGiven): CompareOptions {
+  const isFull = given.full === true;
+  const zookeeper = given.arms?.includes("zookeeper") === true && given.zookeeper === "none" ? "auto" : given.zookeeper;
+  const usual: readonly Arm[] = ARMS.filter((arm) => arm !== "zookeeper" || zookeeper !== "none");
+  const arms = given.arms === undefined ? usual : given.arms.map((name) => oneOf(ARMS, name, "--arms"));
+  if (arms.length < 2) throw new UsageError("--arms: name at least two; an arm named twice is compared with itself");
+  const metrics = given.metrics?.map((name): MetricId => oneOf(METRIC_IDS, name, "--metrics")) ?? null;
+  if (zookeeper !== "auto" && zookeeper !== "none") throw new UsageError("--zookeeper: must be auto or none");
+  return {
+    arms,
+    ...readRounds(given.rounds ?? (isFull ? ROUNDS.full : ROUNDS.quick)),
+    isRepeated: given.rounds !== undefined,
+    profile: given.profile,
+    isFull,
+    metrics,
+    version: VERSION,
+  };
+}
+
+function readRounds(text: string): Pick<CompareOptions, "leastRounds" | "rounds"> {
+  const [, least = "0", most = least] = /^(\d{1,4})(?:-(\d{1,4}))?$/.exec(text) ?? [];
+  const [leastRounds, rounds] = [Number(least), Number(most)];
+  if (leastRounds >= 1 && rounds >= leastRounds) return { leastRounds, rounds };
+  throw new UsageError(`--rounds: must be a number, or a range such as ${ROUNDS.full}`);
+}
+
+const METRIC_IDS = METRICS.map(({ id }) => id);
+
+function oneOf<Name extends string>(names: readonly Name[], text: string, option: string): Name {
+  const found = names.find((name) => name === text);
+  if (found === undefined) throw new UsageError(`${option}: ${text} is none of ${names.join(", ")}`);
+  return found;
+}

@@ -1,0 +1,31 @@
+/** Connects `kontiki copy` to both clusters, the terminal and Ctrl-C. */
+import { exit, onStopSignal } from "../../platform/host/process/process.js";
+import { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { ClusterOptions } from "../command-line.js";
+import { addresses } from "../options.js";
+import { withProgress } from "../output/live-line.js";
+import { note } from "../output/note.js";
+import { reachOf, show, withWorld } from "../run-command.js";
+import { copy, type CopyOptions } from "../../tools/copy/copy.js";
+import { at } from "../../client/cluster/side.js";
+
+const TIMEOUT_MS = 30_000;
+
+/** @param from the source's addresses and credentials. @param to the target's */
+export async function runCopy(from: ClusterOptions, to: ClusterOptions, options: Omit<CopyOptions, "isStopped">) {
+  const result = await withWorld(async (world) => {
+    const connect = (given: ClusterOptions) => () =>
+      KafkaClient.connect(reachOf(world, given), addresses(given.bootstrap), TIMEOUT_MS, note);
+    const clients = { source: await at("source", connect(from)), target: await at("target", connect(to)) };
+    return withProgress((line) => {
+      let isStopped = false;
+      onStopSignal(() => {
+        if (isStopped) exit(1);
+        isStopped = true;
+        line.warn("stopping after the offsets of groups; Ctrl-C again stops at once, which loses nothing");
+      });
+      return copy(clients, { ...options, isStopped: () => isStopped }, line);
+    });
+  });
+  await show(to, result);
+}

@@ -1,0 +1,41 @@
+/** Connects `kontiki perf` to the terminal and Ctrl-C. */
+import { exit, onOutputClosed, onStopSignal } from "../../platform/host/process/process.js";
+import type { ClusterOptions } from "../command-line.js";
+import { withProgress } from "../output/live-line.js";
+import { inWorld, show, withCluster } from "../run-command.js";
+import type { PerfOptions } from "../../tools/perf/options.js";
+import { perf } from "../../tools/perf/perf.js";
+import { STOPPED } from "../../tools/perf/report.js";
+
+/** One Ctrl-C may come twice: from the terminal, and from npm. */
+const IMPATIENT_MS = 500;
+
+export async function runPerf(cluster: ClusterOptions, options: PerfOptions): Promise<void> {
+  onOutputClosed(() => exit(0)); // nothing is printed there before the topic is removed
+  const result = await inWorld((world) =>
+    withCluster(
+      cluster,
+      options.topic === undefined ? "decision" : "leaders",
+      (client) =>
+        withProgress((line) => {
+          let stoppedMs: number | null = null;
+          let temporary: string | null = null;
+          onStopSignal(() => {
+            stoppedMs ??= world.clock.nowMs();
+            if (world.clock.nowMs() - stoppedMs < IMPATIENT_MS) return;
+            if (temporary !== null) line.warn(`"kontiki topics delete ${temporary}" removes the temporary topic`);
+            exit(STOPPED);
+          });
+          const thread = world.watchThread?.(() => undefined);
+          return perf(client, options, {
+            line,
+            isStopped: () => stoppedMs !== null,
+            busyMs: () => thread?.busyMs() ?? 0,
+            onTemporary: (topic) => (temporary = topic),
+          });
+        }),
+      (run) => run(world),
+    ),
+  );
+  await show(cluster, result);
+}

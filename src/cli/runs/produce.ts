@@ -1,0 +1,78 @@
+/** `kontiki produce` on a terminal: reads standard input or files, and shows progress. */
+import { exit, onStopSignal, printError } from "../../platform/host/process/process.js";
+import { thousands } from "../../platform/base/counted.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { UsageError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { produce } from "../../tools/records/produce.js";
+import { openInput, readFileOf, readInput } from "../input.js";
+import { withProgress } from "../output/live-line.js";
+import { note } from "../output/note.js";
+import type { CommandResult } from "../../tools/common/result.js";
+
+const STOPPED = 130; // as a shell has it after Ctrl-C
+
+/** More than any broker takes in one request, unless its socket.request.max.bytes is above the default of 100 MiB. */
+const FILE_MAX_BYTES = 256 * 1024 * 1024;
+
+export interface ProduceWords {
+  readonly create?: boolean;
+  readonly keySeparator?: string;
+  readonly key?: string;
+  readonly nullValues?: boolean;
+  readonly nullMarker?: string;
+  /** Files that become a record each, instead of the lines of standard input. */
+  readonly file?: readonly string[];
+}
+
+export async function produceFromInput(
+  client: KafkaClient,
+  topic: string,
+  words: ProduceWords,
+): Promise<CommandResult> {
+  const { keySeparator = null, key, nullValues: emptyValue = false, nullMarker: marker = null, file: files } = words;
+  if (keySeparator?.includes("\n"))
+    throw new UsageError("--key-separator: must not contain a line break, since each line is a record");
+  const input = files === undefined ? openInput() : null;
+  if (words.create === true) await createIfMissing(client, topic);
+  const typed = input?.kind === "typed";
+  if (typed) printError("Type one record per line; Ctrl-D ends the input\n");
+  const stop = new Promise<void>((resolve) => {
+    let asked = false;
+    onStopSignal(() => {
+      if (asked) exit(STOPPED);
+      asked = true;
+      resolve();
+    });
+  });
+  return withProgress((line) =>
+    produce(client, topic, input?.bytes ?? wholeFiles(files ?? []), {
+      keySeparator,
+      key: key === undefined ? undefined : Buffer.from(key),
+      nulls: emptyValue || marker !== null ? { emptyValue, marker } : undefined,
+      whole: files !== undefined,
+      note: line.warn,
+      stop,
+      onProgress(lines, size) {
+        if (!typed) line.show(() => `${thousands(lines)} records acknowledged, ${(size / 1e6).toFixed(1)} MB`);
+      },
+    }),
+  );
+}
+
+async function createIfMissing(client: KafkaClient, topic: string): Promise<void> {
+  const [known] = (await client.metadata([topic])).topics;
+  if (errorName(known?.errorCode ?? 0) !== "UNKNOWN_TOPIC_OR_PARTITION") return;
+  const { createTopic, TopicExists } = await import("../../tools/cluster/topics.js");
+  try {
+    note((await createTopic(client, topic, { partitions: -1, replicas: -1, configs: [] })).text);
+  } catch (error) {
+    if (!(error instanceof TopicExists)) throw error; // another client may be faster
+  }
+}
+
+/** One file in memory at a time. @param paths `-` is standard input. @throws UsageError */
+async function* wholeFiles(paths: readonly string[]): AsyncGenerator<Uint8Array, void, void> {
+  for (const path of paths)
+    yield path === "-" ? await readInput(FILE_MAX_BYTES) : readFileOf("--file", path, FILE_MAX_BYTES);
+}

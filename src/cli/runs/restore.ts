@@ -1,0 +1,32 @@
+/** Connects `kontiki restore` to the store, the cluster, the terminal and Ctrl-C. */
+import { environment, onStopSignal } from "../../platform/host/process/process.js";
+import { aimedAt } from "../../tools/common/advice.js";
+import type { ClusterOptions } from "../command-line.js";
+import { type Moment, timeText } from "../options.js";
+import { confirmationOnTerminal } from "../output/confirm.js";
+import { type From, online } from "./backup.js";
+import type { Store } from "../../tools/backup/store/store.js";
+import { optionWords, type Places, storeWords } from "../../tools/backup/restore/advice.js";
+import type { RestoreOptions } from "../../tools/backup/restore/plan.js";
+import { restore } from "../../tools/backup/restore/restore.js";
+
+type Given = From & ClusterOptions & RestoreOptions & { readonly until?: Moment; readonly yes?: boolean };
+
+export function runRestore(given: Given) {
+  return online(given.from, given, (client, store, line) => {
+    const { until } = given;
+    const untilMs = until && ("agoMs" in until ? Math.floor(client.reach.clock.wallMs() - until.agoMs) : until.sinceMs);
+    if (until !== undefined && "isLocal" in until && until.isLocal)
+      line.warn(`--until has no zone, so it is this machine's time: ${timeText(until.sinceMs)}`);
+    let isStopped = false;
+    onStopSignal(() => (isStopped = true));
+    const user = { places: placesOf(store, given), ask: confirmationOnTerminal(given.yes), isStopped: () => isStopped };
+    return restore(client, store, { ...given, untilMs, ...user }, line);
+  });
+}
+
+function placesOf(store: Store, given: Given): Places {
+  const isDefault = aimedAt(given.bootstrap, "") === "" && environment()["KONTIKI_BOOTSTRAP"] === undefined;
+  const bootstrap = optionWords("--bootstrap", isDefault ? undefined : given.bootstrap);
+  return { store: storeWords(store), cluster: [...bootstrap, ...optionWords("--command-config", given.commandConfig)] };
+}

@@ -1,0 +1,10 @@
+/** What a user may do with a topic or the cluster, as brokers report it in their responses (KIP-430). */
+import { OPERATION_CODES, type Operation } from "../../protocol/security/acl/operation.js";
+
+/** The broker does not report it, or was not asked. */
+export const UNKNOWN_RIGHTS = -(2 ** 31);
+
+/** @param rights bit n for operation n. True where they are unknown */
+export function isAuthorized(rights: number, operation: Operation): boolean {
+  return rights === UNKNOWN_RIGHTS || (rights & (1 << OPERATION_CODES[operation])) !== 0;
+}

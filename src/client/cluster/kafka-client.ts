@@ -1,0 +1,320 @@
+/** The client of our commands. It works with any Kafka-compatible cluster, and turns failures into advice. */
+import { NO_UUID } from "../../platform/base/ids.js";
+import { errorMessage } from "../../platform/base/realm.js";
+import { BrokerClient, type Reach as ClientReach, UnsupportedApi } from "../connection/broker-client.js";
+import { ConnectionLost } from "../connection/connection.js";
+import type { ReportedState } from "../connection/handshake.js";
+import { LoginRefused } from "../connection/sasl-login.js";
+import { ProtocolError } from "../../protocol/wire/frame.js";
+import { MetadataRequest, MetadataResponse } from "../../protocol/wire/messages/03-metadata.js";
+import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/wire/messages/60-describe-cluster.js";
+import type { Message } from "../../protocol/wire/schema.js";
+import { addressText } from "../../platform/world/address.js";
+import { NetworkFault, type Remote as Address } from "../../platform/world/network.js";
+import { refusalOf } from "./missing-right.js";
+import { gather } from "./gather.js";
+import { CliError } from "./errors.js";
+import { AccessRefused, answered, BadCredentials, Retriable, Unanswered } from "./faults.js";
+import { isAuthorized } from "./authorized-operations.js";
+import type { Lease } from "./pool.js";
+import { type ClientSecurity, diallingOf, lossFault, loginAdvice, tlsRefusal } from "./security.js";
+import { VERSION } from "../connection/version.js";
+
+export { type Address, CliError, NO_UUID, Retriable, type ReportedState };
+
+/** For the handshake: a frozen broker still accepts connections. */
+const FIRST_ANSWER_MS = 5_000;
+/** After that, a note says that the command still tries. */
+const SLOW_MS = 2_000;
+/** How long one broker may take before the next is tried as well: enough for a healthy one far away. */
+const HEAD_START_MS = 250;
+/** Pauses between handshakes with a broker that closes the connection at once. */
+const HANDSHAKE_RETRY_MS = [100, 400] as const;
+/** The first version of Metadata with authorized operations (KIP-430). */
+const RIGHTS_SINCE = 8;
+
+export interface Reach extends ClientReach {
+  /** Left out: plaintext, without a login. */
+  readonly security?: ClientSecurity;
+  /** For the brokers' logs and quotas. */
+  readonly clientId?: string;
+  /** Left out: each client has a new connection, which ends with it. */
+  readonly lease?: Lease;
+  /** Sees each response before the caller does. */
+  readonly onResponse?: (response: unknown) => void;
+}
+
+/** One connection to one broker, whose failures are sentences for the person at the command line. */
+export class KafkaClient {
+  /** As last reported; null for a broker that does not report it. */
+  #state: ReportedState | null;
+  /** What its user may do with the cluster, as DescribeCluster reports it. */
+  #rights: Promise<number> | null = null;
+  /** Its connection has gone back to the pool. */
+  #isReturned = false;
+
+  private constructor(
+    readonly reach: Reach,
+    readonly address: Address,
+    readonly broker: BrokerClient,
+  ) {
+    this.#state = broker.greeting.state;
+  }
+
+  get timeoutMs(): number {
+    return this.broker.options.timeoutMs;
+  }
+
+  get ended(): boolean {
+    return this.#isReturned || !this.broker.isOpen;
+  }
+
+  /**
+   * Connects to the first broker that answers. They are tried in order, each with a short head start.
+   *
+   * @param note called once if that takes long
+   * @throws Retriable when none answers, with the reason of each
+   */
+  static async connect(
+    reach: Reach,
+    addresses: readonly Address[],
+    timeoutMs: number,
+    note: (text: string) => void = () => undefined,
+  ): Promise<KafkaClient> {
+    const { clock } = reach;
+    reach.lease?.check();
+    const slow = clock.after(SLOW_MS, () =>
+      note(`no broker has answered yet, still trying ${addresses.map(addressText).join(", ")}`),
+    );
+    const untilMs = clock.nowMs() + Math.min(timeoutMs, FIRST_ANSWER_MS);
+    const headStartMs = Math.min(HEAD_START_MS, FIRST_ANSWER_MS / 2 / addresses.length);
+    const found: KafkaClient[] = [];
+    const waiting: KafkaClient[] = []; // not in their cluster yet: only used if no other broker answers
+    const failures: CliError[] = [];
+    const attempts: Promise<void>[] = [];
+    for (const [i, address] of addresses.entries()) {
+      const attempt = KafkaClient.#connectPatiently(reach, address, timeoutMs, untilMs).then(
+        (client) => {
+          if (found.length > 0) client.close();
+          else (client.#state?.isServing === false ? waiting : found).push(client);
+        },
+        (error: unknown) =>
+          void (failures[i] =
+            error instanceof CliError ? error : new Retriable(`${addressText(address)}: ${errorMessage(error)}`)),
+      );
+      attempts.push(attempt);
+      await Promise.race([attempt, clock.sleep(headStartMs)]);
+      if (found.length > 0) break;
+    }
+    await new Promise<void>((resolve) => {
+      for (const attempt of attempts) void attempt.then(() => (found.length > 0 ? resolve() : undefined));
+      void Promise.all(attempts).then(() => resolve());
+    });
+    slow.cancel();
+    const [first, ...others] = [...found, ...waiting];
+    for (const other of others) other.close();
+    if (first !== undefined) return first;
+    const refusal = failures.find((one) => one instanceof AccessRefused);
+    if (refusal !== undefined) throw refusal;
+    if (failures.length === 1 && failures[0] instanceof Unanswered) throw failures[0];
+    throw new Retriable(
+      `no broker answers; is the cluster running, and is --bootstrap right?\n  ${failures.map((one) => one.message).join("\n  ")}`,
+    );
+  }
+
+  /** A broker that closes the connection at once may have reached its connection limit for a moment. */
+  static async #connectPatiently(
+    reach: Reach,
+    address: Address,
+    timeoutMs: number,
+    untilMs: number,
+  ): Promise<KafkaClient> {
+    for (const pauseMs of HANDSHAKE_RETRY_MS) {
+      const client = await answered(KafkaClient.#greet(reach, address, timeoutMs, untilMs), Unanswered);
+      if (client !== null) return client;
+      await reach.clock.sleep(pauseMs);
+    }
+    return KafkaClient.#greet(reach, address, timeoutMs, untilMs);
+  }
+
+  static async #greet(reach: Reach, address: Address, timeoutMs: number, untilMs: number): Promise<KafkaClient> {
+    const { security, lease, clientId = "kontiki-cli" } = reach;
+    const leftMs = () => Math.max(1, untilMs - reach.clock.nowMs());
+    const tls = security === undefined ? undefined : diallingOf(security, address.host);
+    const options = {
+      clientId,
+      software: { name: "kontiki-cli", version: VERSION, asksState: true },
+      timeoutMs,
+      ...(tls === undefined ? {} : { tls }),
+      ...(security?.sasl == null ? {} : { login: security.sasl }),
+    };
+    let client: KafkaClient;
+    try {
+      const reused = (await lease?.take(address, timeoutMs, leftMs())) ?? null;
+      if (reused !== null) return new KafkaClient(reach, address, reused).#leased();
+      client = new KafkaClient(reach, address, await BrokerClient.open(reach, address, options, leftMs()));
+    } catch (error) {
+      throw explained(error, addressText(address), security);
+    }
+    try {
+      await client.#explained(() => client.broker.logIn());
+      if (client.speaks(MetadataRequest)) return client.#leased();
+      throw new Retriable(`${addressText(address)} is a controller, not a broker`);
+    } catch (error) {
+      client.close();
+      throw error;
+    }
+  }
+
+  #leased(): this {
+    this.reach.lease?.hold(this);
+    return this;
+  }
+
+  /** Turns failures of the connection into errors for people. */
+  async #explained<T>(attempt: () => Promise<T>): Promise<T> {
+    if (this.#isReturned) throw new Retriable(`the connection to ${addressText(this.address)} is closed`);
+    try {
+      const response = await attempt();
+      this.reach.onResponse?.(response);
+      return response;
+    } catch (error) {
+      const where = addressText(this.address);
+      if (error instanceof ConnectionLost && error.isRemote && this.#state?.isServing === false)
+        throw new Retriable(
+          `${where} does not serve yet: ${this.#state.troubles.join("; ") || "it was not let into its cluster"}`,
+        );
+      throw explained(error, where, this.reach.security);
+    }
+  }
+
+  /** Its state now; null where the broker does not report it. */
+  async reportedState(): Promise<ReportedState | null> {
+    if (this.#state === null) return null;
+    return (this.#state = await this.#explained(() => this.broker.state()));
+  }
+
+  /**
+   * Whether this user may do that with the cluster; true where the broker does not report it. Checked before a command adds details of its own accord, or the broker would log a
+   * denied request that the user never made.
+   */
+  async may(operation: "describe" | "describe-configs" | "alter" | "alter-configs"): Promise<boolean> {
+    if (this.#state?.isServing === false || !this.speaks(DescribeClusterRequest)) return true;
+    this.#rights ??= this.ask(DescribeClusterRequest, DescribeClusterResponse, {
+      includeClusterAuthorizedOperations: true,
+    }).then((cluster) => cluster.clusterAuthorizedOperations);
+    return isAuthorized(await this.#rights, operation);
+  }
+
+  /**
+   * Brokers and topics, none of which is created by the request.
+   *
+   * @param names  of topics; null: all
+   * @param rights "with-rights": also what this user may do with each
+   */
+  metadata(names: readonly string[] | null, rights?: "with-rights"): Promise<MetadataResponse> {
+    return this.ask(MetadataRequest, MetadataResponse, (version) => ({
+      topics: names?.map((name) => ({ name })) ?? null,
+      allowAutoTopicCreation: false,
+      includeTopicAuthorizedOperations: rights === "with-rights" && version >= RIGHTS_SINCE,
+    }));
+  }
+
+  /** Whether the broker supports this API in any version. */
+  has(key: number): boolean {
+    return this.broker.versions.has(key);
+  }
+
+  /** Whether the broker supports this API in a version that we support, too. */
+  speaks<Q, QIn>(request: Message<Q, QIn>): boolean {
+    return this.broker.versions.newest(request) !== null;
+  }
+
+  /**
+   * @param newest  the last version that the caller supports, if not the last one declared
+   * @throws CliError if the broker does not support the API, Retriable if it does not answer in time
+   */
+  ask<Q, QIn extends object, R, RIn>(
+    request: Message<Q, QIn>,
+    response: Message<R, RIn>,
+    value: QIn | ((version: number) => QIn),
+    newest = request.versions[1],
+  ): Promise<R> {
+    return this.#explained(() => this.broker.request(request, response, value, newest));
+  }
+
+  /**
+   * Sends a request of Kontiki's own APIs, which are not in ApiVersions.
+   * @returns null if the broker closes the connection instead, since it does not know the API
+   */
+  async askOwn<Q, QIn extends object, R, RIn>(
+    request: Message<Q, QIn>,
+    response: Message<R, RIn>,
+    value: QIn,
+    timeoutMs = this.timeoutMs,
+  ): Promise<R | null> {
+    const { connection } = this.broker;
+    return this.#explained(() =>
+      connection.request(request, response, request.versions[1], value, timeoutMs).catch((error: unknown) => {
+        if (error instanceof ConnectionLost && error.isRemote) return null;
+        throw error;
+      }),
+    );
+  }
+
+  /** No effect once the connection has ended. */
+  close(): void {
+    this.#isReturned ||= this.reach.lease?.giveBack(this) ?? false;
+    if (!this.ended) this.broker.close();
+  }
+}
+
+/** Failures of the connection as errors for people; any other error as it is. */
+function explained(error: unknown, where: string, security: ClientSecurity | undefined): unknown {
+  if (error instanceof ConnectionLost) return lossFault(where, error, security);
+  if (error instanceof ProtocolError) return new Retriable(`${where} does not speak Kafka's protocol`);
+  if (error instanceof UnsupportedApi)
+    return new CliError(`${where} does not support API ${error.key} in a version that this command knows`);
+  if (security === undefined) return error;
+  if (error instanceof LoginRefused) {
+    const advice = loginAdvice(where, error.refusal, security);
+    return error.refusal.kind === "bad-credentials" ? new BadCredentials(advice) : new AccessRefused(advice);
+  }
+  return error instanceof NetworkFault && security.tls !== null ? (tlsRefusal(error, where, security) ?? error) : error;
+}
+
+export interface ClusterConnections {
+  readonly clients: ReadonlyMap<number, KafkaClient>;
+  readonly cluster: DescribeClusterResponse;
+  /** False: the cluster lists only brokers that are up. */
+  readonly listsAll: boolean;
+}
+
+/** A client for each broker of the cluster, by id, without brokers that do not answer. */
+export async function connectAll(first: KafkaClient): Promise<ClusterConnections> {
+  let listsAll = false;
+  const cluster = await first.ask(DescribeClusterRequest, DescribeClusterResponse, (version) =>
+    (listsAll = version >= 2) ? { includeFencedBrokers: true } : {},
+  );
+  if (cluster.errorCode !== 0) throw refusalOf("the cluster cannot be described", cluster);
+  const clients = await gather(cluster.brokers, async ({ brokerId, host, port, isFenced }) => {
+    const client = isFenced
+      ? null
+      : await answered(KafkaClient.connect(first.reach, [{ host, port }], first.timeoutMs));
+    return client === null ? [] : [[brokerId, client] as const];
+  });
+  return { clients: new Map(clients), cluster, listsAll };
+}
+
+/** A connection to each broker of a cluster, for as long as a command asks all of them. */
+export async function withConnections<T>(
+  client: KafkaClient,
+  run: (connections: ClusterConnections) => Promise<T>,
+): Promise<T> {
+  const connections = await connectAll(client);
+  try {
+    return await run(connections);
+  } finally {
+    for (const one of connections.clients.values()) one.close();
+  }
+}

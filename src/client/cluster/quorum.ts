@@ -1,0 +1,130 @@
+/** The metadata quorum as any broker describes it. Commands that change something check first that it has a leader. */
+import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
+import { DescribeQuorumRequest, DescribeQuorumResponse } from "../../protocol/wire/messages/55-describe-quorum.js";
+import { answered } from "./faults.js";
+import { CliError, KafkaClient, Retriable } from "./kafka-client.js";
+
+type Partition = DescribeQuorumResponse["topics"][number]["partitions"][number];
+
+export type QuorumAnswer =
+  | { readonly kind: "led"; readonly quorum: Partition; readonly nodes: DescribeQuorumResponse["nodes"] }
+  /** Why, in words. `lasts`: it names missing voters, so this is more than an election. */
+  | { readonly kind: "leaderless"; readonly why: string; readonly lasts: boolean }
+  /** The cluster has no such quorum, or this user may not describe it: which of both, in words. */
+  | { readonly kind: "undescribed"; readonly why: string };
+
+/** These refuse the request, and say nothing about the quorum. */
+const NOT_DESCRIBED: ReadonlySet<ErrorName> = new Set<ErrorName>([
+  "CLUSTER_AUTHORIZATION_FAILED",
+  "UNSUPPORTED_VERSION",
+  "INVALID_REQUEST",
+  "UNKNOWN_TOPIC_OR_PARTITION",
+]);
+const NONE = "this cluster has no metadata quorum, and so no voters: ZooKeeper coordinates it, or another service";
+const KEPT = "this cluster does not describe its voters";
+const NO_LEADER = "the metadata quorum has no leader";
+const MAJORITY = "more than half of its voters must run and reach each other";
+
+/** @throws Retriable when the broker does not answer */
+export async function askQuorum(client: KafkaClient): Promise<QuorumAnswer> {
+  if (!client.speaks(DescribeQuorumRequest)) return { kind: "undescribed", why: NONE };
+  if (!(await client.may("describe"))) return { kind: "undescribed", why: KEPT };
+  const answer = await client.ask(DescribeQuorumRequest, DescribeQuorumResponse, {
+    topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
+  });
+  const found = answer.topics[0]?.partitions[0];
+  const wrong = answer.errorCode !== 0 ? answer : found;
+  if (wrong !== undefined && NOT_DESCRIBED.has(errorName(wrong.errorCode))) return { kind: "undescribed", why: KEPT };
+  if (found !== undefined && wrong?.errorCode === 0 && found.leaderId >= 0)
+    return { kind: "led", quorum: found, nodes: answer.nodes };
+  const message = wrong?.errorMessage ?? "";
+  return {
+    kind: "leaderless",
+    why:
+      message === ""
+        ? `${NO_LEADER}: ${MAJORITY}`
+        : /^the metadata quorum |^there is no cluster /.test(message)
+          ? message
+          : `${NO_LEADER}: ${message}`,
+    lasts: /\bwaiting for\b/.test(message),
+  };
+}
+
+/** Most elections are over by then. */
+const ELECTION_MS = 1_200;
+/** The same on a busy machine, for commands that would otherwise have to be repeated. */
+const SLOW_ELECTION_MS = 10_000;
+const RETRY_MS = 100;
+const SILENT_MS = 2_000;
+const WAITS = "this command waits for it";
+/** Nodes of older builds do not answer for ten seconds. */
+const SILENCE = `the metadata quorum does not answer: ${MAJORITY}`;
+
+/** How long to retry while there is no leader: `lasting` where missing voters are named, `passing` during an election. */
+interface Patience {
+  readonly lastingMs: number;
+  readonly passingMs: number;
+}
+
+/** Retries until there is a leader, or the time is over. @param note called once if that takes long */
+export async function waitForElection(
+  client: KafkaClient,
+  note: (text: string) => void,
+  { lastingMs, passingMs }: Patience = { lastingMs: 0, passingMs: ELECTION_MS },
+): Promise<QuorumAnswer> {
+  const { clock } = client.reach;
+  const begunMs = clock.nowMs();
+  let why = SILENCE;
+  const slow = clock.after(SILENT_MS, () => note(`${why}; ${WAITS}`));
+  try {
+    for (;;) {
+      const answer = await askQuorum(client);
+      if (answer.kind !== "leaderless" || clock.nowMs() - begunMs >= (answer.lasts ? lastingMs : passingMs))
+        return answer;
+      why = answer.why;
+      await clock.sleep(RETRY_MS);
+    }
+  } finally {
+    slow.cancel();
+  }
+}
+
+/** @throws CliError if there is no leader. Checked before the request is sent, or it could still be carried out after the command has failed. */
+export async function requireQuorum(client: KafkaClient, note: (text: string) => void): Promise<void> {
+  const answer = await waitForElection(client, note, { lastingMs: ELECTION_MS, passingMs: SLOW_ELECTION_MS });
+  if (answer.kind === "leaderless") throw new CliError(`${answer.why}\n  nothing was changed`);
+}
+
+/** @param means what brokers do without a leader, in words */
+export async function warnWithoutQuorum(
+  first: KafkaClient,
+  note: (text: string) => void,
+  means: string,
+): Promise<void> {
+  const why = await whyLeaderless(first, (client) => waitForElection(client, () => undefined));
+  if (why !== null) note(`${why}; ${means}`);
+}
+
+const WATCH_MS = { first: 700, most: 5_000 };
+
+/** Warns once if the quorum loses its leader while a command waits: a leader that has just lost its majority does not know it yet. */
+export async function watchQuorum(first: KafkaClient, note: (text: string) => void): Promise<void> {
+  if (!first.speaks(DescribeQuorumRequest)) return;
+  for (let ms = WATCH_MS.first; ; ms = Math.min(ms * 1.3, WATCH_MS.most)) {
+    await first.reach.clock.sleep(ms);
+    const why = await whyLeaderless(first, askQuorum);
+    if (why !== null) return note(`${why}; ${WAITS}`);
+  }
+}
+
+/** On its own connection, since a broker answers the requests of a connection in order. Null if there is a leader, or the broker cannot be reached. */
+async function whyLeaderless(
+  first: KafkaClient,
+  ask: (client: KafkaClient) => Promise<QuorumAnswer>,
+): Promise<string | null> {
+  if (!first.speaks(DescribeQuorumRequest)) return null;
+  const client = await answered(KafkaClient.connect(first.reach, [first.address], SILENT_MS), Retriable);
+  if (client === null) return null;
+  const answer = await answered(ask(client), Retriable).finally(() => client.close());
+  return answer === null ? SILENCE : answer.kind === "leaderless" ? answer.why : null;
+}

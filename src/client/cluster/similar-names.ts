@@ -1,0 +1,13 @@
+/** Suggests existing names for one that does not exist. */
+import { didYouMean } from "../../platform/base/similar-names.js";
+import type { KafkaClient } from "./kafka-client.js";
+
+/** To be appended to "X does not exist": one of the topics that this user may describe. */
+export async function didYouMeanTopic(client: KafkaClient, name: string): Promise<string> {
+  const others = (await visibleTopics(client)).filter((one) => one !== name);
+  return didYouMean(name, others);
+}
+
+export async function visibleTopics(client: KafkaClient): Promise<readonly string[]> {
+  return (await client.metadata(null)).topics.map((one) => one.name ?? "");
+}

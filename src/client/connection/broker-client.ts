@@ -1,0 +1,157 @@
+/** A connection to one broker that speaks for itself: after the handshake it sends each request in the newest version that both sides know, and renews its login in time. */
+import type { BufferPool } from "../../platform/base/buffer-pool.js";
+import type { Message } from "../../protocol/wire/schema.js";
+import { SaslAuthenticateRequest } from "../../protocol/wire/messages/36-sasl-authenticate.js";
+import type { SaslLogin } from "../../protocol/security/sasl-client.js";
+import type { Clock } from "../../platform/world/clock.js";
+import type { Network, Remote } from "../../platform/world/network.js";
+import type { Random } from "../../platform/world/random.js";
+import type { TlsClientOptions } from "../../platform/world/tls.js";
+import { BrokerConnection } from "./connection.js";
+import {
+  type ReportedState,
+  type ClientSoftware,
+  type Handshake,
+  handshake,
+  type SupportedVersions,
+} from "./handshake.js";
+import { LoginRefused, logIn } from "./sasl-login.js";
+
+const RESPONSE_MAX_BYTES = 100 * 1024 * 1024;
+/** Part of a login's lifetime after which it is renewed: early enough for a slow login. */
+const RENEW_AFTER = 0.85;
+
+export interface Reach {
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Lends memory for large responses, which the caller gives back. Left out: each response has its own. */
+  readonly memory?: BufferPool;
+}
+
+interface BrokerClientOptions {
+  readonly clientId: string;
+  readonly software: ClientSoftware;
+  /** Of a request. */
+  readonly timeoutMs: number;
+  /** Left out: plain text. */
+  readonly tls?: TlsClientOptions;
+  /** Left out: anonymous. */
+  readonly login?: SaslLogin;
+}
+
+/** The broker does not speak this API, or only in versions that the caller does not understand. */
+export class UnsupportedApi extends Error {
+  override readonly name = "UnsupportedApi";
+  constructor(readonly key: number) {
+    super(`the broker does not support API ${key} in a version that this client speaks`);
+  }
+}
+
+export class BrokerClient {
+  #renewAtMs = Infinity;
+  #renewal: Promise<void> | null = null;
+
+  private constructor(
+    readonly reach: Reach,
+    readonly options: BrokerClientOptions,
+    readonly connection: BrokerConnection,
+    readonly greeting: Handshake,
+  ) {}
+
+  /**
+   * Connects and shakes hands. Where there is a login, `logIn` comes next.
+   *
+   * @param withinMs for both together
+   * @throws NetworkFault, ConnectionLost, ProtocolError
+   */
+  static async open(
+    reach: Reach,
+    { host, port }: Remote,
+    options: BrokerClientOptions,
+    withinMs = options.timeoutMs,
+  ): Promise<BrokerClient> {
+    const { clock } = reach;
+    const untilMs = clock.nowMs() + withinMs;
+    const { clientId, software, tls } = options;
+    const connection = await BrokerConnection.open(
+      reach,
+      { host, port, timeoutMs: withinMs, ...(tls === undefined ? {} : { tls }) },
+      { clientId, responseMaxBytes: RESPONSE_MAX_BYTES, ...(reach.memory && { memory: reach.memory }) },
+    );
+    try {
+      const greeting = await handshake(connection, software, Math.max(1, untilMs - clock.nowMs()));
+      return new BrokerClient(reach, options, connection, greeting);
+    } catch (error) {
+      connection.close();
+      throw error;
+    }
+  }
+
+  get isOpen(): boolean {
+    return this.connection.isOpen;
+  }
+
+  get versions(): SupportedVersions {
+    return this.greeting.versions;
+  }
+
+  /** @throws LoginRefused, ConnectionLost */
+  async logIn(): Promise<void> {
+    const { login } = this.options;
+    const { clock, random } = this.reach;
+    if (login === undefined) return;
+    if (this.versions.newest(SaslAuthenticateRequest) === null) throw new LoginRefused({ kind: "unsupported" });
+    if ("prepare" in login) await login.prepare?.();
+    const lifetimeMs = await logIn((...request) => this.#send(...request), login, random.uuid());
+    this.#renewAtMs = lifetimeMs > 0 ? clock.nowMs() + lifetimeMs * RENEW_AFTER : Infinity;
+  }
+
+  /** The same connection and login for another user of it, after a new handshake. This client must not be used any more. @throws ConnectionLost, ProtocolError */
+  async reuse(timeoutMs: number, withinMs: number): Promise<BrokerClient> {
+    const greeting = await handshake(this.connection, this.options.software, withinMs);
+    const next = new BrokerClient(this.reach, { ...this.options, timeoutMs }, this.connection, greeting);
+    next.#renewAtMs = this.#renewAtMs;
+    return next;
+  }
+
+  /** Its state now, where the handshake asked for one. */
+  async state(): Promise<ReportedState | null> {
+    const { software, timeoutMs } = this.options;
+    return (await handshake(this.connection, software, timeoutMs)).state;
+  }
+
+  /**
+   * @param value  may depend on the version that is spoken
+   * @param newest the last version that the caller understands, where that is not the last one declared
+   * @throws UnsupportedApi, ConnectionLost, LoginRefused, ProtocolError
+   */
+  async request<Q, QIn extends object, R, RIn>(
+    request: Message<Q, QIn>,
+    response: Message<R, RIn>,
+    value: QIn | ((version: number) => QIn),
+    newest = request.versions[1],
+  ): Promise<R> {
+    if (this.reach.clock.nowMs() >= this.#renewAtMs)
+      this.#renewal ??= this.logIn().finally(() => (this.#renewal = null)); // KIP-368
+    if (this.#renewal !== null) await this.#renewal;
+    return this.#send(request, response, value, newest);
+  }
+
+  /** Closes once all that was sent has left this side. */
+  close(): void {
+    this.connection.finish();
+  }
+
+  #send<Q, QIn extends object, R, RIn>(
+    request: Message<Q, QIn>,
+    response: Message<R, RIn>,
+    value: QIn | ((version: number) => QIn),
+    newest = request.versions[1],
+  ): Promise<R> {
+    const version = this.versions.newest(request, newest);
+    if (version === null) throw new UnsupportedApi(request.key);
+    const asked = typeof value === "function" ? value(version) : value;
+    return this.connection.request(request, response, version, asked, this.options.timeoutMs);
+  }
+}

@@ -1,0 +1,65 @@
+/** A SASL login: SaslHandshake selects the mechanism, SaslAuthenticate carries the messages of security/sasl-client.ts. */
+import { errorName } from "../../protocol/wire/errors.js";
+import { SaslHandshakeRequest, SaslHandshakeResponse } from "../../protocol/wire/messages/17-sasl-handshake.js";
+import {
+  SaslAuthenticateRequest,
+  SaslAuthenticateResponse,
+} from "../../protocol/wire/messages/36-sasl-authenticate.js";
+import type { Message } from "../../protocol/wire/schema.js";
+import { beginSasl, SaslClientError, type SaslLogin } from "../../protocol/security/sasl-client.js";
+
+/** Longer exchanges than any mechanism has. */
+const STEPS_MAX = 5;
+
+export type LoginRefusal =
+  /** The broker is too old for SaslAuthenticate. */
+  | { readonly kind: "unsupported" }
+  | { readonly kind: "no-such-mechanism"; readonly offered: readonly string[] }
+  /** The listener takes no logins. */
+  | { readonly kind: "not-wanted" }
+  | { readonly kind: "bad-credentials"; readonly message: string | null }
+  /** The broker breaks the rules of the mechanism, or does not know the password itself. */
+  | { readonly kind: "bad-server"; readonly message: string };
+
+export class LoginRefused extends Error {
+  override readonly name = "LoginRefused";
+  constructor(readonly refusal: LoginRefusal) {
+    super(`login refused: ${refusal.kind}`);
+  }
+}
+
+type Request = <Q, QIn extends object, R, RIn>(
+  request: Message<Q, QIn>,
+  response: Message<R, RIn>,
+  value: QIn,
+) => Promise<R>;
+
+/** @returns how long the login is valid, in ms; 0: as long as the connection. @throws LoginRefused, ConnectionLost */
+export async function logIn(request: Request, login: SaslLogin, nonce: string): Promise<number> {
+  const { errorCode, mechanisms } = await request(SaslHandshakeRequest, SaslHandshakeResponse, {
+    mechanism: login.mechanism,
+  });
+  if (errorName(errorCode) === "UNSUPPORTED_SASL_MECHANISM")
+    throw new LoginRefused({ kind: "no-such-mechanism", offered: mechanisms });
+  if (errorCode !== 0) throw new LoginRefused({ kind: "not-wanted" });
+  const exchange = beginSasl(login, nonce);
+  let authBytes = exchange.first;
+  for (let step = 0; step < STEPS_MAX; step++) {
+    const answer = await request(SaslAuthenticateRequest, SaslAuthenticateResponse, { authBytes });
+    if (errorName(answer.errorCode) === "ILLEGAL_SASL_STATE") throw new LoginRefused({ kind: "not-wanted" });
+    if (answer.errorCode !== 0) throw new LoginRefused({ kind: "bad-credentials", message: answer.errorMessage });
+    const next = checked(() => exchange.next(answer.authBytes));
+    if (next === "done") return Number(answer.sessionLifetimeMs);
+    authBytes = next.say;
+  }
+  throw new LoginRefused({ kind: "bad-server", message: `the login by ${login.mechanism} does not end` });
+}
+
+function checked<T>(step: () => T): T {
+  try {
+    return step();
+  } catch (error) {
+    if (!(error instanceof SaslClientError)) throw error;
+    throw new LoginRefused({ kind: "bad-server", message: error.message });
+  }
+}

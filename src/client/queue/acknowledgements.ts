@@ -1,0 +1,55 @@
+/** Which locks the next ShareAcknowledge is about, and its batches. Pure. */
+import { groupBy } from "../../platform/base/group-by.js";
+import type { ShareAcknowledgeRequest } from "../../protocol/wire/messages/79-share-acknowledge.js";
+import { ACKNOWLEDGE, keyOf, type Lock } from "./lock.js";
+
+type Topics = ShareAcknowledgeRequest["topics"];
+type Batch = Topics[number]["partitions"][number]["acknowledgementBatches"][number];
+
+export interface Acknowledgements {
+  /** By partition. */
+  readonly locks: ReadonlyMap<string, readonly Lock[]>;
+  /** Those without an answer. They may get one while the request is under way. */
+  readonly renewed: ReadonlySet<Lock>;
+  readonly topics: Topics;
+}
+
+/** All answers, and renewals that are due. @returns null: there is nothing to send */
+export function acknowledgementsOf(held: Iterable<Lock>, nowMs: number): Acknowledgements | null {
+  const due: Lock[] = [];
+  for (const lock of held) if (lock.dueAnswer !== null || lock.renewAtMs <= nowMs) due.push(lock);
+  if (due.length === 0) return null;
+  const locks = new Map<string, readonly Lock[]>();
+  for (const [key, some] of groupBy(due, ({ place }) => keyOf(place))) {
+    const alone = some.find(({ goesAlone }) => goesAlone);
+    locks.set(key, alone === undefined ? [...some].sort((a, b) => a.first - b.first) : [alone]);
+  }
+  const all = [...locks.values()].flat();
+  const topics = [...groupBy(all, ({ place }) => place.topicId)].map(([topicId, ofTopic]) => ({
+    topicId,
+    partitions: [...groupBy(ofTopic, ({ place }) => place.partition)].map(([partitionIndex, some]) => ({
+      partitionIndex,
+      acknowledgementBatches: batchesOf(some),
+    })),
+  }));
+  return { locks, renewed: new Set(all.filter(({ dueAnswer }) => dueAnswer === null)), topics };
+}
+
+/** Neighbours with the same answer share a batch. @param locks ascending */
+function batchesOf(locks: readonly Lock[]): readonly Batch[] {
+  const runs: { first: number; last: number; type: number; reason: string | null; delayMs: number }[] = [];
+  for (const { first, last, dueAnswer: answer } of locks) {
+    const [type, reason, run] = [ACKNOWLEDGE[answer?.type ?? "renew"], answer?.reason ?? null, runs.at(-1)];
+    const delayMs = answer?.delayMs ?? 0;
+    if (run?.last === first - 1 && run.type === type && run.reason === reason && run.delayMs === delayMs)
+      run.last = last;
+    else runs.push({ first, last, type, reason, delayMs });
+  }
+  return runs.map(({ first, last, type, reason, delayMs }) => ({
+    firstOffset: BigInt(first),
+    lastOffset: BigInt(last),
+    acknowledgeTypes: [type],
+    reason,
+    delayMs,
+  }));
+}

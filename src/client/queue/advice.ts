@@ -1,0 +1,103 @@
+/** Failures of connections and errors of brokers, as sentences that say what to do. */
+import { UnsupportedApi } from "../connection/broker-client.js";
+import { ConnectionLost } from "../connection/connection.js";
+import { type LoginRefusal, LoginRefused } from "../connection/sasl-login.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { ProtocolError } from "../../protocol/wire/frame.js";
+import { NetworkFault } from "../../platform/world/network.js";
+import type { QueueSettings } from "./options.js";
+import { QueueError } from "./queue-error.js";
+
+export const NO_SHARE_GROUPS =
+  "the cluster has no share groups with renewed locks: upgrade all its brokers, to a current Kontiki or to Apache Kafka 4.2 with share.version=1";
+
+/** As a shell takes it. */
+const quoted = (word: string): string => (/^[\w@+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+
+/** A command about one group or topic, in quotes. This library loads nothing of the command line, whose `commandOn` does the same. */
+export function commandText(command: string, name: string, ...options: readonly string[]): string {
+  const words = name.startsWith("-") ? [...options, "--", quoted(name)] : [quoted(name), ...options];
+  return `"kontiki ${command} ${words.join(" ")}"`;
+}
+
+/** Whether trying again may help. */
+export const isPassing = ({ code }: QueueError): boolean => code === "unreachable";
+
+/** @throws what is no failure of a connection */
+export function connectionError(cause: unknown, where: string, settings: QueueSettings): QueueError {
+  if (cause instanceof QueueError) return cause;
+  const error = (code: QueueError["code"], text: string) => new QueueError(code, `${where} ${text}`, { cause });
+  if (cause instanceof UnsupportedApi) return new QueueError("unsupported", NO_SHARE_GROUPS, { cause });
+  if (cause instanceof LoginRefused) return error("login-refused", loginAdvice(cause.refusal, settings));
+  if (cause instanceof ProtocolError) return error("unreachable", "does not speak Kafka's protocol");
+  const hasTls = settings.tlsFor !== null;
+  if (cause instanceof NetworkFault) {
+    if (cause.code === "untrusted")
+      return error("tls", `has failed the TLS handshake: ${cause.message.replace(/^untrusted: /, "")}; check tls`);
+    const hint = cause.code === "reset" && hasTls ? "; if it speaks plain text, leave tls out" : "";
+    return error("unreachable", `cannot be reached (${cause.code})${hint}`);
+  }
+  if (!(cause instanceof ConnectionLost)) throw cause;
+  if (cause.reason === "speaks-tls") return error("tls", "speaks TLS: give tls: true, or tls: { ca }");
+  if (cause.reason === "untrusted")
+    return error("tls", "wants a client certificate that it trusts: tls: { cert, key }");
+  if (cause.reason === "no-response") return error("unreachable", `did not answer ${cause.detail}`);
+  if (cause.reason === "malformed") return error("unreachable", "does not speak Kafka's protocol");
+  const missing = cause.responses === 0 && !hasTls ? "tls" : cause.responses === 1 && !settings.login ? "sasl" : null;
+  return error("unreachable", `has closed the connection${missing ? `; it may require the option ${missing}` : ""}`);
+}
+
+function loginAdvice(refusal: LoginRefusal, { login }: QueueSettings): string {
+  switch (refusal.kind) {
+    case "unsupported":
+      return "is too old for a login by SASL";
+    case "no-such-mechanism":
+      return `does not offer ${login?.mechanism} but ${refusal.offered.join(", ") || "nothing"}: change sasl.mechanism`;
+    case "not-wanted":
+      return "does not accept logins: leave sasl out, or use the port of a listener with SASL";
+    case "bad-server":
+      return `has failed the login: ${refusal.message}`;
+    case "bad-credentials":
+      return login !== null && "user" in login
+        ? `refuses user ${login.user}: sasl.username or sasl.password is wrong`
+        : `refuses sasl.token${refusal.message ? `: ${refusal.message}` : ""}; it may have expired`;
+  }
+}
+
+export interface Refusal {
+  readonly errorCode: number;
+  readonly errorMessage?: string | null;
+}
+
+export const refusalText = ({ errorCode, errorMessage }: Refusal): string =>
+  `${errorName(errorCode)}${errorMessage ? `: ${errorMessage}` : ""}`;
+
+/** An error that is not known to be final counts as passing: a worker outlives its brokers' troubles. */
+export function brokerError(refusal: Refusal, { group, login }: QueueSettings, topics: readonly string[]): QueueError {
+  const user = login !== null && "user" in login ? login.user : "USER";
+  const denied = (type: string, names: readonly string[]) =>
+    new QueueError(
+      "not-authorized",
+      `this user may not read ${type} ${names.join(", ")}; an administrator can allow it with "kontiki acls add --allow ${quoted(user)} ${names.map((one) => `--${type} ${quoted(one)}`).join(" ")} --operation read"`,
+    );
+  switch (errorName(refusal.errorCode)) {
+    case "GROUP_AUTHORIZATION_FAILED":
+      return denied("group", [group]);
+    case "TOPIC_AUTHORIZATION_FAILED":
+      return denied("topic", topics);
+    case "UNSUPPORTED_VERSION":
+      return new QueueError("unsupported", `${NO_SHARE_GROUPS} (${refusalText(refusal)})`);
+    case "GROUP_MAX_SIZE_REACHED":
+      return new QueueError(
+        "refused",
+        `group ${group} is full: use fewer loops with a higher concurrency, or raise group.share.max.size on the brokers`,
+      );
+    case "INVALID_TOPIC_EXCEPTION":
+      return new QueueError("bad-option", `${topics.join(", ")} is no valid name of a topic`);
+    case "INVALID_REQUEST":
+    case "INVALID_GROUP_ID":
+      return new QueueError("refused", `group ${group}: ${refusalText(refusal)}`);
+    default:
+      return new QueueError("unreachable", `group ${group}, topic ${topics.join(", ")}: ${refusalText(refusal)}`);
+  }
+}

@@ -1,0 +1,215 @@
+/**
+ * One loop over jobs, which is one member of the group.
+ *
+ *     start.ts ─▶ membership.ts ─▶ sessions.ts ─▶ session.ts ─▶ deliveries.ts ─▶ waiting ─▶ next() ─▶ running
+ *                                      ▲              ▲                                                  │
+ *                                  demand.ts          └──────── acknowledgements.ts ◀── lock.ts ◀────────┘
+ *
+ *     new ─▶ open ─▶ draining (the signal has aborted) ─▶ closing (also by break, close() or an error) ─▶ closed
+ */
+import { toError } from "../../platform/base/realm.js";
+import type { Timer } from "../../platform/world/clock.js";
+import { within } from "../../platform/world/within.js";
+import { Brokers } from "./brokers.js";
+import type { Context, LoopWorld } from "./context.js";
+import { type Demand, demandOf, Pace } from "./demand.js";
+import { expireIfDue, type Fetched } from "./held.js";
+import type { Lock } from "./lock.js";
+import { retryDelayMs } from "./options.js";
+import { QueueError } from "./queue-error.js";
+import { Sessions } from "./sessions.js";
+import { prepare } from "./start.js";
+import type { Job } from "./types.js";
+
+/** After that, brokers take the jobs back when they see the connections end. */
+const CLOSE_MS = 5_000;
+/** A job that was fetched ahead and has not begun by then is left to other workers. */
+const WAITS_MAX_MS = 5_000;
+const LOOK_MS = 500;
+const END = { done: true, value: undefined } as const;
+
+export interface LoopHost {
+  /** @param onFault called after a bug has halted it */
+  readonly makeWorld: (onFault: (cause: unknown) => void) => LoopWorld;
+  readonly warn: (warning: QueueError) => void;
+}
+
+interface Taker {
+  readonly resolve: (result: IteratorResult<Job, undefined>) => void;
+  readonly reject: (error: Error) => void;
+}
+
+export class Loop implements AsyncIterableIterator<Job> {
+  #state: "new" | "open" | "draining" | "closing" | "closed" = "new";
+  #world: LoopWorld | null = null;
+  #sessions: Sessions | null = null;
+  readonly #waiting = new Map<Lock, { readonly job: Job; readonly sinceMs: number }>();
+  readonly #running = new Set<Lock>();
+  readonly #takers: Taker[] = [];
+  #pace = new Pace();
+  /** Runs while jobs wait. */
+  #giveBack: Timer | null = null;
+  /** Thrown once, by `next`. */
+  #error: Error | null = null;
+  #onClosed: () => void = () => undefined;
+  readonly closed = new Promise<void>((resolve) => (this.#onClosed = resolve));
+
+  constructor(
+    private readonly host: LoopHost,
+    private readonly settings: Context["settings"],
+    private readonly signal: AbortSignal | undefined,
+  ) {}
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  next(): Promise<IteratorResult<Job, undefined>> {
+    return new Promise((resolve, reject) => {
+      this.#takers.push({ resolve, reject });
+      if (this.#state === "new") this.#open();
+      else if (this.#running.size > 0 && this.settings.concurrency === 1)
+        this.#fail(
+          new QueueError(
+            "misuse",
+            "the last job has no answer: call job.done(), job.retry() or job.reject() before the next, or give take() a concurrency above 1",
+          ),
+        );
+      this.#serve();
+    });
+  }
+
+  async return(): Promise<IteratorResult<Job, undefined>> {
+    await this.close("its loop has ended");
+    return END;
+  }
+
+  close(why: string): Promise<void> {
+    if (this.#state === "closing" || this.#state === "closed") return this.closed;
+    this.#state = "closing";
+    for (const lock of [...this.#waiting.keys(), ...this.#running]) lock.revoke("closed", why);
+    const [world, sessions] = [this.#world, this.#sessions];
+    if (world === null) this.#end();
+    else {
+      const closing = world.clock.yield().then(() => sessions?.close());
+      world.own(
+        within(world.clock, CLOSE_MS, closing, undefined).then(() => this.#end()),
+        "closing",
+      );
+    }
+    return this.closed;
+  }
+
+  #open(): void {
+    const { signal } = this;
+    if (signal?.aborted === true) return this.#end();
+    signal?.addEventListener("abort", this.#drain);
+    this.#state = "open";
+    const world = (this.#world = this.host.makeWorld((cause) => {
+      this.#error ??= toError(cause);
+      this.#end();
+    }));
+    const context = { world, settings: this.settings, warn: this.host.warn, fail: this.#fail };
+    const brokers = new Brokers(context);
+    const customer = {
+      demand: () => this.#demand(),
+      deliver: (jobs: readonly Fetched[]) => this.#receive(world, jobs),
+    };
+    const join = () => {
+      if (this.#state === "open") this.#sessions = new Sessions(context, brokers, customer);
+    };
+    world.own(
+      prepare(context, brokers).then(join, (error: unknown) => this.#fail(toError(error))),
+      "starting",
+    );
+  }
+
+  readonly #fail = (error: Error): void => {
+    if (this.#state !== "open" && this.#state !== "draining") return;
+    this.#error = error;
+    void this.close(error.message);
+  };
+
+  readonly #drain = (): void => {
+    if (this.#state !== "open") return;
+    this.#state = "draining";
+    for (const lock of [...this.#waiting.keys()]) lock.revoke("closed", "its loop has ended");
+    if (this.#running.size > 0) this.#sessions?.unsubscribe();
+    this.#serve();
+  };
+
+  #end(): void {
+    this.#state = "closed";
+    this.signal?.removeEventListener("abort", this.#drain);
+    this.#sessions?.abandon("its loop has ended before the broker answered");
+    this.#world?.halt("closed");
+    this.#onClosed();
+    this.#serve();
+  }
+
+  #demand(): Demand {
+    if (this.#state !== "open") return { needed: 0, wanted: 0 };
+    const { concurrency } = this.settings;
+    const free = this.#takers.length === 0 ? 0 : concurrency - this.#running.size;
+    return demandOf({ free, waiting: this.#waiting.size, ahead: this.#pace.ahead(this.settings) });
+  }
+
+  #receive({ clock }: LoopWorld, jobs: readonly Fetched[]): void {
+    for (const { lock, job } of jobs) {
+      this.#waiting.set(lock, { job, sinceMs: clock.nowMs() });
+      lock.onSettled = () => this.#waiting.delete(lock);
+      if (this.#state !== "open") lock.revoke("closed", "its loop has ended");
+    }
+    this.#serve();
+  }
+
+  /** That costs a delivery, so it happens to a job at most once, and never in its last. */
+  #giveBackWaiting({ clock }: LoopWorld): void {
+    this.#giveBack = null;
+    for (const [lock, { job, sinceMs }] of [...this.#waiting]) {
+      if (job.deliveryCount > 1 || clock.nowMs() - sinceMs < WAITS_MAX_MS) continue;
+      this.#pace = new Pace(); // or this worker would fetch it ahead again
+      lock.revoke("closed", "it has waited");
+    }
+    this.#serve();
+  }
+
+  #serve(): void {
+    if (this.#state === "draining" && this.#running.size === 0) void this.close("its loop has ended");
+    if (this.#state === "closed")
+      for (const { resolve, reject } of this.#takers.splice(0)) {
+        if (this.#error === null) resolve(END);
+        else reject(this.#error);
+        this.#error = null;
+      }
+    if (this.#state !== "open" || this.#world === null) return;
+    for (const [lock, { job }] of this.#waiting) {
+      if (this.#takers.length === 0 || this.#running.size >= this.settings.concurrency) break;
+      expireIfDue(lock, this.#world.clock.nowMs()); // no timer has run, if the last job has blocked the thread
+      if (lock.isOpen) this.#handOut(this.#world, lock, job);
+    }
+    const world = this.#world;
+    if (this.#waiting.size > 0) this.#giveBack ??= world.clock.after(LOOK_MS, () => this.#giveBackWaiting(world));
+    this.#sessions?.wake();
+  }
+
+  #handOut({ clock }: LoopWorld, lock: Lock, job: Job): void {
+    const { jobTimeoutMs } = this.settings;
+    const beganMs = clock.nowMs();
+    const timeOut = () => {
+      const why = `delivery ${job.deliveryCount} had no answer within jobTimeoutMs, ${jobTimeoutMs} ms`;
+      lock.revoke("timed-out", why, retryDelayMs(this.settings, job.deliveryCount));
+      this.host.warn(lock.signal.reason as QueueError);
+    };
+    const timer = jobTimeoutMs === Infinity ? null : clock.after(jobTimeoutMs, timeOut);
+    this.#waiting.delete(lock);
+    this.#running.add(lock);
+    lock.onSettled = () => {
+      timer?.cancel();
+      this.#running.delete(lock);
+      if (this.#state === "open") this.#pace.add(clock.nowMs() - beganMs);
+      this.#serve();
+    };
+    this.#takers.shift()?.resolve({ done: false, value: job });
+  }
+}

@@ -1,0 +1,163 @@
+/** Checks what a program has given, which JavaScript does not do by types. */
+import { didYouMean } from "../../platform/base/similar-names.js";
+import { DELAY_MAX_MS } from "../../protocol/wire/messages/78-share-fetch.js";
+import type { SaslLogin } from "../../protocol/security/sasl-client.js";
+import { readAddress } from "../../platform/world/address.js";
+import type { Remote } from "../../platform/world/network.js";
+import type { TlsClientOptions } from "../../platform/world/tls.js";
+import { QueueError } from "./queue-error.js";
+import type { QueueOptions, QueueSasl, QueueTls, TakeOptions } from "./types.js";
+
+const PORT = 9092;
+const INT32_MAX = 2 ** 31 - 1;
+const MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"] as const;
+/** Within the default five deliveries they outlast a minute's outage, even if a new leader or a stopping worker cuts one of them short. */
+const RETRY_DELAYS_MS: readonly number[] = [1_000, 10_000, 50_000, 120_000];
+
+export interface QueueSettings {
+  readonly bootstrap: readonly Remote[];
+  readonly group: string;
+  readonly from: "earliest" | "latest" | null;
+  readonly clientId: string;
+  readonly connectTimeoutMs: number;
+  readonly tlsFor: ((host: string) => TlsClientOptions) | null;
+  readonly login: SaslLogin | null;
+}
+
+export interface LoopSettings {
+  readonly topics: readonly string[];
+  readonly concurrency: number;
+  readonly prefetch: number;
+  readonly jobTimeoutMs: number;
+  /** At least one. */
+  readonly retryDelaysMs: readonly number[];
+}
+
+const wrong = (text: string) => new QueueError("bad-option", text);
+const isName = (value: unknown): value is string => typeof value === "string" && value !== "";
+
+/** @throws QueueError */
+export function queueSettings(options: QueueOptions): QueueSettings {
+  refuseOthers("openQueue", options, "brokers group from clientId tls sasl connectTimeoutMs onWarning");
+  const { brokers, group, from = null, clientId = "kontiki-queue", tls = false, sasl, onWarning } = options;
+  if (!isName(group) || group.trim() === "") throw wrong('group is missing: name a share group, such as "mailers"');
+  if (from !== null && from !== "earliest" && from !== "latest") throw wrong('from must be "earliest" or "latest"');
+  if (!isName(clientId)) throw wrong("clientId must be a name");
+  if (onWarning !== undefined && typeof onWarning !== "function") throw wrong("onWarning must be a function");
+  return {
+    bootstrap: addressesOf(brokers),
+    group,
+    from,
+    clientId,
+    connectTimeoutMs: whole("connectTimeoutMs", options.connectTimeoutMs ?? 10_000, 1, Infinity),
+    tlsFor: tls === false ? null : tlsOf(tls === true ? {} : tls),
+    login: sasl === undefined ? null : loginOf(sasl),
+  };
+}
+
+/** @throws QueueError */
+export function loopSettings(topics: string | readonly string[], options: TakeOptions): LoopSettings {
+  refuseOthers("a loop", options, "concurrency prefetch jobTimeoutMs retryDelayMs signal");
+  const names = [topics].flat();
+  if (names.length === 0 || !names.every(isName)) throw wrong('the topic is missing, as in take("mails")');
+  if (options.signal !== undefined && typeof options.signal?.addEventListener !== "function")
+    throw wrong("signal must be an AbortSignal, such as the signal of an AbortController");
+  const delays = [options.retryDelayMs ?? RETRY_DELAYS_MS].flat();
+  if (delays.length === 0) throw wrong("retryDelayMs needs at least one number; 0 is for no wait");
+  return {
+    topics: [...new Set(names)],
+    concurrency: whole("concurrency", options.concurrency ?? 1, 1, 100_000),
+    prefetch: whole("prefetch", options.prefetch ?? 100, 0, 100_000),
+    jobTimeoutMs: whole("jobTimeoutMs", options.jobTimeoutMs ?? Infinity, 1, Infinity),
+    retryDelaysMs: delays.map((one) => checkedDelay("retryDelayMs", one)),
+  };
+}
+
+/** @throws QueueError */
+export const checkedDelay = (name: string, ms: number): number => whole(name, ms, 0, DELAY_MAX_MS);
+
+/** The wait after this delivery has failed. */
+export function retryDelayMs({ retryDelaysMs }: LoopSettings, deliveryCount: number): number {
+  return retryDelaysMs[Math.min(deliveryCount, retryDelaysMs.length) - 1] ?? 0;
+}
+
+/** Names in other Kafka clients. */
+const SYNONYMS: ReadonlyMap<string, string> = new Map([
+  ["groupId", "group"],
+  ["ssl", "tls"],
+  ["bootstrap", "brokers"],
+  ["bootstrapBrokers", "brokers"],
+  ["fromBeginning", "from"],
+]);
+
+/** A misspelled `tls` would send passwords in plain text. */
+function refuseOthers(of: string, given: unknown, known: string): void {
+  const names = known.split(" ");
+  if (typeof given !== "object" || given === null) throw wrong(`${of} takes an object with ${names.join(", ")}`);
+  const other = Object.keys(given).find((name) => !names.includes(name));
+  if (other === undefined) return;
+  const meant = names.find((name) => name === SYNONYMS.get(other));
+  const near = meant === undefined ? didYouMean(other, names) : `; did you mean ${meant}?`;
+  throw wrong(`${of} has no option ${other}${near || `; it has ${names.join(", ")}`}`);
+}
+
+function whole(name: string, value: number, least: number, most: number): number {
+  if (value === most || (Number.isInteger(value) && value >= least && value <= Math.min(most, INT32_MAX))) return value;
+  throw wrong(`${name} must be a whole number from ${least} to ${Math.min(most, INT32_MAX)}, not ${String(value)}`);
+}
+
+function addressesOf(brokers: string | readonly string[]): readonly Remote[] {
+  const parts = [brokers].flat().flatMap((one) => (isName(one) ? one.split(",") : []));
+  const texts = parts.map((one) => one.trim()).filter(isName);
+  if (texts.length === 0) throw wrong('brokers is missing: give "host:port", or a list of them');
+  return texts.map((text) => {
+    const address = readAddress(text, PORT);
+    if (address === null) throw wrong(`brokers: ${text} is not host:port`);
+    return address;
+  });
+}
+
+function tlsOf(tls: QueueTls): (host: string) => TlsClientOptions {
+  refuseOthers("tls", tls, "ca cert key servername");
+  const pem = (name: string, given: NonNullable<QueueTls["ca"]>) => {
+    const text = [given].flat().map((one) => (typeof one === "string" ? one : Buffer.from(one).toString()));
+    if (text.length > 0 && text.every((one) => one.includes("-----BEGIN "))) return text.join("\n");
+    throw wrong(`tls.${name} must be PEM text: give the content of the file, as readFileSync(path) returns it`);
+  };
+  const { ca, cert, key, servername } = tls;
+  if ((cert === undefined) !== (key === undefined)) throw wrong("tls.cert and tls.key are only of use together");
+  const material = {
+    own: cert === undefined || key === undefined ? null : { chain: pem("cert", cert), key: pem("key", key) },
+    authorities: ca === undefined ? null : pem("ca", ca),
+  };
+  const identity = { current: () => material, versions: ["TLSv1.2", "TLSv1.3"], ciphers: null } as const;
+  return (host) => ({ ...identity, name: servername === undefined ? host : servername });
+}
+
+function loginOf(sasl: QueueSasl): SaslLogin {
+  refuseOthers("sasl", sasl, "mechanism username password token extensions");
+  const mechanism = MECHANISMS.find((one) => one === String(sasl.mechanism).toUpperCase());
+  if (mechanism === undefined) throw wrong(`sasl.mechanism must be one of ${MECHANISMS.join(", ")}`);
+  if (mechanism !== "OAUTHBEARER") {
+    if (!("username" in sasl) || !isName(sasl.username) || !isName(sasl.password))
+      throw wrong(`sasl.username and sasl.password are needed for ${mechanism}`);
+    return { mechanism, user: sasl.username, password: sasl.password };
+  }
+  if (!("token" in sasl) || !(isName(sasl.token) || typeof sasl.token === "function"))
+    throw wrong("sasl.token is needed for OAUTHBEARER: a string, or a function that returns one");
+  const { token, extensions = {} } = sasl;
+  let latest = "";
+  return {
+    mechanism,
+    extensions: new Map(Object.entries(extensions)),
+    token: () => latest,
+    async prepare() {
+      try {
+        latest = typeof token === "string" ? token : await token();
+      } catch (cause) {
+        throw new QueueError("unreachable", `sasl.token has failed: ${String(cause)}`, { cause });
+      }
+      if (!isName(latest)) throw wrong("sasl.token has returned no string");
+    },
+  };
+}

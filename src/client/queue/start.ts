@@ -1,0 +1,107 @@
+/** Before a loop joins its group: the cluster answers and has share groups, the topics exist, and the group begins where `from` says. */
+import type { BrokerClient } from "../connection/broker-client.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { DescribeConfigsRequest, DescribeConfigsResponse } from "../../protocol/wire/messages/32-describe-configs.js";
+import {
+  IncrementalAlterConfigsRequest,
+  IncrementalAlterConfigsResponse,
+} from "../../protocol/wire/messages/44-incremental-alter-configs.js";
+import { ShareFetchRequest } from "../../protocol/wire/messages/78-share-fetch.js";
+import { initCodecs } from "../../protocol/records/codecs.js";
+import { addressText } from "../../platform/world/address.js";
+import {
+  brokerError,
+  commandText,
+  connectionError,
+  isPassing,
+  NO_SHARE_GROUPS,
+  type Refusal,
+  refusalText,
+} from "./advice.js";
+import type { Brokers } from "./brokers.js";
+import { type Context, Outage } from "./context.js";
+import { QueueError } from "./queue-error.js";
+
+/** The version with renewed locks and a strict limit of records. */
+const RENEWS_SINCE = 2;
+/** How long a new topic or setting may be unknown to some brokers. */
+const NEWS_MS = 2_000;
+const LOOK_MS = 10;
+const GROUP_RESOURCE = 32;
+const RESET = "share.auto.offset.reset";
+
+/** @throws QueueError */
+export async function prepare(context: Context, brokers: Brokers): Promise<void> {
+  const { world, settings } = context;
+  const untilMs = world.clock.nowMs() + settings.connectTimeoutMs;
+  const outage = new Outage(context);
+  await initCodecs();
+  for (;;) {
+    try {
+      await findTopics(context, brokers);
+      return await setStart(context, brokers);
+    } catch (error) {
+      if (!(error instanceof QueueError) || !isPassing(error) || world.clock.nowMs() >= untilMs) throw error;
+      await world.clock.sleep(outage.failed(error));
+    }
+  }
+}
+
+export const missingText = (topic: string): string =>
+  `topic ${topic} does not exist; ${commandText("topics create", topic)} creates it`;
+
+async function findTopics({ world: { clock } }: Context, brokers: Brokers): Promise<void> {
+  const version = await brokers.lookUp((client) => Promise.resolve(client.versions.newest(ShareFetchRequest)));
+  if ((version ?? 0) < RENEWS_SINCE) throw new QueueError("unsupported", NO_SHARE_GROUPS);
+  for (const untilMs = clock.nowMs() + NEWS_MS; ; await clock.sleep(5 * LOOK_MS)) {
+    const [missing] = await brokers.refresh();
+    if (missing === undefined) return;
+    if (clock.nowMs() >= untilMs) throw new QueueError("unknown-topic", missingText(missing));
+  }
+}
+
+/** A leader reads the setting once, at the group's first fetch. So every broker has to know it before. */
+async function setStart(context: Context, brokers: Brokers): Promise<void> {
+  const { world, settings } = context;
+  const { group, from } = settings;
+  if (from === null) return;
+  const resource = { resourceType: GROUP_RESOURCE, resourceName: group };
+  const isSet = async (client: BrokerClient) => {
+    const resources = [{ ...resource, configurationKeys: [RESET] }];
+    const [result] = (await client.request(DescribeConfigsRequest, DescribeConfigsResponse, { resources })).results;
+    check(result, context);
+    return result?.configs.find(({ name }) => name === RESET)?.value === from;
+  };
+  await brokers.lookUp(async (client) => {
+    if (await isSet(client)) return;
+    const resources = [{ ...resource, configs: [{ name: RESET, configOperation: 0, value: from }] }];
+    const answer = await client.request(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, { resources });
+    check(answer.responses[0], context);
+  });
+  const waits = [...brokers.metadata.brokers.values()].map(async (address) => {
+    let client: BrokerClient | null = null;
+    try {
+      client = await brokers.open(address, NEWS_MS);
+      for (const untilMs = world.clock.nowMs() + NEWS_MS; !(await isSet(client)); await world.clock.sleep(LOOK_MS))
+        if (world.clock.nowMs() >= untilMs) throw new QueueError("unreachable", `a broker does not learn ${RESET}`);
+    } catch (error) {
+      throw connectionError(error, addressText(address), settings);
+    } finally {
+      client?.close();
+    }
+  });
+  await Promise.all(waits);
+}
+
+function check(refusal: Refusal | undefined, { settings }: Context): void {
+  if (refusal === undefined || refusal.errorCode === 0) return;
+  const error = errorName(refusal.errorCode);
+  const what = `the option from cannot set ${RESET} of group ${settings.group}`;
+  if (error === "GROUP_AUTHORIZATION_FAILED")
+    throw new QueueError(
+      "not-authorized",
+      `${what}, which needs describe-configs and alter-configs on it; or leave from out, and let an administrator run ${commandText("groups alter", settings.group, `--config ${RESET}=${settings.from}`)}`,
+    );
+  if (error === "INVALID_CONFIG") throw new QueueError("refused", `${what}: ${refusalText(refusal)}`);
+  throw brokerError(refusal, settings, settings.topics);
+}

@@ -1,0 +1,63 @@
+/** Maps values to positions in a drawing. */
+import { assert } from "../../platform/base/assert.js";
+
+export interface Scale {
+  at(value: number): number;
+  /** Round values, for the labels of the axis. */
+  readonly ticks: readonly number[];
+}
+
+export interface Ends {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Starts at 0. */
+export function linear(most: number, place: Ends): Scale {
+  assert(most >= 0, "a linear scale is not negative");
+  const step = roundStep(most / 4);
+  const count = Math.max(1, Math.ceil(most / step - 1e-9));
+  const top = step * count;
+  return {
+    at: (value) => place.from + ((place.to - place.from) * value) / top,
+    ticks: Array.from({ length: count + 1 }, (_, i) => i * step),
+  };
+}
+
+/** 1, 2 or 5 times a power of ten, not below `least`. */
+export function roundStep(least: number): number {
+  if (least <= 0) return 1;
+  const power = 10 ** Math.floor(Math.log10(least));
+  const factor = [1, 2, 5, 10].find((one) => one * power >= least * (1 - 1e-9)) ?? 10;
+  return factor * power;
+}
+
+/** 0 and less are at the lower end. Both ends are 1, 2 or 5 times a power of ten. */
+export function logarithmic(values: readonly number[], place: Ends): Scale {
+  const positive = values.filter((value) => value > 0);
+  const ladder = rungs(Math.min(...positive), Math.max(...positive));
+  const [bottom = 1, top = 10] = [ladder[0], ladder[ladder.length - 1]];
+  const perFactor = (place.to - place.from) / Math.log(top / bottom);
+  const tens = ladder.filter((rung) => Number.isInteger(Math.round(Math.log10(rung) * 1e6) / 1e6));
+  return {
+    at: (value) => place.from + perFactor * Math.log(Math.max(value, bottom) / bottom),
+    ticks: ladder.length <= MOST_TICKS ? ladder : tens,
+  };
+}
+const MOST_TICKS = 8;
+
+/** 1, 2 and 5 times powers of ten, from below `least` to above `most`: at least two. */
+function rungs(least: number, most: number): readonly number[] {
+  if (!(least > 0 && Number.isFinite(least))) return [1, 10];
+  const ladder: number[] = [];
+  for (
+    let power = Math.floor(Math.log10(least));
+    ladder.length < 2 || (ladder[ladder.length - 1] ?? 0) < most;
+    power++
+  ) {
+    for (const factor of [1, 2, 5]) ladder.push(Number(`${factor}e${power}`));
+  }
+  const first = ladder.findLastIndex((rung) => rung <= least);
+  const last = ladder.findIndex((rung) => rung >= most);
+  return ladder.slice(Math.max(0, first), Math.max(first + 1, last) + 1);
+}

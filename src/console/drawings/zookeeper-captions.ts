@@ -1,0 +1,111 @@
+/** What has happened in a cluster on ZooKeeper between two moments, and the rule behind it. */
+import type { Znodes, ZooKeeperBrokerState, ZooKeeperMoment, ZooKeeperServer } from "../../protocol/reports/quorum.js";
+import type { Caption } from "./words.js";
+
+export function zookeeperCaptions(before: ZooKeeperMoment, moment: ZooKeeperMoment): readonly Caption[] {
+  return [
+    ...moment.servers.flatMap((is, i) => ofServer(before.servers[i], is)),
+    ...(before.znodes === null || moment.znodes === null ? [] : ofZnodes(before.znodes, moment.znodes)),
+    ...moment.brokers.flatMap(({ id, state }) => {
+      const was = before.brokers.find((one) => one.id === id)?.state ?? null;
+      return was === null || state === null ? [] : [...ofConnection(id, was, state, moment), ...ofRole(id, was, state)];
+    }),
+  ];
+}
+
+function ofServer(was: ZooKeeperServer | undefined, { name, mode, zxid }: ZooKeeperServer): readonly Caption[] {
+  if (was === undefined || mode === null) return [];
+  if (mode === "leader" && was.mode !== "leader")
+    return [
+      {
+        kind: "event",
+        text: `Server ${name} leads the ensemble.`,
+        lesson:
+          "The ensemble has an election and an epoch of its own, apart from the controller\u2019s. Sessions outlive it.",
+      },
+    ];
+  if (mode === "looking" && was.mode !== null && was.mode !== mode)
+    return [{ kind: "event", text: `Server ${name} has lost its leader, and disconnects its clients.` }];
+  if (mode !== "leader" || zxid === null || zxid.counter === was.zxid?.counter) return [];
+  const lesson = "Each change is a transaction with the next zxid, on the disks of a majority of the servers.";
+  return [
+    { kind: "routine", text: `The ensemble commits transaction ${zxid.counter} of its epoch ${zxid.epoch}.`, lesson },
+  ];
+}
+
+function ofZnodes(was: Znodes, is: Znodes): readonly Caption[] {
+  const captions: Caption[] = [
+    ...was.brokers
+      .filter((id) => !is.brokers.includes(id))
+      .map((id) => ({
+        kind: "event" as const,
+        text: `/brokers/ids/${id} is deleted: the session of broker ${id} has ended.`,
+        lesson:
+          "A broken connection does not end a session. Unless its client closes it, the whole session timeout passes first.",
+      })),
+    ...is.brokers
+      .filter((id) => !was.brokers.includes(id))
+      .map((id) => ({
+        kind: "event" as const,
+        text: `Broker ${id} creates /brokers/ids/${id}.`,
+        lesson:
+          "That znode is ephemeral: it lives as long as the broker\u2019s session. The controller watches these znodes.",
+      })),
+  ];
+  if (is.controller === was.controller && is.epoch === was.epoch) return captions;
+  return [
+    ...captions,
+    is.controller === null
+      ? {
+          kind: "election",
+          text: "/controller is deleted.",
+          lesson: "It is ephemeral too. All brokers watch it, and now race to create it.",
+        }
+      : {
+          kind: "election",
+          text: `Broker ${is.controller} creates /controller, and raises the epoch to ${is.epoch}.`,
+          lesson:
+            "There are no votes: the first to create the znode wins. ZooKeeper refuses the writes of an older epoch from now on.",
+        },
+  ];
+}
+
+function ofConnection(
+  id: number,
+  was: ZooKeeperBrokerState,
+  is: ZooKeeperBrokerState,
+  { servers }: ZooKeeperMoment,
+): readonly Caption[] {
+  if (is.server === was.server) return [];
+  if (is.server !== null)
+    return [{ kind: "routine", text: `Broker ${id} connects to server ${servers[is.server]?.name ?? ""}.` }];
+  const lesson = "Its session lives on, if it reaches any server before the timeout.";
+  return [{ kind: "event", text: `Broker ${id} has lost its connection to ZooKeeper.`, lesson }];
+}
+
+function ofRole(id: number, was: ZooKeeperBrokerState, is: ZooKeeperBrokerState): readonly Caption[] {
+  const election = (text: string, lesson: string): Caption[] => [
+    { kind: "election", text: `Broker ${id} ${text}.`, lesson },
+  ];
+  if (is.role === "loading" && was.role !== "loading")
+    return election(
+      "has won, and reads all metadata from ZooKeeper",
+      "A new controller knows nothing yet. This takes longer with every partition.",
+    );
+  if (is.role === "controller" && was.role !== "controller")
+    return election(
+      `is the active controller, in epoch ${is.epoch}`,
+      "It connects to every broker, and pushes all metadata to it.",
+    );
+  if (is.role === "broker" && was.role !== "broker")
+    return election(
+      "is no longer the controller",
+      "It gives up when a write of its own fails, or it learns that its session has expired or another was elected.",
+    );
+  if (is.role === "broker" && is.epoch > was.epoch)
+    return election(
+      `follows the controller of epoch ${is.epoch}`,
+      "From now on it ignores controllers of older epochs.",
+    );
+  return [];
+}

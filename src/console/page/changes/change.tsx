@@ -1,0 +1,157 @@
+/** A change in three steps: a form, a preview of exactly what will happen, and what has happened. */
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { Applied, Changes, Preview } from "../../../protocol/reports/changes.js";
+import { post, read } from "../kit/api.js";
+import { Confirm } from "../kit/confirm.js";
+import { count } from "../kit/format.js";
+import { Command, Notice } from "../kit/parts.js";
+import { useSession } from "../kit/session.js";
+import { Table } from "../kit/table.js";
+import { save } from "../records/download.js";
+
+interface OpenerProps {
+  label: ComponentChildren;
+  isQuiet?: boolean;
+  children: (close: () => void) => ComponentChildren;
+}
+
+/** The button of a dialog; nothing where changes are switched off. */
+export function Opener({ label, isQuiet = false, children }: OpenerProps) {
+  const [isOpen, setOpen] = useState(false);
+  if (!useSession().allowsChanges) return null;
+  return (
+    <>
+      <button type="button" class={isQuiet ? "quiet" : ""} aria-haspopup="dialog" onClick={() => setOpen(true)}>
+        {label}
+      </button>
+      {isOpen && children(() => setOpen(false))}
+    </>
+  );
+}
+
+/** Text fields of a form. @returns its values, and the props of the control of a field */
+export function useForm<Form extends { readonly [name in keyof Form]: string }>(initial: Form) {
+  const [form, setForm] = useState(initial);
+  const set = (name: keyof Form, value: string) => setForm((before) => ({ ...before, [name]: value }));
+  const control = (name: keyof Form) => ({
+    value: form[name],
+    autocomplete: "off",
+    autocapitalize: "off" as const,
+    spellcheck: false,
+    onInput: (event: { currentTarget: { value: string } }) => set(name, event.currentTarget.value),
+  });
+  return [form, control] as const;
+}
+
+interface ChangeProps<Name extends keyof Changes> {
+  name: Name;
+  form: Changes[Name];
+  title: string;
+  action: string;
+  danger?: boolean;
+  /** In place of the last step. */
+  onApplied?: () => void;
+  onClose: () => void;
+  children: ComponentChildren;
+}
+
+export function Change<Name extends keyof Changes>(props: ChangeProps<Name>) {
+  const { name, form, title, action, danger = false, onApplied, onClose, children } = props;
+  const [previewed, setPreviewed] = useState<{ readonly form: Changes[Name]; readonly preview: Preview } | null>(null);
+  const [applied, setApplied] = useState<Applied | null>(null);
+  const next = async () => {
+    if (applied !== null) return true;
+    if (previewed === null) {
+      setPreviewed({ form, preview: await read<Preview>(`preview-${name}`, form) });
+      return false;
+    }
+    const done = await post<Applied>(name, { ...previewed.form, plan: previewed.preview.plan });
+    if (onApplied === undefined) setApplied(done);
+    onApplied?.();
+    return onApplied !== undefined;
+  };
+  const step = applied !== null ? "applied" : previewed !== null ? "preview" : "form";
+  return (
+    <Confirm
+      title={title}
+      action={{ form: "Preview", preview: action, applied: "Close" }[step]}
+      danger={danger && step === "preview"}
+      disabled={previewed?.preview.plan === null}
+      step={step}
+      isDone={step === "applied"}
+      onConfirm={next}
+      onClose={onClose}
+    >
+      <Step key={step}>
+        {applied !== null ? (
+          <Outcome applied={applied} />
+        ) : previewed !== null ? (
+          <Plan preview={previewed.preview} onBack={() => setPreviewed(null)} />
+        ) : (
+          children
+        )}
+      </Step>
+    </Confirm>
+  );
+}
+
+/** Takes the focus, so that a screen reader begins here, and a second Enter confirms nothing unread. */
+function Step({ children }: { children: ComponentChildren }) {
+  const step = useRef<HTMLDivElement>(null);
+  const focus = () => (step.current?.querySelector<HTMLElement>("input, select") ?? step.current)?.focus();
+  useLayoutEffect(() => queueMicrotask(focus), []); // the dialog opens after the effects of its children
+  return (
+    <div class="stack change-step" ref={step} tabIndex={-1}>
+      {children}
+    </div>
+  );
+}
+
+function Plan({ preview, onBack }: { preview: Preview; onBack: () => void }) {
+  const { summary, columns, rows, moreRows, notes, command } = preview;
+  return (
+    <>
+      <p>
+        <strong>{summary}</strong>{" "}
+        <button type="button" class="quiet" onClick={onBack}>
+          Edit
+        </button>
+      </p>
+      {rows.length > 0 && (
+        <div class="change-rows" role="group" aria-label="What changes" tabIndex={0}>
+          <Table
+            label="Changes"
+            rows={rows}
+            rowKey={(row) => row.join()}
+            columns={columns.map((title, i) => ({ title, cell: (row: readonly string[]) => row[i] }))}
+          />
+          {moreRows > 0 && <p class="muted">and {count(moreRows)} more</p>}
+        </div>
+      )}
+      {notes.length > 0 && <Notice tone="warn">{notes.join("\n")}</Notice>}
+      <small class="muted">The same as a command:</small>
+      <Command text={command} />
+    </>
+  );
+}
+
+function Outcome({ applied: { summary, undo } }: { applied: Applied }) {
+  return (
+    <>
+      <Notice tone="good">{summary}</Notice>
+      {undo !== undefined && (
+        <>
+          <p>
+            To be able to undo it,{" "}
+            <button type="button" onClick={() => save(undo.file, [undo.content])}>
+              Save {undo.file}
+            </button>{" "}
+            for this command:
+          </p>
+          <Command text={undo.command} />
+        </>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,77 @@
+/** What `kontiki explain` prints: the cause, what shows it, what to do, and what has happened. */
+import type { Explanation, Finding, TimelineEntry } from "../../../protocol/reports/explanation.js";
+import { ago } from "../kit/format.js";
+import { Card, Command, Empty, Time, type Tone } from "../kit/parts.js";
+import { Verdict } from "../kit/verdict.js";
+import { capitalized, Gaps } from "../kit/words.js";
+
+/** An explanation asks every node. */
+export const EXPLAIN_EVERY_MS = 5_000;
+
+const TONES = { ok: "good", warning: "warn", error: "bad" } as const;
+export const toneOf = ({ severity }: Finding): Tone => TONES[severity];
+
+export function Explained(explanation: Explanation) {
+  const { also, unknown, timeline, atMs } = explanation;
+  return (
+    <>
+      {[explanation, ...also].map((finding) => (
+        <FindingBox {...finding} />
+      ))}
+      <Gaps of={unknown} />
+      <Card title="What happened" note={timeline.length > 0 && "the newest first"}>
+        <Timeline entries={timeline} nowMs={atMs} />
+      </Card>
+    </>
+  );
+}
+
+function FindingBox(finding: Finding) {
+  const { summary, evidence, remedies } = finding;
+  return (
+    <Verdict tone={toneOf(finding)} sentence={summary}>
+      {evidence.length > 0 && (
+        <ul>
+          {evidence.map((line) => (
+            <li>{line}</li>
+          ))}
+        </ul>
+      )}
+      {remedies.length > 0 && (
+        <div class="remedies">
+          <h2>What to do</h2>
+          {remedies.map(({ text, command }) => (
+            <div>
+              <p class="text">{capitalized(text)}</p>
+              {command !== null && <Command text={command} />}
+            </div>
+          ))}
+        </div>
+      )}
+    </Verdict>
+  );
+}
+
+function Timeline({ entries, nowMs }: { entries: readonly TimelineEntry[]; nowMs: number }) {
+  if (entries.length === 0)
+    return <Empty title="Nothing that the nodes remember">They keep events in memory, since they started.</Empty>;
+  const seen = new Map<string, number>();
+  const keyOf = ({ atMs, event }: TimelineEntry) => {
+    const name = `${atMs} ${event}`;
+    seen.set(name, (seen.get(name) ?? 0) + 1);
+    return `${name} ${seen.get(name)}`;
+  };
+  return (
+    <ol class="timeline">
+      {entries
+        .map((entry) => (
+          <li key={keyOf(entry)}>
+            <Time atMs={entry.atMs} />
+            <span class="text">{entry.text}</span>
+            <small class="muted wide">{ago(nowMs - entry.atMs)}</small>
+          </li>
+        ))
+        .reverse()}
+    </ol>
+  );
+}

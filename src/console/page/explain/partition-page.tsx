@@ -1,0 +1,23 @@
+import type { Explanation } from "../../../protocol/reports/explanation.js";
+import { Loaded } from "../kit/loaded.js";
+import { Page } from "../kit/parts.js";
+import { href, topicHref } from "../kit/route.js";
+import { useView } from "../kit/use-view.js";
+import { Explained, EXPLAIN_EVERY_MS } from "./explained.js";
+
+/** @param partition as the address has it: the server checks it */
+export function PartitionPage({ topic, partition }: { topic: string; partition: string }) {
+  const view = useView<Explanation>("explain-partition", { topic, partition }, { everyMs: EXPLAIN_EVERY_MS });
+  return (
+    <Page
+      title={`Partition ${partition}`}
+      crumbs={[
+        ["Topics", href(["topics"])],
+        [topic, topicHref(topic)],
+      ]}
+      actions={<a href={topicHref(topic, "records", { partition })}>Its records</a>}
+    >
+      <Loaded view={view}>{(explanation) => <Explained {...explanation} />}</Loaded>
+    </Page>
+  );
+}

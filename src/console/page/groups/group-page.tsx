@@ -1,0 +1,100 @@
+/** A group: why it is as it is, its lag, members and partitions, and its rebalances. */
+import type { Explanation } from "../../../protocol/reports/explanation.js";
+import type { GroupPartitionSort, GroupRow, GroupView } from "../../../protocol/reports/groups.js";
+import type { Rebalances } from "../../../protocol/reports/rebalances.js";
+import { ResetOffsets } from "../changes/reset-offsets.js";
+import { Explained, EXPLAIN_EVERY_MS, toneOf } from "../explain/explained.js";
+import { Chart, SpanSwitch } from "../kit/chart.js";
+import { brief, count, plural } from "../kit/format.js";
+import { useList } from "../kit/list.js";
+import { Loaded } from "../kit/loaded.js";
+import { Card, Page } from "../kit/parts.js";
+import { groupHref, href, useParam } from "../kit/route.js";
+import { Tabs } from "../kit/tabs.js";
+import { useView } from "../kit/use-view.js";
+import { Verdict } from "../kit/verdict.js";
+import { Gaps, groupName } from "../kit/words.js";
+import { Deliveries } from "./deliveries.js";
+import { GivenUp, State } from "./group-table.js";
+import { Members } from "./members.js";
+import { Offsets } from "./offsets.js";
+import { RebalanceList } from "./rebalances.js";
+
+const TABS = [
+  ["Overview", undefined],
+  ["Why", "why"],
+  ["Rebalances", "rebalances"],
+] as const;
+
+export function GroupPage({ name, tab }: { name: string; tab: string | undefined }) {
+  const shown = TABS.find(([, one]) => one === tab)?.[1];
+  const { query, order } = useList<GroupPartitionSort>("lag", ["partition", "member"]);
+  const [span] = useParam("span");
+  const view = useView<GroupView>("group", { name, ...query, span: span || null });
+  const everyMs = view.data?.nextMs ?? EXPLAIN_EVERY_MS;
+  const why = useView<Explanation>(
+    "explain-group",
+    { group: name },
+    { everyMs: 2 * Math.max(everyMs, EXPLAIN_EVERY_MS) },
+  );
+  const history = useView<{ rebalances: Rebalances | null }>(
+    shown === "why" ? null : "rebalances",
+    { group: name },
+    { everyMs },
+  );
+  const group = view.data?.group;
+  return (
+    <Page
+      title={groupName(name)}
+      crumbs={[["Groups", href(["groups"])]]}
+      actions={view.data && <ResetOffsets group={name} topics={topicsOf(view.data)} />}
+      lead={group ? <Summary {...group} /> : "\u00a0"}
+    >
+      <Tabs label="Group" tabs={TABS} shown={shown} hrefOf={(one) => groupHref(name, one)} />
+      {shown === undefined && why.data !== undefined && (
+        <Verdict tone={toneOf(why.data)} sentence={why.data.summary}>
+          {why.data.cause !== "healthy" && (
+            <p>
+              <a href={groupHref(name, "why")}>See why, and what to do</a>
+            </p>
+          )}
+        </Verdict>
+      )}
+      {shown === "why" && <Loaded view={why}>{(data) => <Explained {...data} />}</Loaded>}
+      {shown === "rebalances" && <Loaded view={history}>{(data) => <RebalanceList of={data.rebalances} />}</Loaded>}
+      {shown === undefined && (
+        <Loaded view={view}>
+          {(data) => (
+            <>
+              <Gaps of={data.gaps} />
+              <Card title="Lag" actions={<SpanSwitch shown={data.lagHistory} />}>
+                <Chart
+                  label="Lag"
+                  lines={[{ name: "records", series: data.lagHistory, now: data.group.lag }]}
+                  format={count}
+                  short={brief}
+                />
+              </Card>
+              {data.share !== null && <Deliveries {...data.share} />}
+              <Members {...data} rebalances={history.data?.rebalances ?? null} />
+              <Offsets view={data} order={order} />
+            </>
+          )}
+        </Loaded>
+      )}
+    </Page>
+  );
+}
+
+const topicsOf = ({ group, partitions }: GroupView) => [
+  ...new Set([...group.topics, ...partitions.rows.map(({ topic }) => topic)]),
+];
+
+function Summary({ state, type, members, coordinator, givenUp }: GroupRow) {
+  return (
+    <>
+      <State state={state} /> <GivenUp givenUp={givenUp} /> {type} group · {plural(members, "member")} · coordinated by
+      broker {coordinator}
+    </>
+  );
+}

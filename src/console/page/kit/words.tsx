@@ -1,0 +1,60 @@
+/** Names, amounts and sentences that come from the server. */
+import type { Live } from "../../../protocol/reports/live.js";
+import type { PartitionHealth } from "../../../protocol/reports/topics.js";
+import { count } from "./format.js";
+import { Command, Notice, type Tone } from "./parts.js";
+import { groupHref, partitionHref, topicHref } from "./route.js";
+
+export const HEALTH_TONES: { readonly [health in PartitionHealth]: Tone } = {
+  healthy: "good",
+  degraded: "warn",
+  impaired: "bad",
+  offline: "bad",
+};
+
+/** Anything can be a group's name: nothing at all, or only spaces. */
+export const groupName = (name: string) => (name.trim() === "" ? `“${name}”` : name);
+
+export const GroupLink = ({ name }: { name: string }) => <a href={groupHref(name)}>{groupName(name)}</a>;
+export const TopicLink = ({ name }: { name: string }) => <a href={topicHref(name)}>{name}</a>;
+
+export const PartitionLink = ({ topic, partition }: { topic: string; partition: number }) => (
+  <a href={partitionHref(topic, partition)}>
+    {topic}-{partition}
+  </a>
+);
+
+export function Amount({ of, as = count }: { of: number | null | undefined; as?: (n: number) => string }) {
+  return of === null || of === undefined ? <None /> : <span class={of === 0 ? "muted" : ""}>{as(of)}</span>;
+}
+
+export const None = () => <span class="muted">–</span>;
+
+/** `0–3, 7`. */
+export function ranges(numbers: readonly number[]): string {
+  const runs: [number, number][] = [];
+  for (const n of numbers.toSorted((a, b) => a - b)) {
+    const last = runs.at(-1);
+    if (last?.[1] === n - 1) last[1] = n;
+    else runs.push([n, n]);
+  }
+  return runs.map(([from, to]) => (from === to ? `${from}` : `${from}${to === from + 1 ? ", " : "–"}${to}`)).join(", ");
+}
+
+/** Only for texts that do not begin with a name. */
+export const capitalized = (text: string) => `${text.charAt(0).toUpperCase()}${text.slice(1)}`;
+
+/** A sentence in which commands stand in double quotes: each of them can be copied. */
+export function Advice({ text }: { text: string }) {
+  return (
+    <div class="advice">
+      {capitalized(text)
+        .split(/"(kontiki [^"]*)"/)
+        .map((part, i) => (i % 2 === 1 ? <Command text={part} /> : part))}
+    </div>
+  );
+}
+
+export function Gaps({ of }: { of: Live["gaps"] }) {
+  return of.length === 0 ? null : <Notice>{of.map(capitalized).join("\n")}</Notice>;
+}

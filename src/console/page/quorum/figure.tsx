@@ -1,0 +1,58 @@
+/** A picture of src/console/drawings in the page. */
+import { h, type VNode } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { picturesOf } from "../../drawings/moment.js";
+import { PICTURE_STYLE } from "../../drawings/style.js";
+import type { Picture, Shape } from "../../drawings/svg.js";
+import type { Moment } from "../../../protocol/reports/quorum.js";
+import { Card } from "../kit/parts.js";
+
+/** Below that width a picture shrinks as a whole. */
+const LEAST_WIDTH = 300;
+
+/** The rules are text, since the report of a comparison needs them too. */
+export function usePictureStyle(): void {
+  useLayoutEffect(() => {
+    const sheet = new CSSStyleSheet();
+    sheet.replaceSync(PICTURE_STYLE);
+    document.adoptedStyleSheets = [...document.adoptedStyleSheets, sheet];
+    return () => void (document.adoptedStyleSheets = document.adoptedStyleSheets.filter((one) => one !== sheet));
+  }, []);
+}
+
+/** Drawn for the width that it has. */
+export function Figure({ draw }: { draw: (width: number) => Picture }) {
+  const figure = useRef<HTMLElement>(null);
+  const [width, setWidth] = useState(LEAST_WIDTH);
+  useLayoutEffect(() => {
+    const measure = () => setWidth(Math.max(LEAST_WIDTH, Math.floor(figure.current?.clientWidth ?? 0)));
+    const observer = new ResizeObserver(measure);
+    if (figure.current !== null) observer.observe(figure.current);
+    measure();
+    return () => observer.disconnect();
+  }, []);
+  const picture = draw(width);
+  return (
+    <figure class="drawn" ref={figure}>
+      {element(picture.svg)}
+      <figcaption aria-hidden="true">{picture.says}</figcaption>
+    </figure>
+  );
+}
+
+/** All pictures of one moment, side by side where there is room. */
+export function MomentCards({ moment }: { moment: Moment }) {
+  return (
+    <>
+      {picturesOf(moment).map(({ title, draw }) => (
+        <Card key={title} title={title}>
+          <Figure draw={draw} />
+        </Card>
+      ))}
+    </>
+  );
+}
+
+function element({ tag, attributes, children }: Shape): VNode {
+  return h(tag, attributes, ...children.map((child) => (typeof child === "string" ? child : element(child)))) as VNode;
+}

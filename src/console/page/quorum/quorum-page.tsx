@@ -1,0 +1,84 @@
+/** The quorum of the live cluster, or its ZooKeeper. */
+import { useMemo, useRef } from "preact/hooks";
+import { closeUp, electionsIn, withLook } from "../../drawings/lanes.js";
+import { timeLine } from "../../drawings/time-line.js";
+import type { Moment, QuorumView } from "../../../protocol/reports/quorum.js";
+import { dateTime } from "../kit/format.js";
+import { Loaded } from "../kit/loaded.js";
+import { Card, Command, Empty, Notice, Page } from "../kit/parts.js";
+import { useParam } from "../kit/route.js";
+import { useView } from "../kit/use-view.js";
+import { Figure, MomentCards, usePictureStyle } from "./figure.js";
+
+const EVERY_MS = 2_000;
+const PERIODS = [
+  ["1 min", 1],
+  ["10 min", 10],
+  ["1 h", 60],
+  ["24 h", 1_440],
+] as const;
+
+export function QuorumPage() {
+  usePictureStyle();
+  const view = useView<QuorumView>("quorum", {}, { everyMs: EVERY_MS });
+  const isZooKeeper = view.data?.moment?.kind === "zookeeper";
+  return (
+    <Page
+      title={isZooKeeper ? "ZooKeeper" : "Quorum"}
+      lead={
+        isZooKeeper
+          ? "One broker is the controller, for as long as its session with ZooKeeper lives."
+          : "The controllers elect a leader, which writes every change of metadata to a log. A majority has to agree to both."
+      }
+    >
+      <Loaded view={view}>
+        {(look) =>
+          look.moment === null ? (
+            <Empty title="Nothing to draw">{look.notes.join(" ")}</Empty>
+          ) : (
+            <Live look={look} moment={look.moment} />
+          )
+        }
+      </Loaded>
+    </Page>
+  );
+}
+
+function Live({ look, moment }: { look: QuorumView; moment: Moment }) {
+  const seen = useRef<QuorumView | null>(null);
+  const { lanes, atMs } = useMemo(() => (seen.current = withLook(seen.current, look)), [look]);
+  const [chosen, choose] = useParam("minutes");
+  const minutes = PERIODS.find(([, one]) => String(one) === chosen)?.[1] ?? 1;
+  const { kind } = moment;
+  const recent = { fromMs: atMs - minutes * 60_000, untilMs: atMs, zeroMs: atMs, zeroLabel: "now" };
+  const election = electionsIn(lanes).at(-1);
+  return (
+    <div class="stack">
+      {look.notes.map((note) => (
+        <Notice key={note}>{note}</Notice>
+      ))}
+      <div class={`moment ${kind}`}>
+        <MomentCards moment={moment} />
+      </div>
+      <Card
+        title="Roles over time"
+        actions={
+          <select aria-label="Period" value={minutes} onChange={(event) => choose(event.currentTarget.value)}>
+            {PERIODS.map(([name, value]) => (
+              <option value={value}>Last {name}</option>
+            ))}
+          </select>
+        }
+      >
+        <Figure draw={(width) => timeLine({ kind, lanes, ...recent }, width)} />
+      </Card>
+      {election && (
+        <Card title="The last election, close up" note={`${dateTime(election.fromMs)}, by the clock of each node`}>
+          <Figure draw={(width) => timeLine({ kind, lanes, ...closeUp(election, atMs) }, width)} />
+        </Card>
+      )}
+      <p class="muted">To see elections step by step, with the rule behind each step:</p>
+      <Command text={`kontiki simulate --watch${kind === "raft" ? "" : " --coordination zookeeper"}`} />
+    </div>
+  );
+}

@@ -1,0 +1,54 @@
+/** What the bytes of a key or a value are. Pure. */
+import type { ShownBytes, ShownRecord } from "../../../protocol/reports/records.js";
+
+const LINE_BYTES = 16;
+/** Text may have this share of control characters. */
+const CONTROLS_SHARE = 0.1;
+const SCHEMA_PREFIX_BYTES = 5;
+const SCHEMA_ID_MAX = 1 << 24;
+
+export function bytesOf({ data }: ShownBytes): Uint8Array<ArrayBuffer> {
+  if (typeof data === "string") return new TextEncoder().encode(data);
+  const binary = atob(data.base64);
+  return new Uint8Array(binary.length).map((_, i) => binary.charCodeAt(i));
+}
+
+/** Null for bytes that are no text. A small number in binary is valid UTF-8, too. */
+export function textOf({ data }: Pick<ShownBytes, "data">): string | null {
+  if (typeof data !== "string" || data.includes("\0")) return null;
+  const controls = data.length - data.replace(/[^\P{Cc}\t\n\r]/gu, "").length;
+  return controls > Math.max(1, data.length * CONTROLS_SHARE) || (controls > 0 && data.length <= 4) ? null : data;
+}
+
+/** Serializers of a schema registry write a zero and the schema's id first. Eight bytes are rather a number. */
+export function schemaOf(bytes: Uint8Array): { readonly id: number; readonly text: string | null } | null {
+  if (bytes.length <= SCHEMA_PREFIX_BYTES || bytes.length === 8 || bytes[0] !== 0) return null;
+  const id = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
+  if (id === 0 || id >= SCHEMA_ID_MAX) return null;
+  const rest = new TextDecoder().decode(bytes.subarray(SCHEMA_PREFIX_BYTES));
+  return { id, text: /^[{[]/.test(rest) && !rest.includes("\ufffd") ? textOf({ data: rest }) : null };
+}
+
+export const hex = (bytes: Uint8Array, between = " ") =>
+  Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(between);
+
+/** As `hexdump -C` has it. */
+export function hexDump(bytes: Uint8Array): string {
+  const lines: string[] = [];
+  for (let at = 0; at < bytes.length; at += LINE_BYTES) {
+    const line = bytes.subarray(at, at + LINE_BYTES);
+    const letters = Array.from(line, (byte) => (byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : "."));
+    lines.push(`${at.toString(16).padStart(4, "0")}  ${hex(line).padEnd(3 * LINE_BYTES)} ${letters.join("")}`);
+  }
+  return lines.join("\n");
+}
+
+/** A line of `kontiki consume --json`, for a record that is not cut. */
+export function jsonLine(topic: string, { partition, offset, timestamp, key, value, headers }: ShownRecord): string {
+  const dataOf = (part: ShownBytes | null) => part?.data ?? null;
+  const fields = {
+    ...{ topic, partition, offset, timestamp, key: dataOf(key), value: dataOf(value) },
+    headers: headers.map((one) => ({ key: one.key, value: dataOf(one.value) })),
+  };
+  return `${JSON.stringify(fields)}\n`;
+}

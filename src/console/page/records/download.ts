@@ -1,0 +1,36 @@
+/** Files that the page makes itself. */
+import type { ShownRecord } from "../../../protocol/reports/records.js";
+import { get } from "../kit/api.js";
+import { bytes } from "../kit/format.js";
+import { jsonLine } from "./bytes.js";
+
+const FILE_MAX_BYTES = 256 << 20;
+/** The browser has begun to save the file by then. */
+const REVOKE_MS = 60_000;
+
+export function save(name: string, parts: BlobPart[]): void {
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(new Blob(parts, { type: "application/octet-stream" }));
+  link.download = name;
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), REVOKE_MS);
+}
+
+export async function wholeOf(topic: string, record: ShownRecord): Promise<ShownRecord> {
+  const { partition, offset } = record;
+  return record.isCut ? get<ShownRecord>("record", { topic, partition, offset }) : record;
+}
+
+/** Whole records, or no file at all. */
+export async function saveRecords(topic: string, records: readonly ShownRecord[]): Promise<void> {
+  const instead = `"kontiki consume ${topic} --json" prints them`;
+  if (records.reduce((sum, { key, value }) => sum + (key?.bytes ?? 0) + (value?.bytes ?? 0), 0) > FILE_MAX_BYTES)
+    throw new Error(`These records have more than ${bytes(FILE_MAX_BYTES)}: ${instead}.`);
+  const lines: string[] = [];
+  for (const record of records) {
+    const whole = await wholeOf(topic, record);
+    if (whole.isCut) throw new Error(`The record at offset ${record.offset} has too many headers: ${instead}.`);
+    lines.push(jsonLine(topic, whole));
+  }
+  save(`${topic}.jsonl`, lines);
+}

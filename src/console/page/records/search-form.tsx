@@ -1,0 +1,71 @@
+/** The search of a topic's records. It lives in the address, so that it can be linked. */
+import { useLayoutEffect, useState } from "preact/hooks";
+import type { RecordsQuery } from "../../../protocol/reports/records.js";
+import { Field } from "../kit/parts.js";
+
+export type Search = Omit<RecordsQuery, "topic">;
+
+export const NO_SEARCH: Search = { key: "", text: "", partition: "", from: "", uncommitted: false };
+
+export function SearchForm(props: { search: Search; partitions: number; onSearch: (search: Search) => void }) {
+  const { search, partitions, onSearch } = props;
+  const [draft, setDraft] = useState(search);
+  useLayoutEffect(() => setDraft(search), [search]);
+  const input = (name: Exclude<keyof Search, "uncommitted">) => ({
+    value: draft[name],
+    autocomplete: "off",
+    autocapitalize: "off" as const,
+    spellcheck: false,
+    onInput: ({ currentTarget: { value } }: { currentTarget: HTMLInputElement }) =>
+      setDraft((before) => ({ ...before, [name]: value })),
+  });
+  return (
+    <form
+      class="record-search"
+      role="search"
+      aria-label="Records"
+      onSubmit={(event) => {
+        event.preventDefault();
+        onSearch(draft);
+      }}
+    >
+      <Field label="Key">
+        <input type="search" placeholder="the whole key" {...input("key")} />
+      </Field>
+      <Field label="Text">
+        <input type="search" placeholder="anywhere" {...input("text")} />
+      </Field>
+      <Field label="Partition">
+        <input
+          inputMode="numeric"
+          placeholder={partitions > 1 ? `0 to ${partitions - 1}` : "0"}
+          {...input("partition")}
+        />
+      </Field>
+      <Field label="From">
+        <input placeholder="time or offset" list="record-starts" {...input("from")} />
+      </Field>
+      <datalist id="record-starts">
+        {["beginning", "-5m", "-1h", "-1d"].map((one) => (
+          <option value={one} />
+        ))}
+      </datalist>
+      <div class="row">
+        <button class="primary">Search</button>
+        {Object.values(search).some(Boolean) && (
+          <button type="button" onClick={() => onSearch(NO_SEARCH)}>
+            Clear
+          </button>
+        )}
+        <label class="row" title="Also records of open and aborted transactions">
+          <input
+            type="checkbox"
+            checked={draft.uncommitted}
+            onChange={(event) => onSearch({ ...draft, uncommitted: event.currentTarget.checked })}
+          />
+          Uncommitted too
+        </label>
+      </div>
+    </form>
+  );
+}

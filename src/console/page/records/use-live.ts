@@ -1,0 +1,62 @@
+/** Records as they arrive, by a long poll. It rests while paused or hidden, and goes on from where it was. */
+import { useEffect, useState } from "preact/hooks";
+import type { NewRecords, ShownRecord } from "../../../protocol/reports/records.js";
+import { ApiError, messageOf, read } from "../kit/api.js";
+import { useVisible } from "../kit/use-view.js";
+import type { Start } from "./use-scan.js";
+
+export const LIVE_ROWS_MAX = 200;
+/** Between polls: nobody reads faster, and a busy topic costs little. */
+const PAUSE_MS = 700;
+const RETRY_MS = 2_000;
+
+/** A number: so many offsets were skipped here. */
+export type Row = ShownRecord | number;
+
+interface Live {
+  readonly start: Start;
+  /** Newest first. */
+  readonly rows: readonly Row[];
+  readonly cursor: string | null;
+  readonly notes: readonly string[];
+  readonly error: string | null;
+  readonly pauseMs: number;
+}
+
+/** @param top the cursor after the newest records of the page; null: not followed now */
+export function useLive(start: Start, top: string | null): Pick<Live, "rows" | "notes" | "error"> {
+  const fresh: Live = { start, rows: [], cursor: null, notes: [], error: null, pauseMs: 0 };
+  const [last, setLive] = useState(fresh);
+  const kept = last.start === start ? last : null;
+  const live = kept ?? fresh;
+  const isOn = useVisible() && top !== null;
+
+  useEffect(() => {
+    if (!isOn) return;
+    const stop = new AbortController();
+    const settle = (change: Partial<Live>) => stop.signal.aborted || setLive({ ...live, ...change });
+    const poll = () =>
+      read<NewRecords>("new-records", { ...start.query, cursor: live.cursor ?? top }, stop.signal).then(
+        ({ records, skipped, next, notes }) => {
+          const rows = [...records, ...afterGap(skipped, live.rows)].slice(0, LIVE_ROWS_MAX);
+          settle({ rows, cursor: next, notes, error: null, pauseMs: PAUSE_MS });
+        },
+        (failure: unknown) => {
+          const isAnnounced = failure instanceof ApiError && failure.status === 0; // at the top of the page
+          settle({ error: isAnnounced ? null : messageOf(failure), pauseMs: RETRY_MS });
+        },
+      );
+    const timer = setTimeout(() => void poll(), live.pauseMs);
+    return () => {
+      stop.abort();
+      clearTimeout(timer);
+    };
+  }, [start, kept, isOn]);
+
+  return live;
+}
+
+function afterGap(skipped: number, rows: readonly Row[]): readonly Row[] {
+  const [first, ...rest] = rows;
+  return skipped === 0 ? rows : typeof first === "number" ? [skipped + first, ...rest] : [skipped, ...rows];
+}

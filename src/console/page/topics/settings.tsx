@@ -1,0 +1,69 @@
+import type { SettingRow } from "../../../protocol/reports/topics.js";
+import { bytes, duration } from "../kit/format.js";
+import { Filter } from "../kit/list.js";
+import { Badge, Card, Empty } from "../kit/parts.js";
+import { useParam } from "../kit/route.js";
+import { type Column, Table } from "../kit/table.js";
+import { Advice, None } from "../kit/words.js";
+
+const SOURCES = {
+  topic: "this topic",
+  broker: "one broker",
+  cluster: "the cluster",
+  file: "the node's file",
+} as const;
+
+const COLUMNS: readonly Column<SettingRow>[] = [
+  { title: "Setting", cell: ({ name }) => <code>{name}</code> },
+  { title: "Value", cell: (row) => <Value {...row} /> },
+  {
+    title: "Comes from",
+    cell: ({ source, from }) =>
+      source === "default" ? (
+        <span class="muted">default</span>
+      ) : (
+        <>
+          <Badge tone="accent">{SOURCES[source]}</Badge> {from !== null && <code class="muted">{from}</code>}
+        </>
+      ),
+  },
+];
+
+export function Settings({ topic, settings }: { topic: string; settings: readonly SettingRow[] | null }) {
+  const [search] = useParam("search");
+  if (settings === null)
+    return (
+      <Card title="Settings">
+        <Empty title="The settings cannot be read">That needs the permission DESCRIBE_CONFIGS on this topic.</Empty>
+      </Card>
+    );
+  return (
+    <Card title="Settings" actions={<Filter label="Filter by name" />}>
+      <Advice text={`change one with "kontiki topics alter ${topic} --config NAME=VALUE"`} />
+      <Table
+        label="Settings"
+        rows={settings.filter(({ name }) => name.includes(search.trim().toLowerCase()))}
+        rowKey={({ name }) => name}
+        columns={COLUMNS}
+        empty={<Empty title="No setting matches" />}
+      />
+    </Card>
+  );
+}
+
+function Value({ name, value }: SettingRow) {
+  if (value === null || value === "") return <None />;
+  const said = inWords(name, Number(value));
+  return (
+    <>
+      <code>{value}</code> {said !== null && <span class="muted said">{said}</span>}
+    </>
+  );
+}
+
+/** `604800000` is 7 days. */
+function inWords(name: string, n: number): string | null {
+  if (n > Number.MAX_SAFE_INTEGER || (n === -1 && name.startsWith("retention."))) return "no limit";
+  if (name.endsWith(".ms") && n >= 1_000) return duration(n);
+  return name.endsWith(".bytes") && n >= 1_024 ? bytes(n) : null;
+}

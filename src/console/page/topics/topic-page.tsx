@@ -1,0 +1,83 @@
+/** A topic: partitions and traffic, records, settings. */
+import type { PartitionSort, TopicView } from "../../../protocol/reports/topics.js";
+import { MoveTopic } from "../changes/move-replicas.js";
+import { TrafficCharts } from "../cluster/traffic.js";
+import { GroupTable } from "../groups/group-table.js";
+import { bytes, count, plural } from "../kit/format.js";
+import { useList } from "../kit/list.js";
+import { Loaded } from "../kit/loaded.js";
+import { Card, Empty, Notice, Page } from "../kit/parts.js";
+import { href, topicHref, useParam } from "../kit/route.js";
+import { Tabs } from "../kit/tabs.js";
+import { useView } from "../kit/use-view.js";
+import { Advice, Gaps } from "../kit/words.js";
+import { RecordsTab } from "../records/records-tab.js";
+import { Partitions } from "./partitions.js";
+import { Settings } from "./settings.js";
+
+const TABS = [
+  ["Overview", undefined],
+  ["Records", "records"],
+  ["Settings", "settings"],
+] as const;
+
+export function TopicPage({ name, tab }: { name: string; tab: string | undefined }) {
+  const shown = TABS.find(([, one]) => one === tab)?.[1];
+  const { query, order } = useList<PartitionSort>("health", ["partition", "leader"]);
+  const [span] = useParam("span");
+  const view = useView<TopicView>("topic", { name, ...(shown === undefined && { ...query, span: span || null }) });
+  return (
+    <Page
+      title={name}
+      crumbs={[["Topics", href(["topics"])]]}
+      actions={view.data && <MoveTopic topic={name} />}
+      lead={view.data ? summary(view.data) : "\u00a0"}
+    >
+      <Tabs label="Topic" tabs={TABS} shown={shown} hrefOf={(one) => topicHref(name, one)} />
+      <Loaded view={view}>
+        {(data) => {
+          if (shown === "records") return <RecordsTab topic={name} partitions={data.topic.partitions} />;
+          if (shown === "settings") return <Settings topic={name} settings={data.settings} />;
+          const traffic = <TrafficCharts key="traffic" traffic={data.traffic} />;
+          const partitions = <Partitions key="partitions" view={data} order={order} />;
+          return (
+            <>
+              <Gaps of={data.gaps} />
+              {data.notes.map((note) => (
+                <Notice>
+                  <Advice text={note} />
+                </Notice>
+              ))}
+              {data.topic.unhealthy > 0 ? [partitions, traffic] : [traffic, partitions]}
+              <Readers {...data} />
+            </>
+          );
+        }}
+      </Loaded>
+    </Page>
+  );
+}
+
+function summary({ topic }: TopicView): string {
+  return [
+    `${plural(topic.partitions, "partition")} with ${plural(topic.replicationFactor, "replica")}`,
+    topic.unhealthy > 0 && `${count(topic.unhealthy)} not healthy`,
+    topic.records !== null && plural(topic.records, "record"),
+    topic.bytes !== null && bytes(topic.bytes),
+  ]
+    .filter((part) => part !== false)
+    .join(" · ");
+}
+
+function Readers({ groups }: TopicView) {
+  const empty = (
+    <Empty title="No group has committed offsets in this topic">
+      Start a consumer with a <code>group.id</code>: its group appears here, with its lag.
+    </Empty>
+  );
+  return (
+    <Card title="Groups" note={groups.length > 0 && "with their lag in this topic"}>
+      <GroupTable rows={groups} empty={empty} />
+    </Card>
+  );
+}

@@ -1,0 +1,127 @@
+/** One login at the cluster, or none in a cluster without logins: its connections, and the calls that run with them. All sessions with the same login share it. */
+import type { ClusterAccess } from "../../node/console/api-call.js";
+import { BadCredentials, Retriable } from "../../client/cluster/faults.js";
+import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import { ConnectionPool } from "../../client/cluster/pool.js";
+import { CliError } from "../../client/cluster/errors.js";
+import type { SaslLogin } from "../../protocol/security/sasl-client.js";
+import { addressText } from "../../platform/world/address.js";
+import type { Clock, Timer } from "../../platform/world/clock.js";
+import type { Dialler } from "./dialler.js";
+import { Refusal } from "./responses.js";
+import type { Call } from "./route.js";
+
+const REQUEST_MS = 10_000;
+export const CALL_MAX_MS = 30_000;
+const KEPT_MS = 60_000;
+
+interface Shared {
+  readonly result: Promise<object>;
+  readonly abort: AbortController;
+  waiters: number;
+}
+
+export class Account {
+  readonly #pool: ConnectionPool;
+  readonly #running = new Set<AbortController>();
+  readonly #shared = new Map<string, Shared>();
+  readonly #kept = new Map<unknown, object>();
+  #forget: Timer | null = null;
+  /** The broker that answered last is tried first. */
+  #last = "";
+
+  constructor(
+    readonly dialler: Dialler,
+    readonly user: string | null,
+    readonly login: SaslLogin | null,
+  ) {
+    this.#pool = new ConnectionPool(this.#clock);
+  }
+
+  get #clock(): Clock {
+    return this.dialler.world.clock;
+  }
+
+  get running(): number {
+    return this.#running.size;
+  }
+
+  /** Joins the call with this key, or begins it. It is aborted when the last of its browsers has gone. */
+  share(key: string, gone: AbortSignal, begin: (abort: AbortController) => Promise<object>): Promise<object> {
+    const shared = this.#shared.get(key) ?? this.#begin(key, begin);
+    shared.waiters++;
+    gone.addEventListener("abort", () => {
+      if (--shared.waiters > 0) return;
+      this.#unshare(key, shared);
+      shared.abort.abort(new Refusal(503, "the request was cancelled"));
+    });
+    return shared.result;
+  }
+
+  /** After a change: views that began before it are not shown to who asks after it. */
+  dropViews(): void {
+    this.#shared.clear();
+    this.#kept.clear();
+  }
+
+  /** @param abort is given the error that the call ends with. @throws BadCredentials if the cluster refuses the login */
+  async run<T>(cluster: ClusterAccess, work: (call: Call) => Promise<T>, abort = new AbortController()): Promise<T> {
+    const { signal } = abort;
+    const lease = this.#pool.lease(this.dialler.reach(cluster, this.login));
+    const late = this.#clock.after(CALL_MAX_MS, () =>
+      abort.abort(new Refusal(503, `the cluster has not answered within ${CALL_MAX_MS / 1000} s`)),
+    );
+    const aborted = new Promise<never>((_, reject) =>
+      signal.addEventListener("abort", () => reject(signal.reason as CliError)),
+    );
+    const kept: Call["kept"] = (kind) => this.#keep(kind);
+    this.#running.add(abort);
+    try {
+      const connected = this.#connect(lease.reach, cluster.bootstrap);
+      return await Promise.race([connected.then((client) => work({ client, signal, user: this.user, kept })), aborted]);
+    } finally {
+      this.#running.delete(abort);
+      late.cancel();
+      lease.end();
+      this.#forget?.cancel();
+      if (this.#kept.size > 0) this.#forget = this.#clock.after(KEPT_MS, () => this.#kept.clear());
+    }
+  }
+
+  close(): void {
+    for (const abort of this.#running) abort.abort(new Refusal(401, "the session has ended: log in again"));
+    this.dropViews();
+    this.#forget?.cancel();
+    this.#pool.close();
+  }
+
+  #begin(key: string, begin: (abort: AbortController) => Promise<object>): Shared {
+    const abort = new AbortController();
+    const shared: Shared = { abort, waiters: 0, result: begin(abort).finally(() => this.#unshare(key, shared)) };
+    this.#shared.set(key, shared);
+    return shared;
+  }
+
+  #unshare(key: string, shared: Shared): void {
+    if (this.#shared.get(key) === shared) this.#shared.delete(key);
+  }
+
+  #keep<T extends object>(kind: new () => T): T {
+    if (!this.#kept.has(kind)) this.#kept.set(kind, new kind());
+    return this.#kept.get(kind) as T; // made by that class
+  }
+
+  async #connect(reach: Reach, bootstrap: readonly Address[]): Promise<KafkaClient> {
+    const isLast = (address: Address) => Number(addressText(address) === this.#last);
+    try {
+      const ordered = [...bootstrap].sort((a, b) => isLast(b) - isLast(a));
+      const client = await KafkaClient.connect(reach, ordered, REQUEST_MS);
+      this.#last = addressText(client.address);
+      return client;
+    } catch (error) {
+      if (!(error instanceof CliError) || error instanceof BadCredentials) throw error;
+      const details = error.message.replace(/^no broker answers.*\n\s*/, "").replace(/\n\s*/g, "; "); // its advice is for commands
+      throw new Retriable(`no broker answers: ${details}`);
+    }
+  }
+}

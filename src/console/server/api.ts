@@ -1,0 +1,214 @@
+/**
+ * The console's API. It is a client of the cluster, logged in as the browser's user: the brokers' rules decide what each user sees and changes.
+ *
+ *   call ──▶ sessions.ts ──▶ account.ts ──▶ a route of table.ts ──▶ responses.ts
+ */
+import type { Api, ApiCall, ApiResponse, ApiSettings, ClusterAccess, LogLine } from "../../node/console/api-call.js";
+import { failure } from "../../node/console/api-call.js";
+import { errorMessage } from "../../platform/base/realm.js";
+import { BadCredentials, Retriable } from "../../client/cluster/faults.js";
+import { CliError, traceOf, UsageError } from "../../client/cluster/errors.js";
+import { VERSION } from "../../client/connection/version.js";
+import { AttemptLog } from "../../protocol/security/sasl/attempt-log.js";
+import type { SessionView } from "../../protocol/reports/session.js";
+import { Account } from "./account.js";
+import { type ClientWorld, Dialler } from "./dialler.js";
+import { LoginLimits } from "./login-limits.js";
+import { hostRuleRefusal, logIn, loginKinds, readLogin } from "./login.js";
+import { Query } from "./query.js";
+import { errorResponse, Refusal, viewResponse } from "./responses.js";
+import { type Call, type ChangeCall, NotFound, type Routes } from "./route.js";
+import { Sessions } from "./sessions.js";
+
+/** At once. Without logins all browsers are one user, and only the first limit holds. */
+export const CALLS_MAX = { all: 64, perUser: 16 };
+/** Of a change in the log. */
+const LOGGED_LENGTH = 500;
+
+const NOT_CONFIDENTIAL =
+  "no login over plain HTTP: open the console by https://, or at localhost; behind a proxy with TLS, set kontiki.console.url, and let the header X-Forwarded-Proto begin with https";
+
+export class ConsoleApi implements Api {
+  readonly sessions: Sessions;
+  readonly #dialler: Dialler;
+  /** Null in a cluster with logins. */
+  readonly #anonymous: Account | null;
+  readonly #limits = new LoginLimits();
+  readonly #lines = new AttemptLog();
+  #running = 0;
+
+  constructor(
+    readonly world: ClientWorld,
+    readonly settings: ApiSettings,
+    readonly routes: Routes,
+    readonly log: (line: LogLine) => void,
+  ) {
+    this.sessions = new Sessions(world);
+    this.#dialler = new Dialler(world);
+    this.#anonymous = settings.mechanisms.length === 0 ? new Account(this.#dialler, null, null) : null;
+  }
+
+  async call(call: ApiCall, gone: AbortSignal): Promise<ApiResponse> {
+    const account = this.#anonymous ?? (call.isConfidential ? this.sessions.use(call.session) : null);
+    try {
+      return await this.#respond(call, account, gone);
+    } catch (error) {
+      if (error instanceof BadCredentials && account !== null) {
+        this.sessions.closeAll(account);
+        return { ...failure(401, "the cluster no longer accepts this login: log in again"), session: null };
+      }
+      if (error instanceof CliError) return errorResponse(error, account?.user ?? null);
+      this.#logSeldom(call, "error", "console request failed", { route: call.name, cause: traceOf(error) });
+      return failure(500, "the console has a bug: the log has the details");
+    }
+  }
+
+  close(): void {
+    this.sessions.closeAll();
+    this.#anonymous?.close();
+  }
+
+  async #respond(call: ApiCall, account: Account | null, gone: AbortSignal): Promise<ApiResponse> {
+    const { method, name } = call;
+    if (method === "GET" && name === "session") return this.#session(call, account);
+    if (method === "POST" && name === "login") return this.#logIn(call);
+    if (method === "POST" && name === "logout") {
+      this.sessions.close(call.session);
+      return { ...this.#session(call, this.#anonymous), session: null };
+    }
+    if (account === null) throw new Refusal(401, "log in first");
+    const fixed = method === "GET" ? own(this.settings.fixed, name) : undefined;
+    return viewResponse(fixed ?? (await this.#route(call, account, gone)), call);
+  }
+
+  #route(call: ApiCall, account: Account, gone: AbortSignal): Promise<object> {
+    const { method, name } = call;
+    const route = own(this.routes, name);
+    if (route === undefined) throw new NotFound("no such route; if the node was upgraded, load the page again");
+    const cluster = this.#cluster(call);
+    const refusal = hostRuleRefusal(cluster, account.user);
+    if (refusal !== null) throw refusal;
+    const view = (key: string, work: (common: Call) => Promise<object>) =>
+      account.share(key, gone, (abort) => this.#limited(account, () => account.run(cluster, work, abort)));
+    const { get, post, read } = route;
+    if (method === "GET" && get !== undefined) {
+      const query = new Query(new URLSearchParams(call.query));
+      return view(`${name}?${call.query}`, (common) => get({ ...common, query }));
+    }
+    if (method === "POST" && post !== undefined) return this.#change(call, account, cluster, post);
+    if (method === "GET" || read === undefined) throw new Refusal(405, `${name} takes no ${method}`);
+    const body = objectIn(call.body);
+    return view(`${name} ${call.body}`, (common) => read({ ...common, body }));
+  }
+
+  /** A change goes on when its browser has gone: half of one would be worse. */
+  async #change(
+    call: ApiCall,
+    account: Account,
+    cluster: ClusterAccess,
+    post: (call: ChangeCall) => Promise<object>,
+  ): Promise<object> {
+    if (!this.settings.allowsChanges)
+      throw new Refusal(403, "changes are switched off in this console (kontiki.console.changes=false)");
+    const body = objectIn(call.body);
+    const request = call.body.slice(0, LOGGED_LENGTH);
+    const fields = { user: account.user, client: call.from, route: call.name, request };
+    try {
+      const result = await this.#limited(account, () => account.run(cluster, (common) => post({ ...common, body })));
+      this.log({ level: "info", message: "console change", fields });
+      return result;
+    } catch (error) {
+      this.#logSeldom(call, "warn", "console change failed", {
+        ...fields,
+        reason: errorMessage(error).slice(0, LOGGED_LENGTH),
+      }); // a part may have been made
+      const isInDoubt = error instanceof Retriable || (error instanceof Refusal && error.status === 503);
+      throw isInDoubt ? new Refusal(503, `${error.message}; check whether the change was made`) : error;
+    } finally {
+      account.dropViews();
+    }
+  }
+
+  async #logIn(call: ApiCall): Promise<ApiResponse> {
+    if (!call.isConfidential) throw new Refusal(403, NOT_CONFIDENTIAL);
+    const request = readLogin(objectIn(call.body), this.settings);
+    const cluster = this.#cluster(call);
+    const user = "user" in request ? request.user : null;
+    const takeBack = this.#limits.begin(call.from, user, this.world.clock.nowMs());
+    if (typeof takeBack !== "function") {
+      const { waitMs } = takeBack;
+      throw new Refusal(429, `too many failed logins: try again in ${Math.ceil(waitMs / 1000)} s`, waitMs);
+    }
+    // An attempt that ends in an error counts too: one broker may have refused it before another failed.
+    const account = await this.#limited(null, () => logIn(this.#dialler, cluster, this.settings, request));
+    if (account === null) {
+      this.#logSeldom(call, "warn", "console login failed", { user });
+      throw new Refusal(401, user === null ? "the token is invalid, or has expired" : "wrong user name or password");
+    }
+    takeBack();
+    const refusal = hostRuleRefusal(cluster, account.user);
+    if (refusal !== null) {
+      account.close();
+      throw refusal;
+    }
+    this.sessions.close(call.session);
+    this.log({ level: "info", message: "console login", fields: { user: account.user, client: call.from } });
+    return { ...this.#session(call, account), session: this.sessions.open(account) };
+  }
+
+  #session(call: ApiCall, account: Account | null): ApiResponse {
+    const { allowsChanges, hasCluster } = this.settings;
+    const view: SessionView = {
+      needsLogin: account === null,
+      user: account?.user ?? null,
+      logins: loginKinds(this.settings),
+      loginRefusal: account === null && !call.isConfidential ? NOT_CONFIDENTIAL : null,
+      allowsChanges,
+      hasCluster,
+      version: VERSION,
+    };
+    return viewResponse(view, call);
+  }
+
+  #cluster({ cluster }: ApiCall): ClusterAccess {
+    if (!this.settings.hasCluster) throw new NotFound('this console has no cluster: "kontiki dev" starts one');
+    if (cluster === null) throw new Retriable("this node is still starting");
+    return cluster;
+  }
+
+  async #limited<T>(account: Account | null, run: () => Promise<T>): Promise<T> {
+    const isGreedy = account?.user != null && account.running >= CALLS_MAX.perUser;
+    if (isGreedy || this.#running >= CALLS_MAX.all)
+      throw new Refusal(429, "too many requests at once: close some pages of the console", 1_000);
+    this.#running++;
+    try {
+      return await run();
+    } finally {
+      this.#running--;
+    }
+  }
+
+  /** For lines that a browser can cause at will. */
+  #logSeldom({ from }: ApiCall, level: LogLine["level"], message: string, fields: LogLine["fields"]): void {
+    const leftOut = this.#lines.due(from, this.world.clock.nowMs());
+    if (leftOut !== null)
+      this.log({ level, message, fields: { ...fields, client: from, ...(leftOut > 0 && { leftOut }) } });
+  }
+}
+
+function own<T>(table: { readonly [name: string]: T }, name: string): T | undefined {
+  return Object.hasOwn(table, name) ? table[name] : undefined;
+}
+
+/** @throws UsageError, which quotes nothing: the body may hold a password */
+function objectIn(text: string): ChangeCall["body"] {
+  let body: unknown = null;
+  try {
+    body = JSON.parse(text);
+  } catch {
+    // refused below
+  }
+  if (typeof body !== "object" || body === null || Array.isArray(body))
+    throw new UsageError("the body must be a JSON object");
+  return body as ChangeCall["body"];
+}

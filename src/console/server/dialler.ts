@@ -1,0 +1,48 @@
+/** How the console connects to brokers: with the browser's login, and never with a certificate. */
+import type { ClusterAccess } from "../../node/console/api-call.js";
+import type { Reach } from "../../client/cluster/kafka-client.js";
+import type { SaslLogin } from "../../protocol/security/sasl-client.js";
+import { addressText } from "../../platform/world/address.js";
+import type { Network } from "../../platform/world/network.js";
+import type { TlsMaterial } from "../../platform/world/tls.js";
+import type { World } from "../../platform/world/world.js";
+
+export type ClientWorld = Pick<World, "clock" | "network" | "random">;
+
+export class Dialler {
+  /** The network caches by its identity. */
+  #material: TlsMaterial = { own: null, authorities: null };
+
+  constructor(readonly world: ClientWorld) {}
+
+  reach({ own, tls }: ClusterAccess, sasl: SaslLogin | null): Reach {
+    const { clock, network, random } = this.world;
+    if (tls !== undefined && tls.authorities !== this.#material.authorities)
+      this.#material = { own: null, authorities: tls.authorities };
+    return {
+      clock,
+      random,
+      network: own === undefined ? network : withShortcut(network, own),
+      clientId: "kontiki-console",
+      security: {
+        file: "the node's configuration",
+        tls: tls === undefined ? null : { ...tls, current: () => this.#material },
+        sasl,
+      },
+    };
+  }
+}
+
+/** Reaches this node where it listens: a container cannot connect to its published port. This process holds that socket, so its name needs no check. */
+function withShortcut(network: Network, { advertised, bound }: NonNullable<ClusterAccess["own"]>): Network {
+  const own = [advertised, bound].map(addressText);
+  return {
+    listen: (options, onConnection) => network.listen(options, onConnection),
+    prepare: (hosts) => network.prepare(hosts),
+    connect(options) {
+      if (!own.includes(addressText(options))) return network.connect(options);
+      const { tls } = options;
+      return network.connect({ ...options, ...bound, ...(tls !== undefined && { tls: { ...tls, name: null } }) });
+    },
+  };
+}

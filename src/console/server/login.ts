@@ -1,0 +1,83 @@
+/** A login at the console is a login at the cluster: the brokers check it, and the console knows no user of its own. */
+import type { ApiSettings, ClusterAccess } from "../../node/console/api-call.js";
+import { answered, BadCredentials } from "../../client/cluster/faults.js";
+import { UsageError } from "../../client/cluster/errors.js";
+import { ANY_USER } from "../../protocol/security/acl/acl.js";
+import type { SaslLogin } from "../../protocol/security/sasl-client.js";
+import type { LoginRequest, SessionView } from "../../protocol/reports/session.js";
+import { Account } from "./account.js";
+import type { Dialler } from "./dialler.js";
+import { Refusal } from "./responses.js";
+import type { ChangeCall } from "./route.js";
+
+/** The best first. A user may have a password for only one of them. */
+const WITH_PASSWORD = ["SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"] as const;
+const LENGTH_MAX = { user: 256, password: 1_024, token: 16_384 };
+
+export function loginKinds({ mechanisms }: ApiSettings): SessionView["logins"] {
+  return [
+    ...(WITH_PASSWORD.some((one) => mechanisms.includes(one)) ? (["password"] as const) : []),
+    ...(mechanisms.includes("OAUTHBEARER") ? (["token"] as const) : []),
+  ];
+}
+
+/** @throws UsageError */
+export function readLogin(body: ChangeCall["body"], settings: ApiSettings): LoginRequest {
+  const field = (name: keyof typeof LENGTH_MAX): string => {
+    const value = body[name];
+    if (typeof value !== "string" || value === "") throw new UsageError(`the ${name} is missing`);
+    if (value.length > LENGTH_MAX[name]) throw new UsageError(`a ${name} has ${LENGTH_MAX[name]} characters at most`);
+    // They separate the fields of PLAIN and OAUTHBEARER: brokers would read another user than the console does.
+    if (/[\u0000\u0001]/.test(value)) throw new UsageError(`the ${name} contains a control character`);
+    return value;
+  };
+  const [kind, kinds] = ["token" in body ? "token" : "password", loginKinds(settings)] as const;
+  if (kinds.length === 0) throw new UsageError("this cluster has no logins");
+  if (!kinds.includes(kind)) throw new UsageError(`this cluster takes no ${kind}: log in with a ${kinds[0]}`);
+  if (kind === "password") return { user: field("user"), password: field("password") };
+  return { token: field("token").replace(/^\s*(Bearer\s+)?|\s+$/gi, "") };
+}
+
+/** @returns null if the cluster refuses it. @throws Retriable */
+export async function logIn(
+  dialler: Dialler,
+  cluster: ClusterAccess,
+  settings: ApiSettings,
+  request: LoginRequest,
+): Promise<Account | null> {
+  const user = "user" in request ? request.user : subjectOf(request.token, settings.subjectClaim);
+  if (user === null) return null;
+  for (const login of loginsFor(request, settings)) {
+    const account = new Account(dialler, user, login);
+    const accepted = account.run(cluster, () => Promise.resolve(account));
+    if ((await answered(accepted, BadCredentials)) !== null) return account;
+  }
+  return null;
+}
+
+/** Brokers see this node's address, not the browser's. @returns a refusal for a user who could get past an ACL by that */
+export function hostRuleRefusal({ hostRules }: ClusterAccess, user: string | null): Refusal | null {
+  const principal = `User:${user}`;
+  if (user === null || hostRules === undefined || hostRules.superUsers.has(principal)) return null;
+  if (!hostRules.affected.has(principal) && !hostRules.affected.has(ANY_USER)) return null;
+  return new Refusal(
+    403,
+    `${user} cannot use the console: an ACL for this user depends on the client's address, and brokers would see that of the console's node. Log in as a user without such an ACL`,
+  );
+}
+
+function loginsFor(request: LoginRequest, { mechanisms }: ApiSettings): readonly SaslLogin[] {
+  if ("token" in request) return [{ mechanism: "OAUTHBEARER", token: () => request.token, extensions: new Map() }];
+  return WITH_PASSWORD.filter((one) => mechanisms.includes(one)).map((mechanism) => ({ ...request, mechanism }));
+}
+
+/** Unchecked: it counts only once a broker has accepted the token. */
+function subjectOf(token: string, claim: string): string | null {
+  try {
+    const claims = JSON.parse(Buffer.from(token.split(".")[1] ?? "", "base64url").toString()) as ChangeCall["body"];
+    const subject = claims[claim];
+    return typeof subject === "string" ? subject.trim() : null; // as brokers read it
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,38 @@
+/** The query of a request. An empty value counts as left out; a wrong one is a UsageError that names it. */
+import { UsageError } from "../../client/cluster/errors.js";
+
+export class Query {
+  constructor(readonly values: URLSearchParams) {}
+
+  text(name: string): string | null {
+    return this.values.get(name) || null;
+  }
+
+  required(name: string): string {
+    const text = this.text(name);
+    if (text === null) throw new UsageError(`${name} is missing: add ${name}=... to the address`);
+    return text;
+  }
+
+  /** Both bounds are inclusive. */
+  integer(name: string, min = 0, max = Number.MAX_SAFE_INTEGER): number | null {
+    const text = this.text(name);
+    if (text === null) return null;
+    const value = /^-?\d+$/.test(text) ? Number(text) : NaN;
+    if (value >= min && value <= max) return value;
+    throw new UsageError(`${name}: must be a whole number from ${min} to ${max}`);
+  }
+
+  /** True for `name`, `name=1` and `name=true`. */
+  flag(name: string): boolean {
+    return this.values.has(name) && !["false", "0"].includes(this.oneOf(name, ["true", "false", "1", "0"]) ?? "");
+  }
+
+  oneOf<const T extends string>(name: string, choices: readonly T[]): T | null {
+    const text = this.text(name);
+    if (text === null) return null;
+    const found = choices.find((one) => one === text);
+    if (found === undefined) throw new UsageError(`${name}: must be one of ${choices.join(", ")}`);
+    return found;
+  }
+}

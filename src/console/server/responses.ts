@@ -1,0 +1,47 @@
+/** Views and errors as responses. */
+import { gzipSync } from "node:zlib";
+import { type ApiResponse, failure } from "../../node/console/api-call.js";
+import { adviceFor } from "../../client/cluster/missing-right.js";
+import { AccessRefused, Retriable } from "../../client/cluster/faults.js";
+import { UnknownTopic } from "../../client/cluster/topic-leaders.js";
+import { CliError, UsageError } from "../../client/cluster/errors.js";
+import { NotFound } from "./route.js";
+
+const RESPONSE_MAX_BYTES = 32 * 1024 * 1024;
+/** Smaller ones fit into one packet anyway. */
+const COMPRESS_FROM_BYTES = 1024;
+
+/** An error with a status of its own. */
+export class Refusal extends CliError {
+  constructor(
+    readonly status: number,
+    message: string,
+    readonly retryAfterMs: number | null = null,
+  ) {
+    super(message);
+  }
+}
+
+/** @throws Refusal if it is too large */
+export function viewResponse(view: object, { acceptsGzip }: { readonly acceptsGzip: boolean }): ApiResponse {
+  const body = JSON.stringify(view);
+  const bytes = Buffer.byteLength(body);
+  if (bytes > RESPONSE_MAX_BYTES)
+    throw new Refusal(422, `the response would have more than ${RESPONSE_MAX_BYTES >> 20} MiB: ask for less`);
+  if (!acceptsGzip || bytes < COMPRESS_FROM_BYTES) return { status: 200, body };
+  return { status: 200, body: gzipSync(body, { level: 1 }), isGzipped: true };
+}
+
+export function errorResponse(error: CliError, user: string | null): ApiResponse {
+  const response = failure(statusOf(error), user === null ? error.message : adviceFor(user, error.message));
+  const retryAfterMs = error instanceof Refusal ? error.retryAfterMs : null;
+  return retryAfterMs === null ? response : { ...response, retryAfterMs };
+}
+
+function statusOf(error: CliError): number {
+  if (error instanceof Refusal) return error.status;
+  if (error instanceof UsageError) return 400;
+  if (error instanceof NotFound || error instanceof UnknownTopic) return 404;
+  if (error instanceof Retriable || error instanceof AccessRefused) return 503;
+  return /_AUTHORIZATION_FAILED\b/.test(error.message) ? 403 : 422;
+}

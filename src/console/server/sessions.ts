@@ -1,0 +1,86 @@
+/** Who is logged in. Sessions are in this thread's memory only, so they hold for one node, and end with it. */
+import { createHash } from "node:crypto";
+import { sameText } from "../../protocol/security/same-text.js";
+import type { SaslLogin } from "../../protocol/security/sasl-client.js";
+import type { Account } from "./account.js";
+import type { ClientWorld } from "./dialler.js";
+
+export const SESSION_IDLE_MS = 2 * 3_600_000;
+export const SESSION_MAX_MS = 12 * 3_600_000;
+/** Beyond them the session that was not used for longest ends. */
+export const SESSIONS_MAX = { all: 1_000, perUser: 20 };
+const TOKEN_BYTES = 32;
+
+interface Session {
+  readonly account: Account;
+  readonly beganMs: number;
+  readonly usedMs: number;
+}
+
+export class Sessions {
+  /** By the hash of their tokens, so that the time of a lookup says nothing about them. In the order of their last use. */
+  readonly #all = new Map<string, Session>();
+
+  constructor(readonly world: Pick<ClientWorld, "clock" | "random">) {}
+
+  /** Also ends those that have expired. */
+  count(): number {
+    this.#end((session) => this.#hasExpired(session));
+    return this.#all.size;
+  }
+
+  /** @param made whose login the cluster has just accepted; closed if an equal one is in use. @returns the token */
+  open(made: Account): string {
+    const { clock, random } = this.world;
+    this.count();
+    const own = [...this.#all.values()].filter(({ account }) => account.user === made.user);
+    const account = own.find((one) => sameText(secretOf(one.account.login), secretOf(made.login)))?.account ?? made;
+    if (account !== made) made.close();
+    const token = Buffer.from(random.bytes(TOKEN_BYTES)).toString("base64url");
+    this.#all.set(hashOf(token), { account, beganMs: clock.nowMs(), usedMs: clock.nowMs() });
+    const [oldest] =
+      own.length >= SESSIONS_MAX.perUser ? own : this.#all.size > SESSIONS_MAX.all ? this.#all.values() : [];
+    this.#end((session) => session === oldest);
+    return token;
+  }
+
+  use(token: string | null): Account | null {
+    const key = hashOf(token ?? "");
+    const session = this.#all.get(key);
+    if (session === undefined) return null;
+    if (this.#hasExpired(session)) return (this.close(token), null);
+    this.#all.delete(key);
+    this.#all.set(key, { ...session, usedMs: this.world.clock.nowMs() });
+    return session.account;
+  }
+
+  close(token: string | null): void {
+    const found = this.#all.get(hashOf(token ?? ""));
+    if (found !== undefined) this.#end((session) => session === found);
+  }
+
+  /** @param account left out: all */
+  closeAll(account?: Account): void {
+    this.#end((session) => account === undefined || session.account === account);
+  }
+
+  #hasExpired({ beganMs, usedMs }: Session): boolean {
+    const nowMs = this.world.clock.nowMs();
+    return nowMs - usedMs >= SESSION_IDLE_MS || nowMs - beganMs >= SESSION_MAX_MS;
+  }
+
+  #end(isOver: (session: Session) => boolean): void {
+    const unused = new Set<Account>();
+    for (const [key, session] of this.#all) if (isOver(session) && this.#all.delete(key)) unused.add(session.account);
+    for (const { account } of this.#all.values()) unused.delete(account);
+    for (const account of unused) account.close();
+  }
+}
+
+function hashOf(token: string): string {
+  return createHash("sha256").update(token).digest("base64");
+}
+
+function secretOf(login: SaslLogin | null): string {
+  return login === null ? "" : `${login.mechanism} ${"password" in login ? login.password : login.token()}`;
+}

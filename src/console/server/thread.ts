@@ -1,0 +1,25 @@
+/** The console's thread, started by node/console/api-thread.ts. Whatever it fails with ends this thread, and not the node. */
+import "../../platform/host/process/launch.js";
+import type { ApiSettings } from "../../node/console/api-call.js";
+import type { NumberedCall } from "../../node/console/api-thread.js";
+import { makeClientWorld } from "../../platform/host/client-world.js";
+import { threadSide, type ThreadSide } from "../../platform/host/threads/thread.js";
+import { ConsoleApi } from "./api.js";
+import { ROUTES } from "./table.js";
+
+function run(side: ThreadSide): void {
+  const world = makeClientWorld((cause) => side.failed(cause));
+  const api = new ConsoleApi(world, side.data as ApiSettings, ROUTES, (line) => side.send(line));
+  const calls = new Map<number, AbortController>();
+  side.answer("call", (argument) => {
+    const { id, call } = argument as NumberedCall;
+    const gone = new AbortController();
+    calls.set(id, gone);
+    return api.call(call, gone.signal).finally(() => calls.delete(id));
+  });
+  side.answer("cancel", (id) => calls.get(id as number)?.abort());
+  side.answer("has-sessions", () => api.sessions.count() > 0);
+}
+
+const side = threadSide();
+if (side !== null) run(side);

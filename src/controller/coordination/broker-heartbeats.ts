@@ -1,0 +1,108 @@
+/** Heartbeats of registered brokers, as the active controller takes them: whether a broker may serve, and when it may shut down. */
+import type { NodeId } from "../../platform/base/ids.js";
+import type { World } from "../../platform/world/world.js";
+import type { LogEnd } from "./coordination.js";
+import { recoverRecords } from "./decide/elections.js";
+import { ReportedEnds } from "./decide/reported-ends.js";
+import type { SessionParts } from "./sessions.js";
+import type { Heartbeat, HeartbeatResponse } from "./wire.js";
+
+/** How far a broker has come, in its registration of that epoch. */
+export interface BrokerProgress {
+  epoch: bigint;
+  /** It is unfenced once it has applied the metadata up to there: its registration, or what has fenced it since. */
+  caughtUpAt: bigint;
+  /** Position of the metadata that the broker has applied, by its last heartbeat. */
+  applied: bigint;
+  /** "moving" while its leaders move to others, then the position of the last batch of that; null while it is not stopping. */
+  stopped: bigint | "moving" | null;
+}
+
+export class BrokerHeartbeats {
+  readonly #ends = new ReportedEnds();
+
+  /** @param brokers that have a session now */
+  constructor(
+    readonly world: World,
+    readonly parts: Pick<SessionParts, "log" | "lifecycle" | "stops">,
+    readonly brokers: ReadonlyMap<NodeId, BrokerProgress>,
+  ) {}
+
+  /** Partitions that wait for more reports. */
+  get waitingForEnds(): number {
+    return this.#ends.size;
+  }
+
+  /** This controller has become the active one. */
+  begin(): void {
+    this.#ends.clear();
+  }
+
+  /** The broker was fenced, or lost its leaders while it was silent, at `position`, and is unfenced once it has applied that. */
+  onFenced(id: NodeId, epoch: bigint, position: bigint): void {
+    const broker = this.brokers.get(id);
+    if (broker?.epoch === epoch) broker.caughtUpAt = position;
+  }
+
+  async onHeartbeat(id: NodeId, broker: BrokerProgress, heartbeat: Heartbeat): Promise<HeartbeatResponse> {
+    const stop = this.parts.stops.hear(id, heartbeat);
+    const response = await this.#take(id, broker, heartbeat);
+    return stop === null ? response : { ...response, stop };
+  }
+
+  async #take(id: NodeId, broker: BrokerProgress, heartbeat: Heartbeat): Promise<HeartbeatResponse> {
+    const { log, lifecycle } = this.parts;
+    broker.applied = heartbeat.applied;
+    const known = log.newest?.broker(id);
+    const { position } = log.image;
+    for (const one of heartbeat.ends) this.#noteEnd({ id, brokerEpoch: broker.epoch }, one);
+    if ((heartbeat.stopping || heartbeat.hanging === true) && known?.fenced === false) {
+      if (broker.stopped === null) this.#stop(broker, id, heartbeat.stopping ? "ends" : "hangs");
+      const safeToStop = typeof broker.stopped === "bigint" && this.#isAppliedByAll(id, broker.stopped);
+      return { kind: "heartbeat", fenced: false, safeToStop, position };
+    }
+    if (broker.stopped !== "moving") broker.stopped = null;
+    const hasCaughtUp = (): boolean => heartbeat.applied >= broker.caughtUpAt;
+    if ((known?.fenced === true || known?.stopping === true) && !heartbeat.stopping && hasCaughtUp()) {
+      const isDue = (): boolean => this.brokers.get(id) === broker && hasCaughtUp();
+      const unfenced = await lifecycle.unfence(id, broker.epoch, isDue);
+      return { kind: "heartbeat", fenced: !unfenced, safeToStop: false, position };
+    }
+    // Others lead in its place since it was silent, and it does not know yet: no response may let it believe that it still leads.
+    const isUnaware = known?.stopping === true && !hasCaughtUp();
+    return {
+      kind: "heartbeat",
+      fenced: isUnaware || (known?.fenced ?? true),
+      safeToStop: heartbeat.stopping,
+      position,
+    };
+  }
+
+  /** Whether the other brokers have applied the new leaders, so that clients find them once this broker is gone. */
+  #isAppliedByAll(leaving: NodeId, position: bigint): boolean {
+    return [...this.brokers].every(
+      ([id, broker]) =>
+        id === leaving ||
+        this.parts.log.newest?.broker(id)?.fenced !== false ||
+        broker.applied >= position ||
+        broker.stopped !== null,
+    );
+  }
+
+  #stop(broker: BrokerProgress, id: NodeId, why: "ends" | "hangs"): void {
+    broker.stopped = "moving";
+    const stopping = this.parts.lifecycle.stop(id, why).then((position) => (broker.stopped = position)); // null: its next heartbeat asks again
+    this.world.own(stopping, `moving the leaders of broker ${id}`);
+  }
+
+  #noteEnd(from: { readonly id: NodeId; readonly brokerEpoch: bigint }, one: LogEnd): void {
+    const { log } = this.parts;
+    const ends = this.#ends.note(log.newest, from, one);
+    if (ends === null) return;
+    const recovery = log.decide((image) => ({
+      records: recoverRecords(image, one.topicId, one.partition, ends),
+      reply: null,
+    }));
+    this.world.own(recovery, "electing a leader where no replica is eligible");
+  }
+}

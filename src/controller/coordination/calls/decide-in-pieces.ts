@@ -1,0 +1,35 @@
+/** Decides a command with thousands of items without holding up the controller. */
+import type { Clock } from "../../../platform/world/clock.js";
+import type { AdminCommand, AdminReply } from "../admin.js";
+import { decideAdmin } from "../decide/admin.js";
+import type { DecideContext } from "../decide/context.js";
+import { joined, piecesOf } from "../decide/pieces.js";
+import { PARTITIONS_MAX } from "../decide/topics.js";
+import type { DecisionLog, Outcome } from "../decision-log.js";
+
+/** Other work has its turn between two pieces, and no piece waits for the commit of the one before. */
+export async function decideInPieces(
+  log: DecisionLog,
+  clock: Pick<Clock, "yield">,
+  command: AdminCommand,
+  context: DecideContext,
+): Promise<Outcome<AdminReply>> {
+  const pieces = piecesOf(command);
+  const answers: Promise<Outcome<AdminReply>>[] = [];
+  let left = PARTITIONS_MAX;
+  for (const piece of pieces) {
+    if (answers.length > 0) await clock.yield();
+    const answer = log.decide((image) => {
+      const decision = decideAdmin(image, piece.command, context, left);
+      left -= decision.partitions ?? 0;
+      return decision;
+    });
+    answers.push(answer);
+  }
+  const outcomes = await Promise.all(answers);
+  const lost = outcomes.find((one) => !one.ok);
+  if (lost !== undefined && !lost.ok) return { ...lost, unknown: outcomes.some((one) => one.ok || one.unknown) }; // what is committed already must not be retried
+  const done = outcomes.flatMap((one) => (one.ok ? [one] : []));
+  const replies = done.map(({ reply }) => reply);
+  return { ok: true, reply: joined(pieces, replies), position: done.at(-1)?.position ?? log.image.position };
+}

@@ -1,0 +1,306 @@
+/** Dynamic settings of topics, groups, brokers and subscriptions to client metrics: checked by name, type and range; each resource on its own. KIP-226, KIP-339. */
+import type { AdminReply, AdminResult, CommandOf, ConfigAlteration, ConfigReplacement } from "../admin.js";
+import { brokerSetting } from "../../metadata/broker-settings.js";
+import { clientMetricsSetting } from "../../metadata/client-metrics-settings.js";
+import type { ClusterImage } from "../../metadata/cluster-image.js";
+import { CORDONED } from "../../metadata/cordon.js";
+import {
+  groupSetting,
+  groupSettingsConflict,
+  groupSettingValues,
+  wrongGroupSetting,
+} from "../../metadata/group-settings.js";
+import type { ConfigType } from "../../metadata/image.js";
+import type { MetadataRecord } from "../../metadata/records.js";
+import { replay } from "../../metadata/replay.js";
+import { UNDER_PRESSURE_DEFAULT } from "../../metadata/setting-layers.js";
+import { invalidReason, listOf, readValue, type ValueRule } from "../../metadata/setting-value.js";
+import { internalTopicSettings, SHARE_STATE_TOPIC } from "../../metadata/topic-name.js";
+import { topicSetting, topicSettingText } from "../../metadata/topic-settings.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
+import { changed, changeEach, elected } from "./partition-change.js";
+import { finishedRecords } from "./reassign.js";
+
+export const MIN_ISR = "min.insync.replicas";
+const UNCLEAN = "unclean.leader.election.enable";
+const PLAIN_STORED = "kontiki.plain.stored.users";
+
+type Change = { readonly name: string; readonly value: string | null };
+type Verdict =
+  | { readonly ok: true; readonly changes: readonly Change[] }
+  | { readonly ok: false; readonly error: ErrorName; readonly message: string };
+
+type Resource = { readonly type: ConfigType; readonly name: string };
+
+export function decideConfigs(
+  image: ClusterImage,
+  command: CommandOf<"incremental-alter-configs" | "alter-configs">,
+  context: DecideContext,
+): Decision<AdminReply> {
+  const resources: readonly (ConfigAlteration | ConfigReplacement)[] = command.resources;
+  const records: MetadataRecord[] = [];
+  const keyOf = ({ type, name }: Resource) => `${type} ${name}`;
+  const times = new Map<string, number>();
+  for (const resource of resources) times.set(keyOf(resource), (times.get(keyOf(resource)) ?? 0) + 1);
+  const results = resources.map((resource): AdminResult => {
+    const { type, name } = resource;
+    const verdict =
+      times.get(keyOf(resource)) === 1
+        ? decideOne(image, resource, context)
+        : refuse("Each resource must appear at most once.");
+    if (!verdict.ok) return { error: verdict.error, message: verdict.message, name };
+    const changes = type === "broker" && name === "" ? keptFromTheFirst(verdict.changes, context) : verdict.changes;
+    const made: MetadataRecord[] = changes.length === 0 ? [] : [{ kind: "config-changed", type, name, changes }];
+    const conflict = conflictIn(replayed(image, made), resource, changes, context);
+    if (conflict !== null) return { error: "INVALID_CONFIG", message: conflict, name };
+    if (!command.validateOnly) records.push(...made);
+    return { error: "NONE", message: null, name };
+  });
+  return {
+    records: [...records, ...consequences(image, records, context)],
+    reply: { error: null, message: null, results },
+  };
+}
+
+function decideOne(
+  image: ClusterImage,
+  resource: ConfigAlteration | ConfigReplacement,
+  context: DecideContext,
+): Verdict {
+  const refusal = checkResource(image, resource.type, resource.name);
+  if (refusal !== null) return refusal;
+  return "operations" in resource ? alterations(image, resource, context) : replacement(image, resource, context);
+}
+
+function replayed(image: ClusterImage, records: readonly MetadataRecord[]): ClusterImage {
+  return records.length === 0 ? image : replay(image, records, image.position + 1n);
+}
+
+/**
+ * The metadata of a cluster always has these settings, from its first record on. min.insync.replicas: controller and leaders must count by the same number, or the controller
+ * would hold replicas eligible that the leader no longer waits for (KIP-966). Who may log in by PLAIN: clusters without this entry are older, and accept users as before.
+ */
+export function firstSettings(context: DecideContext): ReadonlyMap<string, string> {
+  return new Map([
+    [MIN_ISR, context.setting(MIN_ISR) ?? "1"],
+    [PLAIN_STORED, "false"],
+  ]);
+}
+
+function keptFromTheFirst(changes: readonly Change[], context: DecideContext): readonly Change[] {
+  const first = firstSettings(context);
+  return changes
+    .filter(({ name }) => name !== UNDER_PRESSURE_DEFAULT) // AlterConfigs removes all that it does not name
+    .map((one) => (one.value === null ? { ...one, value: first.get(one.name) ?? null } : one));
+}
+
+/** What a change of these two settings means for partitions, in the same batch: the ELR is emptied where the ISR suffices, and replicas that may lead from now on do. */
+function consequences(
+  image: ClusterImage,
+  records: readonly MetadataRecord[],
+  context: DecideContext,
+): readonly MetadataRecord[] {
+  const weighty = records.some(
+    (record) =>
+      record.kind === "config-changed" && record.changes.some(({ name }) => name === MIN_ISR || name === UNCLEAN),
+  );
+  if (!weighty) return [];
+  const next = replayed(image, records);
+  const changes = changeEach(
+    next,
+    { broker: null, wanted: (row) => row.elrBits !== 0 || row.leader < 0 },
+    context,
+    (p, rules) => {
+      const minIsr = rules.minIsr(p);
+      return changed(
+        p,
+        elected(p, p.isr, p.isr.length >= minIsr ? [] : p.elr, {
+          alive: (id) => isAlive(next, id),
+          minIsr,
+          unclean: rules.unclean,
+        }),
+      );
+    },
+  );
+  return [...changes, ...finishedRecords(replayed(next, changes), context)];
+}
+
+function conflictIn(
+  image: ClusterImage,
+  { type, name }: Resource,
+  changes: readonly Change[],
+  context: DecideContext,
+): string | null {
+  switch (type) {
+    case "topic":
+      return topicConflict(image, name, context);
+    case "group":
+      return groupSettingsConflict(
+        (setting) => groupSettingValues(image, name, setting, context.defaults)[0]?.value ?? null,
+      );
+    case "client-metrics":
+      return null;
+    case "broker":
+      return brokerConflict(changes, image, name, context);
+  }
+}
+
+/** What contradicts each other among the settings of a topic, its own and its brokers' defaults. */
+export function topicConflict(image: ClusterImage, topic: string, context: DecideContext): string | null {
+  const inForce = (name: string) => topicSettingText(image, topic, name, context.defaults);
+  const [least, most] = [inForce("min.compaction.lag.ms"), inForce("max.compaction.lag.ms")];
+  return Number(least) > Number(most)
+    ? `min.compaction.lag.ms (${least}) must be at most max.compaction.lag.ms (${most})`
+    : null;
+}
+
+const PER_IP = "max.connections.per.ip";
+
+/** A limit of 0 connections without exceptions would lock out every client, the administrator's too. */
+function brokerConflict(
+  changes: readonly Change[],
+  image: ClusterImage,
+  broker: string,
+  context: DecideContext,
+): string | null {
+  if (!changes.some(({ name }) => name.startsWith(PER_IP))) return null;
+  const text = (name: string) => image.config("broker", broker).get(name) ?? clusterSetting(image, name, context);
+  return Number(text(PER_IP) ?? 1) === 0 && (text(`${PER_IP}.overrides`) ?? "") === ""
+    ? `${PER_IP} can be 0 only where ${PER_IP}.overrides names who may connect`
+    : null;
+}
+
+function checkResource(image: ClusterImage, type: ConfigType, name: string): Verdict | null {
+  if (type === "topic" && image.topic(name) === null)
+    return { ok: false, error: "UNKNOWN_TOPIC_OR_PARTITION", message: `there is no topic ${name}` };
+  if (type === "broker" && name !== "" && !/^\d+$/.test(name)) return refuse(`${name} is no broker id`);
+  if (type === "group" && name === "") return refuse("Default group resources are not allowed.");
+  if (type === "client-metrics" && name === "") return refuse("Subscription name can't be empty");
+  return null;
+}
+
+function alterations(image: ClusterImage, resource: ConfigAlteration, context: DecideContext): Verdict {
+  const changes: Change[] = [];
+  const names = resource.operations.map((one) => one.name);
+  if (new Set(names).size !== names.length) return refuse("Each setting must appear at most once.");
+  for (const one of resource.operations) {
+    let value = one.value;
+    if (one.op === "delete") value = null;
+    else if (value === null) return refuse(`Null value not supported for : ${one.name}`);
+    else if (one.op !== "set") {
+      if (SETTINGS[resource.type](one.name)?.type !== "list")
+        return invalid(one.name, "append and subtract are for lists only");
+      const given = new Set(listOf(value));
+      const now = listOf(current(image, resource, one.name, context) ?? "");
+      value = (
+        one.op === "append"
+          ? [...now, ...[...given].filter((item) => !now.includes(item))]
+          : now.filter((item) => !given.has(item))
+      ).join(",");
+    }
+    const wrong = wrongChange(resource, one.name, value, context);
+    if (wrong !== null) return wrong;
+    if (value !== null || image.config(resource.type, resource.name).has(one.name))
+      changes.push({ name: one.name, value });
+  }
+  return { ok: true, changes };
+}
+
+function replacement(image: ClusterImage, resource: ConfigReplacement, context: DecideContext): Verdict {
+  const given = new Map(resource.configs.map((config) => [config.name, config.value]));
+  for (const [name, value] of given) {
+    const wrong = value === null ? invalid(name, "a value is missing") : wrongChange(resource, name, value, context);
+    if (wrong !== null) return wrong;
+  }
+  const dropped = [...image.config(resource.type, resource.name).keys()].filter((name) => !given.has(name));
+  return {
+    ok: true,
+    changes: [...given]
+      .map(([name, value]): Change => ({ name, value }))
+      .concat(dropped.map((name) => ({ name, value: null }))),
+  };
+}
+
+function refuse(message: string): Verdict {
+  return { ok: false, error: "INVALID_REQUEST", message };
+}
+
+function invalid(name: string, message: string): Verdict {
+  return { ok: false, error: "INVALID_CONFIG", message: `${name}: ${message}` };
+}
+
+function current(image: ClusterImage, resource: ConfigAlteration, name: string, context: DecideContext): string | null {
+  return resource.type === "topic"
+    ? topicSettingText(image, resource.name, name, context.defaults)
+    : (image.config(resource.type, resource.name).get(name) ?? context.setting(name));
+}
+
+const SETTINGS: { readonly [type in ConfigType]: (name: string) => ValueRule | null } = {
+  topic: topicSetting,
+  group: groupSetting,
+  broker: brokerSetting,
+  "client-metrics": clientMetricsSetting,
+};
+
+/**
+ * Kafka's brokers take these from clients; here they are read at the start. A change that would have no effect is refused, unless it asks for the default that is in force.
+ */
+const AT_THE_START =
+  /^((listener\.name\..+\.)?(ssl|sasl)\..+|listeners|listener\.security\.protocol\.map|config\.providers)$/;
+
+function isInForce(name: string, value: string, context: DecideContext): boolean {
+  const standard = brokerSetting(name)?.default ?? null;
+  return value.trim() === standard && (context.setting(name) ?? standard) === standard;
+}
+
+/** A null value goes back to the default, whatever the name: MirrorMaker and kafka-reassign-partitions remove settings that were never set. */
+function wrongChange(
+  { type, name: resource }: Resource,
+  name: string,
+  value: string | null,
+  context: DecideContext,
+): Verdict | null {
+  const said = (wrong: string | null): Verdict | null => (wrong === null ? null : invalid(name, wrong));
+  if (type === "topic") return said(value === null ? null : wrongTopicSetting(name, value, resource));
+  if (value === null) return null;
+  if (type === "group") return said(wrongGroupSetting(name, value, (one) => context.setting(one)));
+  if (type === "client-metrics") return wrongSubscription(name, value);
+  const setting = brokerSetting(name);
+  if (AT_THE_START.test(name) && (setting === null || setting.update === "read-only"))
+    return said(
+      isInForce(name, value, context)
+        ? null
+        : "is read when a node starts: put it into its file. Certificates are read again whenever their files change",
+    );
+  if (setting === null) return said("no such broker setting");
+  if (setting.update === "read-only")
+    return refuse(`Cannot update these configs dynamically: ${name}; put it into the node's file and restart`);
+  if (setting.update === "per-broker" && resource === "")
+    return refuse(`Cannot update these configs at default cluster level: ${name}`);
+  if (name === MIN_ISR && resource !== "")
+    return said("is set for a topic or for the whole cluster, not for one broker");
+  if (name === CORDONED && listOf(value).includes("*") && listOf(value).length > 1)
+    return said("* stands alone: it means all directories");
+  return said(invalidReason(setting, value));
+}
+
+/** With Kafka's errors, which differ between a value of the wrong type and one out of range. */
+function wrongSubscription(name: string, value: string): Verdict | null {
+  const setting = clientMetricsSetting(name);
+  if (setting === null) return refuse(`Unknown client metrics configuration: ${name}`);
+  const wrong = invalidReason(setting, value);
+  if (wrong === null) return null;
+  return readValue({ type: setting.type }, value).ok ? refuse(`${name}: ${wrong}`) : invalid(name, wrong);
+}
+
+export function wrongTopicSetting(name: string, value: string, topic: string): string | null {
+  const setting = topicSetting(name);
+  if (setting === null) return "no such topic setting";
+  const reading = readValue(setting, value);
+  if (!reading.ok) return reading.wrong;
+  const needed = topic === SHARE_STATE_TOPIC ? internalTopicSettings(topic).get(name) : undefined;
+  if (needed !== undefined && reading.text !== needed)
+    return `must be ${needed} for ${topic}, or share groups would lose their progress`;
+  return name === "remote.storage.enable" && reading.text === "true" ? "tiered storage is not built" : null;
+}

@@ -1,0 +1,77 @@
+/** The ISR changes by compare-and-set (KIP-497). A replica that is fenced or of another incarnation cannot join it (KIP-841, KIP-903). A change may complete a reassignment. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { IsrChange, IsrOutcome } from "../coordination.js";
+import type { ClusterImage } from "../../metadata/cluster-image.js";
+import type { PartitionImage } from "../../metadata/image.js";
+import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
+import { isAlive, type DecideContext, type Decision } from "./context.js";
+import { changed, eligibleBeside, elected, topicRules, withoutMember, type TopicRules } from "./partition-change.js";
+import { finished } from "./reassign.js";
+import { mayJoin } from "./replica-conditions.js";
+
+/** A leader that is stopping, or whose disk hangs, has kept the partition as no other replica could lead. Now there is one. */
+function handedOver(image: ClusterImage, p: PartitionImage, rules: TopicRules): PartitionChange | null {
+  const alive = (id: NodeId) => isAlive(image, id);
+  if (p.leader === null || alive(p.leader) || !p.isr.some(alive)) return null;
+  const minIsr = rules.minIsr(p);
+  const { isr, elr } = withoutMember(p, p.leader, minIsr);
+  return changed(p, elected(p, isr, elr, { alive, minIsr, unclean: false }));
+}
+
+export function decideIsr(
+  image: ClusterImage,
+  from: NodeId,
+  asks: readonly IsrChange[],
+  context: DecideContext,
+): Decision<readonly IsrOutcome[]> {
+  const records: MetadataRecord[] = [];
+  const taken = new Set<string>();
+  const reply = asks.map((ask): IsrOutcome => {
+    const refuse = (error: Extract<IsrOutcome, { ok: false }>["error"]): IsrOutcome => ({ ok: false, error });
+    const topic = image.topicById(ask.topicId);
+    const p = topic?.partition(ask.partition) ?? null;
+    if (topic === null || p === null) return refuse("UNKNOWN_TOPIC_ID");
+    const key = `${ask.topicId}/${ask.partition}`;
+    if (taken.has(key)) return refuse("INVALID_UPDATE_VERSION");
+    if (ask.leaderEpoch < p.leaderEpoch) return refuse("FENCED_LEADER_EPOCH");
+    if (ask.leaderEpoch > p.leaderEpoch) return refuse("NOT_CONTROLLER");
+    if (p.leader !== from) return refuse("INVALID_REQUEST");
+    if (ask.partitionEpoch < p.partitionEpoch) return refuse("INVALID_UPDATE_VERSION");
+    if (ask.partitionEpoch > p.partitionEpoch) return refuse("NOT_CONTROLLER");
+    const isr = ask.isr.map((one) => one.id);
+    if (!isr.includes(from) || new Set(isr).size !== isr.length || !isr.every((id) => p.replicas.includes(id)))
+      return refuse("INVALID_REQUEST");
+    // After an unclean election the leader is alone in the ISR until it reports that it has recovered (KIP-704).
+    if (p.recovering && !ask.recovered && isr.length > 1) return refuse("INVALID_REQUEST");
+    const eligible = ask.isr.every(({ id, brokerEpoch }) => {
+      const sameIncarnation = image.broker(id)?.epoch === brokerEpoch;
+      return p.isr.includes(id) ? sameIncarnation || brokerEpoch === -1n : sameIncarnation && isAlive(image, id);
+    });
+    if (!eligible) return refuse("INELIGIBLE_REPLICA");
+    const rules = topicRules(image, topic.name, context);
+    if (isr.some((id) => !p.isr.includes(id) && !mayJoin(image, p, id, rules.minIsr(p))))
+      return refuse("INELIGIBLE_REPLICA");
+    const ordered = p.replicas.filter((id) => isr.includes(id));
+    const row = changed(p, {
+      isr: ordered,
+      elr: eligibleBeside(p, ordered, rules.minIsr(p)),
+      leader: p.leader,
+      recovering: p.recovering && !ask.recovered,
+    });
+    if (row === null)
+      return { ok: true, leader: p.leader, leaderEpoch: p.leaderEpoch, partitionEpoch: p.partitionEpoch, isr: p.isr };
+    taken.add(key);
+    const last = finished(image, { ...p, isr: row.isr, elr: row.elr, recovering: row.recovering }, rules);
+    records.push(
+      last === null
+        ? { kind: "partitions-changed", topicId: ask.topicId, rows: [row] }
+        : { kind: "partitions-reassigned", topicId: ask.topicId, rows: [last] },
+    );
+    const next =
+      last === null ? handedOver(image, { ...p, ...row, leader: p.leader, directories: p.directories }, rules) : null;
+    if (next !== null) records.push({ kind: "partitions-changed", topicId: ask.topicId, rows: [next] });
+    const { leader, leaderEpoch, partitionEpoch, isr: settled } = next ?? last ?? row;
+    return { ok: true, leader, leaderEpoch, partitionEpoch, isr: settled };
+  });
+  return { records, reply };
+}

@@ -1,0 +1,19 @@
+/** Producer ids are given to brokers by the block, so that a producer is not kept waiting for the controller (KIP-730). */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { ClusterImage } from "../../metadata/cluster-image.js";
+import type { Decision } from "./context.js";
+
+const BLOCK_IDS = 1000;
+
+export interface ProducerIdBlock {
+  readonly first: bigint;
+  readonly count: number;
+}
+
+export function decideProducerIds(image: ClusterImage, broker: NodeId): Decision<ProducerIdBlock> {
+  const first = image.nextProducerId;
+  return {
+    records: [{ kind: "producer-ids", next: first + BigInt(BLOCK_IDS), broker }],
+    reply: { first, count: BLOCK_IDS },
+  };
+}

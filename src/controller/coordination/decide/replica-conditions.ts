@@ -1,0 +1,69 @@
+/**
+ * A broker reports replicas whose disk is full or has failed, or is well again. They leave the ISR, and other replicas lead. Full replicas stay if the others are fewer than
+ * min.insync.replicas: nothing could be written without them either, and below that minimum a new leader cannot show what is committed. So disks that fill up together change nothing
+ * for readers.
+ */
+import { NO_UUID, type NodeId } from "../../../platform/base/ids.js";
+import type { ClusterImage } from "../../metadata/cluster-image.js";
+import type { PartitionImage } from "../../metadata/image.js";
+import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
+import { conditionOf, withCondition } from "../../metadata/replica-condition.js";
+import { groupBy } from "../../../platform/base/group-by.js";
+import type { ConditionReport } from "../coordination.js";
+import { isAlive, type DecideContext } from "./context.js";
+import { changed, elected, topicRules, withoutMember, type TopicRules } from "./partition-change.js";
+
+/** Is this replica in the ISR, or its leader, although its disk says otherwise? Its broker reports again for as long as that is so. */
+export function mustLeave(image: ClusterImage, p: PartitionImage, id: NodeId, minIsr: () => number): boolean {
+  const condition = conditionOf(p, id);
+  if (condition === "online" || !p.isr.includes(id)) return false;
+  if (condition === "offline") return p.isr.length > 1 || p.leader === id;
+  return hasEnoughWithRoom(image, p, minIsr());
+}
+
+/** A full replica joins an ISR that it would not have to leave. */
+export function mayJoin(image: ClusterImage, p: PartitionImage, id: NodeId, minIsr: number): boolean {
+  const condition = conditionOf(p, id);
+  return condition === "online" || (condition === "full" && !hasEnoughWithRoom(image, p, minIsr));
+}
+
+function hasEnoughWithRoom(image: ClusterImage, p: PartitionImage, minIsr: number): boolean {
+  return p.isr.filter((id) => conditionOf(p, id) === "online" && isAlive(image, id)).length >= minIsr;
+}
+
+export function decideConditions(
+  image: ClusterImage,
+  from: NodeId,
+  reports: readonly ConditionReport[],
+  context: DecideContext,
+): readonly MetadataRecord[] {
+  const records: MetadataRecord[] = [];
+  for (const [topicId, ones] of groupBy(reports, (one) => one.topicId)) {
+    const topic = image.topicById(topicId);
+    if (topic === null) continue;
+    const rules = topicRules(image, topic.name, context);
+    const rows = [...new Map(ones.map((one) => [one.partition, one])).values()].flatMap((report) => {
+      const p = topic.partition(report.partition);
+      return p?.replicas.includes(from) === true ? (reported(image, p, from, report, rules) ?? []) : [];
+    });
+    if (rows.length > 0) records.push({ kind: "partitions-changed", topicId, rows });
+  }
+  return records;
+}
+
+function reported(
+  image: ClusterImage,
+  before: PartitionImage,
+  from: NodeId,
+  { condition }: ConditionReport,
+  rules: TopicRules,
+): PartitionChange | null {
+  const directories = withCondition(before, from, condition, image.broker(from)?.directories[0] ?? NO_UUID);
+  const minIsr = rules.minIsr(before);
+  let p = { ...before, directories };
+  for (const id of before.isr) if (mustLeave(image, p, id, () => minIsr)) p = { ...p, ...withoutMember(p, id, minIsr) };
+  const alive = (id: NodeId) =>
+    isAlive(image, id) || (id === p.leader && !p.isr.some((other) => isAlive(image, other))); // a leader that is stopping keeps what no other can lead
+  const next = elected(p, p.isr, p.elr, { alive, minIsr, unclean: rules.unclean });
+  return changed(before, directories === before.directories ? next : { ...next, directories });
+}

@@ -1,0 +1,342 @@
+/** Topics are created, deleted and given more partitions. Each item of a request is decided on its own, and refused with the error that Kafka gives for it. */
+import { epoch, NO_UUID, type NodeId, type Uuid } from "../../../platform/base/ids.js";
+import type { AdminReply, AdminResult, CommandOf, MorePartitions, NewTopic } from "../admin.js";
+import type { ClusterImage } from "../../metadata/cluster-image.js";
+import { isCordoned } from "../../metadata/cordon.js";
+import { defaultReplicationFactor } from "../../metadata/default-replication-factor.js";
+import { REPLICAS_MAX, type PartitionState } from "../../metadata/partition-columns.js";
+import { replay } from "../../metadata/replay.js";
+import type { MetadataRecord } from "../../metadata/records.js";
+import { tooFewBrokers } from "../../metadata/too-few-brokers.js";
+import {
+  CLUSTER_METADATA_TOPIC,
+  foldedTopicName,
+  internalTopicSettings,
+  isInternalTopic,
+  topicNameFault,
+} from "../../metadata/topic-name.js";
+import { brokerLayers, layeredValues } from "../../metadata/setting-layers.js";
+import { TOPIC_SETTINGS, topicSettingText } from "../../metadata/topic-settings.js";
+import { checkAssignment, Refused } from "./assignment.js";
+import { topicConflict, wrongTopicSetting } from "./configs.js";
+import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
+import { place } from "./placement.js";
+
+const ONE_FOLDER = "since this disk ignores letter case, and both would have the same folder";
+
+/** Partitions made by one request, over all its topics. */
+export const PARTITIONS_MAX = 10_000;
+
+/** With the number of partitions that it creates, or would create. */
+export interface MakingDecision extends Decision<AdminReply> {
+  readonly partitions: number;
+}
+
+export function decideCreateTopics(
+  image: ClusterImage,
+  command: CommandOf<"create-topics">,
+  context: DecideContext,
+  partitionsMax = PARTITIONS_MAX,
+): MakingDecision {
+  const records: MetadataRecord[] = [];
+  let now = image;
+  let left = partitionsMax;
+  const names = command.topics.map((topic) => topic.name);
+  const repeated = namedTwice(names);
+  const fold = (name: string) => foldedTopicName(name, context.ignoresCase);
+  const taken = takenNames(image, names, context.ignoresCase === true);
+  let inherited: ShownConfigs | null = null;
+  const results = command.topics.map((topic): AdminResult => {
+    try {
+      if (repeated.has(topic.name)) throw new Refused("INVALID_REQUEST", "the request names this topic more than once");
+      checkName(now, taken.get(fold(topic.name)), topic.name);
+      const made = createOne(now, topic, left, context);
+      const next = replay(now, made.records, now.position + 1n);
+      const asks = topic.configs.length > 0 && !isInternalTopic(topic.name); // an internal topic is not refused for the defaults of a broker
+      const conflict = asks ? topicConflict(next, topic.name, context) : null;
+      if (conflict !== null) throw new Refused("INVALID_CONFIG", conflict);
+      left -= made.rows.length;
+      if (!command.validateOnly) {
+        records.push(...made.records);
+        now = next;
+      }
+      taken.set(fold(topic.name), topic.name);
+      const configs = shownConfigs(next, topic.name, (inherited ??= inheritedConfigs(next, context)), context);
+      return {
+        error: "NONE",
+        message: null,
+        name: topic.name,
+        topicId: command.validateOnly ? NO_UUID : made.topicId,
+        partitionCount: made.rows.length,
+        replicationFactor: made.rows[0]?.replicas.length ?? 0,
+        ...(command.sharesConfigs === true && configs === inherited ? {} : { configs }),
+      };
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error;
+      return { error: error.error, message: error.message, name: topic.name };
+    }
+  });
+  const shared = command.sharesConfigs === true && inherited !== null ? { sharedConfigs: inherited } : {};
+  return { records, reply: { error: null, message: null, results, ...shared }, partitions: partitionsMax - left };
+}
+
+function createOne(
+  image: ClusterImage,
+  topic: NewTopic,
+  left: number,
+  context: DecideContext,
+): { readonly records: readonly MetadataRecord[]; readonly topicId: Uuid; readonly rows: readonly PartitionState[] } {
+  // Retention must not delete the state of coordinators, also where a client creates their topic.
+  const needed = Array.from(internalTopicSettings(topic.name), ([name, value]) => ({ name, value })).filter(
+    (one) => !topic.configs.some(({ name }) => name === one.name),
+  );
+  const changes = [...needed, ...topic.configs].map(({ name, value }) => {
+    const wrong = value === null ? "a value is missing" : wrongTopicSetting(name, value, topic.name);
+    if (wrong !== null) throw new Refused("INVALID_CONFIG", `${name}: ${wrong}`);
+    return { name, value };
+  });
+  const assignments = topic.assignments.length > 0 ? manual(image, topic) : automatic(image, topic, left, context);
+  if (assignments.length > left)
+    throw new Refused("POLICY_VIOLATION", `more than ${PARTITIONS_MAX} partitions in one request`);
+  const topicId = context.uuid();
+  const rows = assignments.map((replicas) => freshRow(image, replicas));
+  const records: MetadataRecord[] = [
+    { kind: "topic-made", topicId, name: topic.name },
+    { kind: "partitions-made", topicId, first: 0, rows },
+  ];
+  if (changes.length > 0) records.push({ kind: "config-changed", type: "topic", name: topic.name, changes });
+  return { records, topicId, rows };
+}
+
+/** By folded name, the topics that these names could collide with: collected once a request, as there may be many of both. */
+function takenNames(image: ClusterImage, names: readonly string[], ignoresCase: boolean): Map<string, string> {
+  const taken = new Map<string, string>();
+  const fold = (name: string) => foldedTopicName(name, ignoresCase);
+  const wanted = new Set(names.map(fold).filter((name) => ignoresCase || name.includes("_")));
+  if (wanted.size === 0) return taken;
+  const lengths = new Set(Array.from(wanted, (name) => name.length));
+  for (const { name } of image.topics()) {
+    if (!lengths.has(name.length)) continue; // most of them
+    const folded = fold(name);
+    if (wanted.has(folded)) taken.set(folded, name);
+  }
+  return taken;
+}
+
+/** @param other an existing topic of the same folded name */
+function checkName(image: ClusterImage, other: string | undefined, name: string): void {
+  const fault = topicNameFault(name);
+  if (fault !== null) throw new Refused("INVALID_TOPIC_EXCEPTION", fault);
+  if (name === CLUSTER_METADATA_TOPIC)
+    throw new Refused("INVALID_REQUEST", `Creation of internal topic ${name} is prohibited.`);
+  if (image.topic(name) !== null) throw new Refused("TOPIC_ALREADY_EXISTS", `Topic '${name}' already exists.`);
+  if (other === undefined) return;
+  const collides = `Topic '${name}' collides with existing topic: ${other}`;
+  const byCase = foldedTopicName(name) !== foldedTopicName(other);
+  throw new Refused("INVALID_TOPIC_EXCEPTION", byCase ? `${collides}, ${ONE_FOLDER}` : collides);
+}
+
+function manual(image: ClusterImage, topic: NewTopic): readonly (readonly NodeId[])[] {
+  if (topic.partitions !== -1 || topic.replicationFactor !== -1)
+    throw new Refused("INVALID_REQUEST", "with assignments the counts of partitions and replicas must both be -1");
+  const sorted = [...topic.assignments].sort((a, b) => a.partition - b.partition);
+  if (sorted.some((one, i) => one.partition !== i))
+    throw new Refused("INVALID_REPLICA_ASSIGNMENT", "assignments must name partitions 0, 1, 2 and so on, each once");
+  for (const one of sorted) checkAssignment(image, one.brokers, sorted[0]?.brokers.length ?? 0);
+  return sorted.map((one) => one.brokers);
+}
+
+function automatic(
+  image: ClusterImage,
+  topic: NewTopic,
+  left: number,
+  context: DecideContext,
+): readonly (readonly NodeId[])[] {
+  const partitions =
+    topic.partitions === -1 ? Number(clusterSetting(image, "num.partitions", context)) : topic.partitions;
+  const replicas = topic.replicationFactor === -1 ? defaultFactor(image, context) : topic.replicationFactor;
+  if (partitions <= 0) throw new Refused("INVALID_PARTITIONS", "a topic has at least one partition");
+  if (partitions > left) throw new Refused("POLICY_VIOLATION", `more than ${PARTITIONS_MAX} partitions in one request`);
+  if (replicas <= 0) throw new Refused("INVALID_REPLICATION_FACTOR", "a partition has at least one replica");
+  return placed(image, { partitions, replicas, byDefault: topic.replicationFactor === -1, firstPartition: 0 }, context);
+}
+
+function defaultFactor(image: ClusterImage, context: DecideContext): number {
+  const factor = Number(clusterSetting(image, "default.replication.factor", context));
+  const expected = Number(context.setting("kontiki.brokers.expected"));
+  return defaultReplicationFactor(image.brokers(), { factor, expected });
+}
+
+/**
+ * On brokers that are up while there are enough; else the missing replicas go to registered ones that are away, as in Kafka, so that topics can be made
+ * while a node is down. Those are not in the ISR until they have caught up. None go to a broker that is cordoned.
+ */
+function placed(
+  image: ClusterImage,
+  want: {
+    readonly partitions: number;
+    readonly replicas: number;
+    readonly byDefault?: boolean;
+    readonly firstPartition: number;
+  },
+  context: DecideContext,
+): readonly (readonly NodeId[])[] {
+  const brokers = image.brokers().filter((broker) => broker.unregistered !== true);
+  const open = brokers.filter((broker) => !isCordoned(image, broker.id));
+  const up = open.filter((broker) => isAlive(image, broker.id));
+  const away = open.filter((broker) => !isAlive(image, broker.id));
+  const { replicas } = want;
+  const most = up.length === 0 ? 0 : Math.min(open.length, REPLICAS_MAX);
+  if (replicas > most) {
+    const cordoned = brokers.filter((broker) => !open.includes(broker)).map((broker) => broker.id);
+    throw new Refused(
+      "INVALID_REPLICATION_FACTOR",
+      cordoned.length > 0
+        ? `${replicas} replicas need as many brokers, and ${open.length} may get new partitions: ${cordoned.join(", ")} ${cordoned.length === 1 ? "is" : "are"} cordoned (cordoned.log.dirs)`
+        : want.byDefault === true && up.length > 0 && replicas > up.length
+          ? tooFewBrokers({ setting: "default.replication.factor", factor: replicas, live: up.length })
+          : `Replication factor: ${replicas} larger than available brokers: ${up.length === 0 ? 0 : open.length}`,
+    );
+  }
+  const held = place(up, { ...want, replicas: Math.min(replicas, up.length) }, context.below);
+  if (replicas <= up.length) return held;
+  const rest = place(away, { ...want, replicas: replicas - up.length }, context.below);
+  return held.map((ids, i) => [...ids, ...(rest[i] ?? [])]);
+}
+
+function namedTwice(names: readonly string[]): ReadonlySet<string> {
+  const seen = new Set<string>();
+  const again = new Set<string>();
+  for (const name of names) (seen.has(name) ? again : seen).add(name);
+  return again;
+}
+
+export function freshRow(image: ClusterImage, replicas: readonly NodeId[]): PartitionState {
+  const up = replicas.filter((id) => isAlive(image, id));
+  return {
+    replicas,
+    directories: replicas.map((id) => image.broker(id)?.directories[0] ?? NO_UUID),
+    isr: up,
+    elr: [],
+    lastKnownElr: [],
+    leader: up[0] ?? null,
+    leaderEpoch: epoch(0),
+    partitionEpoch: 0,
+    recovering: false,
+  };
+}
+
+type ShownConfigs = NonNullable<AdminResult["configs"]>;
+
+/** The settings of a topic without any of its own. */
+function inheritedConfigs(image: ClusterImage, context: DecideContext): ShownConfigs {
+  const layers = brokerLayers(image, context.defaults);
+  return TOPIC_SETTINGS.filter((setting) => setting.internal !== true).flatMap((setting) => {
+    const [first] = layeredValues(setting, setting.synonyms, layers);
+    return first === undefined ? [] : [{ name: setting.name, value: first.value, isDefault: true }];
+  });
+}
+
+function shownConfigs(
+  image: ClusterImage,
+  topic: string,
+  inherited: ShownConfigs,
+  context: DecideContext,
+): ShownConfigs {
+  const own = image.config("topic", topic);
+  if (own.size === 0) return inherited;
+  return inherited.map((shown) => {
+    const value = own.has(shown.name) ? topicSettingText(image, topic, shown.name, context.defaults) : null;
+    return value === null ? shown : { name: shown.name, value, isDefault: false };
+  });
+}
+
+export function decideDeleteTopics(
+  image: ClusterImage,
+  command: CommandOf<"delete-topics">,
+  context: DecideContext,
+): Decision<AdminReply> {
+  if (context.setting("delete.topic.enable") === "false")
+    return {
+      records: [],
+      reply: { error: "TOPIC_DELETION_DISABLED", message: "delete.topic.enable is false", results: [] },
+    };
+  const records: MetadataRecord[] = [];
+  const gone = new Set<Uuid>();
+  const results = command.topics.map((one): AdminResult => {
+    const topic = one.id !== null ? image.topicById(one.id) : one.name !== null ? image.topic(one.name) : null;
+    if (topic === null || gone.has(topic.id)) {
+      return {
+        error: one.id !== null ? "UNKNOWN_TOPIC_ID" : "UNKNOWN_TOPIC_OR_PARTITION",
+        message: `there is no topic ${one.name ?? one.id ?? ""}`,
+        name: one.name ?? "",
+        ...(one.id === null ? {} : { topicId: one.id }),
+      };
+    }
+    gone.add(topic.id);
+    records.push({ kind: "topic-deleted", topicId: topic.id });
+    return { error: "NONE", message: null, name: topic.name, topicId: topic.id };
+  });
+  return { records, reply: { error: null, message: null, results } };
+}
+
+export function decideCreatePartitions(
+  image: ClusterImage,
+  command: CommandOf<"create-partitions">,
+  context: DecideContext,
+  partitionsMax = PARTITIONS_MAX,
+): MakingDecision {
+  const records: MetadataRecord[] = [];
+  let left = partitionsMax;
+  const repeated = namedTwice(command.topics.map((topic) => topic.name));
+  const results = command.topics.map((one): AdminResult => {
+    try {
+      if (repeated.has(one.name)) throw new Refused("INVALID_REQUEST", "the request names this topic more than once");
+      const record = moreOf(image, one, left, context);
+      left -= record.rows.length;
+      if (!command.validateOnly) records.push(record);
+      return { error: "NONE", message: null, name: one.name };
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error;
+      return { error: error.error, message: error.message, name: one.name };
+    }
+  });
+  return { records, reply: { error: null, message: null, results }, partitions: partitionsMax - left };
+}
+
+function moreOf(
+  image: ClusterImage,
+  one: MorePartitions,
+  left: number,
+  context: DecideContext,
+): Extract<MetadataRecord, { kind: "partitions-made" }> {
+  const topic = image.topic(one.name);
+  if (topic === null) throw new Refused("UNKNOWN_TOPIC_OR_PARTITION", `there is no topic ${one.name}`);
+  if (isInternalTopic(one.name))
+    throw new Refused(
+      "INVALID_REQUEST",
+      `${one.name} keeps its number of partitions: groups find their committed offsets by it, and would lose them`,
+    );
+  if (topic.reassigning().length > 0)
+    throw new Refused(
+      "REASSIGNMENT_IN_PROGRESS",
+      `replicas of ${one.name} are being reassigned: add partitions once that is done or cancelled`,
+    );
+  const first = topic.partitionCount;
+  const added = one.count - first;
+  if (added <= 0)
+    throw new Refused("INVALID_PARTITIONS", `the number of partitions can only grow, and ${one.name} has ${first}`);
+  if (added > left) throw new Refused("POLICY_VIOLATION", `more than ${PARTITIONS_MAX} partitions in one request`);
+  const width = topic.existing(0).replicas.length;
+  if (one.assignments !== null) {
+    if (one.assignments.length !== added)
+      throw new Refused(
+        "INVALID_REPLICA_ASSIGNMENT",
+        `${added} partitions are added, ${one.assignments.length} assignments given`,
+      );
+    for (const brokers of one.assignments) checkAssignment(image, brokers, width);
+  }
+  const replicas =
+    one.assignments ?? placed(image, { partitions: added, replicas: width, firstPartition: first }, context);
+  return { kind: "partitions-made", topicId: topic.id, first, rows: replicas.map((ids) => freshRow(image, ids)) };
+}

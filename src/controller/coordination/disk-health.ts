@@ -1,0 +1,32 @@
+/**
+ * Whether this broker's disk hangs, for its heartbeats. A slow disk responds now and then; one that hangs does not respond at all. It has as long as the broker's lease.
+ */
+import type { World } from "../../platform/world/world.js";
+
+/** A disk that hung counts as healthy again after so long without another stall, or leaders would go back and forth. */
+const PROBATION_MS = 5_000;
+
+export class DiskHealth {
+  #hungMs = -Infinity;
+  #hangs = false;
+
+  constructor(
+    readonly world: World,
+    readonly patienceMs: number,
+  ) {}
+
+  /** Asked with each heartbeat. */
+  hangs(): boolean {
+    const { clock, disk, events, logger } = this.world;
+    const now = clock.nowMs();
+    if (disk.silentMs >= this.patienceMs) this.#hungMs = now;
+    const hangs = now - this.#hungMs < PROBATION_MS;
+    if (hangs === this.#hangs) return hangs;
+    this.#hangs = hangs;
+    const silentMs = Math.round(disk.silentMs);
+    if (hangs) logger.warn({ silentMs }, "disk does not respond: leadership moves to other brokers");
+    else logger.info({}, "disk responds again");
+    events.note(hangs ? { kind: "disk-stalled", silentMs } : { kind: "disk-responds" });
+    return hangs;
+  }
+}

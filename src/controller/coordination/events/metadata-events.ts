@@ -1,0 +1,101 @@
+/**
+ * Reads events from each committed batch of metadata: what has become of brokers and partitions, and why. So no decision has to report itself, and none can be
+ * forgotten. The metadata does not say why a broker is away; the active controller knows that (lifecycle/broker-lifecycle.ts).
+ */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { ClusterImage } from "../../metadata/cluster-image.js";
+import type { BrokerImage, ImageChanges, PartitionImage } from "../../metadata/image.js";
+import { conditionOf } from "../../metadata/replica-condition.js";
+import type { DrainCause, FenceCause, NodeFacts, PartitionFacts, ReplicaCause } from "../../../platform/base/events.js";
+import { WHOLE_TOPIC, type EventRing } from "../../../platform/world/event-ring.js";
+import { same } from "../decide/partition-change.js";
+
+/** Why a broker is fenced, or others lead in its place. */
+export type Absence = Extract<NodeFacts, { kind: "broker-fenced" | "broker-drained" }>;
+
+export interface AppliedBatch {
+  readonly before: ClusterImage;
+  readonly after: ClusterImage;
+  readonly changes: ImageChanges;
+  /** Null on a controller that is not the active one. */
+  readonly absences: ReadonlyMap<NodeId, Absence> | null;
+}
+
+export function noteMetadata(events: EventRing, { before, after, changes, absences }: AppliedBatch): void {
+  const batch = { position: Number(after.position), isOwn: absences !== null };
+  for (const id of changes.brokers) {
+    const broker = after.broker(id);
+    if (broker === null) continue;
+    for (const facts of brokerFacts(before.broker(id), broker, absences?.get(id))) events.note(facts, id, batch);
+  }
+  for (const topic of changes.topicsDeleted.values())
+    events.notePartition({ topic, partition: WHOLE_TOPIC }, { kind: "topic-deleted" }, batch);
+  for (const id of changes.topicsCreated) {
+    const topic = after.topicById(id)?.name;
+    if (topic !== undefined) events.notePartition({ topic, partition: WHOLE_TOPIC }, { kind: "topic-created" }, batch);
+  }
+  const awayFor = (id: NodeId): FenceCause | DrainCause | null => {
+    const broker = after.broker(id);
+    return broker?.fenced === false && !broker.stopping ? null : (absences?.get(id)?.cause ?? "unknown");
+  };
+  for (const [id, indexes] of changes.partitions) {
+    const [old, now] = [before.topicById(id), after.topicById(id)];
+    if (old === null || now === null) continue;
+    for (const partition of indexes) {
+      if (partition >= old.partitionCount) continue;
+      for (const facts of partitionFacts(old.existing(partition), now.existing(partition), awayFor))
+        events.notePartition({ topic: now.name, partition }, facts, batch);
+    }
+  }
+}
+
+function brokerFacts(old: BrokerImage | null, now: BrokerImage, absence: Absence | undefined): readonly NodeFacts[] {
+  const facts: NodeFacts[] = [];
+  if (old?.fenced === false && now.fenced)
+    facts.push(absence?.kind === "broker-fenced" ? absence : { kind: "broker-fenced", cause: "unknown" });
+  if (old?.epoch !== now.epoch)
+    facts.push({ kind: "broker-registered", isRestart: old !== null && old.incarnation !== now.incarnation });
+  if (old === null || now.fenced) return facts;
+  if (old.fenced) facts.push({ kind: "broker-unfenced" });
+  else if (old.stopping && !now.stopping) facts.push({ kind: "broker-resumed" });
+  else if (!old.stopping && now.stopping)
+    facts.push(absence?.kind === "broker-drained" ? absence : { kind: "broker-drained", cause: "unknown" });
+  return facts;
+}
+
+/** @param awayFor null for a broker that may lead */
+function partitionFacts(
+  old: PartitionImage,
+  now: PartitionImage,
+  awayFor: (id: NodeId) => ReplicaCause | null,
+): readonly PartitionFacts[] {
+  const causeOf = (id: NodeId): ReplicaCause | null => {
+    if (!now.replicas.includes(id)) return "reassigned";
+    const condition = conditionOf(now, id);
+    return awayFor(id) ?? (condition === "online" ? null : condition === "full" ? "disk-full" : "disk-failed");
+  };
+  const facts: PartitionFacts[] = [];
+  const inSync = now.isr.length;
+  if (!same(old.replicas, now.replicas)) facts.push({ kind: "replicas-changed", replicas: now.replicas });
+  for (const replica of old.isr)
+    if (!now.isr.includes(replica))
+      facts.push({ kind: "isr-shrank", replica, cause: causeOf(replica) ?? "lagging", inSync });
+  const [previous, leader] = [old.leader, now.leader];
+  for (const replica of now.isr)
+    if (!old.isr.includes(replica) && replica !== leader) facts.push({ kind: "isr-grew", replica, inSync });
+  if (leader === previous) return facts;
+  if (leader !== null) {
+    const cause = previous === null ? "leaderless" : (causeOf(previous) ?? "preferred");
+    facts.push({ kind: "leader-elected", leader, previous, cause, from: sourceOf(leader, old, now) });
+  } else if (previous !== null) {
+    const eligible = [...now.isr, ...now.elr];
+    facts.push({ kind: "leader-lost", previous, cause: causeOf(previous) ?? "unknown", eligible });
+  }
+  return facts;
+}
+
+function sourceOf(leader: NodeId, old: PartitionImage, now: PartitionImage): "isr" | "elr" | "unclean" {
+  if (old.isr.includes(leader)) return "isr";
+  if (old.elr.includes(leader)) return "elr";
+  return now.recovering ? "unclean" : "isr"; // it has joined with the change that ends a reassignment
+}

@@ -1,0 +1,65 @@
+/** Raises the cluster to the newest feature level once all nodes know it. A new controller restarts the waiting time: it cannot know which nodes were there before. */
+import { FEATURE_LEVEL } from "../../metadata/records.js";
+import type { Timer } from "../../../platform/world/clock.js";
+import type { World } from "../../../platform/world/world.js";
+import type { DecideContext } from "../decide/context.js";
+import { lookAtUpgrade, undoMs, type ReadySince } from "../decide/feature-upgrade.js";
+import type { DecisionLog } from "../decision-log.js";
+
+const LOOK_MS = 1_000;
+
+export class FeatureUpgrade {
+  #timer: Timer | null = null;
+  #readySinceMs: ReadySince = null;
+  /** At the last look. */
+  #level = 0;
+
+  constructor(
+    readonly world: World,
+    readonly log: DecisionLog,
+    readonly context: DecideContext,
+  ) {}
+
+  begin(): void {
+    this.#readySinceMs = null;
+    const { featureLevel } = this.log.newest ?? this.log.image; // of a cluster that is being founded only the newest has one
+    this.#level = featureLevel;
+    if (featureLevel < FEATURE_LEVEL) this.#later(); // it never falls
+  }
+
+  end(): void {
+    this.#timer?.cancel();
+  }
+
+  #later(): void {
+    this.#timer = this.world.clock.after(LOOK_MS, () => this.#look());
+  }
+
+  #look(): void {
+    const { clock, logger } = this.world;
+    const { featureLevel } = this.log.image;
+    if (featureLevel > this.#level)
+      logger.info(
+        { event: "feature-level-raised", level: featureLevel },
+        "feature level raised: nodes of an older build cannot join this cluster any more",
+      );
+    this.#level = featureLevel;
+    if (featureLevel >= FEATURE_LEVEL) return;
+    this.#later();
+    const image = this.log.newest;
+    if (image === null) return;
+    const before = this.#readySinceMs;
+    const { readySinceMs, records } = lookAtUpgrade(image, before, clock.nowMs(), this.context);
+    this.#readySinceMs = readySinceMs;
+    if (records.length > 0)
+      this.world.own(
+        this.log.decide(() => ({ records, reply: null })), // on the image that was looked at
+        "raising the feature level",
+      );
+    else if (readySinceMs !== null && before === null)
+      logger.info(
+        { event: "upgrade-complete", level: FEATURE_LEVEL, undoMs: undoMs(image, this.context) },
+        "all nodes run the new build: until the time in kontiki.upgrade.undo.ms is over the upgrade can be undone",
+      );
+  }
+}

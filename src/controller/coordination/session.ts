@@ -1,0 +1,397 @@
+/**
+ * A broker's session with the active controller (KIP-631): it registers, sends heartbeats, and asks for what only the controller may decide. How the controller is found, and what
+ * keeps the lease, is the membership's part. The session looks for the next controller when this one is lost, and never gives up by itself.
+ *
+ *     registering ──registered──▶ fenced ──caught up──▶ active ──▶ stopping
+ *          ▲                         └────────lost──────────┘
+ */
+import type { NodeId } from "../../platform/base/ids.js";
+import type { ClusterImage } from "../metadata/cluster-image.js";
+import type { Advance } from "../metadata/followed-image.js";
+import { FEATURE_LEVEL } from "../metadata/records.js";
+import { sessionToken, TokenChecks } from "../metadata/session-token.js";
+import type { Timer } from "../../platform/world/clock.js";
+import { afterNotingPause } from "../../platform/world/late-timer.js";
+import { Reminder } from "../../platform/world/reminder.js";
+import { Signal } from "../../platform/world/signal.js";
+import type { World } from "../../platform/world/world.js";
+import type { AdminCommand, AdminReply, Refusal } from "./admin.js";
+import { AdminCaller } from "./calls/admin-caller.js";
+import type { CallStream } from "./calls/call-stream.js";
+import type {
+  BrokerRegistration,
+  ConditionReport,
+  Coordination,
+  IsrChange,
+  IsrOutcome,
+  LogEnd,
+  SessionState,
+  TopicIdPartition,
+} from "./coordination.js";
+import { DiskHealth } from "./disk-health.js";
+import { LogEnds } from "./log-ends.js";
+import type { Membership, SessionPort } from "./membership.js";
+import { toOlder } from "./older-commands.js";
+import type { QuorumAdministration, VoterCommand } from "./quorum-administration.js";
+import { ShutdownRequest } from "./shutdown/shutdown-request.js";
+import type { BrokerRequest, ControllerResponse, ResponseOf } from "./wire.js";
+
+const REQUEST_MS = 10_000;
+/** Where the lease does not rest on the controller, a registration may take its time. */
+const REGISTER_MS = 30_000;
+/** How often there is a look for news, where the lease does not rest on heartbeats. */
+const NEWS_MS = 1_000;
+/** How soon the broker asks again whether it may stop, and whether it may end. */
+const ASKING_MS = 50;
+const STOPPING_MS = 20;
+/** A successor is elected and found by then, if there is to be one. */
+const ORPHANED_MS = 1_500;
+const NO_SESSION: Refusal = { ok: false, error: "NOT_CONTROLLER", message: "no controller is active right now" };
+const UNANSWERED = "the controller did not answer: it may or may not have happened";
+
+type Answer<K extends ControllerResponse["kind"]> = ResponseOf<K> | Refusal;
+
+export class BrokerSession<M extends Membership = Membership> implements Coordination {
+  readonly shutdown: ShutdownRequest;
+  readonly #imageListeners: Parameters<Coordination["onImage"]>[0][] = [];
+  readonly #stateListeners: ((state: SessionState) => void)[] = [];
+  readonly #registered: Signal;
+  readonly #caller: AdminCaller;
+  readonly #tokens = new TokenChecks();
+  readonly #disk: DiskHealth;
+  readonly #unserved: Reminder;
+  readonly #ends = new LogEnds();
+  #lost: readonly TopicIdPartition[] = [];
+  #broker: BrokerRegistration | null = null;
+  #call: CallStream | null = null;
+  /** On that stream. */
+  #isRegistered = false;
+  #epoch: bigint | null = null;
+  #state: SessionState = "registering";
+  #hasImage = false;
+  /** By the last heartbeat: then the next one follows before long. */
+  #hasNews = false;
+  #beating = false;
+  #closed = false;
+  #next: Timer | null = null;
+  keepsConditions = true;
+
+  /** @param quorum how the metadata quorum is administered, where there is one */
+  constructor(
+    readonly world: World,
+    readonly config: { readonly nodeId: NodeId; readonly leaseMs: number },
+    readonly membership: M,
+    readonly quorum: QuorumAdministration | null = null,
+  ) {
+    this.#registered = new Signal(world);
+    this.#disk = new DiskHealth(world, config.leaseMs);
+    this.#caller = new AdminCaller(
+      world,
+      () => this.image,
+      () => this.#closed,
+    );
+    this.shutdown = new ShutdownRequest(world, () => {
+      // Nothing depends on a broker that has never registered, and without an active controller no leader can move.
+      if (this.#epoch === null) this.shutdown.safe();
+      else if (this.#isRegistered) this.heartbeatSoon();
+      else if (this.membership.heartbeatMs === null) this.#awaitSuccessor();
+      else if (this.shutdown.isGoing) this.shutdown.safe();
+      else this.shutdown.orphaned();
+    });
+    this.#unserved = new Reminder(world.clock, () => {
+      if (!this.membership.isReported) world.logger.warn({ detail: this.awaits }, "this broker cannot serve yet");
+    });
+  }
+
+  start(broker: BrokerRegistration): void {
+    this.#broker = broker;
+    this.#unserved.begin();
+    this.membership.start(broker, this.#port());
+    this.#heartbeatLater();
+  }
+
+  get brokerEpoch(): bigint | null {
+    return this.#epoch;
+  }
+
+  get leased(): boolean {
+    return this.#isWithin(this.membership.lease.ms);
+  }
+
+  get undisputed(): boolean {
+    const { ms, undisputedMs } = this.membership.lease;
+    return this.#isWithin(Math.min(ms, undisputedMs));
+  }
+
+  get controller(): NodeId | null {
+    return this.membership.controller;
+  }
+
+  get awaits(): string | null {
+    const { awaits, lag, controller } = this.membership;
+    if (awaits !== null) return awaits;
+    if (this.leased) return lag;
+    if (this.#state === "fenced") return "this broker is let in once it has caught up with the metadata";
+    if (this.shutdown.isGoing) return "this broker is stopping";
+    return controller === null
+      ? "no controller is active yet"
+      : `the active controller, node ${controller}, does not answer`;
+  }
+
+  get image(): ClusterImage {
+    return this.membership.image;
+  }
+
+  get isClosed(): boolean {
+    return this.#closed;
+  }
+
+  onImage(listener: Parameters<Coordination["onImage"]>[0]): void {
+    this.#imageListeners.push(listener);
+  }
+
+  onSession(listener: (state: SessionState) => void): void {
+    this.#stateListeners.push(listener);
+  }
+
+  /** Plain data for simulators and tests; no effects. */
+  inspect() {
+    return {
+      ...(this.membership.inspect() as ReturnType<M["inspect"]>),
+      state: this.#state,
+      controller: this.controller,
+      epoch: this.#epoch,
+      leased: this.leased,
+      connected: this.#call !== null,
+      /** Requests without a response yet. */
+      open: this.#call?.open ?? 0,
+      /** Callers that wait for a session. */
+      waiting: this.#registered.waiting + this.#caller.waiting,
+      ends: this.#ends.size,
+      lost: this.#lost.length,
+    };
+  }
+
+  async alterIsr(changes: readonly IsrChange[]): Promise<readonly IsrOutcome[]> {
+    const response = await this.ask({ kind: "alter-isr", changes }, "alter-isr", REQUEST_MS);
+    return "kind" in response ? response.outcomes : changes.map(() => ({ ok: false, error: "REQUEST_TIMED_OUT" }));
+  }
+
+  async reportConditions(conditions: readonly ConditionReport[]): Promise<void> {
+    await this.ask({ kind: "alter-isr", changes: [], conditions }, "alter-isr", REQUEST_MS);
+  }
+
+  async allocateProducerIds(): ReturnType<Coordination["allocateProducerIds"]> {
+    if (this.membership.allocateProducerIds !== null) return this.membership.allocateProducerIds();
+    const response = await this.ask({ kind: "producer-ids" }, "producer-ids", REQUEST_MS);
+    return "kind" in response ? { ok: true, first: BigInt(response.first), count: response.count } : response;
+  }
+
+  admin(command: AdminCommand | VoterCommand, deadlineMs: number): Promise<AdminReply> {
+    return this.#caller.admin((leftMs) => {
+      const sent =
+        command.kind === "add-voter" || command.kind === "remove-voter"
+          ? { ...command, withinMs: Math.min(command.withinMs, leftMs) } // the controller must not go on with it after the deadline
+          : toOlder(command, this.image.featureLevel);
+      return this.ask({ kind: "admin", command: sent }, "admin", leftMs);
+    }, deadlineMs);
+  }
+
+  async confirmLease(deadlineMs: number): Promise<boolean> {
+    const deadline = this.world.clock.nowMs() + deadlineMs;
+    const response = await this.ask({ kind: "confirm" }, "confirm", deadlineMs);
+    if (!("kind" in response) || !response.ok) return false;
+    return this.#caller.caughtUp(response.position ?? 0n, deadline);
+  }
+
+  sessionToken(to: NodeId): string | null {
+    return sessionToken(this.image, this.config.nodeId, to);
+  }
+
+  checkSessionToken(from: NodeId, brokerEpoch: bigint, token: string): boolean {
+    return this.#tokens.check(this.image, { from, brokerEpoch, to: this.config.nodeId }, token);
+  }
+
+  /** Losses are reported with a registration, so a broker that has registered already registers again. */
+  reportLost(partitions: readonly TopicIdPartition[]): void {
+    this.#lost = [...this.#lost, ...partitions];
+    this.membership.registerAgain();
+  }
+
+  reportEnds(partitions: readonly LogEnd[]): void {
+    this.#ends.note(partitions);
+    this.heartbeatSoon();
+  }
+
+  /** Sends one request, once there is a session. */
+  async ask<K extends ControllerResponse["kind"]>(
+    request: BrokerRequest,
+    want: K,
+    deadlineMs: number,
+  ): Promise<Answer<K>> {
+    const deadline = this.world.clock.nowMs() + deadlineMs;
+    while (this.#call === null || !this.#isRegistered) {
+      const leftMs = deadline - this.world.clock.nowMs();
+      if (leftMs <= 0 || this.#closed) return NO_SESSION;
+      await this.#registered.wait(leftMs);
+    }
+    const call = this.#call;
+    const response = await call.ask(request, Math.max(1, deadline - this.world.clock.nowMs()));
+    if (response === null) return { ok: false, error: "REQUEST_TIMED_OUT", message: UNANSWERED };
+    if (response.kind === want) return response as ResponseOf<K>; // kinds are compared above
+    if (response.kind === "refused") return { ok: false, error: response.error, message: response.message };
+    if (response.kind === "not-active") this.#redirect(call, response);
+    return NO_SESSION;
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    this.#unserved.end();
+    this.#next?.cancel();
+    this.#registered.notify();
+    this.#caller.notify();
+    await this.membership.leave();
+    if (this.membership.heartbeatMs !== null) this.#call?.send({ kind: "goodbye" });
+    this.#call?.close();
+    this.membership.close();
+    await this.world.clock.yield(); // what was sent just now leaves before the process ends
+  }
+
+  /** One heartbeat is under way at a time. What the controller should know need not wait for the next turn: new metadata while fenced, a wish to stop. */
+  heartbeatSoon(): void {
+    if (this.#beating || this.#call === null || !this.#isRegistered || this.#closed) return;
+    this.#beating = true;
+    this.world.own(this.#heartbeat(this.#call), "heartbeat");
+  }
+
+  #port(): SessionPort {
+    return {
+      connected: (call) => {
+        const before = this.#call;
+        this.#call = call;
+        this.#isRegistered = false;
+        before?.close();
+        this.world.own(this.#register(call), "registering with the controller");
+      },
+      register: (call) => {
+        if (this.#call === call) this.world.own(this.#register(call), "registering with the controller");
+      },
+      ended: (call) => this.#onEnd(call),
+      epochChanged: (epoch) => {
+        if (epoch !== null && epoch !== this.#epoch)
+          this.world.logger.info({ controller: this.controller, epoch }, "registered");
+        this.#epoch = epoch;
+        if (epoch !== null) return;
+        this.#isRegistered = false; // what the controller answers on this stream is about the registration that has ended
+        this.#enter("lost");
+      },
+      advanced: (advance) => this.#advance(advance),
+    };
+  }
+
+  async #register(call: CallStream): Promise<void> {
+    const sentMs = this.world.clock.nowMs();
+    const lost = this.#lost;
+    const broker =
+      this.#broker === null
+        ? null
+        : this.membership.registration({ ...this.#broker, lost, features: { min: 1, max: FEATURE_LEVEL } });
+    const applied = this.image.position;
+    const withinMs = this.membership.heartbeatMs === null ? REGISTER_MS : this.config.leaseMs;
+    const answer = broker === null ? null : await call.ask({ kind: "register", broker, applied }, withinMs);
+    if (this.#call !== call) return;
+    const hasEnded = broker?.epoch !== undefined && broker.epoch !== this.#epoch;
+    const response = hasEnded ? null : answer;
+    this.#isRegistered = response?.kind === "registered";
+    this.membership.onRegistration(call, response, sentMs);
+    if (response?.kind !== "registered") return;
+    this.keepsConditions = response.conditions === true;
+    this.#lost = this.#lost.filter((one) => !lost.includes(one));
+    this.#registered.notify();
+    this.#hasNews = response.fenced;
+    this.#enter(response.fenced ? "fenced" : "active");
+    this.heartbeatSoon();
+  }
+
+  #onEnd(call: CallStream): void {
+    if (this.#call !== call) return;
+    this.#call = null;
+    if (this.#isRegistered && this.membership.heartbeatMs !== null) this.#enter("lost");
+    this.#isRegistered = false;
+    if (this.#closed) return;
+    this.membership.onEnd(call);
+    if (this.shutdown.isUrgent) this.#awaitSuccessor();
+  }
+
+  /** Where all nodes stop at once there is no broker left to move leaders to. */
+  #awaitSuccessor(): void {
+    this.world.clock.after(ORPHANED_MS, () => void (!this.#isRegistered && this.shutdown.orphaned()));
+  }
+
+  #enter(state: SessionState): void {
+    if (this.#state === state) return;
+    this.#state = state;
+    if (state === "active" || state === "stopping" || this.#closed) this.#unserved.end();
+    else this.#unserved.begin();
+    for (const listener of this.#stateListeners) listener(state);
+  }
+
+  #isWithin(ms: number): boolean {
+    return this.#state === "active" && this.world.clock.nowMs() - this.membership.lease.sinceMs < ms;
+  }
+
+  #advance({ image, previous, changes }: Advance): void {
+    const before = this.#hasImage ? previous : null;
+    this.#hasImage = true;
+    this.#caller.notify();
+    // Any broker may lead, and any controller be the active one, a moment after another has failed.
+    if (before === null || changes.brokers.size > 0)
+      this.world.network.prepare([
+        ...image.brokers().map((broker) => broker.nodePort.host),
+        ...this.membership.servers.map(({ host }) => host),
+      ]);
+    for (const listener of this.#imageListeners) listener(image, before, changes);
+    this.heartbeatSoon();
+  }
+
+  #heartbeatLater(): void {
+    this.#next?.cancel();
+    if (this.#closed) return;
+    const { heartbeatMs } = this.membership;
+    const { isUrgent, isGoing } = this.shutdown;
+    const delayMs = isUrgent ? (isGoing ? STOPPING_MS : ASKING_MS) : (heartbeatMs ?? NEWS_MS);
+    this.#next = afterNotingPause(this.world, delayMs, () => {
+      const hasNews =
+        this.#hasNews || this.#disk.hangs() || this.shutdown.isUrgent || this.#ends.awaited(this.image).length > 0;
+      if (heartbeatMs !== null || hasNews) this.heartbeatSoon();
+      this.#heartbeatLater();
+    });
+  }
+
+  async #heartbeat(call: CallStream): Promise<void> {
+    const applied = this.image.position;
+    const sentMs = this.world.clock.nowMs();
+    const said = this.shutdown.says();
+    const hanging = this.#disk.hangs();
+    const ends = this.#ends.awaited(this.image);
+    const response = await call.ask({ kind: "heartbeat", applied, ...said, hanging, ends }, this.config.leaseMs / 2);
+    this.#beating = false;
+    if (this.#call !== call) return this.heartbeatSoon();
+    if (response?.kind === "heartbeat") {
+      this.membership.onHeartbeat(response, sentMs);
+      this.#hasNews = response.fenced || hanging;
+      if (this.#isRegistered) this.#enter(said.stopping ? "stopping" : response.fenced ? "fenced" : "active");
+      this.shutdown.hear(said, response);
+      if (this.shutdown.isUrgent) this.#heartbeatLater();
+      if ((response.fenced && this.image.position !== applied) || this.shutdown.isGoing !== said.stopping)
+        this.heartbeatSoon();
+    } else if (response === null) this.membership.onSilence(call);
+    else if (response.kind === "not-active") this.#redirect(call, response);
+    else call.close(); // another incarnation has registered: begin again
+  }
+
+  #redirect(call: CallStream, response: ResponseOf<"not-active">): void {
+    this.membership.onRedirect(response);
+    call.close();
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * May this node stop now? One at a time does, across brokers and controllers, and only when the others can do without it. Where all running nodes want to stop,
+ * none waits for another. Kubernetes deletes the next pod of a rolling update also while another one is dead, so only the cluster can hold it back.
+ */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { Impact } from "./impact.js";
+
+/** The response to a node that wants to stop. */
+export interface StopVerdict {
+  readonly may: boolean;
+  /** All nodes stop: this one need not ask again, whichever controller is active next. */
+  readonly together: boolean;
+  /** Why it is to wait, in sentences. */
+  readonly waits: readonly string[];
+  /** What would break, and may not if the node waits. */
+  readonly harms: readonly string[];
+  /** What its stop breaks however long it waits: no reason to wait. */
+  readonly costs: readonly string[];
+  /** Not all of its partitions were looked into yet: to be asked again. */
+  readonly partial?: true;
+}
+
+/** Before a controller has judged. */
+export const UNDECIDED: StopVerdict = { may: false, together: false, waits: [], harms: [], costs: [] };
+
+/** A node that has said that it wants to stop, or does so already. */
+export interface Leaver {
+  readonly id: NodeId;
+  /** It was let go, or did not wait for that. */
+  readonly leaves: boolean;
+}
+
+export interface StopView {
+  /** Brokers that are up, and all that belong to the cluster. */
+  readonly brokers: { readonly up: readonly NodeId[]; readonly all: readonly NodeId[] };
+  /** `inStep`: it had all that is committed, a moment ago at most. */
+  readonly voters: readonly { readonly id: NodeId; readonly heard: boolean; readonly inStep: boolean }[];
+  readonly leavers: readonly Leaver[];
+  /** Brokers whose partitions are on their way to others. */
+  readonly moving: readonly NodeId[];
+  /** Brokers that have just come, and that others cannot dial yet: a name may be published later than its node is in sync. */
+  readonly newcomers: readonly NodeId[];
+  /** This controller leads long enough to have heard from all who were let go before. */
+  readonly settled: boolean;
+}
+
+export interface Asking {
+  readonly id: NodeId;
+  /** It asked long enough ago for the others to have asked too, if all nodes stop. */
+  readonly patient: boolean;
+  /** An earlier controller has found that all nodes stop. */
+  readonly together: boolean;
+  readonly impact: Impact;
+}
+
+export function judgeStop(view: StopView, asking: Asking): StopVerdict {
+  const { id } = asking;
+  const isBroker = view.brokers.up.includes(id);
+  if (asking.together || areAllLeaving(view, id)) {
+    const up = view.brokers.up.filter((one) => one !== id);
+    const waits = !isBroker && up.length > 0 ? [`all nodes stop, and controllers go last: ${nodes(up)} still up`] : [];
+    return { may: waits.length === 0, together: true, waits, harms: [], costs: [] };
+  }
+  const waits: string[] = [];
+  const leaving = view.leavers.filter((one) => one.leaves && one.id !== id).map((one) => one.id);
+  if (leaving.length > 0) waits.push(`${nodes(leaving)} stopping, and one at a time may`);
+  const moving = view.moving.filter((one) => one !== id);
+  if (moving.length > 0)
+    waits.push(
+      `partitions of ${moving.length === 1 ? "node" : "nodes"} ${moving.join(", ")} are on their way to others`,
+    );
+  const newcomers = view.newcomers.filter((one) => one !== id);
+  if (newcomers.length > 0) waits.push(`${nodes(newcomers)} back, and cannot be reached by others yet`);
+  if (waits.length === 0 && !view.settled)
+    waits.push("the active controller is new, and waits to hear whether another node is stopping");
+  if (waits.length === 0 && !asking.patient) waits.push("the active controller waits to hear whether all nodes stop");
+  const harms = isBroker ? harmsOf(asking.impact) : [];
+  const costs = isBroker ? costsOf(asking.impact) : [];
+  const quorum = quorumWithout(view, id);
+  if (quorum !== null) (quorum.forGood ? costs : harms).push(quorum.text);
+  return { may: waits.length + harms.length === 0, together: false, waits, harms, costs };
+}
+
+/** All running nodes, and more than one: a lone survivor is judged like any other node. */
+function areAllLeaving({ brokers, voters, leavers }: StopView, id: NodeId): boolean {
+  const others = (ids: readonly NodeId[]): readonly NodeId[] => [...new Set(ids)].filter((one) => one !== id);
+  const running = others([...brokers.up, ...voters.filter((one) => one.heard).map((one) => one.id)]);
+  if (running.length === 0) return others([...brokers.all, ...voters.map((one) => one.id)]).length === 0;
+  return running.every((one) => leavers.some((leaver) => leaver.id === one));
+}
+
+function harmsOf({ harm, harmed }: Impact): string[] {
+  return harm === null ? [] : [harmed === 1 ? harm : `${harm}; and ${harmed - 1} more like it`];
+}
+
+function costsOf({ unsparing }: Impact): string[] {
+  const [first] = unsparing;
+  if (first === undefined) return [];
+  const named =
+    unsparing.length === 1
+      ? `topic ${first} has partitions that cannot`
+      : `topics ${unsparing.slice(0, 3).join(", ")}${unsparing.length > 3 ? ` and ${unsparing.length - 3} more` : ""} have partitions that cannot`;
+  return [`${named} do without any of their replicas, this node's neither`];
+}
+
+function quorumWithout({ voters }: StopView, id: NodeId): { readonly text: string; readonly forGood: boolean } | null {
+  if (!voters.some((one) => one.id === id)) return null;
+  const others = voters.filter((one) => one.id !== id);
+  const needed = Math.floor(voters.length / 2) + 1;
+  const behind = others.filter((one) => !one.inStep).map((one) => one.id);
+  if (others.length < needed)
+    return {
+      text: `the metadata quorum has ${voters.length === 1 ? "one voter" : `${voters.length} voters`} and cannot do without any`,
+      forGood: true,
+    };
+  if (others.length - behind.length >= needed) return null;
+  return {
+    text: `the metadata quorum would have ${others.length - behind.length} of ${voters.length} voters in step, and needs ${needed}: waiting for ${behind.length === 1 ? "node" : "nodes"} ${behind.join(", ")}`,
+    forGood: false,
+  };
+}
+
+function nodes(ids: readonly NodeId[]): string {
+  return ids.length === 1 ? `node ${ids[0]} is` : `nodes ${ids.join(", ")} are`;
+}

@@ -1,0 +1,208 @@
+/**
+ * What brokers and controllers send each other. With a quorum of ours, a broker opens one stream to the active controller, and another one to any controller for the metadata. With ZooKeeper the active controller opens the stream, and sends the metadata on it too.
+ */
+import type { NodeId } from "../../platform/base/ids.js";
+import type { FeedMessage } from "../metadata/publisher.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import type { RpcAddress } from "../../platform/world/rpc.js";
+import type { AdminCommand, AdminReply } from "./admin.js";
+import { WireError } from "./calls/envelope.js";
+import type { ConditionReport, IsrChange, IsrOutcome, LogEnd } from "./coordination.js";
+import type { Registering } from "./decide/brokers.js";
+import type { OlderCommand } from "./older-commands.js";
+import type { QuorumDescription, VoterCommand } from "./quorum-administration.js";
+import type { StopVerdict } from "./shutdown/verdict.js";
+
+/** A broker's session with the active controller of a quorum. */
+export const SESSION = "kontiki.controller.v1.Controller/Session";
+/** The metadata, from any controller of a quorum. */
+export const FEED = "kontiki.controller.v1.Controller/Feed";
+/** The session that the active controller opens to each broker, with ZooKeeper. */
+export const LEAD = "kontiki.zookeeper.v1.Broker/Lead";
+
+export interface Heartbeat {
+  /** Position of the metadata that the broker has applied. */
+  readonly applied: bigint;
+  readonly stopping: boolean;
+  /** Its disk does not respond. Older builds leave this and `wish` out. */
+  readonly hanging?: boolean;
+  readonly wish?: ShutdownWish;
+  /** How far its logs go, of partitions that no replica is eligible to lead. */
+  readonly ends: readonly LogEnd[];
+}
+
+/** What a node says of its stop, with each heartbeat. `asks`: whether it could stop, without wanting to. `node`: a controller alone, which has no registration. */
+export interface ShutdownWish {
+  readonly kind: "asks" | "wants";
+  readonly together: boolean;
+  readonly node?: NodeId;
+}
+
+/** What a broker sends on its session. `register` comes first. */
+export type BrokerRequest =
+  /** `applied`: where the feed on the same stream should begin. */
+  | { readonly kind: "register"; readonly broker: Registering; readonly applied?: bigint }
+  | ({ readonly kind: "heartbeat" } & Heartbeat)
+  /** `conditions` come in place of `changes`. Older builds ignore the field, where a request of another kind would end the session. */
+  | {
+      readonly kind: "alter-isr";
+      readonly changes: readonly IsrChange[];
+      readonly conditions?: readonly ConditionReport[];
+    }
+  | { readonly kind: "admin"; readonly command: AdminCommand | OlderCommand | VoterCommand }
+  | { readonly kind: "producer-ids" }
+  | { readonly kind: "describe-quorum" }
+  | { readonly kind: "confirm" }
+  /** The last message of a clean stop, without a response: the broker is fenced at once. */
+  | { readonly kind: "goodbye" }
+  /** The metadata that came on this stream is applied up to there. No response. */
+  | { readonly kind: "applied"; readonly position: bigint }
+  /** To a controller that was replaced. No response. */
+  | { readonly kind: "stale"; readonly epoch: number };
+
+export type RequestOf<Kind extends BrokerRequest["kind"]> = Extract<BrokerRequest, { kind: Kind }>;
+
+export interface ControllerAddress extends RpcAddress {
+  readonly id: NodeId;
+}
+
+/** The voters, any of which may become the active controller. Sent to each session when they have changed; older builds leave them out. */
+interface Controllers {
+  readonly controllers?: readonly ControllerAddress[];
+}
+
+export interface Refused {
+  readonly kind: "refused";
+  readonly error: ErrorName;
+  readonly message: string;
+}
+
+/** `position`: what the controller has applied. `stop`: the response to a wish; older builds leave it out, and let every node stop. */
+export type HeartbeatResponse = {
+  readonly kind: "heartbeat";
+  readonly fenced: boolean;
+  readonly safeToStop: boolean;
+  readonly position: bigint;
+  readonly stop?: StopVerdict;
+} & Controllers;
+
+export type ControllerResponse =
+  /** `epoch`: of this registration, where the controller gives epochs out. */
+  | { readonly kind: "registered"; readonly epoch?: bigint; readonly fenced: boolean; readonly conditions?: true }
+  | HeartbeatResponse
+  | { readonly kind: "alter-isr"; readonly outcomes: readonly IsrOutcome[] }
+  /** Committed at `position` or before. */
+  | { readonly kind: "admin"; readonly reply: AdminReply; readonly position: bigint }
+  | { readonly kind: "producer-ids"; readonly first: bigint; readonly count: number }
+  | { readonly kind: "describe-quorum"; readonly quorum: QuorumDescription }
+  /** As of the metadata at `position`, which some builds leave out. */
+  | { readonly kind: "confirm"; readonly ok: boolean; readonly position?: bigint }
+  /**
+   * This is not the active controller. `leader` may be, at `at`: a voter that joined later may be in no broker's settings.
+   * `awaits`: what is missing for a leader, in a sentence, which some builds leave out.
+   */
+  | ({
+      readonly kind: "not-active";
+      readonly leader: NodeId | null;
+      readonly at?: RpcAddress;
+      readonly awaits?: string;
+    } & Controllers)
+  | Refused;
+
+export type ResponseOf<Kind extends ControllerResponse["kind"]> = Extract<ControllerResponse, { kind: Kind }>;
+
+/** What a controller on ZooKeeper sends by itself: first that it controls, in its epoch, then the metadata. */
+export type Push = { readonly kind: "lead"; readonly controller: NodeId; readonly epoch: number } | FeedMessage;
+
+export type FeedRequest = { readonly kind: "follow"; readonly from: bigint; readonly clusterId: string };
+
+/**
+ * Checks what a controller relies on before it looks at a request, so that a broken or hostile caller loses its stream and harms no other.
+ *
+ * @throws WireError
+ */
+export function checkedRequest(request: BrokerRequest): BrokerRequest {
+  if (!isValid(request))
+    throw new WireError(`invalid request of kind ${String((request as { readonly kind: unknown }).kind)}`);
+  return request;
+}
+
+function isValid(request: BrokerRequest): boolean {
+  const list = (value: unknown): boolean =>
+    Array.isArray(value) && value.every((one) => typeof one === "object" && one !== null);
+  switch (request.kind) {
+    case "register": {
+      const { broker } = request;
+      if (typeof broker !== "object" || broker === null) return false;
+      const ids =
+        Array.isArray(broker.directories) &&
+        [broker.incarnation, ...broker.directories].every((id) => /^[A-Za-z0-9_-]{22}$/.test(id));
+      return (
+        ids &&
+        isNodeId(broker.nodeId) &&
+        list(broker.listeners) &&
+        list(broker.lost) &&
+        list([broker.nodePort, broker.features]) &&
+        typeof broker.clusterId === "string" &&
+        (broker.patienceMs === undefined || (Number.isInteger(broker.patienceMs) && broker.patienceMs > 0)) &&
+        (broker.epoch === undefined || typeof broker.epoch === "bigint") &&
+        (request.applied === undefined || typeof request.applied === "bigint")
+      );
+    }
+    case "heartbeat":
+      return (
+        typeof request.applied === "bigint" &&
+        [request.stopping, request.hanging ?? false].every((one) => typeof one === "boolean") &&
+        list(request.ends) &&
+        isWish(request.wish)
+      );
+    case "alter-isr":
+      return (
+        list(request.changes) && request.changes.every((change) => list(change.isr)) && list(request.conditions ?? [])
+      );
+    case "admin":
+      return (
+        typeof request.command === "object" && request.command !== null && Object.hasOwn(COMMANDS, request.command.kind)
+      );
+    case "applied":
+      return typeof request.position === "bigint";
+    case "producer-ids":
+    case "describe-quorum":
+    case "confirm":
+    case "goodbye":
+    case "stale":
+      return true;
+    default:
+      return false;
+  }
+}
+
+function isWish(wish: unknown): boolean {
+  if (wish === undefined) return true;
+  if (typeof wish !== "object" || wish === null || !("kind" in wish && "together" in wish)) return false;
+  return (
+    (wish.kind === "asks" || wish.kind === "wants") &&
+    typeof wish.together === "boolean" &&
+    (!("node" in wish) || wish.node === undefined || isNodeId(wish.node))
+  );
+}
+
+export function isNodeId(id: unknown): boolean {
+  return typeof id === "number" && Number.isInteger(id) && id >= 0 && id <= 0x7fffffff;
+}
+
+const COMMANDS: { readonly [kind in (AdminCommand | VoterCommand)["kind"]]: true } = {
+  "create-topics": true,
+  "delete-topics": true,
+  "create-partitions": true,
+  "incremental-alter-configs": true,
+  "alter-configs": true,
+  "reassign-partitions": true,
+  "elect-leaders": true,
+  "alter-security": true,
+  "unregister-broker": true,
+  "give-up": true,
+  "raise-feature-level": true,
+  "add-voter": true,
+  "remove-voter": true,
+};

@@ -1,0 +1,96 @@
+/** The settings in force for one share group or streams group: its own values within the broker's bounds, or else the broker's. Cheap enough to be read for each request. */
+import { assert } from "../../platform/base/assert.js";
+import { groupNumber, groupSetting, type GroupSetting } from "./group-settings.js";
+import type { MetadataImage } from "./image.js";
+import { normalised } from "./setting-value.js";
+
+/** The broker's settings in force. */
+export interface BrokerNumbers {
+  number(name: string): number;
+}
+
+/** Where a share partition without state begins. */
+export type OffsetReset =
+  { readonly kind: "earliest" | "latest" } | { readonly kind: "by-duration"; readonly durationMs: number };
+
+export interface ShareGroupSettings {
+  readonly sessionTimeoutMs: number;
+  readonly heartbeatIntervalMs: number;
+  readonly assignmentIntervalMs: number;
+  readonly offsetReset: OffsetReset;
+  readonly isolationLevel: "read_committed" | "read_uncommitted";
+  readonly recordLockDurationMs: number;
+  readonly deliveryCountLimit: number;
+  readonly partitionMaxRecordLocks: number;
+  readonly mayRenew: boolean;
+  /** Null: the group has no dead letters. */
+  readonly deadLetterTopic: string | null;
+  /** Whether a dead letter has the key and value of its record. */
+  readonly deadLetterCopiesRecord: boolean;
+}
+
+export interface StreamsGroupSettings {
+  readonly sessionTimeoutMs: number;
+  readonly heartbeatIntervalMs: number;
+  readonly assignmentIntervalMs: number;
+  readonly initialRebalanceDelayMs: number;
+  readonly standbyReplicas: number;
+}
+
+type Configs = Pick<MetadataImage, "config">;
+
+export function shareGroupSettings(image: Configs, groupId: string, broker: BrokerNumbers): ShareGroupSettings {
+  const { number, text } = reader(image.config("group", groupId), broker);
+  return {
+    sessionTimeoutMs: number("share.session.timeout.ms"),
+    heartbeatIntervalMs: number("share.heartbeat.interval.ms"),
+    assignmentIntervalMs: number("share.assignment.interval.ms"),
+    offsetReset: offsetReset(text("share.auto.offset.reset")),
+    isolationLevel: text("share.isolation.level") === "read_committed" ? "read_committed" : "read_uncommitted",
+    recordLockDurationMs: number("share.record.lock.duration.ms"),
+    deliveryCountLimit: number("share.delivery.count.limit"),
+    partitionMaxRecordLocks: number("share.partition.max.record.locks"),
+    mayRenew: text("share.renew.acknowledge.enable") === "true",
+    deadLetterTopic: text("errors.deadletterqueue.topic.name") || null,
+    deadLetterCopiesRecord: text("errors.deadletterqueue.copy.record.enable") === "true",
+  };
+}
+
+export function streamsGroupSettings(image: Configs, groupId: string, broker: BrokerNumbers): StreamsGroupSettings {
+  const { number } = reader(image.config("group", groupId), broker);
+  return {
+    sessionTimeoutMs: number("streams.session.timeout.ms"),
+    heartbeatIntervalMs: number("streams.heartbeat.interval.ms"),
+    assignmentIntervalMs: number("streams.assignment.interval.ms"),
+    initialRebalanceDelayMs: number("streams.initial.rebalance.delay.ms"),
+    standbyReplicas: number("streams.num.standby.replicas"),
+  };
+}
+
+function reader(own: ReadonlyMap<string, string>, broker: BrokerNumbers) {
+  const ofBroker = (name: string) => broker.number(name);
+  return {
+    number: (name: string) => groupNumber(own, name, ofBroker) ?? ofBroker(known(name).broker ?? name),
+    text(name: string): string {
+      const [setting, value] = [known(name), own.get(name)];
+      return value === undefined ? (setting.default ?? "") : normalised(setting, value);
+    },
+  };
+}
+
+function known(name: string): GroupSetting {
+  const setting = groupSetting(name);
+  assert(setting !== null, "only settings of the table are read");
+  return setting;
+}
+
+const UNIT_MS: { readonly [letter: string]: number } = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 };
+
+function offsetReset(text: string): OffsetReset {
+  const value = text.toLowerCase();
+  if (!value.startsWith("by_duration:")) return { kind: value === "earliest" ? "earliest" : "latest" };
+  let durationMs = 0;
+  for (const [, count, unit = ""] of value.matchAll(/([\d.]+)([dhms])/g))
+    durationMs += Number(count) * (UNIT_MS[unit] ?? 0);
+  return { kind: "by-duration", durationMs: Math.round(durationMs) };
+}

@@ -1,0 +1,244 @@
+/**
+ * What the metadata log holds. One entry of the log is one batch of records, applied whole or not at all. A record is
+ * self-contained: `[kind, version, fields]` in msgpack, no structure learned from earlier ones, so that any entry can be read alone. A kind or version
+ * that this build does not know stops the node; the feature level keeps a newer controller from writing one.
+ */
+import { Packr } from "msgpackr";
+import { assert } from "../../platform/base/assert.js";
+import { epoch, nodeId, uuid, type NodeId, type Uuid } from "../../platform/base/ids.js";
+import type { BrokerState, ClusterImage } from "./cluster-image.js";
+import type { ConfigType, SecurityType } from "./image.js";
+import { fromOlder, OWN_RECORDS_LEVEL, toOlder, type OlderRecord } from "./older-records.js";
+import type { PartitionState, ReassignedRow, RowChange } from "./partition-columns.js";
+
+/**
+ * The newest level that this build reads and writes. It gates what older builds cannot read, in the metadata and on the disks of brokers:
+ *
+ *   1  the first release
+ *   2  transactions, logs with gaps (compaction), groups of the consumer protocol
+ *   3  records and commands of their own for unregistered brokers, for rules, users and quotas, and for this level: older-records.ts
+ *   4  share groups and streams groups; the journal of a log directory
+ *   5  the tail: a short round of replication; a journal in two halves
+ */
+export const FEATURE_LEVEL = 5;
+
+/** From this level on, the records of share groups and streams groups may be written. */
+export const SHARE_GROUPS_LEVEL = 4;
+
+/** From this level on, a log directory may have a journal: an earlier build would start without the records in it. */
+export const JOURNAL_LEVEL = 4;
+
+/** From this level on, a journal has two files. */
+export const JOURNAL_HALVES_LEVEL = 5;
+
+/** A leader whose build supports this level knows the frames of protocol/wire/internal/tail.ts. Nothing of them is stored, so the cluster need not be at it. */
+export const TAIL_LEVEL = 5;
+
+/** A node that cannot read the cluster's metadata stops before it does harm. */
+export function checkFeatureLevel(level: number): void {
+  assert(
+    level <= FEATURE_LEVEL,
+    `the cluster runs at feature level ${level}, this build knows ${FEATURE_LEVEL}: run a newer build`,
+  );
+}
+
+export type MetadataRecord =
+  | { readonly kind: "cluster"; readonly clusterId: string }
+  | { readonly kind: "feature-level"; readonly level: number }
+  /** Begins fenced and not stopping. `epoch`: given by a coordinator that has numbers of its own for registrations. Left out, it is the record's position. */
+  | ({ readonly kind: "broker-registered"; readonly epoch?: bigint } & Omit<
+      BrokerState,
+      "epoch" | "fenced" | "stopping" | "unregistered"
+    >)
+  /** The broker is fenced already, and gone for good as far as anyone knows. `secret`: no token is made from it. `epoch`: as above. */
+  | { readonly kind: "broker-unregistered"; readonly id: NodeId; readonly secret: string; readonly epoch?: bigint }
+  | {
+      readonly kind: "broker-changed";
+      readonly id: NodeId;
+      readonly epoch: bigint;
+      readonly fenced: boolean;
+      readonly stopping: boolean;
+    }
+  | { readonly kind: "topic-made"; readonly topicId: Uuid; readonly name: string }
+  /** With its partitions and settings. */
+  | { readonly kind: "topic-deleted"; readonly topicId: Uuid }
+  /** Rows for partitions `first` and on, in order. */
+  | {
+      readonly kind: "partitions-made";
+      readonly topicId: Uuid;
+      readonly first: number;
+      readonly rows: readonly PartitionState[];
+    }
+  | { readonly kind: "partitions-changed"; readonly topicId: Uuid; readonly rows: readonly PartitionChange[] }
+  /** Partitions with other replicas than before, whole rows: where a reassignment begins, is taken back or is done (KIP-455). */
+  | { readonly kind: "partitions-reassigned"; readonly topicId: Uuid; readonly rows: readonly ReassignedRow[] }
+  /** A null value removes the setting. */
+  | {
+      readonly kind: "config-changed";
+      readonly type: ConfigType;
+      readonly name: string;
+      readonly changes: readonly { readonly name: string; readonly value: string | null }[];
+    }
+  /** Rules, users and quotas. A null value removes. */
+  | {
+      readonly kind: "security-changed";
+      readonly type: SecurityType;
+      readonly name: string;
+      readonly changes: readonly { readonly name: string; readonly value: string | null }[];
+    }
+  /** Ids below `next` have been allocated. */
+  | { readonly kind: "producer-ids"; readonly next: bigint; readonly broker: NodeId };
+
+/** `unclean`: the new leader was neither in ISR nor in ELR: committed records may be gone. Counted and shown. */
+export type PartitionChange = RowChange & { readonly unclean: boolean };
+
+const VERSION = 1;
+
+const packr = new Packr({ useRecords: false, variableMapSize: true, copyBuffers: true });
+
+/** @param image that the records were decided on: its feature level says which builds have to read them. Null: this one alone */
+export function encodeBatch(records: readonly MetadataRecord[], image: ClusterImage | null = null): Uint8Array {
+  assert(records.length > 0, "a batch holds at least one record");
+  if (image === null || image.featureLevel >= OWN_RECORDS_LEVEL) return packr.pack(records.map(toWire));
+  return packr.pack(records.map((record) => toWire(toOlder(record, image))));
+}
+
+/** @throws InvariantError for a kind or version that this build does not know */
+export function decodeBatch(bytes: Uint8Array): readonly MetadataRecord[] {
+  const wire: unknown = packr.unpack(bytes);
+  assert(Array.isArray(wire) && wire.length > 0, "a metadata batch is a list of records");
+  return wire.map(fromWire);
+}
+
+function toWire(record: OlderRecord): readonly unknown[] {
+  const { kind, ...fields } = record;
+  switch (record.kind) {
+    case "partitions-made":
+      return [kind, VERSION, { ...fields, rows: record.rows.map(stateToWire) }];
+    case "partitions-changed":
+      return [kind, VERSION, { ...fields, rows: record.rows.map(changeToWire) }];
+    case "partitions-reassigned": {
+      const rows = record.rows.map((row) => [row.index, stateToWire(row), row.adding, row.removing]);
+      return [kind, VERSION, { ...fields, rows }];
+    }
+    default:
+      return [kind, VERSION, fields];
+  }
+}
+
+function fromWire(wire: unknown): MetadataRecord {
+  assert(Array.isArray(wire) && wire.length === 3, "a metadata record is [kind, version, fields]");
+  const [kind, version, fields] = wire as unknown as readonly [unknown, unknown, unknown];
+  assert(
+    version === VERSION,
+    `metadata record ${String(kind)} has version ${String(version)}, this build reads ${VERSION}: run a newer build`,
+  );
+  assert(typeof fields === "object" && fields !== null, "a metadata record has fields");
+  // The log was written by this code under the same kind and version, so the fields are as typed; what they mean is asserted in replay.
+  switch (kind) {
+    case "cluster":
+    case "feature-level":
+    case "broker-registered":
+    case "broker-unregistered":
+    case "broker-changed":
+    case "topic-made":
+    case "topic-deleted":
+    case "config-changed":
+    case "security-changed":
+    case "producer-ids":
+      return checked(fromOlder({ kind, ...fields } as OlderRecord));
+    case "partitions-made": {
+      const { topicId, first, rows } = fields as { topicId: string; first: number; rows: readonly WireState[] };
+      return { kind, topicId: uuid(topicId), first, rows: rows.map(stateFromWire) };
+    }
+    case "partitions-changed": {
+      const { topicId, rows } = fields as { topicId: string; rows: readonly WireChange[] };
+      return { kind, topicId: uuid(topicId), rows: rows.map(changeFromWire) };
+    }
+    case "partitions-reassigned": {
+      const { topicId, rows } = fields as {
+        topicId: string;
+        rows: readonly (readonly [number, WireState, Ids, Ids])[];
+      };
+      return {
+        kind,
+        topicId: uuid(topicId),
+        rows: rows.map(([index, state, adding, removing]) => ({
+          index,
+          ...stateFromWire(state),
+          adding: adding.map(nodeId),
+          removing: removing.map(nodeId),
+        })),
+      };
+    }
+    default:
+      throw new UnknownRecord(String(kind));
+  }
+}
+
+/** The node stops: it would otherwise apply half of what the cluster decided. */
+export class UnknownRecord extends Error {
+  override readonly name = "UnknownRecord";
+  constructor(readonly kind: string) {
+    super(`metadata record of unknown kind ${kind}: a newer build wrote it; run that build here too`);
+  }
+}
+
+function checked(record: MetadataRecord): MetadataRecord {
+  if ("topicId" in record) uuid(record.topicId);
+  if ("id" in record) nodeId(record.id);
+  if (record.kind === "broker-changed") assert(typeof record.epoch === "bigint", "a broker epoch is a bigint");
+  if (record.kind === "producer-ids") assert(typeof record.next === "bigint", "a producer id is a bigint");
+  return record;
+}
+
+const RECOVERING = 1;
+const UNCLEAN = 2;
+
+type Ids = readonly number[];
+type WireState = readonly [Ids, readonly string[], Ids, Ids, Ids, number, number, number, number];
+
+function stateToWire(state: PartitionState): WireState {
+  const { replicas, directories, isr, elr, lastKnownElr, leader, leaderEpoch, partitionEpoch } = state;
+  const flags = state.recovering ? RECOVERING : 0;
+  return [replicas, directories, isr, elr, lastKnownElr, leader ?? -1, leaderEpoch, partitionEpoch, flags];
+}
+
+function stateFromWire(wire: WireState): PartitionState {
+  const [replicas, directories, isr, elr, lastKnownElr, leader, leaderEpoch, partitionEpoch, flags] = wire;
+  return {
+    replicas: replicas.map(nodeId),
+    directories: directories.map(uuid),
+    isr: isr.map(nodeId),
+    elr: elr.map(nodeId),
+    lastKnownElr: lastKnownElr.map(nodeId),
+    leader: leader < 0 ? null : nodeId(leader),
+    leaderEpoch: epoch(leaderEpoch),
+    partitionEpoch,
+    recovering: (flags & RECOVERING) !== 0,
+  };
+}
+
+type WireChange = readonly [number, Ids, Ids, Ids, number, number, number, number, readonly string[] | null];
+
+function changeToWire(change: PartitionChange): WireChange {
+  const flags = (change.recovering ? RECOVERING : 0) | (change.unclean ? UNCLEAN : 0);
+  const { index, isr, elr, lastKnownElr, leader, leaderEpoch, partitionEpoch, directories } = change;
+  return [index, isr, elr, lastKnownElr, leader ?? -1, leaderEpoch, partitionEpoch, flags, directories];
+}
+
+function changeFromWire(wire: WireChange): PartitionChange {
+  const [index, isr, elr, lastKnownElr, leader, leaderEpoch, partitionEpoch, flags, directories] = wire;
+  return {
+    index,
+    isr: isr.map(nodeId),
+    elr: elr.map(nodeId),
+    lastKnownElr: lastKnownElr.map(nodeId),
+    leader: leader < 0 ? null : nodeId(leader),
+    leaderEpoch: epoch(leaderEpoch),
+    partitionEpoch,
+    recovering: (flags & RECOVERING) !== 0,
+    directories: directories === null ? null : directories.map(uuid),
+    unclean: (flags & UNCLEAN) !== 0,
+  };
+}

@@ -1,0 +1,120 @@
+/** Follows the metadata feed of any controller: a snapshot or what came since, applied in order into an image. Dials another one when a stream ends. */
+import { backoffMs } from "../../platform/base/backoff.js";
+import type { ClusterImage } from "../metadata/cluster-image.js";
+import { FollowedImage } from "../metadata/followed-image.js";
+import type { ImageChanges } from "../metadata/image.js";
+import type { Timer } from "../../platform/world/clock.js";
+import type { RpcAddress, RpcStream } from "../../platform/world/rpc.js";
+import type { World } from "../../platform/world/world.js";
+import { decodeCall, encodeCall, WireError } from "../coordination/calls/envelope.js";
+import { FEED } from "../coordination/wire.js";
+import type { FeedMessage } from "../metadata/publisher.js";
+
+const REDIAL = { firstMs: 20, maxMs: 1_000 };
+/** How long it may lag behind an answer of the active controller before it goes to another one. */
+const LAG_MS = 2_000;
+
+export class FeedClient {
+  readonly #followed = new FollowedImage();
+  #attempt = 0;
+  #at = 0;
+  #closed = false;
+  #redial: Timer | null = null;
+  #stuckAt = -1n;
+  #stuckMs = 0;
+  #awaited: { readonly position: bigint; readonly sinceMs: number } | null = null;
+  #stream: RpcStream | null = null;
+
+  /** @param addresses controllers as they are known now, in order of preference, the own node's first */
+  constructor(
+    readonly world: World,
+    readonly addresses: () => readonly RpcAddress[],
+    readonly onImage: (image: ClusterImage, previous: ClusterImage, changes: ImageChanges) => void,
+  ) {}
+
+  get image(): ClusterImage {
+    return this.#followed.image;
+  }
+
+  start(): void {
+    if (this.#closed) return;
+    const addresses = this.addresses();
+    const address = addresses[this.#at % addresses.length];
+    if (address === undefined) return;
+    const stream = this.world.rpc.open(address, FEED);
+    this.#stream = stream;
+    this.#followed.restart();
+    stream.onMessage((bytes) => {
+      try {
+        const advance = this.#followed.take(decodeCall<FeedMessage>(bytes).message);
+        if (advance !== null) this.onImage(advance.image, advance.previous, advance.changes);
+        this.#attempt = 0;
+      } catch (error) {
+        if (!(error instanceof WireError)) throw error;
+        stream.close();
+      }
+    });
+    stream.onDrain(() => undefined);
+    stream.onEnd(() => {
+      this.#stream = null;
+      if (this.#closed) return;
+      this.#at++;
+      this.#redial = this.world.clock.after(backoffMs(this.#attempt++, REDIAL, this.world.random.fraction()), () =>
+        this.start(),
+      );
+    });
+    this.#follow(this.image.position);
+  }
+
+  /** Asks for all of the metadata, whatever is known here. */
+  takeWhole(): void {
+    this.#followed.restart();
+    this.#follow(-1n);
+  }
+
+  /** For how long it has lacked metadata that the active controller has. */
+  get lagMs(): number {
+    const awaited = this.#awaited;
+    return awaited === null || this.image.position >= awaited.position
+      ? 0
+      : Math.max(1, this.world.clock.nowMs() - awaited.sinceMs);
+  }
+
+  /**
+   * A feed whose controller hangs neither advances nor ends. The active controller's responses show how far this broker should be.
+   *
+   * @param position of the metadata there
+   */
+  watch(position: bigint): void {
+    const now = this.world.clock.nowMs();
+    if (this.lagMs === 0) this.#awaited = this.image.position >= position ? null : { position, sinceMs: now };
+    if (this.image.position >= position || this.image.position !== this.#stuckAt) {
+      this.#stuckAt = this.image.position;
+      this.#stuckMs = now;
+    } else if (now - this.#stuckMs > LAG_MS) {
+      this.#stuckMs = now;
+      this.#stream?.close(); // the next one is asked
+    }
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#redial?.cancel();
+    this.#stream?.close();
+  }
+
+  /** Plain data: where the image stands, and which of the addresses it is from. */
+  inspect() {
+    return {
+      position: this.image.position,
+      at: this.#at % this.addresses().length,
+      connected: this.#stream !== null,
+      loading: this.#followed.isLoading,
+      attempt: this.#attempt,
+    };
+  }
+
+  #follow(from: bigint): void {
+    this.#stream?.send(encodeCall(0, { kind: "follow", from, clusterId: this.image.clusterId }));
+  }
+}

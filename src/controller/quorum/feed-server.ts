@@ -1,0 +1,32 @@
+/** The metadata feed that every controller serves: what is committed and applied here, for the nodes of this cluster. */
+import type { World } from "../../platform/world/world.js";
+import type { MetadataMachine } from "./machine.js";
+import { decodeCall, encodeCall, WireError } from "../coordination/calls/envelope.js";
+import { FEED, type FeedRequest } from "../coordination/wire.js";
+
+export function serveFeed(world: World, machine: MetadataMachine): void {
+  world.rpc.serve(FEED, (stream) => {
+    let follower: ReturnType<MetadataMachine["publisher"]["follow"]> | null = null;
+    stream.onMessage((bytes) => {
+      try {
+        const { message } = decodeCall<FeedRequest>(bytes);
+        const { clusterId } = machine.image;
+        const stranger = message.clusterId !== "" && clusterId !== "" && message.clusterId !== clusterId;
+        if (message.kind !== "follow" || typeof message.from !== "bigint" || stranger) {
+          world.logger.warn(
+            { from: stream.remote.host, theirs: message.clusterId, ours: clusterId },
+            "metadata request refused: cluster id does not match",
+          );
+          return stream.close();
+        }
+        follower?.close();
+        follower = machine.publisher.follow(BigInt(message.from), (feed) => stream.send(encodeCall(0, feed)));
+      } catch (error) {
+        if (!(error instanceof WireError)) throw error;
+        stream.close();
+      }
+    });
+    stream.onDrain(() => follower?.pump());
+    stream.onEnd(() => follower?.close());
+  });
+}

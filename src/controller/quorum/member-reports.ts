@@ -1,0 +1,67 @@
+/** Every controller reports its own role, term, vote and log, so that a broker can describe a quorum that has no leader. */
+import { callOnce, serveCalls } from "../coordination/calls/single-call.js";
+import { REPORT_MS, type ReportScope } from "../coordination/report.js";
+import type { ControllerAddress } from "../coordination/wire.js";
+import { everyone } from "../raft/members.js";
+import type { Quorum } from "../raft/quorum.js";
+import type { MemberReport } from "../raft/report.js";
+import type { QuorumReport } from "../../protocol/reports/coordinator-report.js";
+import type { Absence } from "../../protocol/reports/quorum.js";
+import type { World } from "../../platform/world/world.js";
+
+const REPORT = "kontiki.controller.v1.Controller/Report";
+const CALL = { kind: "report" } as const;
+/** Controllers that are asked for one report. */
+const ASKED_MAX = 16;
+
+export function serveReports(world: World, quorum: () => Quorum | null): void {
+  serveCalls(world, REPORT, () => {
+    const report = quorum()?.report();
+    return report === undefined ? null : { ...CALL, ...report };
+  });
+}
+
+/** Asks the known controllers, and the members that they name, all at once. */
+export async function quorumReport(
+  world: World,
+  known: readonly ControllerAddress[],
+  scope: ReportScope,
+): Promise<QuorumReport> {
+  const untilMs = world.clock.nowMs() + REPORT_MS;
+  const answers = new Map<number, MemberReport | Absence>();
+  const visit = async (one: ControllerAddress): Promise<void> => {
+    if (answers.has(one.id) || answers.size >= ASKED_MAX) return;
+    answers.set(one.id, "silent");
+    const answer = await ask(world, one, untilMs);
+    answers.set(one.id, answer);
+    if (typeof answer !== "string") await Promise.all(everyone(answer.members).map(visit));
+  };
+  if (scope === "all") await Promise.all(known.map(visit));
+  return joinReports(answers);
+}
+
+/** The voters are those of the most complete log. A node that is absent and no member has left for good. */
+export function joinReports(answers: ReadonlyMap<number, MemberReport | Absence>): QuorumReport {
+  const byId = [...answers].sort(([a], [b]) => a - b);
+  const reports = byId.flatMap(([id, one]) => (typeof one === "string" ? [] : [{ id, ...one }]));
+  const lastTerm = ({ state }: MemberReport) => state.terms.at(-1) ?? state.term;
+  const members = reports
+    .filter((one) => one.members.voters.length > 0)
+    .sort((a, b) => lastTerm(b) - lastTerm(a) || b.state.last - a.state.last)[0]?.members;
+  const nodes = byId.flatMap(([id, one]): QuorumReport["nodes"] => {
+    const isVoter = members?.voters.some((voter) => voter.id === id) ?? true;
+    if (typeof one !== "string") return [{ id, isVoter, absence: null, state: one.state }];
+    const isMember = isVoter || members?.learners.some((learner) => learner.id === id) === true;
+    return isMember ? [{ id, isVoter, absence: one, state: null }] : [];
+  });
+  return { kind: "raft", nodes, lanes: reports.map(({ id, roles }) => ({ id, spans: roles })) };
+}
+
+async function ask(world: World, to: ControllerAddress, untilMs: number): Promise<MemberReport | Absence> {
+  let absence: Absence = "silent";
+  const leftMs = Math.max(0, untilMs - world.clock.nowMs());
+  const report = await callOnce<MemberReport & typeof CALL>(world, to, REPORT, CALL, leftMs, (end) => {
+    if (end === "refused") absence = "down";
+  });
+  return report ?? absence;
+}

@@ -1,0 +1,264 @@
+/** A broker's membership in a cluster of our own quorum: it lives by its heartbeats to the active controller, and follows the metadata of any controller. */
+import { backoffMs } from "../../platform/base/backoff.js";
+import type { NodeId } from "../../platform/base/ids.js";
+import { CallStream } from "../coordination/calls/call-stream.js";
+import type { BrokerRegistration } from "../coordination/coordination.js";
+import type { Registering } from "../coordination/decide/brokers.js";
+import { patienceMs, undisputedMs } from "../coordination/failure-detector/silence.js";
+import type { Lease, Membership, SessionPort } from "../coordination/membership.js";
+import type { ReportScope } from "../coordination/report.js";
+import { BrokerSession } from "../coordination/session.js";
+import {
+  SESSION,
+  type ControllerAddress,
+  type ControllerResponse,
+  type HeartbeatResponse,
+  type ResponseOf,
+} from "../coordination/wire.js";
+import type { ClusterImage } from "../metadata/cluster-image.js";
+import type { Timer } from "../../platform/world/clock.js";
+import type { World } from "../../platform/world/world.js";
+import { ControllerSearch } from "./controller-search.js";
+import { FeedClient } from "./feed-client.js";
+import { quorumReport } from "./member-reports.js";
+import { QuorumAdministrator } from "./quorum-administrator.js";
+
+export interface QuorumMembershipConfig {
+  readonly nodeId: NodeId;
+  readonly heartbeatMs: number;
+  readonly leaseMs: number;
+  /** Controllers by id. The own node's, if it is one, is asked first. */
+  readonly controllers: readonly ControllerAddress[];
+}
+
+const REDIAL = { firstMs: 20, maxMs: 200 };
+/** Two controllers that take each other for the active one must not make a tight loop. */
+const HINT_MS = 5;
+/** By then the feed has been asked of another controller, twice. */
+const LAG_MAX_MS = 5_000;
+
+/** The session of a broker with the active controller of a quorum. */
+export function quorumSession(world: World, config: QuorumMembershipConfig): BrokerSession<QuorumMembership> {
+  const administrator = new QuorumAdministrator(
+    world,
+    () => session,
+    () => session.membership.servers,
+  );
+  const session: BrokerSession<QuorumMembership> = new BrokerSession(
+    world,
+    config,
+    new QuorumMembership(world, config),
+    administrator,
+  );
+  return session;
+}
+
+export class QuorumMembership implements Membership {
+  readonly allocateProducerIds = null;
+  readonly feed: FeedClient;
+  readonly #search: ControllerSearch;
+  readonly #patienceMs: number | null;
+  #session: SessionPort | null = null;
+  /** The stream to the controller that is asked, or that this broker has a session with. */
+  #call: CallStream | null = null;
+  #target: ControllerAddress | null = null;
+  /** The broker is registered with it. */
+  #controller: NodeId | null = null;
+  #answeredMs = -Infinity;
+  #attempt = 0;
+  #redial: Timer | null = null;
+  /** Once for each session that is lost: a broker that is refused must not ask with each new image. */
+  #mayHurry = false;
+  #closed = false;
+
+  constructor(
+    readonly world: World,
+    readonly config: QuorumMembershipConfig,
+  ) {
+    const { controllers, nodeId } = config;
+    const isOwn = (one: ControllerAddress): boolean => one.id === nodeId;
+    this.#search = new ControllerSearch(controllers, nodeId);
+    this.#patienceMs = patienceMs(config);
+    this.feed = new FeedClient(
+      world,
+      () => [...controllers.filter(isOwn), ...this.#search.controllers.filter((one) => !isOwn(one))],
+      (image, previous, changes) => {
+        if (this.#controller === null) this.#hurry();
+        this.#session?.advanced({ image, previous, changes });
+      },
+    );
+  }
+
+  start(_: BrokerRegistration, session: SessionPort): void {
+    this.#session = session;
+    this.feed.start();
+    this.#dial(session);
+  }
+
+  get image(): ClusterImage {
+    return this.feed.image;
+  }
+
+  get controller(): NodeId | null {
+    return this.#controller;
+  }
+
+  get servers(): readonly ControllerAddress[] {
+    return this.#search.controllers;
+  }
+
+  get heartbeatMs(): number {
+    return this.config.heartbeatMs;
+  }
+
+  get lease(): Lease {
+    const { leaseMs } = this.config;
+    return { sinceMs: this.#answeredMs, ms: leaseMs, undisputedMs: undisputedMs(this.#patienceMs, leaseMs) };
+  }
+
+  get awaits(): string | null {
+    return this.#controller === null ? this.#search.awaits : null;
+  }
+
+  /** The controller of this node logs that there is no leader. */
+  get isReported(): boolean {
+    const { controllers, nodeId } = this.config;
+    return this.#search.isLeaderless && controllers.some((one) => one.id === nodeId);
+  }
+
+  get lag(): string | null {
+    const { lagMs } = this.feed;
+    return lagMs < LAG_MAX_MS ? null : `its metadata is ${Math.round(lagMs / 1_000)} s behind the active controller's`;
+  }
+
+  registration(broker: Registering): Registering {
+    return {
+      ...broker,
+      clusterId: broker.clusterId === "" ? this.image.clusterId : broker.clusterId,
+      ...(this.#patienceMs === null ? {} : { patienceMs: this.#patienceMs }),
+    };
+  }
+
+  onRegistration(call: CallStream, response: ControllerResponse | null, sentMs: number): void {
+    const target = this.#target;
+    if (target === null) return;
+    const { id } = target;
+    if (response === null) {
+      this.#search.silent(target, "timed-out");
+      return this.onSilence(call);
+    }
+    if (response.kind === "registered") {
+      this.#attempt = 0;
+      this.#mayHurry = true;
+      this.#controller = id;
+      this.#search.found();
+      this.#answeredMs = sentMs;
+      this.#session?.epochChanged(BigInt(response.epoch ?? -1n));
+      return;
+    }
+    if (response.kind === "not-active") {
+      this.#search.notActive(id, response);
+      return this.#abandon(call); // in a failover the other side is busy, and may take long to end the stream
+    }
+    if (response.kind === "refused" && response.error === "CLUSTER_AUTHORIZATION_FAILED")
+      return this.world.halt(`no cluster begins with these settings: ${response.message}`); // another try would not help
+    if (
+      response.kind === "refused" &&
+      response.error !== "REQUEST_TIMED_OUT" &&
+      this.#search.refused(id, response.message)
+    )
+      this.world.logger.warn(
+        { controller: id, error: response.error, detail: response.message },
+        "registration refused",
+      );
+    call.close();
+  }
+
+  onHeartbeat(response: HeartbeatResponse, sentMs: number): void {
+    this.#search.learn(response.controllers);
+    this.#answeredMs = sentMs; // the lease counts from when the heartbeat was sent
+    this.feed.watch(response.position);
+  }
+
+  /**
+   * A controller that hangs does not end the stream either, so its end is not waited for: the lease is as long as the successor waits for this broker, and everything from the
+   * first silence to a session there has to fit into it.
+   */
+  onSilence(call: CallStream): void {
+    if (this.#target !== null) this.#search.shun(this.#target.id, this.world.clock.nowMs() + this.config.leaseMs);
+    this.#abandon(call);
+  }
+
+  onRedirect(response: ResponseOf<"not-active">): void {
+    this.#search.sentTo(response);
+  }
+
+  onEnd(): void {
+    const session = this.#session;
+    const isOfAnother = this.#controller !== null && this.#controller !== this.config.nodeId;
+    this.#call = null;
+    this.#controller = null;
+    if (this.#closed || session === null) return;
+    const delayMs = this.#search.isSent ? HINT_MS : backoffMs(this.#attempt++, REDIAL, this.world.random.fraction());
+    if (isOfAnother) this.#askOwnNext();
+    this.#redial = this.world.clock.after(delayMs, () => this.#dial(session));
+  }
+
+  registerAgain(): void {
+    if (this.#call === null) return;
+    this.#search.back(this.#controller);
+    this.#abandon(this.#call); // no heartbeat may follow on it
+  }
+
+  leave(): Promise<void> {
+    this.#closed = true;
+    this.#redial?.cancel();
+    return Promise.resolve();
+  }
+
+  close(): void {
+    this.feed.close();
+  }
+
+  readonly report = (scope: ReportScope) => quorumReport(this.world, this.servers, scope);
+
+  inspect() {
+    return { answeredMs: this.#answeredMs, feed: this.feed.inspect() };
+  }
+
+  /** New metadata shows that a controller is active again. Coordinators on this broker answer nothing until it has a session there, so the backoff ends. */
+  #hurry(): void {
+    const session = this.#session;
+    if (!this.#mayHurry || this.#closed || session === null) return;
+    this.#mayHurry = false;
+    this.#attempt = 0;
+    if (this.#call !== null) return;
+    this.#askOwnNext();
+    this.#redial?.cancel();
+    this.#dial(session);
+  }
+
+  /** The controller of this node is asked without a connection, and knows the leader or waits for the election. */
+  #askOwnNext(): void {
+    const { nodeId } = this.config;
+    if (!this.#search.isSent && this.servers.some(({ id }) => id === nodeId)) this.#search.back(nodeId);
+  }
+
+  #dial(session: SessionPort): void {
+    const target = this.#search.next(this.world.clock.nowMs());
+    if (this.#closed || target === undefined) return;
+    const call = new CallStream(this.world, this.world.rpc.open(target, SESSION), (end) => {
+      if (end !== "closed" && this.#call === call && this.#controller === null) this.#search.silent(target, end);
+      session.ended(call);
+    });
+    this.#call = call;
+    this.#target = target;
+    session.connected(call);
+  }
+
+  /** Ends the session without waiting for the other side. */
+  #abandon(call: CallStream): void {
+    call.abandon();
+    this.#session?.ended(call);
+  }
+}

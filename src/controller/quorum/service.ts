@@ -1,0 +1,202 @@
+/** A controller of our own quorum: the active one while it leads, and on every controller the metadata feed. */
+import type { NodeId } from "../../platform/base/ids.js";
+import { ActiveController } from "../coordination/active-controller.js";
+import { MIN_ISR } from "../coordination/decide/configs.js";
+import { decideContext, type ControllerBuild, type OwnSettings } from "../coordination/decide/context.js";
+import { foundingRecords } from "../coordination/decide/founding.js";
+import { FailureDetector } from "../coordination/failure-detector/failure-detector.js";
+import { ReachableAddresses } from "../coordination/failure-detector/reachable-addresses.js";
+import type { RebalanceSettings } from "../coordination/lifecycle/leader-rebalance.js";
+import type { SessionHost } from "../coordination/sessions.js";
+import type { ShutdownQueue } from "../coordination/shutdown/shutdown-queue.js";
+import { logTopics } from "../coordination/topic-events.js";
+import { SESSION } from "../coordination/wire.js";
+import type { ChangeLog } from "../metadata/changes.js";
+import type { ClusterImage } from "../metadata/cluster-image.js";
+import type { Leadership, MemberStatus, Quorum } from "../raft/quorum.js";
+import { Signal } from "../../platform/world/signal.js";
+import type { World } from "../../platform/world/world.js";
+import { ActiveStats } from "./active-stats.js";
+import { ControllerEvents } from "./controller-events.js";
+import { describeQuorum, notActive } from "./describe-quorum.js";
+import { serveFeed } from "./feed-server.js";
+import { MetadataMachine } from "./machine.js";
+import { serveReports } from "./member-reports.js";
+import { changeVoters, GONE_MS } from "./voters.js";
+
+type ControllerSettings = OwnSettings & RebalanceSettings;
+
+/** Longer than an election takes: after that a broker does better to ask another controller. */
+const ELECTION_WAIT_MS = 250;
+
+export class ControllerService {
+  readonly machine: MetadataMachine;
+  readonly activeStats = new ActiveStats();
+  readonly #controller: ActiveController;
+  readonly #detector: FailureDetector;
+  readonly #addresses: ReachableAddresses;
+  readonly #events: ControllerEvents;
+  /** The quorum has a leader, which brokers can be sent to. */
+  readonly #elected: Signal;
+  #quorum: Quorum | null = null;
+
+  /** @param blockPartitions partitions that are decided at once, when a broker comes or goes that has many */
+  constructor(
+    readonly world: World,
+    readonly settings: ControllerSettings,
+    blockPartitions?: number,
+  ) {
+    const context = decideContext(settings, world, () => this.#controllers());
+    const machine = new MetadataMachine(
+      world,
+      (clusterId) => foundingRecords(clusterId, context),
+      (change) => this.#onLeadership(change),
+      (image, changes, before) => this.#onApplied(image, changes, before),
+    );
+    const leaseMs = (): number => settings.number("broker.session.timeout.ms");
+    const electionMs = (): number => settings.number("controller.quorum.election.timeout.ms");
+    this.machine = machine;
+    this.#events = new ControllerEvents(world, () => this.#quorum?.status());
+    this.#elected = new Signal(world);
+    this.#addresses = new ReachableAddresses(world, () => machine.image);
+    this.#controller = new ActiveController(world, {
+      log: machine,
+      context,
+      settings,
+      host: this.#host(),
+      facts: {
+        voters: () => this.#quorum?.status().voters ?? [],
+        newcomers: () => this.#addresses.newcomers(),
+        leaseMs,
+        stepMs: electionMs,
+      },
+      ...(blockPartitions === undefined ? {} : { blockPartitions }),
+    });
+    const { lifecycle, sessions } = this.#controller;
+    this.#detector = new FailureDetector(world, {
+      image: () => machine.newest,
+      leaseMs,
+      addresses: (id, epoch) => this.#addresses.of(id, epoch),
+      vote: {
+        silentMs: (id) => this.#voteSilentMs(id),
+        patienceMs: () => electionMs() / 2,
+        isGone: (id) => this.#votesOf(id).length > 0 && this.#votesOf(id).every((one) => one.gone === true),
+      },
+      onSuspect: ({ id }, how, isSilent) =>
+        world.own(lifecycle.stop(id, how, isSilent, this.#detector.silentMs(id)), `moving the leaders of broker ${id}`),
+      onDead: (id, epoch, how) => {
+        // A session that was opened while the port was dialled proves more than a refused dial.
+        if (how === "silence" || !sessions.has(id)) lifecycle.fence(id, epoch, how, this.#detector.silentMs(id));
+      },
+    });
+    world.rpc.serve(SESSION, (stream) => sessions.accept(stream));
+    serveFeed(world, machine);
+    serveReports(world, () => this.#quorum);
+  }
+
+  get stops(): ShutdownQueue {
+    return this.#controller.stops;
+  }
+
+  attach(quorum: Quorum): void {
+    this.#quorum = quorum;
+    this.machine.attach(quorum);
+  }
+
+  /** Plain data for simulators and tests; no effects. */
+  inspect() {
+    const { image, newest } = this.machine;
+    return {
+      active: this.activeStats.active,
+      position: image.position,
+      /** Position of the newest image, committed or not; null while not active. */
+      proposed: newest === null ? null : newest.position,
+      /** Decisions whose commit is awaited. */
+      unanswered: this.machine.unanswered,
+      ...this.#controller.inspect(),
+      followers: this.machine.publisher.followerCount,
+      liveness: this.#detector.inspect(),
+    };
+  }
+
+  #host(): SessionHost {
+    return {
+      elected: () => (isElecting(this.machine.standing) ? this.#elected.wait(ELECTION_WAIT_MS) : Promise.resolve()), // saves the broker a round through the other controllers
+      notActive: (leader) => notActive(this.#quorum, leader),
+      voters: () => this.#quorum?.voters() ?? [],
+      answerOnQuorum: (request) =>
+        request.kind === "describe-quorum"
+          ? describeQuorum(this.#quorum)
+          : changeVoters(this.world, this.#quorum, request),
+      onAlive: (id, epoch, host) => {
+        this.#detector.onHeartbeat(id);
+        if (host !== null) this.#addresses.onSession(id, epoch, host);
+      },
+      onEnd: (id, epoch, isClean) => {
+        if (isClean) this.#controller.lifecycle.fence(id, epoch, "stopped");
+        else this.#detector.onSessionLost(id, epoch);
+      },
+    };
+  }
+
+  #onLeadership(change: Leadership): void {
+    const { term, leader } = change;
+    this.#events.onLeadership(change);
+    if (!isElecting(change)) this.#elected.notify();
+    if (change.ready === this.activeStats.active) return;
+    this.activeStats.turn(change.ready, this.machine.image);
+    this.world.events.note({ kind: change.ready ? "controller-elected" : "controller-resigned", term });
+    if (change.ready) {
+      this.world.logger.info({ event: "controller-elected", term }, "became active controller");
+      this.#controller.begin();
+      this.#detector.begin();
+      this.#warnOfMinIsr();
+    } else {
+      this.#detector.end();
+      this.world.logger.info({ event: "controller-resigned", term, leader }, "no longer the active controller");
+      this.#controller.end();
+    }
+  }
+
+  #warnOfMinIsr(): void {
+    const inForce = this.machine.image.config("broker", "").get(MIN_ISR);
+    const given = this.settings.text(MIN_ISR);
+    if (this.settings.has(MIN_ISR) && inForce !== undefined && inForce !== given)
+      this.world.logger.warn(
+        { inForce, given },
+        "min.insync.replicas in this node's file is not in force: to change it, alter the cluster-wide broker setting",
+      );
+  }
+
+  /** The voters, and learners that are there: those of a node that is gone for good stay in the list until they are removed. */
+  #controllers(): readonly ControllerBuild[] {
+    const status = this.#quorum?.status();
+    if (status === undefined) return [];
+    const wallMs = this.world.clock.wallMs();
+    return [...status.voters, ...status.learners.filter((one) => wallMs - one.lastContactMs < GONE_MS)];
+  }
+
+  #voteSilentMs(id: NodeId): number | null {
+    const votes = this.#votesOf(id);
+    return votes.length === 0 ? null : this.world.clock.wallMs() - Math.max(...votes.map((one) => one.lastSignMs));
+  }
+
+  /** Two of a node that came back on another disk: the old one is silent for good. */
+  #votesOf(id: NodeId): readonly MemberStatus[] {
+    const { voters, learners } = this.#quorum?.status() ?? { voters: [], learners: [] };
+    return [...voters, ...learners].filter((one) => one.id === id);
+  }
+
+  #onApplied(image: ClusterImage, changes: ChangeLog, before: ClusterImage | null): void {
+    this.#addresses.onBrokersChanged(changes.brokers);
+    const absences = this.activeStats.active ? this.#controller.lifecycle.absences : null;
+    if (before !== null) this.#events.onApplied({ before, after: image, changes, absences });
+    if (!this.activeStats.active) return;
+    this.activeStats.applied(image);
+    logTopics(this.world.logger, image, changes);
+  }
+}
+
+function isElecting({ leader, self, ready }: Leadership): boolean {
+  return leader === null || (self && !ready);
+}

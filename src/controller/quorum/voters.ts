@@ -1,0 +1,157 @@
+/**
+ * An operator adds and removes voters (KIP-853). The quorum decides whether a change may be made; here a command becomes the changes that it takes,
+ * one after another, and what stands against it is waited for as long as the operator has time.
+ *
+ *     add      no member ──▶ learner ──caught up──▶ voter
+ *     remove   leader ──hands over──▶ voter ──▶ learner
+ */
+import { NO_UUID, type NodeId } from "../../platform/base/ids.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import type { Quorum, QuorumStatus, VoterChange } from "../raft/quorum.js";
+import type { World } from "../../platform/world/world.js";
+import type { VoterCommand } from "../coordination/quorum-administration.js";
+import { isNodeId, type ControllerResponse } from "../coordination/wire.js";
+import { notActive } from "./describe-quorum.js";
+
+const LOOK_MS = 50;
+/** A learner that was silent for so long may be forgotten. */
+export const GONE_MS = 10_000;
+const UUID = /^[A-Za-z0-9_-]{22}$/;
+const HOST = /^[A-Za-z0-9._:-]{1,253}$/;
+
+export type NextStep = { readonly change: VoterChange } | { readonly error: ErrorName; readonly message: string };
+
+/** @param introduced this command has made a learner of the node already */
+export function nextStep(
+  { clusterId, voters, learners }: QuorumStatus,
+  command: VoterCommand,
+  introduced: boolean,
+  wallMs: number,
+): NextStep {
+  const { id, directoryId } = command.voter;
+  const refuse = (error: ErrorName, message: string): NextStep => ({ error, message });
+  if (command.clusterId !== null && command.clusterId !== clusterId)
+    return refuse("INCONSISTENT_CLUSTER_ID", `this is cluster ${clusterId}, not ${command.clusterId}`);
+  if (!isMember(id, directoryId))
+    return refuse(
+      "INVALID_REQUEST",
+      "a voter is named by its node id and by the directory.id of its metadata directory",
+    );
+  const votes = voters.some((one) => one.id === id);
+  const learner = learners.find((one) => one.id === id);
+  if (command.kind === "remove-voter") {
+    if (votes && voters.length === 1)
+      return refuse("INVALID_REQUEST", `node ${id} is the last voter: add another one first`);
+    // A voter that is removed goes on as a learner. One whose node is gone altogether is forgotten when it is removed once more.
+    const isGone = !votes && learner?.directoryId === directoryId && wallMs - learner.lastContactMs > GONE_MS;
+    return { change: { kind: isGone ? "remove-learner" : "remove-voter", id, directoryId } };
+  }
+  const { host, port } = command.voter;
+  if (typeof host !== "string" || !HOST.test(host) || !Number.isInteger(port) || port < 1 || port > 65_535)
+    return refuse("INVALID_REQUEST", "that is no address of a controller: a host name or an IP address, and a port");
+  if (votes || learner?.directoryId === directoryId) return { change: { kind: "promote", id, directoryId } }; // for a node that votes already this is refused, once its vote is committed
+  // A learner that was added under a wrong directory id has come under its own since.
+  if (introduced)
+    return refuse(
+      "INVALID_REQUEST",
+      `node ${id} runs with directory ${learner?.directoryId ?? "unknown"}, not with ${directoryId}`,
+    );
+  return { change: { kind: "add-learner", member: { id, directoryId, host, port } } };
+}
+
+function isMember(id: unknown, directoryId: unknown): boolean {
+  return isNodeId(id) && typeof directoryId === "string" && UUID.test(directoryId) && directoryId !== NO_UUID;
+}
+
+export async function changeVoters(
+  world: World,
+  quorum: Quorum | null,
+  command: VoterCommand,
+): Promise<ControllerResponse> {
+  const { clock, logger } = world;
+  const deadline = clock.nowMs() + command.withinMs;
+  const say = (error: ErrorName, message: string | null): ControllerResponse => ({
+    kind: "admin",
+    reply: { error: error === "NONE" ? null : error, message, results: [] },
+    position: 0n,
+  });
+  for (let [introduced, handedOver] = [false, false]; quorum !== null;) {
+    const status = quorum.status();
+    const step = nextStep(status, command, introduced, clock.wallMs());
+    if ("error" in step) return say(step.error, step.message);
+    const { change } = step;
+    if (change.kind === "remove-voter" && !handedOver && handsOverFirst(status, change, clock.wallMs())) {
+      handedOver = true;
+      if (await quorum.transferLeadership()) break; // the caller is redirected to the successor before its session ends
+      continue;
+    }
+    const changing = quorum.changeVoters(change);
+    if (
+      change.kind === "promote" &&
+      command.kind === "add-voter" &&
+      !command.whenCommitted &&
+      quorum.status().voters.some((one) => one.id === change.id)
+    ) {
+      world.own(changing, "adding a voter"); // in our log, which is all that was asked for
+      return say("NONE", null);
+    }
+    const result = await changing;
+    if (result.ok) {
+      introduced = change.kind === "add-learner";
+      if (introduced) continue;
+      logger.info(
+        {
+          event: change.kind === "promote" ? "voter-added" : "voter-removed",
+          node: command.voter.id,
+          directory: command.voter.directoryId,
+        },
+        change.kind === "promote" ? "a voter was added on request" : "a voter was removed on request",
+      );
+      return say("NONE", null);
+    }
+    if (result.error === "not-leader") break;
+    if (result.error === "unknown")
+      return say(
+        "REQUEST_TIMED_OUT",
+        "leadership moved before this was committed: look at the quorum, and ask again if need be",
+      );
+    if (result.error === "invalid" && (await quorum.readIndex()).ok) {
+      // We lead still, and no change was under way: so it is.
+      const votes = quorum.status().voters.some((one) => one.id === command.voter.id);
+      return say(
+        command.kind === "remove-voter" ? "VOTER_NOT_FOUND" : votes ? "DUPLICATE_VOTER" : "INVALID_REQUEST",
+        result.message,
+      );
+    }
+    if (clock.nowMs() >= deadline) {
+      return say(
+        "REQUEST_TIMED_OUT",
+        `${result.message}. ${change.kind === "promote" ? "See that it runs with that directory and reaches the other controllers" : "Wait until the other voters have caught up"}, then ask again`,
+      );
+    }
+    await clock.sleep(LOOK_MS);
+  }
+  return notActive(quorum, quorum?.status().leader ?? null);
+}
+
+const IN_STEP_MS = 1_000;
+
+/**
+ * A leader that removes itself goes on leading by the others' majority until that is committed, and then they elect. Handing over takes one round. It does so only
+ * where a majority of the others is in step: otherwise the removal would be refused.
+ */
+export function handsOverFirst(
+  { nodeId, directoryId, leader, voters }: QuorumStatus,
+  voter: { readonly id: NodeId; readonly directoryId: string },
+  wallMs: number,
+): boolean {
+  if (
+    leader !== nodeId ||
+    voter.id !== nodeId ||
+    voter.directoryId !== directoryId ||
+    !voters.some((one) => one.id === nodeId)
+  )
+    return false;
+  const others = voters.filter((one) => one.id !== nodeId);
+  return others.filter((one) => wallMs - one.lastCaughtUpMs < IN_STEP_MS).length * 2 > others.length;
+}

@@ -1,0 +1,62 @@
+/**
+ * Bootstraps a quorum without a format step. A node with an empty disk asks its expected peers. If one belongs to a cluster, it joins that. Only when all of them
+ * respond that they belong to none, and expect the same voters, does the lowest id bootstrap a cluster, which the others join. This is the decision, by the hellos
+ * of connected nodes.
+ */
+import type { NodeId } from "../../platform/base/ids.js";
+import type { Hello } from "./wire.js";
+
+export type BootstrapDecision =
+  | { readonly do: "wait"; readonly missing: readonly NodeId[] }
+  | { readonly do: "join"; readonly clusterId: string }
+  | { readonly do: "bootstrap" }
+  /** Keeps checking, since an operator may correct it. */
+  | { readonly do: "refuse"; readonly reason: string };
+
+export interface BootstrapRules {
+  /** False if a cluster exists, or did: this node waits for it. */
+  readonly mayBootstrap: boolean;
+  /** Nodes that are not expected but may know a cluster: the quorum may have been larger, or be larger by now. */
+  readonly others: readonly NodeId[];
+  /** Those of them that have neither responded nor failed yet. */
+  readonly unasked: readonly NodeId[];
+}
+
+const BY_NAME: BootstrapRules = { mayBootstrap: true, others: [], unasked: [] };
+
+/** @param heard hellos of connected nodes */
+export function decideBootstrap(
+  self: Hello,
+  peers: readonly NodeId[],
+  heard: ReadonlyMap<NodeId, Hello>,
+  { mayBootstrap, others, unasked }: BootstrapRules = BY_NAME,
+): BootstrapDecision {
+  const expected = peers.filter((id) => id !== self.nodeId);
+  const hellos = expected.flatMap((id) => heard.get(id) ?? []);
+  const all = [...hellos, ...others.flatMap((id) => heard.get(id) ?? [])];
+  const clusters = [...new Set(all.map((hello) => hello.clusterId).filter((id) => id !== ""))].sort();
+  if (clusters.length > 1)
+    return { do: "refuse", reason: `the expected peers belong to different clusters: ${clusters.join(", ")}` };
+  const [known] = clusters;
+  if (known !== undefined) return { do: "join", clusterId: known };
+  const different = hellos.find((hello) => hello.expected !== self.expected);
+  if (different !== undefined) {
+    return {
+      do: "refuse",
+      reason: `node ${different.nodeId} expects the voters ${different.expected} and this node ${self.expected}: controller.quorum.voters, or kontiki.quorum.size, must be the same everywhere`,
+    };
+  }
+  const missing = expected.filter((id) => !heard.has(id));
+  if (missing.length > 0) return { do: "wait", missing };
+  const lowest = [...peers].sort((a, b) => a - b)[0];
+  if (lowest === self.nodeId && mayBootstrap)
+    return unasked.length === 0 ? { do: "bootstrap" } : { do: "wait", missing: unasked };
+  return { do: "wait", missing: [] }; // the lowest id will bootstrap the cluster and announce it
+}
+
+export function expectedVoters(peers: readonly { readonly id: NodeId }[]): string {
+  return peers
+    .map((peer) => peer.id)
+    .sort((a, b) => a - b)
+    .join(",");
+}

@@ -1,0 +1,209 @@
+/**
+ * The loop around the core: one event, its effects in order, the next event. Two things take time and have a queue each: the disk, which makes all waiting writes
+ * durable as one group, and the state machine, which gets committed entries in order.
+ */
+import { unreachable } from "../../platform/base/assert.js";
+import { RoleHistory } from "../../platform/base/role-history.js";
+import type { RaftRole } from "../../protocol/reports/quorum.js";
+import type { Timer } from "../../platform/world/clock.js";
+import type { World } from "../../platform/world/world.js";
+import { Applier, type ApplierHooks, type SnapshotEvery } from "./applier.js";
+import type { Effect, Event, Message, Timing } from "./core/messages.js";
+import { heartbeat } from "./core/progress.js";
+import { step } from "./core/raft.js";
+import { makeRaft, nextTickMs, type Raft } from "./core/state.js";
+import type { StateMachine } from "./quorum.js";
+import { roleOf } from "./report.js";
+import type { OpenedDisk } from "./store/open-disk.js";
+import type { RaftStore } from "./store/raft-store.js";
+import { WriteLane } from "./store/write-lane.js";
+import type { Index, Member, MemberKey } from "./types.js";
+
+/** After a chunk of a snapshot has found no room, others are dropped for so long: each response would bring the next at once. */
+const NO_CHUNKS_MS = 500;
+
+export interface CoreLoopHooks extends Pick<ApplierHooks, "onApplied" | "onRestored" | "onNotice"> {
+  /** @param heartbeat  a heartbeat that may be sent between parts of the message */
+  send(to: MemberKey, message: Message, heartbeat: () => Message | null): void;
+  /** All events so far have been processed. */
+  onStepped(): void;
+}
+
+export class CoreLoop {
+  readonly raft: Raft;
+  readonly roles: RoleHistory<RaftRole>;
+  readonly #store: RaftStore;
+  readonly #events: Event[] = [];
+  #stepping = false;
+  #timer: Timer | null = null;
+  #armedForMs = 0;
+  readonly #writes: WriteLane;
+  readonly #applier: Applier;
+  readonly #heartbeat = () => heartbeat(this.raft);
+  #installing: Promise<void> | null = null;
+  #noChunksUntilMs = -Infinity;
+  #toldTerm = 0;
+  #closed = false;
+
+  constructor(
+    readonly world: World,
+    self: Member,
+    { store, restored }: OpenedDisk,
+    options: { readonly timing: Timing; readonly snapshotEvery: SnapshotEvery; readonly machine: StateMachine },
+    readonly hooks: CoreLoopHooks,
+  ) {
+    const { timing, snapshotEvery, machine } = options;
+    this.#store = store;
+    this.roles = new RoleHistory(world.clock);
+    this.raft = makeRaft(self, restored, timing, () => world.random.fraction(), world.clock.nowMs());
+    this.#writes = new WriteLane(world, store, timing.electionMs, {
+      onSynced: (writes) => this.event({ kind: "synced", writes }),
+      onStalled: (stalled) => this.event({ kind: "disk", stalled }),
+    });
+    this.#applier = new Applier(world, machine, snapshotEvery, {
+      ...hooks,
+      onNotice: (notice) => {
+        if (notice.do === "lead") this.#toldTerm = notice.term;
+        hooks.onNotice(notice);
+      },
+      written: () => this.#writes.written(), // a snapshot with a term that is not on the disk yet would look like a lost vote at the next start
+      snapshots: () => store.snapshots,
+      membersAt: (index) => this.raft.log.membersAt(index),
+      onSnapshot: (snapshot) => this.event({ kind: "compacted", snapshot }),
+    });
+    if (restored.snapshot !== null) this.#applier.push({ do: "restore", snapshot: restored.snapshot });
+  }
+
+  /** Events are queued meanwhile. */
+  get isStepping(): boolean {
+    return this.#stepping;
+  }
+
+  /** Until the state machine is told of this term, it may decide as the leader of an earlier one. */
+  get isTermTold(): boolean {
+    return this.#toldTerm === this.raft.term;
+  }
+
+  get appliedIndex(): Index {
+    return this.#applier.index;
+  }
+
+  get queued(): { readonly events: number; readonly writes: number; readonly deliveries: number } {
+    return { events: this.#events.length, writes: this.#writes.queued, deliveries: this.#applier.queued };
+  }
+
+  /** Processes the event, after those that are queued. */
+  event(event: Event): void {
+    if (this.#closed) return;
+    const isChunk = event.kind === "message" && event.message.kind === "snapshot";
+    if (isChunk && this.world.clock.nowMs() < this.#noChunksUntilMs) return;
+    this.#events.push(event);
+    if (this.#stepping) return; // the loop below will process it
+    this.#stepping = true;
+    try {
+      for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift()) {
+        for (const effect of step(this.raft, next, this.world.clock.nowMs())) this.#perform(effect);
+      }
+    } catch (error) {
+      this.world.halt("the Raft core failed", error);
+      throw error;
+    } finally {
+      this.#stepping = false;
+    }
+    this.wake();
+  }
+
+  /** Starts the work that the steps have queued: writes, deliveries, the timer of the next tick. */
+  wake(): void {
+    this.roles.note(roleOf(this.raft), this.raft.term);
+    this.hooks.onStepped();
+    this.#writes.begin();
+    this.#applier.begin();
+    this.#arm();
+  }
+
+  #perform(effect: Effect): void {
+    switch (effect.do) {
+      case "save":
+      case "append":
+      case "truncate":
+      case "reset":
+      case "compact":
+        return this.#writes.push(effect);
+      case "send":
+        return this.hooks.send(effect.to, effect.message, this.#heartbeat);
+      case "send-chunk":
+        return this.world.own(this.#sendChunk(effect), "sending a snapshot");
+      case "store-chunk":
+        if (this.#store.snapshots.storeChunk(effect.position, effect.chunk)) return;
+        this.#noChunksUntilMs = this.world.clock.nowMs() + NO_CHUNKS_MS;
+        return void this.#events.push({ kind: "install-failed", point: effect.point });
+      case "install":
+        this.#installing = this.#install(effect);
+        return this.world.own(this.#installing, "installing a snapshot");
+      case "repaired":
+        this.world.logger.info({ index: this.raft.writing.durable }, "metadata log repaired: this node votes again");
+        return this.world.own(this.#store.repaired(), "ending the repair of the log");
+      case "apply":
+      case "restore":
+      case "lead":
+      case "read-ready":
+      case "read-failed":
+        return this.#applier.push(effect);
+      default:
+        unreachable(effect);
+    }
+  }
+
+  /** A timer that fires early costs one idle tick, so it is kept when the deadline moves away, as with each append from the leader. */
+  #arm(): void {
+    if (this.#closed) return;
+    const atMs = nextTickMs(this.raft);
+    if (this.#timer !== null && atMs >= this.#armedForMs) return;
+    this.#timer?.cancel();
+    this.#armedForMs = atMs;
+    this.#timer = this.world.clock.after(Math.max(0, atMs - this.world.clock.nowMs()), () => {
+      this.#timer = null;
+      this.event({ kind: "tick" });
+    });
+  }
+
+  async #sendChunk(chunk: Extract<Effect, { do: "send-chunk" }>): Promise<void> {
+    const { snapshot, position, term, round } = chunk;
+    const bytes = await this.#store.snapshots.readChunk(snapshot, position, chunk.bytes);
+    if (bytes === null) return this.event({ kind: "connected", peer: chunk.to }); // replaced meanwhile: starting over with that follower sends the newer one
+    const message = {
+      kind: "snapshot",
+      term,
+      point: { index: snapshot.index, term: snapshot.term },
+      position,
+      total: snapshot.bytes,
+      chunk: bytes,
+      round,
+    } as const;
+    this.hooks.send(chunk.to, message, this.#heartbeat);
+  }
+
+  async #install({ point, total }: Extract<Effect, { do: "install" }>): Promise<void> {
+    await this.#writes.written();
+    if (this.#closed) return;
+    const snapshot = await this.#store.snapshots.install(point, total);
+    if (snapshot === null)
+      this.world.logger.warn(
+        { index: point.index },
+        "snapshot from the leader is corrupt or has no room: fetching it again",
+      );
+    this.event(snapshot === null ? { kind: "install-failed", point } : { kind: "installed", snapshot });
+  }
+
+  /** Waits for work in progress, and closes the files. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    this.#timer?.cancel();
+    const written = this.#writes.close();
+    await this.#applier.close();
+    await this.#installing;
+    await written;
+    this.#store.close();
+  }
+}

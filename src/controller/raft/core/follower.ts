@@ -1,0 +1,151 @@
+/** A follower's part: entries and snapshots from the leader. The Raft paper, §5.3 and §7. */
+import { assert } from "../../../platform/base/assert.js";
+import { ORIGIN, type Index, type LogPoint, type MemberKey, type Snapshot } from "../types.js";
+import type { MessageOf } from "./messages.js";
+import { restartElectionTimer, type Out, type Raft } from "./state.js";
+
+/** A message from the leader of this term arrived. */
+function onLeaderMessage(raft: Raft, from: MemberKey, out: Out): void {
+  assert(raft.role.name !== "leader", "one leader a term");
+  if (raft.role.name !== "follower") raft.role = { name: "follower" };
+  raft.leader = from;
+  raft.heardMs = out.nowMs;
+  raft.heardFrom = from;
+  restartElectionTimer(raft, out.nowMs);
+}
+
+export function onAppend(raft: Raft, from: MemberKey, append: MessageOf<"append">, out: Out): void {
+  onLeaderMessage(raft, from, out);
+  const { log } = raft;
+  const { previous, round } = append;
+
+  const ours = log.termAt(previous.index);
+  const beyond = previous.index > log.last.index;
+  if (beyond || (ours !== null && ours !== previous.term)) {
+    assert(previous.index > raft.commit, "a leader agrees with everything committed");
+    const hint = hintFor(raft, previous);
+    const { term } = raft;
+    return out.send(from, { kind: "append-answer", term, ok: false, previous: previous.index, match: 0, hint, round });
+  }
+
+  // Entries below the base are committed, so they agree already.
+  const fresh = append.entries.filter((entry) => entry.index > log.base.index);
+  const changed = fresh.findIndex((entry) => log.termAt(entry.index) !== entry.term);
+  if (changed >= 0) {
+    const added = fresh.slice(changed);
+    const first = added[0]?.index ?? 0;
+    if (first <= log.last.index) out.truncate(first);
+    out.append(added);
+  }
+  const end = append.entries.at(-1)?.index ?? previous.index;
+  raft.commit = Math.max(raft.commit, Math.min(append.commit, end));
+
+  // All committed entries agree too (leader completeness), so the response may report more than this append contained.
+  const agreed = Math.max(end, Math.min(raft.commit, log.last.index));
+  if (append.commit <= agreed) raft.caughtUpMs = out.nowMs;
+  if (raft.repair !== null) learnRepair(raft, append, agreed, out);
+  const answer = (match: Index) =>
+    ({ kind: "append-answer", term: raft.term, ok: true, previous: end, match, hint: ORIGIN, round }) as const;
+  const durable = raft.writing.durable;
+  // Heartbeats are acknowledged at once, with what is durable already: otherwise a slow disk would look like a lost follower.
+  if (agreed <= durable || append.entries.length === 0) out.send(from, answer(Math.min(agreed, durable)));
+  if (agreed > durable) out.promise(from, answer(agreed));
+}
+
+/** The last point where a log that contains `previous` may agree with this one. */
+function hintFor(raft: Raft, previous: LogPoint): LogPoint {
+  const { log } = raft;
+  const index = Math.max(
+    log.lastWithin(Math.min(previous.index - 1, log.last.index), previous.term),
+    Math.min(raft.commit, previous.index - 1),
+    log.base.index,
+  );
+  return { index, term: log.termAt(index) ?? log.base.term };
+}
+
+/**
+ * After damage: finds how far the log must reach before this member may vote again. The leader's commit index counts only once it is of the leader's own term: only
+ * then does it cover all commits of earlier terms, which may have relied on entries that this member lost.
+ */
+function learnRepair(raft: Raft, append: MessageOf<"append">, agreed: Index, out: Out): void {
+  const { repair } = raft;
+  if (repair === null) return;
+  if (repair.upTo === null && append.commit <= agreed && raft.log.termAt(append.commit) === append.term)
+    repair.upTo = append.commit;
+  endRepair(raft, out);
+}
+
+export function endRepair(raft: Raft, out: Out): void {
+  if (raft.repair?.upTo === null || raft.repair === null || raft.writing.durable < raft.repair.upTo) return;
+  raft.repair = null;
+  out.push({ do: "repaired" });
+}
+
+export function onSnapshot(raft: Raft, from: MemberKey, message: MessageOf<"snapshot">, out: Out): void {
+  onLeaderMessage(raft, from, out);
+  const { point, total, position, chunk, round } = message;
+  const answer = (next: number, done: boolean) =>
+    out.send(from, { kind: "snapshot-answer", term: raft.term, index: point.index, next, done, round });
+  // This log has all of it, committed. If it is not durable yet, the next append reports it.
+  if (point.index <= Math.min(raft.commit, raft.writing.durable)) return answer(total, true);
+  if (point.index <= raft.commit) return;
+
+  const known = raft.incoming;
+  if (
+    known === null ||
+    known.index !== point.index ||
+    known.term !== point.term ||
+    known.total !== total ||
+    known.from !== from
+  ) {
+    if (known !== null && known.bytes === known.total) return; // the previous snapshot is being verified: one at a time
+    if (position !== 0) return answer(0, false);
+    raft.incoming = { index: point.index, term: point.term, from, total, bytes: 0, round };
+  }
+  const incoming = raft.incoming;
+  assert(incoming !== null, "an incoming snapshot was started");
+  incoming.round = round;
+  if (incoming.bytes === total) return; // complete, and being verified
+  if (position !== incoming.bytes || position + chunk.length > total || chunk.length === 0)
+    return answer(incoming.bytes, false);
+  incoming.bytes += chunk.length;
+  out.push({ do: "store-chunk", point, position, chunk });
+  if (incoming.bytes < total) return answer(incoming.bytes, false);
+  out.push({ do: "install", point, total });
+}
+
+/** The snapshot is verified and durable. Events since then may have passed it, so it never lowers an index. */
+export function onInstalled(raft: Raft, snapshot: Snapshot, out: Out): void {
+  const incoming = raft.incoming;
+  assert(incoming !== null && incoming.index === snapshot.index, "the installed snapshot is the incoming one");
+  raft.incoming = null;
+  if (raft.role.name === "leader") return; // elected meanwhile, so its log has everything in the snapshot
+  const agrees = raft.log.termAt(snapshot.index) === snapshot.term;
+  if (snapshot.index > (raft.snapshot?.index ?? 0)) {
+    raft.previousSnapshot = raft.snapshot;
+    raft.snapshot = snapshot;
+    if (snapshot.index > raft.commit) {
+      if (agrees) out.compact({ index: snapshot.index, term: snapshot.term });
+      else out.reset(snapshot);
+      raft.commit = snapshot.index;
+      raft.applied = snapshot.index;
+      out.push({ do: "restore", snapshot });
+    }
+    raft.writing.durable = Math.max(raft.writing.durable, snapshot.index);
+  }
+  if (raft.leader === incoming.from) {
+    out.send(incoming.from, {
+      kind: "snapshot-answer",
+      term: raft.term,
+      index: snapshot.index,
+      next: incoming.total,
+      done: true,
+      round: incoming.round,
+    });
+  }
+  endRepair(raft, out);
+}
+
+export function onInstallFailed(raft: Raft, point: LogPoint): void {
+  if (raft.incoming?.index === point.index && raft.incoming.term === point.term) raft.incoming = null; // the leader starts over
+}

@@ -1,0 +1,230 @@
+/**
+ * A leader's part: opens its term, appends proposals, processes responses, commits by quorum, and steps down when it cannot lead. The Raft paper, §5.4.2
+ * (commits); Ongaro's thesis, §3.10 (leadership transfer) and §4.2.2 (a leader that removes itself).
+ */
+import { assert } from "../../../platform/base/assert.js";
+import { decodeMembership, isQuorum, isVoter, quorumValue } from "../members.js";
+import { memberKey, PAYLOAD_MAX_BYTES, SLOW_TO_APPLY_BYTES, type Entry, type MemberKey } from "../types.js";
+import { mayChange } from "./membership.js";
+import type { MessageOf } from "./messages.js";
+import { announce, arrived, probe, replicate, restart, sendChunk, trackMembers } from "./progress.js";
+import { confirmReads } from "./reads.js";
+import { stepDown, type LeaderRole, type Out, type Progress, type Raft } from "./state.js";
+
+/** Followers get a new commit index after this time, unless an append has it earlier. */
+const COMMIT_NOTICE_MS = 5;
+
+export function becomeLeader(raft: Raft, out: Out): void {
+  const { nowMs } = out;
+  const silentSinceMs =
+    raft.role.name === "candidate" && raft.role.granted.has(raft.heardFrom ?? "") ? nowMs : raft.heardMs;
+  const role: LeaderRole = {
+    name: "leader",
+    firstIndex: raft.log.last.index + 1,
+    sinceMs: nowMs,
+    progress: new Map(),
+    heartbeatAtMs: nowMs + raft.timing.heartbeatMs,
+    round: 1,
+    reads: [],
+    transfer: null,
+    uncommittedBytes: 0,
+  };
+  raft.role = role;
+  raft.leader = raft.key;
+  trackMembers(raft, role, nowMs);
+  const before = role.progress.get(raft.heardFrom ?? "");
+  if (before !== undefined && silentSinceMs > -Infinity) before.heardMs = before.signMs = silentSinceMs; // the previous leader was silent before this election
+  raft.heardFrom = null;
+  appendOwn(raft, role, { kind: "noop", payload: new Uint8Array(0) }, out);
+}
+
+function appendOwn(raft: Raft, role: LeaderRole, what: Pick<Entry, "kind" | "payload">, out: Out): void {
+  out.append([{ index: raft.log.last.index + 1, term: raft.term, kind: what.kind, payload: what.payload }]);
+  role.uncommittedBytes += what.payload.length;
+  if (what.kind === "members") trackMembers(raft, role, out.nowMs); // in force from now on
+  for (const key of role.progress.keys()) replicate(raft, role, key, out); // followers write while the leader does
+}
+
+/** Whether a proposal would be accepted. The driver checks it first. */
+export function maySubmit(raft: Raft, bytes: number): boolean {
+  return (
+    raft.role.name === "leader" &&
+    raft.role.transfer === null &&
+    raft.role.uncommittedBytes + bytes <= raft.timing.uncommittedMaxBytes
+  );
+}
+
+export function propose(
+  raft: Raft,
+  entry: { readonly kind: "data" | "members"; readonly payload: Uint8Array },
+  out: Out,
+): void {
+  const { role } = raft;
+  assert(
+    role.name === "leader" && maySubmit(raft, entry.payload.length),
+    "the driver checks first whether a proposal is allowed",
+  );
+  assert(entry.payload.length <= PAYLOAD_MAX_BYTES, `a proposal has ${PAYLOAD_MAX_BYTES} bytes at most`);
+  if (entry.kind === "members")
+    assert(
+      mayChange(raft, decodeMembership(entry.payload)),
+      "the driver checks first whether the membership may change",
+    );
+  appendOwn(raft, role, entry, out);
+}
+
+export function onLeaderTick(raft: Raft, role: LeaderRole, out: Out): void {
+  const { nowMs } = out;
+  // Without responses from a quorum there may be another leader already.
+  if (
+    nowMs - role.sinceMs >= raft.timing.electionMs &&
+    !isQuorum(raft.log.members, (key) => key === raft.key || wasHeard(raft, role.progress.get(key), nowMs))
+  )
+    return stepDown(raft, out);
+  if (role.transfer !== null && nowMs >= role.transfer.untilMs) role.transfer = null; // the successor was not elected in time
+  if (nowMs < role.heartbeatAtMs) return;
+  role.heartbeatAtMs = nowMs + raft.timing.heartbeatMs;
+  announce(raft, role, out);
+}
+
+function wasHeard(raft: Raft, progress: Progress | undefined, nowMs: number): boolean {
+  return progress !== undefined && nowMs - progress.heardMs < raft.timing.electionMs;
+}
+
+export function onAppendAnswer(raft: Raft, from: MemberKey, answer: MessageOf<"append-answer">, out: Out): void {
+  const { role } = raft;
+  if (role.name !== "leader") return;
+  const progress = role.progress.get(from);
+  if (progress === undefined || progress.state === "lost") return; // a response on an older connection
+  progress.heardMs = out.nowMs;
+  progress.round = Math.max(progress.round, answer.round);
+  if (answer.ok) onAgreement(raft, role, from, progress, answer, out);
+  else onRefusal(raft, progress, answer);
+  if (raft.role !== role) return;
+  confirmReads(raft, out);
+  replicate(raft, role, from, out);
+}
+
+function onAgreement(
+  raft: Raft,
+  role: LeaderRole,
+  from: MemberKey,
+  progress: Progress,
+  answer: MessageOf<"append-answer">,
+  out: Out,
+): void {
+  if (Math.max(answer.match, answer.previous) > raft.log.last.index) return; // of another leader's log
+  arrived(progress, answer.match);
+  if (progress.state === "probe" && answer.previous >= progress.next - 1) {
+    progress.state = "stream";
+    progress.next = Math.max(progress.match, answer.previous) + 1;
+  }
+  progress.next = Math.max(progress.next, progress.match + 1);
+  if (progress.match >= progress.goal) {
+    if (out.nowMs - progress.caughtUpMs >= raft.timing.electionMs) progress.caughtUpSinceMs = out.nowMs;
+    progress.caughtUpMs = out.nowMs;
+  }
+  progress.goal = raft.commit;
+  tryCommit(raft, out);
+  if (raft.role === role) finishTransfer(raft, role, from, out);
+}
+
+function onRefusal(raft: Raft, progress: Progress, answer: MessageOf<"append-answer">): void {
+  if (answer.previous <= progress.match || progress.state === "snapshot") return; // outdated
+  if (progress.state === "probe" && answer.previous !== progress.next - 1) return; // for an earlier probe
+  probe(progress);
+  progress.reported = Math.min(progress.reported, answer.hint.index);
+  const agreed = raft.log.lastWithin(Math.min(answer.hint.index, answer.previous - 1), answer.hint.term);
+  // If the search stopped at the base, that entry may differ too. Then continue before it, which leads to a snapshot.
+  const known = (raft.log.termAt(agreed) ?? Infinity) <= answer.hint.term && answer.hint.index >= raft.log.base.index;
+  progress.next = Math.max(
+    progress.match + 1,
+    known ? agreed + 1 : Math.min(raft.log.base.index, answer.hint.index + 1),
+  );
+}
+
+export function onSnapshotAnswer(raft: Raft, from: MemberKey, answer: MessageOf<"snapshot-answer">, out: Out): void {
+  const { role } = raft;
+  if (role.name !== "leader") return;
+  const progress = role.progress.get(from);
+  if (progress === undefined || progress.state === "lost") return;
+  progress.heardMs = out.nowMs;
+  progress.round = Math.max(progress.round, answer.round);
+  confirmReads(raft, out);
+  const sending = progress.snapshot;
+  if (progress.state !== "snapshot" || sending === null || sending.of.index !== answer.index) return;
+  if (answer.done) {
+    progress.snapshot = null;
+    probe(progress);
+    arrived(progress, answer.index);
+    progress.next = progress.match + 1;
+    tryCommit(raft, out);
+    if (raft.role === role) replicate(raft, role, from, out);
+  } else if (answer.next !== sending.position && answer.next < sending.of.bytes)
+    sendChunk(raft, role, from, progress, answer.next, out);
+}
+
+/** Commits what a quorum has on disk, up to an entry of this term only. */
+export function tryCommit(raft: Raft, out: Out): void {
+  const { role } = raft;
+  if (role.name !== "leader") return;
+  const reached = quorumValue(raft.log.members, (key) =>
+    key === raft.key ? raft.writing.durable : (role.progress.get(key)?.match ?? 0),
+  );
+  if (reached <= raft.commit || raft.log.termAt(reached) !== raft.term) return;
+  const entries = raft.log.slice(Math.max(raft.commit + 1, role.firstIndex), reached + 1);
+  for (const entry of entries) role.uncommittedBytes -= entry.payload.length;
+  raft.commit = reached;
+  if (entries.some(({ payload }) => payload.length >= SLOW_TO_APPLY_BYTES)) announce(raft, role, out);
+  else role.heartbeatAtMs = Math.min(role.heartbeatAtMs, out.nowMs + COMMIT_NOTICE_MS);
+  confirmReads(raft, out);
+  if (raft.log.membersIndex <= raft.commit && !isVoter(raft.log.members, raft.key)) leave(raft, role, out);
+}
+
+/** The leader's own removal is committed: it announces that, and the most advanced voter stands for election at once. */
+function leave(raft: Raft, role: LeaderRole, out: Out): void {
+  announce(raft, role, out);
+  const successor = mostAdvanced(raft, role);
+  if (successor !== null) out.send(successor, { kind: "timeout-now", term: raft.term });
+  stepDown(raft, out);
+}
+
+export function onPeerConnected(raft: Raft, role: LeaderRole, peer: MemberKey, out: Out): void {
+  const progress = role.progress.get(peer);
+  if (progress === undefined) return;
+  restart(raft, progress);
+  replicate(raft, role, peer, out);
+}
+
+export function onPeerLost(role: LeaderRole, peer: MemberKey): void {
+  const progress = role.progress.get(peer);
+  if (progress === undefined) return;
+  probe(progress);
+  progress.snapshot = null;
+  progress.state = "lost";
+}
+
+/** Starts a leadership transfer: no more proposals, and the successor stands for election as soon as it has the whole log. */
+export function onTransfer(raft: Raft, to: MemberKey | null, out: Out): void {
+  const { role } = raft;
+  if (role.name !== "leader" || role.transfer !== null) return;
+  const successor = to ?? mostAdvanced(raft, role);
+  if (successor === null || successor === raft.key || !isVoter(raft.log.members, successor)) return;
+  role.transfer = { to: successor, untilMs: out.nowMs + raft.timing.electionMs };
+  finishTransfer(raft, role, successor, out);
+}
+
+function finishTransfer(raft: Raft, role: LeaderRole, heard: MemberKey, out: Out): void {
+  if (role.transfer?.to !== heard || role.progress.get(heard)?.match !== raft.log.last.index) return;
+  out.send(heard, { kind: "timeout-now", term: raft.term });
+}
+
+function mostAdvanced(raft: Raft, role: LeaderRole): MemberKey | null {
+  let best: { readonly key: MemberKey; readonly match: number } | null = null;
+  for (const key of raft.log.members.voters.map(memberKey)) {
+    const progress = role.progress.get(key);
+    if (progress === undefined || progress.state === "lost") continue;
+    if (best === null || progress.match > best.match) best = { key, match: progress.match };
+  }
+  return best?.key ?? null;
+}

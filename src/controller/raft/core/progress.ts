@@ -1,0 +1,160 @@
+/** Replication to one follower: probes, a pipeline of appends, or chunks of a snapshot. The Raft paper, §5.3 and §7. */
+import { assert } from "../../../platform/base/assert.js";
+import { everyone } from "../members.js";
+import { memberKey, ORIGIN, type Index, type MemberKey } from "../types.js";
+import type { MessageOf } from "./messages.js";
+import type { LeaderRole, Out, Progress, Raft } from "./state.js";
+
+/** Adds and removes progress entries to match the current members. */
+export function trackMembers(raft: Raft, role: LeaderRole, nowMs: number): void {
+  const wanted = new Set(everyone(raft.log.members).map(memberKey));
+  for (const key of [...role.progress.keys()]) if (!wanted.has(key)) role.progress.delete(key);
+  for (const key of wanted) {
+    if (key === raft.key || role.progress.has(key)) continue;
+    role.progress.set(key, {
+      match: 0,
+      reported: 0,
+      next: raft.log.last.index + 1,
+      state: "probe",
+      paused: false,
+      inflight: [],
+      inflightBytes: 0,
+      heardMs: nowMs,
+      signMs: nowMs,
+      round: 0,
+      goal: raft.commit,
+      caughtUpMs: -Infinity,
+      caughtUpSinceMs: Infinity,
+      snapshot: null,
+    });
+  }
+}
+
+/** After a reconnect: messages in flight are lost, and its disk may have been damaged. So the leader probes again from the end of its log. */
+export function restart(raft: Raft, progress: Progress): void {
+  progress.match = 0;
+  progress.goal = raft.commit;
+  progress.snapshot = null;
+  progress.next = raft.log.last.index + 1;
+  probe(progress);
+}
+
+export function probe(progress: Progress): void {
+  progress.state = "probe";
+  progress.paused = false;
+  progress.inflight.length = 0;
+  progress.inflightBytes = 0;
+}
+
+export function arrived(progress: Progress, match: Index): void {
+  progress.match = Math.max(progress.match, match);
+  progress.reported = Math.max(progress.reported, match);
+  while ((progress.inflight[0]?.last ?? Infinity) <= progress.match)
+    progress.inflightBytes -= progress.inflight.shift()?.bytes ?? 0;
+}
+
+/** Sends as many entries as fit into the pipeline. */
+export function replicate(raft: Raft, role: LeaderRole, key: MemberKey, out: Out): void {
+  const progress = role.progress.get(key);
+  if (progress === undefined) return;
+  if (progress.state === "probe" && !progress.paused) {
+    if (!sendEntries(raft, role, key, progress, out)) return;
+    progress.paused = true;
+  }
+  while (
+    progress.state === "stream" &&
+    progress.next <= raft.log.last.index &&
+    progress.inflight.length < raft.timing.inflightMax &&
+    progress.inflightBytes < raft.timing.inflightMaxBytes
+  ) {
+    if (!sendEntries(raft, role, key, progress, out)) return;
+  }
+}
+
+/** @returns false if it started a snapshot instead */
+function sendEntries(raft: Raft, role: LeaderRole, key: MemberKey, progress: Progress, out: Out): boolean {
+  const previous = progress.next - 1;
+  const term = raft.log.termAt(previous);
+  if (term === null) {
+    beginSnapshot(raft, role, key, progress, out);
+    return false;
+  }
+  const entries = raft.log.slice(progress.next, raft.log.last.index + 1, raft.timing.batchMaxBytes);
+  out.send(key, {
+    kind: "append",
+    term: raft.term,
+    previous: { index: previous, term },
+    entries,
+    commit: raft.commit,
+    round: role.round,
+  });
+  if (progress.state !== "stream" || entries.length === 0) return true;
+  const bytes = entries.reduce((sum, entry) => sum + entry.payload.length, 0);
+  progress.next += entries.length;
+  progress.inflight.push({ last: progress.next - 1, bytes });
+  progress.inflightBytes += bytes;
+  return true;
+}
+
+function beginSnapshot(raft: Raft, role: LeaderRole, key: MemberKey, progress: Progress, out: Out): void {
+  assert(raft.snapshot !== null, "compacted entries are in a snapshot");
+  probe(progress);
+  progress.state = "snapshot";
+  progress.snapshot = { of: raft.snapshot, position: 0, sentMs: out.nowMs, follows: null };
+  sendChunk(raft, role, key, progress, 0, out);
+}
+
+export function sendChunk(
+  raft: Raft,
+  role: LeaderRole,
+  key: MemberKey,
+  progress: Progress,
+  position: number,
+  out: Out,
+): void {
+  const sending = progress.snapshot;
+  assert(sending !== null, "a snapshot is being sent");
+  const { of } = sending;
+  if (of !== raft.snapshot && of !== raft.previousSnapshot) return beginSnapshot(raft, role, key, progress, out); // its file was removed
+  sending.position = position;
+  sending.sentMs = out.nowMs;
+  sending.follows = null;
+  out.push({
+    do: "send-chunk",
+    to: key,
+    snapshot: of,
+    position,
+    bytes: Math.min(raft.timing.chunkBytes, of.bytes - position),
+    term: raft.term,
+    round: role.round,
+  });
+}
+
+/** A heartbeat that checks nothing, since all logs agree before their first entry: it may be sent between any two messages. Null if this member does not lead. */
+export function heartbeat({ term, commit, role }: Raft): MessageOf<"append"> | null {
+  return role.name === "leader"
+    ? { kind: "append", term, previous: ORIGIN, entries: [], commit, round: role.round }
+    : null;
+}
+
+/** Sends an empty append to all members, with round and commit index. It also checks that the logs agree up to the last sent entry. */
+export function announce(raft: Raft, role: LeaderRole, out: Out): void {
+  for (const [key, progress] of role.progress) {
+    if (progress.state === "lost") continue;
+    const term = raft.log.termAt(progress.next - 1);
+    if (term === null && progress.state !== "snapshot") {
+      beginSnapshot(raft, role, key, progress, out); // compacted since the last probe
+      continue;
+    }
+    const sending = progress.state === "snapshot" ? progress.snapshot : null;
+    const isSent = sending !== null && out.nowMs - sending.sentMs >= raft.timing.heartbeatMs; // the chunk is read from the disk first, and this append may overtake it
+    if (isSent) sending.follows ??= ++role.round;
+    // Checks nothing while chunks are in flight: all logs agree before their first entry.
+    const previous = progress.state === "snapshot" || term === null ? ORIGIN : { index: progress.next - 1, term };
+    out.send(key, { kind: "append", term: raft.term, previous, entries: [], commit: raft.commit, round: role.round });
+    // The chunk or its response was lost. While it may still arrive, another one would only add load.
+    const isOverdue = sending !== null && out.nowMs - sending.sentMs >= raft.timing.electionMs / 2;
+    if (isOverdue && progress.round >= (sending.follows ?? Infinity))
+      sendChunk(raft, role, key, progress, sending.position, out);
+  }
+}

@@ -1,0 +1,97 @@
+/**
+ * The nodes that may connect to this one: those in its settings, the members, and, if nodes are found by their number, any with an address. While they are
+ * connected, their hellos count for bootstrap and for new learners.
+ */
+import { nodeId, type NodeId, type Uuid } from "../../platform/base/ids.js";
+import type { MissingNode } from "../../platform/world/missing-nodes.js";
+import type { RpcAddress } from "../../platform/world/rpc.js";
+import { expectedVoters } from "./bootstrap-decision.js";
+import type { Identity } from "./store/identity.js";
+import { everyone } from "./members.js";
+import type { ExpectedPeer, QuorumConfig } from "./quorum.js";
+import type { Member, Membership } from "./types.js";
+import { joiningMember } from "./voter-change.js";
+import type { Hello } from "./wire.js";
+
+/** Nodes beyond the expected ones that are asked before bootstrap: after the settings shrink a quorum from 3 to 1 or from 5 to 3, they are still members. */
+const ASKED_BEYOND = 2;
+/** Bounds the hellos in memory: any client that reaches the port can send them. */
+const HEARD_MAX = 64;
+
+export class PeerRegistry {
+  readonly #heard = new Map<NodeId, Hello>();
+  /** Each is asked once before bootstrap. */
+  readonly #beyond: readonly ExpectedPeer[];
+
+  /** @param isConnected whether that node is connected */
+  constructor(
+    readonly config: Pick<QuorumConfig, "nodeId" | "peers" | "controllerAt" | "reads">,
+    readonly isConnected: (id: NodeId) => boolean,
+  ) {
+    const first = Math.max(-1, ...config.peers.map((peer) => peer.id)) + 1;
+    this.#beyond = Array.from({ length: ASKED_BEYOND }, (_, i) => nodeId(first + i)).flatMap((id) =>
+      id === config.nodeId ? [] : (this.#at(id) ?? []),
+    );
+  }
+
+  /** The newest hello of each node, connected or not. */
+  get heard(): ReadonlyMap<NodeId, Hello> {
+    return this.#heard;
+  }
+
+  /** Hellos of connected nodes. */
+  present(): ReadonlyMap<NodeId, Hello> {
+    return new Map([...this.#heard].filter(([id]) => this.isConnected(id)));
+  }
+
+  /** Nodes to ask before bootstrap that have neither responded nor failed yet. */
+  unasked(absent: readonly MissingNode[]): readonly NodeId[] {
+    return this.#beyond.map((one) => one.id).filter((id) => absent.some((one) => one.id === id && one.end === null));
+  }
+
+  self(directoryId: Uuid): Member {
+    const { nodeId, peers } = this.config;
+    const { host, port } = peers.find((peer) => peer.id === nodeId) ?? this.#at(nodeId) ?? { host: "", port: 0 };
+    return { id: nodeId, directoryId, host, port };
+  }
+
+  hello({ clusterId, directoryId, starts }: Identity): Hello {
+    const { nodeId, peers, reads = 0 } = this.config;
+    return { clusterId, nodeId, directoryId, starts, expected: expectedVoters(peers), reads, parts: true };
+  }
+
+  /** Whether this node may connect. */
+  mayConnect(id: NodeId, members: Membership): boolean {
+    if ([...this.config.peers, ...everyone(members)].some((one) => one.id === id)) return true;
+    return this.#at(id) !== null && (this.#heard.has(id) || this.#heard.size < HEARD_MAX);
+  }
+
+  /** @returns false for an outdated hello. Of two processes on one disk the later start counts; with another disk, the newest hello does. */
+  note(hello: Hello): boolean {
+    const known = this.#heard.get(hello.nodeId);
+    if (known !== undefined && known.directoryId === hello.directoryId && known.starts > hello.starts) return false;
+    this.#heard.set(hello.nodeId, hello);
+    return true;
+  }
+
+  /** The nodes to keep a stream to. If settings and log have different addresses, both are tried. @param members null before this node belongs to a cluster */
+  addresses(members: Membership | null): ReadonlyMap<NodeId, readonly RpcAddress[]> {
+    const found = new Map<NodeId, RpcAddress[]>();
+    for (const { id, host, port } of [...this.config.peers, ...(members === null ? this.#beyond : everyone(members))]) {
+      if (id === this.config.nodeId) continue;
+      const addresses = found.get(id) ?? [];
+      if (!addresses.some((one) => one.host === host && one.port === port)) addresses.push({ host, port });
+      found.set(id, addresses);
+    }
+    return found;
+  }
+
+  joiningMember(members: Membership, clusterId: string): Member | null {
+    return joiningMember(members, this.config, clusterId, this.present());
+  }
+
+  #at(id: NodeId): ExpectedPeer | null {
+    const address = this.config.controllerAt?.(id) ?? null;
+    return address === null ? null : { id, host: address.host, port: address.port };
+  }
+}

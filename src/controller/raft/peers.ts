@@ -1,0 +1,391 @@
+/**
+ * Streams to the other members. Each node opens one to every other, for its own messages, and reconnects for ever, with a new DNS lookup each time. If a member can reach this
+ * node but not the other way round, for instance because its DNS name is published only once it is ready, messages go over the stream that it opened. Both sides start with a
+ * hello. Streams of other clusters, unexpected nodes and outdated processes are refused.
+ */
+import { backoffMs } from "../../platform/base/backoff.js";
+import type { NodeId } from "../../platform/base/ids.js";
+import type { MissingNode } from "../../platform/world/missing-nodes.js";
+import { addressText } from "../../platform/world/address.js";
+import type { Timer } from "../../platform/world/clock.js";
+import type { RpcAddress, RpcEnd, RpcStream } from "../../platform/world/rpc.js";
+import type { World } from "../../platform/world/world.js";
+import type { Message } from "./core/messages.js";
+import { EnvelopeReader, inParts, PART_BYTES, type WholeEnvelope } from "./parts.js";
+import { memberKey, type MemberKey } from "./types.js";
+import { encodeEnvelope, METHOD, WireError, type Hello } from "./wire.js";
+
+const REDIAL = { firstMs: 25, maxMs: 500 };
+/** During bootstrap all nodes wait for the last one to start. */
+const REDIAL_FOUNDING = { firstMs: 25, maxMs: 60 };
+/** A process that has ended dials this node when it is back. Dials before that would only slow down the failover: each takes milliseconds. */
+const REDIAL_ENDED_MS = 250;
+/** Queued to one peer; beyond it messages are dropped, and Raft retries. */
+const QUEUE_MAX_BYTES = 32 << 20;
+const INCOMING_MAX = 64;
+const REFUSALS_MAX = 100;
+
+export interface PeerEvents {
+  hello(): Hello;
+  /** Of this node; empty before it belongs to a cluster. */
+  clusterId(): string;
+  /** Whether that node may connect. */
+  isExpected(id: NodeId): boolean;
+  onHello(hello: Hello): void;
+  onMessage(from: MemberKey, message: Message): void;
+  onConnected(peer: MemberKey): void;
+  onDisconnected(peer: MemberKey, refused: boolean): void;
+  /** A connection attempt has failed: `absent` returns the node. */
+  onUnreached?(): void;
+}
+
+interface Link {
+  readonly id: NodeId;
+  /** Tried in turn: from the settings, and from the log. */
+  addresses: readonly RpcAddress[];
+  stream: RpcStream | null;
+  redial: Timer | null;
+  /** The latest from the other side on this stream. */
+  hello: Hello | null;
+  /** Known once both nodes belong to the same cluster. */
+  peer: MemberKey | null;
+  /** The address of its last hello. Only there does a refused connection mean that the process has ended. */
+  answeredAt: RpcAddress | null;
+  /** The member whose stream broke, until the next connection attempt shows whether its process has ended. */
+  lost: MemberKey | null;
+  attempt: number;
+  /** For people: why the node at this address is not the member. */
+  conflict: string | null;
+  /** The last failed connection attempt. */
+  failed: Pick<MissingNode, "address" | "end" | "conflict"> | null;
+}
+
+export class Peers {
+  readonly #links = new Map<NodeId, Link>();
+  readonly #incoming = new Map<RpcStream, Hello | null>();
+  /** The stream for messages to each connected member. */
+  readonly #paths = new Map<MemberKey, RpcStream>();
+  /** The newest process on each disk: late messages of an earlier one are ignored. */
+  readonly #newest = new Map<MemberKey, Pick<Hello, "starts" | "parts">>();
+  readonly #envelopes = new EnvelopeReader<RpcStream>();
+  readonly #refusals = new Set<string>();
+  #closed = false;
+  /** For metrics: requests sent, and responses received. */
+  readonly traffic = { bytesIn: 0, bytesOut: 0, asked: 0, answered: 0 };
+
+  constructor(
+    readonly world: World,
+    readonly events: PeerEvents,
+  ) {
+    world.rpc.serve(METHOD, (stream) => this.#accept(stream));
+  }
+
+  /** Keeps a link to exactly these nodes from now on. */
+  keep(wanted: ReadonlyMap<NodeId, readonly RpcAddress[]>): void {
+    for (const [id, link] of this.#links) {
+      if (wanted.has(id)) continue;
+      this.#links.delete(id);
+      link.redial?.cancel();
+      link.stream?.close();
+      if (link.peer !== null) this.#route(link.peer);
+    }
+    for (const [id, addresses] of wanted) {
+      const known = this.#links.get(id);
+      if (known !== undefined) known.addresses = addresses;
+      else {
+        const link: Link = {
+          id,
+          addresses,
+          stream: null,
+          redial: null,
+          hello: null,
+          peer: null,
+          answeredAt: null,
+          lost: null,
+          attempt: 0,
+          conflict: null,
+          failed: null,
+        };
+        this.#links.set(id, link);
+        this.#dial(link);
+      }
+    }
+  }
+
+  /** Sends a new hello on every stream, after this node joined a cluster. */
+  sendHello(): void {
+    const bytes = encodeEnvelope({ hello: this.events.hello() });
+    for (const link of this.#links.values()) link.stream?.send(bytes);
+    for (const stream of this.#incoming.keys()) stream.send(bytes);
+    for (const link of this.#links.values()) this.#identify(link);
+    for (const hello of this.#incoming.values()) this.#routeTo(hello);
+  }
+
+  /**
+   * Lost unless that member is connected.
+   *
+   * @param heartbeat  a heartbeat to send between the parts of a long message; null: none
+   */
+  send(to: MemberKey, message: Message, heartbeat: () => Message | null = () => null): void {
+    const stream = this.#paths.get(to);
+    if (stream === undefined || stream.queuedBytes() >= QUEUE_MAX_BYTES) return;
+    const bytes = encodeEnvelope({ message });
+    this.traffic.bytesOut += bytes.length;
+    if (!message.kind.endsWith("answer")) this.traffic.asked++;
+    const between = bytes.length > PART_BYTES && this.#newest.get(to)?.parts === true ? heartbeat() : null;
+    if (between === null) stream.send(bytes);
+    else for (const one of inParts(bytes, encodeEnvelope({ message: between }))) stream.send(one);
+  }
+
+  /** Whether an open stream has a hello from it. */
+  isConnected(id: NodeId): boolean {
+    return (this.#links.get(id)?.hello ?? null) !== null || this.hasDialed(id);
+  }
+
+  /** Whether it is connected to this node by a stream of its own. */
+  hasDialed(id: NodeId): boolean {
+    return [...this.#incoming.values()].some((hello) => hello?.nodeId === id);
+  }
+
+  /** Whether this node is connected to it by a stream of its own. */
+  isReachable(id: NodeId): boolean {
+    return (this.#links.get(id)?.peer ?? null) !== null;
+  }
+
+  /** Nodes without a hello on any open stream. */
+  absent(): readonly MissingNode[] {
+    const speaking = new Set([...this.#incoming.values()].map((hello) => hello?.nodeId));
+    const silent = [...this.#links.values()].filter((link) => link.hello === null && !speaking.has(link.id));
+    return silent.map(({ id, addresses, failed }) => ({
+      id,
+      ...(failed ?? { address: addresses[0] ?? { host: "", port: 0 }, end: null }),
+    }));
+  }
+
+  get openStreams(): number {
+    return this.#incoming.size + [...this.#links.values()].filter((link) => link.stream !== null).length;
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const link of this.#links.values()) {
+      link.redial?.cancel();
+      link.stream?.close();
+    }
+    for (const stream of this.#incoming.keys()) stream.close();
+  }
+
+  // ------------------------------------------------------------------------------------------------ outgoing streams
+
+  #dial(link: Link): void {
+    const address =
+      (link.lost === null ? null : link.answeredAt) ?? link.addresses[link.attempt % link.addresses.length];
+    if (this.#closed || address === undefined || this.#links.get(link.id) !== link) return;
+    const stream = this.world.rpc.open(address, METHOD);
+    link.redial = null;
+    link.conflict = null;
+    link.stream = stream;
+    stream.onMessage((bytes) => {
+      const envelope = this.#read(stream, bytes);
+      if (envelope === null || link.stream !== stream) return;
+      if ("hello" in envelope) this.#onHello(link, address, envelope.hello);
+      else if (link.hello !== null) this.#onMessage(link.hello, envelope.message);
+    });
+    stream.onDrain(() => undefined);
+    stream.onEnd((end) => this.#onOutgoingEnd(link, stream, address, end));
+    stream.send(encodeEnvelope({ hello: this.events.hello() }));
+  }
+
+  #onHello(link: Link, address: RpcAddress, hello: Hello): void {
+    if (this.#closed) return;
+    const where = addressText(address);
+    if (hello.nodeId !== link.id) {
+      link.conflict = `node ${hello.nodeId} answers there`;
+      return this.#refuse(
+        link.stream,
+        { address: where, expected: link.id, found: hello.nodeId },
+        "connection closed: another node has this member's address",
+      );
+    }
+    if (!this.#sameCluster(link.stream, hello)) {
+      link.conflict = `it belongs to cluster ${hello.clusterId}, and the disk of this node to ${this.events.clusterId()}`;
+      return;
+    }
+    this.#rememberProcess(hello);
+    link.hello = hello;
+    link.answeredAt = address;
+    link.attempt = 0;
+    this.events.onHello(hello);
+    this.#identify(link);
+  }
+
+  /** Called after each hello: either side may have joined the cluster meanwhile. */
+  #identify(link: Link): void {
+    const peer = this.#memberOf(link.hello);
+    if (peer === null) return;
+    link.lost = null;
+    const before = link.peer;
+    link.peer = peer;
+    if (before !== null && before !== peer) this.#route(before);
+    this.#route(peer);
+  }
+
+  #onOutgoingEnd(link: Link, stream: RpcStream, address: RpcAddress, end: RpcEnd): void {
+    this.#envelopes.forget(stream);
+    if (link.stream !== stream) return;
+    link.stream = null;
+    link.failed = { address, end, conflict: link.conflict };
+    link.hello = null;
+    if (this.#closed || this.#links.get(link.id) !== link) return;
+    const { peer, lost } = link;
+    link.peer = null;
+    if (peer !== null) {
+      link.lost = peer;
+      this.#route(peer);
+      return this.#dial(link); // at once: a refused connection means that the process has ended
+    }
+    const speaks = lost !== null && this.#paths.has(lost);
+    const hasEnded = end === "refused" && lost !== null && !speaks;
+    if (hasEnded) this.events.onDisconnected(lost, true);
+    // A process closes its sockets one by one as it ends: its port, or the stream that it opened, may last a moment longer. Then the next attempt shows it.
+    const mayBeEnding = speaks || end === "hung-up" || end === "reset";
+    link.lost = mayBeEnding && link.attempt === 0 ? lost : null;
+    const limits = this.events.clusterId() === "" ? REDIAL_FOUNDING : REDIAL;
+    const delayMs = backoffMs(link.attempt++, limits, this.world.random.fraction());
+    link.redial = this.world.clock.after(hasEnded ? REDIAL_ENDED_MS : delayMs, () => this.#dial(link));
+    this.events.onUnreached?.();
+  }
+
+  // ------------------------------------------------------------------------------------------------ incoming streams
+
+  #accept(stream: RpcStream): void {
+    stream.onMessage((bytes) => this.#onIncomingMessage(stream, bytes));
+    stream.onDrain(() => undefined);
+    stream.onEnd(() => this.#onIncomingEnd(stream));
+    if (this.#closed || this.#incoming.size >= INCOMING_MAX) return stream.close();
+    this.#incoming.set(stream, null);
+    stream.send(encodeEnvelope({ hello: this.events.hello() }));
+  }
+
+  #onIncomingMessage(stream: RpcStream, bytes: Uint8Array): void {
+    if (this.#closed || !this.#incoming.has(stream)) return;
+    const envelope = this.#read(stream, bytes);
+    if (envelope === null) return;
+    if ("hello" in envelope) return this.#onIncomingHello(stream, envelope.hello);
+    const from = this.#incoming.get(stream) ?? null;
+    if (from === null)
+      return this.#refuse(stream, { from: stream.remote.host }, "connection closed: raft stream without a hello");
+    this.#onMessage(from, envelope.message);
+  }
+
+  #onIncomingHello(stream: RpcStream, hello: Hello): void {
+    if (!this.events.isExpected(hello.nodeId))
+      return this.#refuse(
+        stream,
+        { node: hello.nodeId, directory: hello.directoryId, from: stream.remote.host },
+        "connection refused: node is not an expected member",
+      );
+    if (!this.#sameCluster(stream, hello)) return;
+    this.#incoming.set(stream, hello);
+    this.#rememberProcess(hello);
+    this.events.onHello(hello);
+    this.#routeTo(hello);
+    // The node is up, so reconnect without waiting for the backoff.
+    const link = this.#links.get(hello.nodeId);
+    if (link === undefined || link.redial === null) return;
+    link.redial.cancel();
+    link.attempt = 0;
+    this.#dial(link);
+  }
+
+  #onIncomingEnd(stream: RpcStream): void {
+    this.#envelopes.forget(stream);
+    const hello = this.#incoming.get(stream) ?? null;
+    this.#incoming.delete(stream);
+    if (!this.#closed) this.#routeTo(hello);
+  }
+
+  // ------------------------------------------------------------------------------------------------ both
+
+  #onMessage(from: Hello, message: Message): void {
+    if (message.kind.endsWith("answer")) this.traffic.answered++;
+    const member = this.#memberOf(from); // null: it will send another hello once it belongs to this cluster
+    if (member !== null && from.starts >= (this.#newest.get(member)?.starts ?? 0))
+      this.events.onMessage(member, message);
+  }
+
+  /** Null until both nodes belong to the same cluster. */
+  #memberOf(hello: Hello | null): MemberKey | null {
+    const clusterId = this.events.clusterId();
+    return hello === null || clusterId === "" || hello.clusterId !== clusterId
+      ? null
+      : memberKey({ id: hello.nodeId, directoryId: hello.directoryId });
+  }
+
+  #routeTo(hello: Hello | null): void {
+    const member = this.#memberOf(hello);
+    if (member !== null) this.#route(member);
+  }
+
+  /** Messages on the old stream may be lost, so a change of streams counts as a disconnect and a reconnect. */
+  #route(member: MemberKey): void {
+    const before = this.#paths.get(member) ?? null;
+    const now = this.#pathTo(member);
+    if (now === before) return;
+    if (now === null) this.#paths.delete(member);
+    else this.#paths.set(member, now);
+    if (before !== null) this.events.onDisconnected(member, false);
+    if (now !== null) this.events.onConnected(member);
+  }
+
+  /** The outgoing stream, else the newest incoming one. */
+  #pathTo(member: MemberKey): RpcStream | null {
+    for (const link of this.#links.values()) if (link.peer === member && link.stream !== null) return link.stream;
+    const theirs = [...this.#incoming].filter(([, hello]) => this.#memberOf(hello) === member);
+    return theirs.at(-1)?.[0] ?? null;
+  }
+
+  #rememberProcess(hello: Hello): void {
+    const key = memberKey({ id: hello.nodeId, directoryId: hello.directoryId });
+    if (hello.starts >= (this.#newest.get(key)?.starts ?? 0)) this.#newest.set(key, hello);
+  }
+
+  #sameCluster(stream: RpcStream | null, hello: Hello): boolean {
+    const clusterId = this.events.clusterId();
+    if (clusterId === "" || hello.clusterId === "" || clusterId === hello.clusterId) return true;
+    this.#refuse(
+      stream,
+      { node: hello.nodeId, theirs: hello.clusterId, ours: clusterId },
+      "connection refused: node belongs to another cluster",
+    );
+    return false;
+  }
+
+  #read(stream: RpcStream, bytes: Uint8Array): WholeEnvelope | null {
+    this.traffic.bytesIn += bytes.length;
+    try {
+      return this.#envelopes.read(stream, bytes);
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error;
+      this.#refuse(
+        stream,
+        { from: stream.remote.host, detail: error.message },
+        "connection closed: invalid raft message",
+      );
+      return null;
+    }
+  }
+
+  /** Each refusal is logged once, since the other side keeps reconnecting. */
+  #refuse(stream: RpcStream | null, fields: { readonly [name: string]: unknown }, reason: string): void {
+    const line = `${reason} ${JSON.stringify(fields)}`;
+    if (!this.#refusals.has(line)) {
+      if (this.#refusals.size >= REFUSALS_MAX) this.#refusals.clear();
+      this.#refusals.add(line);
+      this.world.logger.error(fields, reason);
+    }
+    if (stream === null) return;
+    this.#onIncomingEnd(stream);
+    stream.close();
+  }
+}

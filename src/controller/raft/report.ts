@@ -1,0 +1,61 @@
+/** What a member says of itself, with or without a leader, for the pictures of the quorum. */
+import type { RaftRole, RaftState, Span } from "../../protocol/reports/quorum.js";
+import type { Raft } from "./core/state.js";
+import { idOf } from "./status.js";
+import { NO_MEMBERS, type Index, type Membership } from "./types.js";
+
+/** As many as a picture has room for. */
+const NEWEST_ENTRIES = 24;
+
+export interface MemberReport {
+  readonly state: RaftState;
+  readonly members: Membership;
+  readonly roles: readonly Span[];
+}
+
+interface Running {
+  readonly raft: Raft;
+  readonly appliedIndex: Index;
+  readonly roles: { readonly changes: readonly Span[] };
+}
+
+const FOUNDING: MemberReport = {
+  state: {
+    role: "founding",
+    term: 0,
+    votedFor: null,
+    leader: null,
+    last: 0,
+    terms: [],
+    internal: [],
+    commit: 0,
+    applied: 0,
+  },
+  members: NO_MEMBERS,
+  roles: [],
+};
+
+/** @param running null before this node belongs to a cluster */
+export function memberReport(running: Running | null): MemberReport {
+  if (running === null) return FOUNDING;
+  const { raft, appliedIndex, roles } = running;
+  const { log, term, commit } = raft;
+  const last = log.last.index;
+  const entries = log.slice(Math.max(log.base.index, last - NEWEST_ENTRIES) + 1, last + 1);
+  const state = {
+    role: roleOf(raft),
+    term,
+    votedFor: idOf(raft.votedFor),
+    leader: idOf(raft.leader),
+    last,
+    terms: entries.map((one) => one.term),
+    internal: entries.filter((one) => one.kind !== "data").map((one) => one.index),
+    commit,
+    applied: appliedIndex,
+  };
+  return { state, members: log.members, roles: roles.changes };
+}
+
+export function roleOf({ role }: Raft): RaftRole {
+  return role.name === "prospective" ? "pre-candidate" : role.name;
+}

@@ -1,0 +1,126 @@
+/** This node's view of the quorum, as plain data. */
+import { nodeId, type NodeId } from "../../platform/base/ids.js";
+import type { MissingNode } from "../../platform/world/missing-nodes.js";
+import { electorateOf, missingLeaderReason } from "./missing-leader.js";
+import type { Raft } from "./core/state.js";
+import type { Identity } from "./store/identity.js";
+import { isLearner, isVoter } from "./members.js";
+import type { MemberStatus, QuorumConfig, QuorumStatus } from "./quorum.js";
+import { memberKey, type Index, type Member, type MemberKey } from "./types.js";
+import type { Hello } from "./wire.js";
+
+export interface Seen {
+  readonly raft: Raft | null;
+  readonly identity: Identity;
+  readonly config: Pick<QuorumConfig, "peers" | "controllerAt" | "mayBootstrap" | "reads">;
+  readonly applied: Index;
+  /** Why no cluster can be bootstrapped or joined. */
+  readonly refusal: string | null;
+  readonly absent: readonly MissingNode[];
+  readonly heard: ReadonlyMap<NodeId, Hello>;
+  /** Members whose processes have ended. */
+  readonly gone: ReadonlySet<MemberKey>;
+  readonly nowMs: number;
+  readonly wallMs: number;
+}
+
+export function describeQuorum(seen: Seen): QuorumStatus {
+  const { raft } = seen;
+  const { clusterId, nodeId, directoryId } = seen.identity;
+  const awaits = missingLeaderReason(seen);
+  const common = { clusterId, nodeId, directoryId, notes: notesOf(seen, awaits), awaits };
+  if (raft === null) {
+    return {
+      ...common,
+      role: "founding",
+      standing: "none",
+      term: 0,
+      leader: null,
+      commitIndex: 0,
+      appliedIndex: 0,
+      lastIndex: 0,
+      logStart: 1,
+      voters: [],
+      learners: [],
+      repairing: false,
+      electorate: electorateOf(seen),
+    };
+  }
+  const { members } = raft.log;
+  return {
+    ...common,
+    role: raft.role.name === "prospective" ? "candidate" : raft.role.name,
+    standing: isVoter(members, raft.key) ? "voter" : isLearner(members, raft.key) ? "learner" : "none",
+    term: raft.term,
+    leader: idOf(raft.leader),
+    commitIndex: raft.commit,
+    appliedIndex: seen.applied,
+    lastIndex: raft.log.last.index,
+    logStart: raft.log.base.index + 1,
+    voters: members.voters.map((one) => memberStatus(raft, one, seen)),
+    learners: members.learners.map((one) => memberStatus(raft, one, seen)),
+    repairing: raft.repair !== null,
+    behindMs: raft.role.name === "leader" ? 0 : seen.nowMs - raft.caughtUpMs,
+    ...(raft.leader === null ? { electorate: electorateOf(seen) } : {}),
+  };
+}
+
+function memberStatus(raft: Raft, member: Member, { nowMs, wallMs, config, heard, gone }: Seen): MemberStatus {
+  const { id, directoryId, host, port } = member;
+  const own = memberKey(member) === raft.key;
+  const progress = raft.role.name === "leader" ? raft.role.progress.get(memberKey(member)) : undefined;
+  const reads = own ? config.reads : heard.get(id)?.reads;
+  const wall = (atMs: number | undefined) =>
+    own ? wallMs : atMs === undefined || atMs === -Infinity ? -1 : Math.round(wallMs - (nowMs - atMs));
+  return {
+    id,
+    directoryId,
+    host,
+    port,
+    matchIndex: own ? raft.writing.durable : (progress?.match ?? 0),
+    reportedIndex: own ? raft.writing.durable : (progress?.reported ?? 0),
+    lastContactMs: wall(progress?.heardMs),
+    lastSignMs: wall(progress?.signMs),
+    lastCaughtUpMs: wall(progress?.caughtUpMs),
+    ...(reads === undefined || reads === 0 ? {} : { reads }),
+    ...(gone.has(memberKey(member)) ? { gone: true } : {}),
+  };
+}
+
+function notesOf(
+  { raft, config: { peers, controllerAt }, heard, identity }: Seen,
+  awaits: string | null,
+): readonly string[] {
+  if (raft === null) return awaits === null ? [] : [awaits];
+  const notes: string[] = [];
+  const { voters, learners } = raft.log.members;
+  if (raft.repair !== null)
+    notes.push("the log of this node was damaged: it does not vote until it has fetched what it may have lost");
+  if (raft.stalled) notes.push("the disk of this node has stalled");
+  for (const one of learners) {
+    if (one.replaces !== undefined)
+      notes.push(
+        `node ${one.id} came back on another disk (${one.directoryId}, before ${one.replaces}): it follows as a learner and votes again by itself once it has been in step for a while`,
+      );
+  }
+  if (voters.length > 0 && controllerAt === undefined) {
+    // if nodes are found by number, voters change without the settings
+    const differing = [
+      ...peers.filter((peer) => !voters.some((voter) => voter.id === peer.id)),
+      ...voters.filter((voter) => !peers.some((peer) => peer.id === voter.id)),
+    ];
+    for (const { id } of differing)
+      notes.push(
+        `node ${id} ${voters.some((voter) => voter.id === id) ? "votes, and is not in controller.quorum.voters" : "is in controller.quorum.voters, and does not vote"}`,
+      );
+  }
+  for (const hello of heard.values()) {
+    if (hello.clusterId !== "" && hello.clusterId !== identity.clusterId)
+      notes.push(`node ${hello.nodeId} belongs to another cluster, ${hello.clusterId}`);
+  }
+  return notes;
+}
+
+export function idOf(key: MemberKey | null): NodeId | null {
+  return key === null ? null : nodeId(Number(key.split("/")[0]));
+}

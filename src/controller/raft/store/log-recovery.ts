@@ -1,0 +1,131 @@
+/**
+ * Recovers the log. A torn tail, which was never acknowledged, is truncated. A bad record is damage if a later record follows it, in this file or the next, or if it
+ * is below the durable index: those files are kept under another name for an operator, and the member may lack acknowledged entries. After a crash at any point, the next
+ * start comes to the same result.
+ */
+import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
+import type { World } from "../../../platform/world/world.js";
+import type { SegmentFile } from "./log-files.js";
+import { decodeSegmentHead, laterRecordFrom, recordsOf, SEGMENT_HEAD_BYTES, type SegmentHead } from "./store-format.js";
+import { ORIGIN, type Entry, type Index, type LogPoint } from "../types.js";
+
+export interface RecoveredLog {
+  readonly base: LogPoint;
+  readonly entries: Entry[];
+  readonly segments: SegmentFile[];
+  readonly chain: number;
+  /** For people; null if the log is intact. */
+  readonly damage: string | null;
+}
+
+interface Reading {
+  base: LogPoint;
+  last: LogPoint;
+  chain: number;
+  readonly entries: Entry[];
+  readonly segments: SegmentFile[];
+}
+
+/** @param marked the durable index */
+export async function recoverLog(
+  world: World,
+  folder: string,
+  marked: Index,
+  note: (damage: string) => Promise<void>,
+): Promise<RecoveredLog> {
+  const names = (await world.disk.list(folder))
+    .filter((entry) => entry.kind === "file" && /^\d{20}\.log$/.test(entry.name))
+    .map((entry) => entry.name);
+  const log: Reading = { base: ORIGIN, last: ORIGIN, chain: 0, entries: [], segments: [] };
+  let damage: string | null = null;
+  for (const [i, name] of names.entries()) {
+    const path = `${folder}/${name}`;
+    const read = await world.disk.readFile(path);
+    if (read === null) continue;
+    const bytes = Buffer.from(read.buffer, read.byteOffset, read.byteLength);
+    const lastFile = i === names.length - 1;
+    const head = decodeSegmentHead(bytes);
+    if (head === null && lastFile && log.last.index >= marked && !laterRecordFrom(bytes, 0, log.last.index)) {
+      world.logger.warn({ file: path, bytes: bytes.length }, "removed an incomplete new log file");
+      await world.disk.unlink(path);
+      break;
+    }
+    if (head === null || !follows(log, head, Number(name.slice(0, 20)))) {
+      damage = `${path} does not continue after entry ${log.last.index}`;
+      await note(damage);
+      await setAside(world, folder, names.slice(i));
+      break;
+    }
+    const end = readRecords(world, path, bytes, head, log);
+    rewriteUnsynced(log.segments.at(-1), bytes, marked);
+    if (end < bytes.length) {
+      const torn = lastFile && log.last.index >= marked && !laterRecordFrom(bytes, end, log.last.index);
+      if (torn)
+        world.logger.warn(
+          { file: path, position: end, bytes: bytes.length - end, last: log.last.index },
+          "truncated a torn tail of the metadata log",
+        );
+      else {
+        damage = `${path} is damaged at byte ${end}, after entry ${log.last.index}`;
+        await note(damage);
+        await setAside(world, folder, names.slice(i + 1));
+        await writeFileAtomically(world.disk, `${path}.damaged`, bytes);
+      }
+      log.segments.at(-1)?.file.truncate(end);
+      if (!torn) break;
+    }
+    await world.clock.yield();
+  }
+  for (const segment of log.segments) await segment.file.sync(); // this member must not vote or lead before the recovered log is durable
+  await world.disk.syncDirectory(folder);
+  return { base: log.base, entries: log.entries, segments: log.segments, chain: log.chain, damage };
+}
+
+function follows(log: Reading, head: SegmentHead, named: Index): boolean {
+  if (head.first !== named || head.first < 1) return false;
+  if (log.segments.length > 0)
+    return head.first === log.last.index + 1 && head.chain === log.chain && head.previousTerm === log.last.term;
+  log.base = log.last = { index: head.first - 1, term: head.previousTerm };
+  log.chain = head.chain;
+  return true;
+}
+
+/** @returns the end of the intact records */
+function readRecords(world: World, path: string, bytes: Buffer, head: SegmentHead, log: Reading): number {
+  const segment: SegmentFile = {
+    first: head.first,
+    path,
+    file: world.disk.open(path),
+    positions: [],
+    end: SEGMENT_HEAD_BYTES,
+  };
+  log.segments.push(segment);
+  for (const { entry, end, chain } of recordsOf(bytes, head)) {
+    if (entry.index !== log.last.index + 1 || entry.term < log.last.term) break;
+    segment.positions.push(segment.end);
+    segment.end = end;
+    log.entries.push(entry);
+    log.last = { index: entry.index, term: entry.term };
+    log.chain = chain;
+  }
+  return segment.end;
+}
+
+/**
+ * After a failed sync, records beyond the durable index may only be in the page cache, on pages that the kernel has marked clean: another sync would succeed
+ * without writing them. So they are rewritten before the next sync.
+ */
+function rewriteUnsynced(segment: SegmentFile | undefined, bytes: Uint8Array, marked: Index): void {
+  if (segment === undefined) return;
+  const known = marked - segment.first + 1;
+  const from = known <= 0 ? 0 : (segment.positions[known] ?? segment.end);
+  if (from < segment.end) segment.file.writeAt(from, [bytes.subarray(from, segment.end)]);
+}
+
+/** Renames the files, from the last one back, so that a crash leaves no gap. */
+async function setAside(world: World, folder: string, names: readonly string[]): Promise<void> {
+  for (const name of [...names].reverse()) {
+    await world.disk.rename(`${folder}/${name}`, `${folder}/${name}.damaged`);
+    await world.disk.syncDirectory(folder);
+  }
+}

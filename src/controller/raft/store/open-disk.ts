@@ -1,0 +1,105 @@
+/** Opens a disk that belongs to a cluster, or assigns an empty one to it. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import { makeDirectoryDurably } from "../../../platform/world/atomic-file.js";
+import type { DiskLock } from "../../../platform/world/disk.js";
+import type { World } from "../../../platform/world/world.js";
+import type { Restored } from "../core/state.js";
+import { IdentityError, openIdentity, writeIdentity, type Identity } from "./identity.js";
+import { encodeMembership } from "../members.js";
+import { IMPATIENT, type Patience } from "./quorum-room.js";
+import { RaftStore, setFolderAside, VoteLost, writeFirstVote } from "./raft-store.js";
+import type { Membership } from "../types.js";
+
+export interface OpenedDisk {
+  readonly identity: Identity;
+  readonly store: RaftStore;
+  readonly restored: Restored;
+}
+
+export interface DiskOptions {
+  readonly directory: string;
+  readonly nodeId: NodeId;
+  readonly segmentBytes: number;
+  /** Left out, a full disk is a fault. */
+  readonly room?: Patience;
+}
+
+/** The previous process may still be exiting. */
+const LOCK_MS = 2_000;
+const LOCK_RETRY_MS = 50;
+
+/** Held while a node runs: two processes on one disk would vote as one member. @throws IdentityError */
+export async function lockDisk(world: World, directory: string): Promise<DiskLock> {
+  await makeDirectoryDurably(world.disk, directory);
+  for (const untilMs = world.clock.nowMs() + LOCK_MS; ; await world.clock.sleep(LOCK_RETRY_MS)) {
+    const lock = await world.disk.lock(`${directory}/.lock`);
+    if (lock !== null) return lock;
+    if (world.clock.nowMs() >= untilMs)
+      throw new IdentityError(`${directory} is in use by another process: give each node a folder of its own`);
+  }
+}
+
+/** @returns only the identity if the disk does not belong to a cluster yet. @throws IdentityError */
+export async function openDisk(
+  world: World,
+  place: DiskOptions,
+): Promise<OpenedDisk | { readonly identity: Identity; readonly store: null }> {
+  return (place.room ?? IMPATIENT).afresh(() => openAsFound(world, place));
+}
+
+async function openAsFound(world: World, place: DiskOptions): ReturnType<typeof openDisk> {
+  const identity = await openIdentity(world, place.directory, place.nodeId);
+  const folder = `${place.directory}/log`;
+  if (identity.clusterId !== "") return openLog(world, place, identity);
+  if (await world.disk.exists(folder)) {
+    // Either a bootstrap was interrupted, which acknowledged nothing, or meta.properties was removed, and an operator has to decide.
+    const aside = await setFolderAside(world, folder);
+    world.logger.warn({ folder: aside }, "metadata log without a cluster id: renamed, and not used");
+  }
+  return { identity, store: null };
+}
+
+async function openLog(world: World, place: DiskOptions, identity: Identity): Promise<OpenedDisk> {
+  const options = { ...place, folder: `${place.directory}/log` };
+  try {
+    return { identity, ...(await RaftStore.open(world, options)) };
+  } catch (error) {
+    if (!(error instanceof VoteLost)) throw error;
+    // Its votes are lost, so under the old directory id it could vote twice in a term: it comes back as a new member.
+    const renamed = { ...identity, directoryId: world.random.uuid() };
+    await writeIdentity(world, place.directory, renamed);
+    const aside = (await world.disk.exists(options.folder)) ? await setFolderAside(world, options.folder) : null;
+    world.logger.error(
+      { problem: error.message, aside, directory: identity.directoryId, now: renamed.directoryId },
+      "vote record lost: this node rejoins as a new member",
+    );
+    await writeFirstVote(world, options.folder, { term: 0, votedFor: null });
+    return { identity: renamed, ...(await RaftStore.open(world, options)) };
+  }
+}
+
+/**
+ * Assigns the disk to this cluster. The log of the node that bootstraps it begins with the first members, in term 1.
+ * The cluster id is written last: before that, a restart starts over.
+ */
+export async function adoptCluster(
+  world: World,
+  place: DiskOptions,
+  identity: Identity,
+  clusterId: string,
+  founders: Membership | null,
+): Promise<OpenedDisk> {
+  const folder = `${place.directory}/log`;
+  const { room = IMPATIENT } = place;
+  await room.patiently(() => writeFirstVote(world, folder, { term: founders === null ? 0 : 1, votedFor: null }));
+  if (founders !== null) {
+    const { store } = await room.afresh(() => RaftStore.open(world, { ...place, folder }));
+    await store.write([
+      { do: "append", entries: [{ index: 1, term: 1, kind: "members", payload: encodeMembership(founders) }] },
+    ]);
+    store.close();
+  }
+  const adopted = { ...identity, clusterId };
+  await room.patiently(() => writeIdentity(world, place.directory, adopted));
+  return room.afresh(() => openLog(world, place, adopted));
+}

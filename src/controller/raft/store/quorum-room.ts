@@ -1,0 +1,97 @@
+/**
+ * The quorum on a full disk. Its log and its vote draw on a ballast; snapshots do not, and are left out. When the ballast is used up, writes wait: to the
+ * core that is a stalled disk, so this member does not lead, vote or acknowledge until there is room.
+ */
+import { override } from "../../../platform/base/override.js";
+import { Ballast } from "../../../platform/world/ballast.js";
+import type { Timer } from "../../../platform/world/clock.js";
+import { isFull, type DiskFile } from "../../../platform/world/disk.js";
+import { untilRoom, withBallast } from "../../../platform/world/full-disk.js";
+import type { World } from "../../../platform/world/world.js";
+
+const REFILL_MS = 1000;
+const BULK = /\.(snapshot|damaged)\.tmp$/;
+
+/** Both repeat a step until it finds room. @throws DiskFault "full" if the node stops meanwhile */
+export interface Patience {
+  patiently<T>(step: () => T | Promise<T>): Promise<T>;
+  /** For a step that opens files, while nothing else does: they are closed if it has to be repeated. */
+  afresh<T>(step: () => Promise<T>): Promise<T>;
+}
+
+/** For commands that work on the disk of a stopped node. */
+export const IMPATIENT: Patience = { patiently: async (step) => step(), afresh: (step) => step() };
+
+export class QuorumRoom implements Patience {
+  /** For all that the quorum writes. */
+  readonly world: World;
+  #ballast: Ballast | null = null;
+  #opened: DiskFile[] | null = null;
+  #refilling: Timer | null = null;
+  #closed = false;
+
+  constructor(
+    readonly host: World,
+    readonly directory: string,
+  ) {
+    const disk = withBallast(host.disk, host.clock, {
+      ballast: { givePiece: () => this.#ballast?.givePiece() ?? false },
+      isBulk: (path) => BULK.test(path),
+      onFull: () => this.#refillLater(),
+    });
+    const open: typeof disk.open = (path, options) => {
+      const file = disk.open(path, options);
+      this.#opened?.push(file);
+      return file;
+    };
+    this.world = override(host, { disk: override(disk, { open }) });
+  }
+
+  /** Once the folder is locked. */
+  async keepBallast(): Promise<void> {
+    const ballast = (this.#ballast ??= new Ballast(this.host.disk, this.directory));
+    if (ballast.isWhole) return;
+    const freeBytes = await this.host.disk.freeBytes(this.directory);
+    if (!this.#closed && !ballast.refill(freeBytes)) this.#refillLater();
+  }
+
+  async patiently<T>(step: () => T | Promise<T>): Promise<T> {
+    const { clock, logger } = this.host;
+    let hasWaited = false;
+    const result = await untilRoom(clock, step, ({ message }, first) => {
+      if (first) logger.error({ detail: message }, "disk of the metadata log is full: this controller waits for room");
+      hasWaited = true;
+      return !this.#closed;
+    });
+    if (hasWaited) logger.info({ directory: this.directory }, "disk of the metadata log has room again");
+    return result;
+  }
+
+  afresh<T>(step: () => Promise<T>): Promise<T> {
+    return this.patiently(async () => {
+      const opened: DiskFile[] = (this.#opened = []);
+      try {
+        return await step();
+      } catch (error) {
+        if (isFull(error)) for (const file of opened) file.close();
+        throw error;
+      } finally {
+        this.#opened = null;
+      }
+    });
+  }
+
+  /** Nothing waits any more. */
+  close(): void {
+    this.#closed = true;
+    this.#refilling?.cancel();
+  }
+
+  #refillLater(): void {
+    if (this.#closed || this.#ballast === null) return;
+    this.#refilling ??= this.host.clock.after(REFILL_MS, () => {
+      this.#refilling = null;
+      this.host.own(this.keepBallast(), "making the ballast of the metadata log");
+    });
+  }
+}

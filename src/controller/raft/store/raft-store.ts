@@ -1,0 +1,216 @@
+/**
+ * The quorum's storage. The core's writes become durable in groups, one group at a time; snapshots are separate files. A failed sync
+ * rejects, and its owner halts the process. A write that finds no room waits (quorum-room.ts).
+ *
+ *     <directory>/meta.properties                 cluster, node and directory (identity.ts)
+ *     <directory>/.ballast                        room for the log on a full disk
+ *     <directory>/log/<first index>.log           segments            log-files.ts, log-recovery.ts
+ *                     <index>-<term>.snapshot     two newest          snapshot-files.ts
+ *                     vote                        term and vote, one checksummed record
+ *                     durable                     lower bound of the durable end (durable-index.ts)
+ *                     repairing                   exists while the log may lack acknowledged entries
+ */
+import { assert, unreachable } from "../../../platform/base/assert.js";
+import { makeDirectoryDurably, unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
+import { moveFiles, tryRenameFolder } from "../../../platform/world/move-folder.js";
+import type { World } from "../../../platform/world/world.js";
+import { Entries } from "../core/entries.js";
+import type { Effect } from "../core/messages.js";
+import type { Restored } from "../core/state.js";
+import { LogFiles } from "./log-files.js";
+import { recoverLog, type RecoveredLog } from "./log-recovery.js";
+import { DurableIndex } from "./durable-index.js";
+import { IMPATIENT, type Patience } from "./quorum-room.js";
+import { SnapshotFiles } from "./snapshot-files.js";
+import { sealed, unsealed } from "./store-format.js";
+import { NO_MEMBERS, ORIGIN, type HardState, type LogPoint, type Snapshot } from "../types.js";
+
+export type Write = Extract<Effect, { do: "save" | "append" | "truncate" | "reset" | "compact" }>;
+
+/** The record of term and vote is corrupt or missing: the disk must never vote again with this directory id. */
+export class VoteLost extends Error {
+  override readonly name = "VoteLost";
+}
+
+export class RaftStore {
+  private constructor(
+    readonly world: World,
+    readonly folder: string,
+    private readonly room: Patience,
+    readonly snapshots: SnapshotFiles,
+    private readonly log: LogFiles,
+    private readonly durable: DurableIndex,
+    private hard: HardState,
+    private repairing: boolean,
+  ) {}
+
+  /** @throws VoteLost; @returns the recovered state, all of it durable */
+  static async open(
+    world: World,
+    place: { readonly folder: string; readonly segmentBytes: number; readonly room?: Patience },
+  ): Promise<{ readonly store: RaftStore; readonly restored: Restored }> {
+    const { disk, logger } = world;
+    const { folder, segmentBytes, room = IMPATIENT } = place;
+    await makeDirectoryDurably(disk, folder);
+    const hard = await readVote(world, folder);
+    let damaged = await disk.exists(`${folder}/repairing`);
+    const note = async (damage: string): Promise<void> => {
+      logger.error(
+        { folder, damage },
+        "metadata log is damaged: this node does not vote until it has fetched the missing entries",
+      );
+      damaged = true;
+      if (!(await disk.exists(`${folder}/repairing`)))
+        await writeFileAtomically(disk, `${folder}/repairing`, Buffer.from(damage, "utf8"));
+    };
+
+    const snapshots = new SnapshotFiles(world, folder);
+    const { whole, broken } = await snapshots.recover();
+    const [snapshot = null, previousSnapshot = null] = whole;
+    const marker = await DurableIndex.open(world, `${folder}/durable`);
+    const read = await recoverLog(world, folder, marker.index, note);
+    const fit = fitToSnapshot(read, snapshot);
+    const end = endOf(fit);
+    // A corrupt snapshot had everything up to its index, so the log has to reach that far.
+    const lost = broken.find((one) => one.index > end.index);
+    if (lost !== undefined)
+      await note(`the snapshot at entry ${lost.index} is corrupt, and the log ends at ${end.index}`);
+    if (marker.index > end.index) await note(`entry ${marker.index} was durable, and the log ends at ${end.index}`);
+    if (fit.unreachable)
+      await note(`the log begins at entry ${read.base.index + 1}, and no snapshot covers the entries before it`);
+    if (end.term > hard.term) throw new VoteLost(`${folder}: the record of term and vote is older than the log`);
+
+    if (fit.unreachable) {
+      for (const segment of read.segments.splice(0).reverse()) {
+        segment.file.close();
+        await disk.rename(segment.path, `${segment.path}.damaged`); // kept for an operator
+        await disk.syncDirectory(folder);
+      }
+    }
+    const log = new LogFiles(world, room, folder, segmentBytes, read.segments, endOf(read), read.chain);
+    if (!fit.kept) await log.reset(fit.base);
+    const entries = new Entries(fit.base, { index: snapshot?.index ?? 0, members: snapshot?.members ?? NO_MEMBERS });
+    for (const entry of fit.entries) entries.append(entry);
+    const store = new RaftStore(world, folder, room, snapshots, log, marker, hard, damaged);
+    return {
+      store,
+      restored: {
+        hard,
+        log: entries,
+        snapshot,
+        previousSnapshot: (previousSnapshot?.index ?? 0) < (snapshot?.index ?? 0) ? previousSnapshot : null,
+        damaged,
+      },
+    };
+  }
+
+  /** Performs these writes in order, and makes them durable. One call at a time. */
+  async write(writes: readonly Write[]): Promise<void> {
+    // Term and vote first: no entry is durable before its term is.
+    const saved = writes.findLast((write) => write.do === "save");
+    if (saved !== undefined) await this.#save(saved.state);
+    for (const write of writes) await this.#carryOut(write);
+    await this.log.sync();
+    await this.room.patiently(() => this.durable.set(this.log.lastIndex));
+  }
+
+  async #carryOut(write: Write): Promise<void> {
+    switch (write.do) {
+      case "save":
+        return;
+      case "append":
+        return this.log.append(write.entries);
+      case "truncate":
+        await this.room.patiently(() => this.durable.lower(write.from - 1));
+        return this.log.truncate(write.from, write.term);
+      case "reset":
+        await this.room.patiently(() => this.durable.lower(0));
+        return this.log.reset(write.to);
+      case "compact":
+        return this.log.compact(write.to.index);
+      default:
+        unreachable(write);
+    }
+  }
+
+  async #save(state: HardState): Promise<void> {
+    assert(state.term >= this.hard.term, "a durable term never falls");
+    if (state.term === this.hard.term)
+      assert(this.hard.votedFor === null || this.hard.votedFor === state.votedFor, "one vote a term");
+    this.hard = state;
+    await this.room.patiently(() => writeVote(this.world, this.folder, state));
+  }
+
+  /** The log is repaired. */
+  async repaired(): Promise<void> {
+    if (!this.repairing) return;
+    this.repairing = false;
+    await this.durable.sync(); // an older value on the disk may be higher than the log's end
+    await unlinkDurably(this.world.disk, `${this.folder}/repairing`);
+  }
+
+  close(): void {
+    this.log.close();
+    this.durable.close();
+    this.snapshots.close();
+  }
+}
+
+/** Written before the disk is assigned to a cluster: from then on a missing record means a lost one. */
+export async function writeFirstVote(world: World, folder: string, state: HardState): Promise<void> {
+  await makeDirectoryDurably(world.disk, folder);
+  if (!(await world.disk.exists(`${folder}/vote`))) await writeVote(world, folder, state);
+}
+
+/** Renames the whole folder, which is kept for an operator. */
+export async function setFolderAside(world: World, folder: string): Promise<string> {
+  const { disk } = world;
+  for (let n = 1; ; n++) {
+    const aside = `${folder}.damaged-${n}`;
+    if ((await disk.list(aside)).length > 0 || (await disk.exists(aside))) continue;
+    // Without the vote, the next start sets aside what a crash has left of the folder.
+    if (!(await tryRenameFolder(disk, folder, aside)))
+      await moveFiles(disk, { from: folder, to: aside, first: "vote" });
+    await disk.syncDirectory(folder.slice(0, folder.lastIndexOf("/")));
+    return aside;
+  }
+}
+
+function endOf(log: Pick<RecoveredLog, "base" | "entries">): LogPoint {
+  const last = log.entries.at(-1);
+  return last === undefined ? log.base : { index: last.index, term: last.term };
+}
+
+interface Fitted extends Pick<RecoveredLog, "base" | "entries"> {
+  /** The log's files are kept. */
+  readonly kept: boolean;
+  /** Entries before the log are missing. */
+  readonly unreachable: boolean;
+}
+
+/** If the log does not connect to the newest snapshot, its installation was interrupted: the snapshot replaces the log. */
+function fitToSnapshot({ base, entries }: RecoveredLog, snapshot: Snapshot | null): Fitted {
+  const { index, term } = snapshot ?? ORIGIN;
+  const termThere = index === base.index ? base.term : entries[index - base.index - 1]?.term;
+  const connects = snapshot === null ? base.index === 0 : termThere === term;
+  if (connects) return { base, entries, kept: true, unreachable: false };
+  return { base: { index, term }, entries: [], kept: false, unreachable: base.index > index };
+}
+
+/** @throws VoteLost: the disk belongs to a cluster, so it must have a vote record */
+export async function readVote(world: World, folder: string): Promise<HardState> {
+  const bytes = await world.disk.readFile(`${folder}/vote`);
+  if (bytes === null) throw new VoteLost(`${folder}: the record of term and vote is missing`);
+  const body = unsealed(bytes);
+  if (body === null) throw new VoteLost(`${folder}: the record of term and vote is corrupt`);
+  const read = JSON.parse(body.toString("utf8")) as { readonly term: unknown; readonly votedFor: unknown }; // its checksum is correct
+  return { term: Number(read.term), votedFor: read.votedFor === null ? null : String(read.votedFor) };
+}
+
+export async function writeVote(world: World, folder: string, state: HardState): Promise<void> {
+  await writeFileAtomically(
+    world.disk,
+    `${folder}/vote`,
+    sealed(Buffer.from(JSON.stringify({ term: state.term, votedFor: state.votedFor }), "utf8")),
+  );
+}

@@ -1,0 +1,120 @@
+/**
+ * Recovers a quorum whose majority is lost for good: a remaining voter becomes the only one, with the log on its disk. Only an operator can know that the others will
+ * never come back, so this is a command for a node that does not run (`kontiki quorum recover`).
+ *
+ * The new membership is a normal entry, in a term far above all earlier ones: nodes that follow later, even with an old disk, adopt this log, and truncate what they have
+ * beyond it. So use the most recent of the remaining disks.
+ */
+import { makeDirectoryDurably, writeFileAtomically } from "../../platform/world/atomic-file.js";
+import type { World } from "../../platform/world/world.js";
+import { readIdentity, type Identity } from "./store/identity.js";
+import { decodeMembership, encodeMembership, everyone } from "./members.js";
+import { SnapshotFiles } from "./store/snapshot-files.js";
+import { RaftStore, readVote, writeVote } from "./store/raft-store.js";
+import { decodeSegmentHead, recordsOf, SEGMENT_HEAD_BYTES } from "./store/store-format.js";
+import { ORIGIN, type Index, type LogPoint, type Member, type Membership, NO_MEMBERS, type Term } from "./types.js";
+
+/** More terms than the lost voters can have used without this one. */
+const TERM_LEAP = 1_000_000;
+
+export interface Survivor {
+  /** The quorum's. */
+  readonly directory: string;
+  readonly identity: Identity;
+  /** Of several disks, the most recent has the highest term, then the highest index. */
+  readonly last: LogPoint;
+  /** Certainly committed. Entries after it may not have been, and will be. */
+  readonly committed: Index;
+  /** The newest in its log. */
+  readonly members: Membership;
+  /** Null if its record is corrupt. */
+  readonly term: Term | null;
+  /** For people: where the log is damaged; null if it is intact. */
+  readonly damage: string | null;
+}
+
+/** Reads a disk of the quorum, and writes nothing. @returns null if there is none. @throws IdentityError */
+export async function readSurvivor(world: World, directory: string): Promise<Survivor | null> {
+  const identity = await readIdentity(world, directory);
+  if (identity === null || identity.clusterId === "") return null;
+  const folder = `${directory}/log`;
+  const snapshot = await new SnapshotFiles(world, folder).newest();
+  let last: LogPoint = snapshot ?? ORIGIN;
+  let members = snapshot?.members ?? NO_MEMBERS;
+  let damage: string | null = (await world.disk.exists(`${folder}/repairing`))
+    ? "the log was damaged earlier, and is not repaired yet"
+    : null;
+  let chain: number | null = null;
+  for (const { name } of (await world.disk.list(folder)).filter((one) => /^\d{20}\.log$/.test(one.name))) {
+    const bytes = Buffer.from((await world.disk.readFile(`${folder}/${name}`)) ?? []);
+    const head = decodeSegmentHead(bytes);
+    if (head === null || (chain !== null && head.chain !== chain) || head.first > last.index + 1) {
+      damage = `${folder}/${name} does not continue after entry ${last.index}`;
+      break;
+    }
+    let end = SEGMENT_HEAD_BYTES;
+    chain = head.chain;
+    for (const record of recordsOf(bytes, head)) {
+      ({ end, chain } = record);
+      const { index, term, kind, payload } = record.entry;
+      if (index <= last.index) continue;
+      last = { index, term };
+      if (kind === "members") members = decodeMembership(payload);
+    }
+    if (end < bytes.length) damage = `${folder}/${name} cannot be read after entry ${last.index}`;
+  }
+  const vote = await readVote(world, folder).catch(() => null);
+  return {
+    directory,
+    identity,
+    last: { index: last.index, term: last.term },
+    committed: snapshot?.index ?? 0,
+    members,
+    term: vote?.term ?? null,
+    damage,
+  };
+}
+
+/** Its controller's address by the membership. */
+export function addressIn({ identity, members }: Survivor): { readonly host: string; readonly port: number } | null {
+  return everyone(members).find((one) => one.id === identity.nodeId && one.host !== "") ?? null;
+}
+
+/**
+ * Makes this disk the only voter, whatever the others may have decided. Run it again if it was interrupted.
+ *
+ * @returns the path of a copy of the old log
+ */
+export async function becomeOnlyVoter(
+  world: World,
+  survivor: Survivor,
+  at: { readonly host: string; readonly port: number },
+  segmentBytes: number,
+): Promise<string> {
+  const { directory, identity, last } = survivor;
+  const folder = `${directory}/log`;
+  const copy = await copyFolder(world, folder);
+  const term = Math.max(survivor.term ?? 0, last.term) + TERM_LEAP;
+  const self: Member = { id: identity.nodeId, directoryId: identity.directoryId, host: at.host, port: at.port };
+  const payload = encodeMembership({ voters: [self], learners: [] });
+  await writeVote(world, folder, { term, votedFor: null }); // first: no entry is durable before its term is
+  const { store, restored } = await RaftStore.open(world, { folder, segmentBytes });
+  const index = restored.log.last.index + 1;
+  await store.write([{ do: "append", entries: [{ index, term, kind: "members", payload }] }]);
+  await store.repaired(); // no other voter is left to fetch missing entries from
+  store.close();
+  return copy;
+}
+
+async function copyFolder(world: World, folder: string): Promise<string> {
+  const { disk } = world;
+  let n = 1;
+  while (await disk.exists(`${folder}.before-recover-${n}`)) n++;
+  const copy = `${folder}.before-recover-${n}`;
+  await makeDirectoryDurably(disk, copy);
+  for (const { name, kind } of await disk.list(folder)) {
+    const bytes = kind === "file" ? await disk.readFile(`${folder}/${name}`) : null;
+    if (bytes !== null) await writeFileAtomically(disk, `${copy}/${name}`, bytes);
+  }
+  return copy;
+}

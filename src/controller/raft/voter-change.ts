@@ -1,0 +1,119 @@
+/** Computes the membership after a change, or why it is refused, and finds nodes to add as learners. KIP-853. */
+import type { NodeId } from "../../platform/base/ids.js";
+import { isSettled } from "./core/membership.js";
+import type { Raft } from "./core/state.js";
+import { everyone, isQuorum } from "./members.js";
+import type { ChangeResult, QuorumConfig, VoterChange } from "./quorum.js";
+import { memberKey, type Member, type MemberKey, type Membership } from "./types.js";
+import type { Hello } from "./wire.js";
+
+export const IN_PROGRESS = "another change, or the first entry of this term, is not committed yet";
+
+export type NextMembership =
+  { readonly ok: true; readonly members: Membership } | Extract<ChangeResult, { readonly ok: false }>;
+
+export function nextMembership(raft: Raft, change: VoterChange, nowMs: number): NextMembership {
+  const { voters, learners } = raft.log.members;
+  const invalid = (message: string): NextMembership => ({ ok: false, error: "invalid", message });
+  if (!isSettled(raft)) return { ok: false, error: "in-progress", message: IN_PROGRESS }; // first: an uncommitted membership may be undone, so no other check can rely on it
+  if (change.kind === "add-learner") {
+    if ([...voters, ...learners].some((one) => memberKey(one) === memberKey(change.member)))
+      return invalid(`node ${change.member.id} is a member already`);
+    return {
+      ok: true,
+      members: { voters, learners: [...learners.filter((one) => one.id !== change.member.id), change.member] },
+    };
+  }
+  const key = memberKey(change);
+  const learner = learners.find((one) => memberKey(one) === key);
+  const otherLearners = learners.filter((one) => one !== learner);
+  switch (change.kind) {
+    case "remove-learner":
+      return learner === undefined
+        ? invalid(`${key} is not a learner`)
+        : { ok: true, members: { voters, learners: otherLearners } };
+    case "remove-voter":
+      return withoutVoter(raft, change, nowMs);
+    case "promote": {
+      const voter = voters.find((one) => one.id === change.id);
+      if (voter !== undefined)
+        return invalid(
+          `node ${change.id} votes already${memberKey(voter) === key ? "" : `, with directory ${voter.directoryId}: that voter is removed first`}`,
+        );
+      if (learner === undefined) return invalid(`${key} is not a learner`);
+      // A voter that is far behind raises the size of a majority, and cannot contribute to one.
+      if (!isCaughtUp(raft, key, nowMs))
+        return { ok: false, error: "not-caught-up", message: `node ${change.id} has not caught up yet` };
+      return { ok: true, members: { voters: [...voters, withoutClaim(learner)], learners: otherLearners } };
+    }
+  }
+}
+
+/**
+ * A removed voter becomes a learner, so that it learns of its removal. It votes again only if an administrator adds it: a learner that would replace its wiped disk
+ * (core/voter-replacement.ts) loses that right too.
+ */
+function withoutVoter(
+  raft: Raft,
+  { id, directoryId }: Pick<Member, "id" | "directoryId">,
+  nowMs: number,
+): NextMembership {
+  const { voters, learners } = raft.log.members;
+  const voter = voters.find((one) => one.id === id && one.directoryId === directoryId);
+  const replacement = learners.find((one) => one.id === id);
+  const isReturning =
+    replacement?.replaces !== undefined &&
+    [replacement.directoryId, replacement.replaces].includes(directoryId) &&
+    !voters.some((one) => one.id === id);
+  const learner = replacement ?? voter;
+  if (learner === undefined || (voter === undefined && !isReturning))
+    return { ok: false, error: "invalid", message: `${memberKey({ id, directoryId })} is not a voter` };
+  const rest: Membership = {
+    voters: voters.filter((one) => one !== voter),
+    learners: [...learners.filter((one) => one !== replacement), withoutClaim(learner)],
+  };
+  if (rest.voters.length === 0) return { ok: false, error: "invalid", message: "the last voter cannot be removed" };
+  // Otherwise this change, and everything after it, might never be committed.
+  if (!isQuorum(rest, (key) => isCaughtUp(raft, key, nowMs)))
+    return {
+      ok: false,
+      error: "not-caught-up",
+      message: `without node ${id} there would be no majority: too few of the other voters have caught up`,
+    };
+  return { ok: true, members: rest };
+}
+
+function withoutClaim({ id, directoryId, host, port }: Member): Member {
+  return { id, directoryId, host, port };
+}
+
+/** Whether it had all committed entries within the last election timeout. */
+export function isCaughtUp(raft: Raft, key: MemberKey, nowMs: number): boolean {
+  const progress = raft.role.name === "leader" ? raft.role.progress.get(key) : undefined;
+  return key === raft.key || (progress !== undefined && nowMs - progress.caughtUpMs < raft.timing.electionMs);
+}
+
+/**
+ * A connected node that belongs to this cluster, with a disk that is not a member: the one with the lowest id, or null.
+ *
+ * @param heard hellos of connected nodes: a member that was removed after it had gone is not added again
+ */
+export function joiningMember(
+  members: Membership,
+  { nodeId, peers, controllerAt }: Pick<QuorumConfig, "nodeId" | "peers" | "controllerAt">,
+  clusterId: string,
+  heard: ReadonlyMap<NodeId, Hello>,
+): Member | null {
+  const known = new Set(everyone(members).map(memberKey));
+  const numbered = [...heard.keys()].flatMap((id) => {
+    const address = controllerAt?.(id) ?? null;
+    return address === null ? [] : [{ id, ...address }];
+  });
+  for (const { id, host, port } of [...peers, ...everyone(members), ...numbered].sort((a, b) => a.id - b.id)) {
+    const hello = heard.get(id);
+    if (id === nodeId || hello === undefined || hello.clusterId !== clusterId) continue;
+    const who: Member = { id, directoryId: hello.directoryId, host, port };
+    if (!known.has(memberKey(who))) return who;
+  }
+  return null;
+}

@@ -1,0 +1,272 @@
+/**
+ * A small ZooKeeper client: only what a coordinator needs of the protocol. Paths are relative to the chroot of the connect string.
+ *
+ *     client.ts      operations, the chroot
+ *     session.ts     one session over many connections: request-queue.ts, watches.ts, servers.ts
+ *     connection.ts  one connection: frames, pings, silence
+ */
+import type { World } from "../../../platform/world/world.js";
+import { JuteError, type JuteReader, type JuteWriter } from "../wire/jute.js";
+import {
+  type Change,
+  type ChangeResult,
+  OPCODES,
+  readMultiOutcome,
+  readStat,
+  type Stat,
+  WATCH_MODES,
+  type WatchEvent,
+  type WatchMode,
+  writeChange,
+  writeMulti,
+  type ZkError,
+} from "../wire/messages.js";
+import { pathError } from "../wire/paths.js";
+import type { Counters } from "./counters.js";
+import type { Reply } from "./request-queue.js";
+import { Session, type ZkState, type ZooKeeperConfig } from "./session.js";
+
+/** `connection-loss`: a change may have been executed. `zxid`: the last transaction that the server had applied. */
+export type Answer<T> =
+  { readonly ok: true; readonly value: T; readonly zxid: bigint } | { readonly ok: false; readonly error: ZkError };
+
+export type MultiAnswer =
+  | { readonly ok: true; readonly value: readonly ChangeResult[]; readonly zxid: bigint }
+  /** `at`: the operation that failed; -1 for an error of the whole request. */
+  | { readonly ok: false; readonly error: ZkError; readonly at: number };
+
+/** Without its private fields, so that tests can have another one. */
+export type ZooKeeper = Pick<ZooKeeperClient, keyof ZooKeeperClient>;
+
+const ANY_VERSION = -1;
+const NO_DATA = new Uint8Array(0);
+const nothing = (): null => null;
+
+/** Connects at once, and retries until it is closed. */
+export function connectZooKeeper(world: World, config: ZooKeeperConfig): ZooKeeper {
+  return new ZooKeeperClient(world, config);
+}
+
+/**
+ * Replies come in order. When the connection is lost, all pending requests fail with `connection-loss`, so that none is executed after an earlier one was lost. Requests made
+ * without a connection wait for one, without a limit; once the session has expired they fail with `session-expired`.
+ * Refused without being sent: `bad-arguments` for an invalid path or more than 1 MiB, `throttled` for too many queued requests.
+ */
+class ZooKeeperClient {
+  readonly #chroot: string;
+  readonly #session: Session;
+  readonly #eventListeners: ((event: WatchEvent) => void)[] = [];
+  readonly #stateListeners: ((state: ZkState) => void)[] = [];
+
+  constructor(world: World, config: ZooKeeperConfig) {
+    this.#chroot = config.chroot;
+    this.#session = new Session(world, config);
+    this.#session.onState = (state) => {
+      for (const listener of this.#stateListeners) listener(state);
+    };
+    this.#session.onEvent = ({ kind, path }) => {
+      const event = { kind, path: withoutChroot(this.#chroot, path) };
+      for (const listener of this.#eventListeners) listener(event);
+    };
+  }
+
+  get state(): ZkState {
+    return this.#session.state;
+  }
+
+  /** 0 before the first connection. */
+  get sessionId(): bigint {
+    return this.#session.id;
+  }
+
+  /** The session timeout that the servers have granted; 0 before the first connection. */
+  get negotiatedMs(): number {
+    return this.#session.negotiatedMs;
+  }
+
+  /** When the newest request with a response was sent; -Infinity before the first. The session lives for at least `negotiatedMs` from then on. */
+  get lastContactMs(): number {
+    return this.#session.answeredMs;
+  }
+
+  /** Why there is no connection, in a sentence; null while there is one. */
+  get awaits(): string | null {
+    return this.#session.awaits;
+  }
+
+  /** The server that it is connected to, and the newest transaction that it has seen. */
+  get connected(): Session["connected"] {
+    return this.#session.connected;
+  }
+
+  get counters(): Readonly<Counters> {
+    return this.#session.counters;
+  }
+
+  get(path: string): Promise<Answer<{ readonly data: Uint8Array; readonly stat: Stat }>> {
+    return this.#read(OPCODES.getData, path, (from) => ({ data: from.buffer() ?? NO_DATA, stat: readStat(from) }));
+  }
+
+  exists(path: string): Promise<Answer<Stat | null>> {
+    return this.#read<Stat | null>(OPCODES.exists, path, readStat, { "no-node": null });
+  }
+
+  children(path: string): Promise<Answer<{ readonly names: readonly string[]; readonly stat: Stat }>> {
+    return this.#read(OPCODES.getChildren2, path, (from) => ({
+      names: from.list(() => from.text()),
+      stat: readStat(from),
+    }));
+  }
+
+  /** @returns the path, with the number of a sequential node */
+  create(
+    path: string,
+    data: Uint8Array,
+    { ephemeral = false, sequential = false } = {},
+  ): Promise<Answer<{ readonly path: string; readonly stat: Stat }>> {
+    return this.#change(OPCODES.create2, { kind: "create", path, data, ephemeral, sequential }, (from) => ({
+      path: withoutChroot(this.#chroot, from.text()),
+      stat: readStat(from),
+    }));
+  }
+
+  set(path: string, data: Uint8Array, version = ANY_VERSION): Promise<Answer<Stat>> {
+    return this.#change(OPCODES.setData, { kind: "setData", path, data, version }, readStat);
+  }
+
+  delete(path: string, version = ANY_VERSION): Promise<Answer<null>> {
+    return this.#change(OPCODES.delete, { kind: "delete", path, version }, nothing);
+  }
+
+  /** All or nothing. */
+  multi(changes: readonly Change[]): Promise<MultiAnswer> {
+    const invalid = changes.findIndex(isInvalid);
+    if (invalid >= 0) return Promise.resolve({ ok: false, error: "bad-arguments", at: invalid });
+    const write = (out: JuteWriter): void =>
+      writeMulti(
+        out,
+        changes.map((change) => this.#withChroot(change)),
+      );
+    this.#session.counters.writes++;
+    return this.#session.ask<MultiAnswer>(OPCODES.multi, write, (reply) => {
+      const answer = parseReply(reply, readMultiOutcome);
+      if (!answer.ok) return { ...answer, at: -1 };
+      if (!answer.value.ok) return multiError(answer.value.errors);
+      return { ok: true, value: answer.value.results.map((one) => this.#withoutChroot(one)), zxid: answer.zxid };
+    });
+  }
+
+  /** Later reads are at least as new as the leader's state at the time of this call. */
+  sync(path: string): Promise<Answer<null>> {
+    return this.#ask(OPCODES.sync, path, (out, fullPath) => out.text(fullPath), nothing);
+  }
+
+  /**
+   * Persists until the client is closed, across connections. Changes between two connections raise no event, so read again on each `connected`. Events come in the order of
+   * transactions: before the reply to a read that shows the change, and after the replies to older ones. `unimplemented`: the server is older than 3.6, and closes the
+   * connection after that reply.
+   */
+  watch(path: string, mode: WatchMode): Promise<Answer<null>> {
+    const write = (out: JuteWriter, fullPath: string) => out.text(fullPath).int(WATCH_MODES.indexOf(mode));
+    return this.#ask(OPCODES.addWatch, path, write, () => {
+      this.#session.watches.add(withChroot(this.#chroot, path), mode);
+      return null;
+    });
+  }
+
+  onEvent(listener: (event: WatchEvent) => void): void {
+    this.#eventListeners.push(listener);
+  }
+
+  onState(listener: (state: ZkState) => void): void {
+    this.#stateListeners.push(listener);
+  }
+
+  /** Ends the session: its ephemeral nodes are deleted at once, if a server responds within a second. Pending requests are answered first. */
+  close(): Promise<void> {
+    return this.#session.close();
+  }
+
+  /** Closes the connection only: the session lives on until it expires, as after a crash. */
+  abandon(): void {
+    if (this.#session.state !== "closed") this.#session.end("closed");
+  }
+
+  #read<T>(
+    opcode: number,
+    path: string,
+    read: (from: JuteReader) => T,
+    errorResults?: ErrorResults<T>,
+  ): Promise<Answer<T>> {
+    return this.#ask(opcode, path, (out, fullPath) => out.text(fullPath).bool(false), read, errorResults); // without a one-shot watch
+  }
+
+  #change<T>(opcode: number, change: Change, read: (from: JuteReader) => T): Promise<Answer<T>> {
+    if (isInvalid(change)) return Promise.resolve({ ok: false, error: "bad-arguments" });
+    this.#session.counters.writes++;
+    const write = (out: JuteWriter): void => writeChange(out, this.#withChroot(change));
+    return this.#session.ask(opcode, write, (reply) => parseReply(reply, read));
+  }
+
+  #ask<T>(
+    opcode: number,
+    path: string,
+    write: (out: JuteWriter, fullPath: string) => void,
+    read: (from: JuteReader) => T,
+    errorResults: ErrorResults<T> = {},
+  ): Promise<Answer<T>> {
+    if (pathError(path) !== null) return Promise.resolve({ ok: false, error: "bad-arguments" });
+    const fullPath = withChroot(this.#chroot, path);
+    return this.#session.ask(
+      opcode,
+      (out) => write(out, fullPath),
+      (reply) => parseReply(reply, read, errorResults),
+    );
+  }
+
+  #withChroot<C extends Change>(change: C): C {
+    return { ...change, path: withChroot(this.#chroot, change.path) };
+  }
+
+  #withoutChroot(result: ChangeResult): ChangeResult {
+    return result.kind === "create" ? { ...result, path: withoutChroot(this.#chroot, result.path) } : result;
+  }
+}
+
+/** @param chroot empty, or a path without a slash at its end */
+function withChroot(chroot: string, path: string): string {
+  return path === "/" && chroot !== "" ? chroot : chroot + path;
+}
+
+function withoutChroot(chroot: string, path: string): string {
+  return path.startsWith(chroot) ? path.slice(chroot.length) || "/" : path;
+}
+
+/** Errors that are regular results of an operation. */
+type ErrorResults<T> = { readonly [error in ZkError]?: T };
+
+function parseReply<T>(reply: Reply, read: (from: JuteReader) => T, errorResults: ErrorResults<T> = {}): Answer<T> {
+  const { zxid } = reply;
+  if (!reply.ok) {
+    const value = errorResults[reply.error];
+    return value === undefined ? { ok: false, error: reply.error } : { ok: true, value, zxid };
+  }
+  try {
+    return { ok: true, value: read(reply.body), zxid };
+  } catch (error) {
+    if (error instanceof JuteError) return { ok: false, error: "marshalling-error" };
+    throw error;
+  }
+}
+
+/** The path of a sequential node gets a number at its end, so it may end with a slash. */
+function isInvalid(change: Change): boolean {
+  const isNumbered = change.kind === "create" && change.sequential;
+  return pathError(isNumbered ? `${change.path}0` : change.path) !== null;
+}
+
+/** The operations before the failed one have no error, those after it `runtime-inconsistency`. */
+function multiError(errors: readonly (ZkError | null)[]): MultiAnswer {
+  const at = errors.findIndex((error) => error !== null && error !== "runtime-inconsistency");
+  return { ok: false, error: errors[at] ?? "system-error", at };
+}

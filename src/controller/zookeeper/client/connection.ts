@@ -1,0 +1,228 @@
+/**
+ * One connection to one server, with its handshake, frames, pings and timeout. A frozen server keeps its connections open, so silence is what counts.
+ *
+ *     last response ──── 1/3 of the session: a ping ──── 2/3: timeout, another server has the last third ──── the session expires
+ */
+import { FrameSplitter, ProtocolError } from "../../../protocol/wire/frame.js";
+import type { Timer } from "../../../platform/world/clock.js";
+import type { Connection, ConnectionEnd, Remote } from "../../../platform/world/network.js";
+import type { World } from "../../../platform/world/world.js";
+import { JuteError, JuteReader, JuteWriter } from "../wire/jute.js";
+import {
+  type ConnectRequest,
+  type ConnectResponse,
+  errorOf,
+  OPCODES,
+  readConnectResponse,
+  readWatchEvent,
+  type WatchEvent,
+  writeConnectRequest,
+  XIDS,
+  type ZkError,
+} from "../wire/messages.js";
+import type { Counters } from "./counters.js";
+import { dialFaultText } from "./servers.js";
+
+/** Enough for a list of 100,000 children with names of 36 characters. */
+const FRAME_IN_MAX_BYTES = 4 * 1024 * 1024;
+
+const NOT_ZOOKEEPER = "it does not speak ZooKeeper's protocol";
+
+export interface ReplyHeader {
+  readonly xid: number;
+  /** The last transaction that the server has applied. */
+  readonly zxid: bigint;
+  readonly error: ZkError | null;
+}
+
+/** Called in the server's order. A reply settles a promise, and its caller continues before the next event is delivered. */
+export interface ConnectionUser {
+  onSession(response: ConnectResponse): void;
+  onReply(header: ReplyHeader, body: JuteReader): void;
+  onEvent(event: WatchEvent): void;
+  /** The server has responded to a request that was sent at that time. */
+  onAnswered(sentMs: number): void;
+  /** The last call. `why` is for people. */
+  onEnd(why: string): void;
+}
+
+export interface ConnectionOptions {
+  readonly server: Remote;
+  readonly handshake: ConnectRequest;
+  /** For the handshake. */
+  readonly timeoutMs: number;
+  readonly counters: Counters;
+}
+
+export class ServerConnection {
+  readonly #world: World;
+  readonly #options: ConnectionOptions;
+  readonly #user: ConnectionUser;
+  readonly #splitter = new FrameSplitter(FRAME_IN_MAX_BYTES);
+  /** Frames that are not delivered yet. */
+  readonly #inbox: Uint8Array[] = [];
+  /** When the pings without a response were sent. */
+  readonly #pings: number[] = [];
+  #connection: Connection | null = null;
+  #isHandshakeDone = false;
+  #ended = false;
+  #sentMs = 0;
+  #receivedMs = 0;
+  /** When the first request was sent after which nothing was received; null if no response is due. */
+  #unansweredSinceMs: number | null = null;
+  #timeout: Timer;
+  #nextPing: Timer | null = null;
+
+  constructor(world: World, options: ConnectionOptions, user: ConnectionUser) {
+    this.#world = world;
+    this.#options = options;
+    this.#user = user;
+    const { host, port } = options.server;
+    const { timeoutMs } = options;
+    this.#timeout = world.clock.after(timeoutMs, () => this.end("no answer"));
+    const dial = world.network.connect({ host, port, timeoutMs });
+    world.own(
+      dial.then(
+        (connection) => this.#opened(connection),
+        (fault: unknown) => this.end(dialFaultText(fault)),
+      ),
+      "connecting to ZooKeeper",
+    );
+  }
+
+  send(frame: Uint8Array): void {
+    this.#sentMs = this.#world.clock.nowMs();
+    this.#unansweredSinceMs ??= this.#sentMs;
+    this.#options.counters.sentBytes += frame.length;
+    this.#connection?.write([frame]);
+  }
+
+  /** Closes the connection, and calls `onEnd`. */
+  end(why: string): void {
+    if (this.#ended) return;
+    this.drop();
+    this.#user.onEnd(why);
+  }
+
+  /** Closes the connection without calling `onEnd`. */
+  drop(): void {
+    this.#ended = true;
+    this.#timeout.cancel();
+    this.#nextPing?.cancel();
+    this.#connection?.destroy();
+  }
+
+  #opened(connection: Connection): void {
+    if (this.#ended) return connection.destroy();
+    this.#connection = connection;
+    connection.onData((chunk) => this.#received(chunk));
+    connection.onFinish(() => this.#onClosed("closed"));
+    connection.onEnd((end) => this.#onClosed(end));
+    const handshake = new JuteWriter();
+    writeConnectRequest(handshake, this.#options.handshake);
+    this.send(handshake.frame());
+  }
+
+  #received(chunk: Uint8Array): void {
+    if (this.#ended) return;
+    this.#receivedMs = this.#world.clock.nowMs();
+    this.#unansweredSinceMs = null;
+    this.#options.counters.receivedBytes += chunk.length;
+    try {
+      for (const frame of this.#splitter.push(chunk)) this.#inbox.push(frame);
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      this.#deliver("at once");
+      return this.end(this.#isHandshakeDone ? `an answer is larger than ${FRAME_IN_MAX_BYTES} bytes` : NOT_ZOOKEEPER);
+    }
+    this.#deliver("in order");
+  }
+
+  /**
+   * A caller that awaits a reply continues after this turn. An event that arrived after the reply waits for that ("in order"): a caller that learned of a change first, and then
+   * got an older state, would take that for the current one.
+   */
+  #deliver(how: "in order" | "at once"): void {
+    let hasReplied = false;
+    try {
+      while (!this.#ended && this.#inbox[0] !== undefined) {
+        const from = new JuteReader(this.#inbox[0]);
+        if (!this.#isHandshakeDone) {
+          this.#inbox.shift();
+          this.#onHandshake(readConnectResponse(from));
+          continue;
+        }
+        const header = { xid: from.int(), zxid: from.long(), error: errorOf(from.int()) };
+        const isEvent = header.xid === XIDS.notification;
+        if (isEvent && hasReplied && how === "in order") return this.#world.clock.soon(() => this.#deliver(how));
+        this.#inbox.shift();
+        if (isEvent) this.#deliverEvent(from);
+        else if (header.xid === XIDS.ping) this.#user.onAnswered(this.#pings.shift() ?? 0);
+        else {
+          hasReplied = true;
+          this.#user.onReply(header, from);
+        }
+      }
+    } catch (error) {
+      if (!(error instanceof JuteError)) throw error;
+      this.end(NOT_ZOOKEEPER);
+    }
+  }
+
+  #deliverEvent(from: JuteReader): void {
+    const event = readWatchEvent(from);
+    if (event !== null) this.#user.onEvent(event);
+  }
+
+  #onHandshake(response: ConnectResponse): void {
+    this.#isHandshakeDone = true;
+    this.#timeout.cancel();
+    this.#user.onAnswered(this.#sentMs);
+    this.#user.onSession(response);
+    if (this.#ended) return;
+    this.#watchSilence((response.timeoutMs * 2) / 3);
+    this.#schedulePing(response.timeoutMs / 3);
+  }
+
+  /**
+   * Checks again after a turn of the event loop: if this process was suspended, pending responses are read first. A server that got no request in that time has the usual time for
+   * a response from then on.
+   */
+  #watchSilence(silenceMaxMs: number): void {
+    const leftMs = (): number =>
+      Math.max(this.#receivedMs + silenceMaxMs, (this.#unansweredSinceMs ?? 0) + silenceMaxMs / 2) -
+      this.#world.clock.nowMs();
+    this.#timeout = this.#world.clock.after(leftMs(), () =>
+      this.#world.clock.soon(() => {
+        if (this.#ended) return;
+        if (leftMs() > 0) this.#watchSilence(silenceMaxMs);
+        else this.end(`no answer for ${Math.round(silenceMaxMs)} ms`);
+      }),
+    );
+  }
+
+  /** Pings go on without waiting for responses: the server counts from the last one that it received. */
+  #schedulePing(everyMs: number): void {
+    const dueMs = this.#sentMs + everyMs - this.#world.clock.nowMs();
+    this.#nextPing = this.#world.clock.after(dueMs, () => {
+      if (this.#sentMs + everyMs <= this.#world.clock.nowMs()) {
+        this.send(new JuteWriter().int(XIDS.ping).int(OPCODES.ping).frame());
+        this.#pings.push(this.#sentMs);
+        this.#options.counters.pings++;
+      }
+      this.#schedulePing(everyMs);
+    });
+  }
+
+  #onClosed(end: ConnectionEnd): void {
+    if (this.#ended) return;
+    this.#deliver("at once");
+    if (this.#isHandshakeDone)
+      return this.end(end === "closed" ? "it closed the connection" : `the connection was ${end}`);
+    const cause =
+      this.#options.handshake.lastZxidSeen > 0n
+        ? "have lost transactions that this client has seen"
+        : "not be a ZooKeeper server";
+    this.end(`it closes connections at once: it may have no quorum yet, or ${cause}`);
+  }
+}

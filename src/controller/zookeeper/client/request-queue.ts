@@ -1,0 +1,87 @@
+/**
+ * Requests in order, which is also the order of their replies.
+ *
+ *     answered │ in flight │ not sent
+ *           first       unsent     end
+ */
+import { assert } from "../../../platform/base/assert.js";
+import type { ZkError } from "../wire/messages.js";
+import type { JuteReader } from "../wire/jute.js";
+
+export type Reply =
+  | { readonly ok: true; readonly zxid: bigint; readonly body: JuteReader }
+  /** zxid: of the server that refused the request; 0 where no server did. */
+  | { readonly ok: false; readonly zxid: bigint; readonly error: ZkError };
+
+export interface Request {
+  /** -Infinity until it is sent. */
+  sentMs: number;
+  readonly xid: number;
+  readonly frame: Uint8Array;
+  /** Called once. */
+  readonly answer: (reply: Reply) => void;
+}
+
+/** Enough for a controller that writes the state of 50,000 partitions, 300 bytes each. */
+export const QUEUED_MAX = 200_000;
+export const QUEUED_MAX_BYTES = 64 * 1024 * 1024;
+const COMPACT_FROM = 1024;
+
+export class RequestQueue {
+  #requests: (Request | null)[] = [];
+  #first = 0;
+  #unsent = 0;
+  #bytes = 0;
+
+  /** Requests without a reply. */
+  get size(): number {
+    return this.#requests.length - this.#first;
+  }
+
+  get inFlight(): number {
+    return this.#unsent - this.#first;
+  }
+
+  hasRoomFor(bytes: number): boolean {
+    return this.size < QUEUED_MAX && this.#bytes + bytes <= QUEUED_MAX_BYTES;
+  }
+
+  add(request: Request): void {
+    this.#requests.push(request);
+    this.#bytes += request.frame.length;
+  }
+
+  /** Marks the next request as sent; null if there is none. */
+  send(sentMs: number): Request | null {
+    const request = this.#requests[this.#unsent] ?? null;
+    if (request === null) return null;
+    request.sentMs = sentMs;
+    this.#unsent++;
+    return request;
+  }
+
+  /** Removes the oldest request in flight; null if that has another xid. */
+  answered(xid: number): Request | null {
+    const request = this.#requests[this.#first] ?? null;
+    return this.inFlight > 0 && request?.xid === xid ? this.#take() : null;
+  }
+
+  /** Removes all requests. */
+  clear(): readonly Request[] {
+    this.#unsent = this.#requests.length;
+    return Array.from({ length: this.size }, () => this.#take());
+  }
+
+  #take(): Request {
+    const request = this.#requests[this.#first] ?? null;
+    assert(request !== null, "a request without a reply is in the queue");
+    this.#requests[this.#first++] = null;
+    this.#bytes -= request.frame.length;
+    if (this.#first >= COMPACT_FROM && this.#first * 2 > this.#requests.length) {
+      this.#requests = this.#requests.slice(this.#first);
+      this.#unsent -= this.#first;
+      this.#first = 0;
+    }
+    return request;
+  }
+}

@@ -1,0 +1,78 @@
+/** Picks the next server to connect to, with backoff, and remembers why the others failed. */
+import { backoffMs } from "../../../platform/base/backoff.js";
+import { addressText } from "../../../platform/world/address.js";
+import { NetworkFault, type Remote } from "../../../platform/world/network.js";
+import type { Random } from "../../../platform/world/random.js";
+
+const BACKOFF = { firstMs: 20, maxMs: 1_000 };
+/** A busy server may need this long, even for a short session. */
+const LEAST_TIMEOUT_MS = 1_000;
+
+export class Servers {
+  /** Shuffled, so that the clients of an ensemble spread over its servers, also after one has failed. */
+  readonly #servers: readonly Remote[];
+  readonly #random: Random;
+  readonly #reasons = new Map<Remote, string>();
+  #next = 0;
+  /** Since the last connection. */
+  #failures = 0;
+
+  constructor(servers: readonly Remote[], random: Random) {
+    const shuffled = [...servers];
+    for (let i = shuffled.length - 1; i > 0; i--) {
+      const other = random.below(i + 1);
+      [shuffled[i], shuffled[other]] = [shuffled[other] as Remote, shuffled[i] as Remote]; // both are in it
+    }
+    this.#servers = shuffled;
+    this.#random = random;
+  }
+
+  /** @returns the next server and the timeout of its handshake: all servers can be tried within one session. With each failed round the timeout doubles. */
+  next(sessionMs: number): { readonly server: Remote; readonly timeoutMs: number } {
+    const server = this.#servers[this.#next++ % this.#servers.length] as Remote; // there is at least one
+    const mostMs = Math.max(sessionMs, LEAST_TIMEOUT_MS);
+    return { server, timeoutMs: Math.min(mostMs, (sessionMs / this.#servers.length) * 2 ** this.#round) };
+  }
+
+  /** @returns the backoff before the next attempt */
+  failed(server: Remote, why: string, sessionMs: number): number {
+    this.#reasons.set(server, why);
+    const waitMs = backoffMs(
+      this.#round,
+      { ...BACKOFF, maxMs: Math.min(BACKOFF.maxMs, sessionMs / 10) },
+      this.#random.fraction(),
+    );
+    this.#failures++;
+    return waitMs;
+  }
+
+  connected(): void {
+    this.#failures = 0;
+    this.#reasons.clear();
+  }
+
+  /** Why there is no connection, in a sentence. */
+  get awaits(): string {
+    if (this.#reasons.size === 0) return "ZooKeeper was not reached yet";
+    const known = [...this.#reasons].map(([server, why]) => `${addressText(server)} (${why})`).sort();
+    return `ZooKeeper cannot be reached: ${known.join(", ")}`;
+  }
+
+  get #round(): number {
+    return Math.floor(this.#failures / this.#servers.length);
+  }
+}
+
+const FAULT_TEXTS: { readonly [code in NetworkFault["code"]]?: string } = {
+  refused: "connection refused",
+  unresolved: "its name does not resolve",
+  "timed-out": "no answer",
+  unreachable: "no route to it",
+  reset: "connection reset",
+};
+
+/** Why a connection attempt has failed, in words. */
+export function dialFaultText(fault: unknown): string {
+  if (!(fault instanceof NetworkFault)) throw fault;
+  return FAULT_TEXTS[fault.code] ?? fault.message;
+}

@@ -1,0 +1,110 @@
+/** This broker's part in the election of a controller: it claims `/controller` whenever that is free, and is the active controller for as long as it has it. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import { RoleHistory } from "../../../platform/base/role-history.js";
+import type { ZooKeeperRole } from "../../../protocol/reports/quorum.js";
+import type { World } from "../../../platform/world/world.js";
+import type { ZooKeeper } from "../client/client.js";
+import { ElectedController, type ControllerConfig } from "./elected-controller.js";
+import { claimControl, resignControl, whoControls } from "./election.js";
+import { ZnodeError } from "./znodes.js";
+
+const RETRY_MS = 50;
+/** Until an operator has repaired a node that this build cannot read. */
+const UNREADABLE_RETRY_MS = 5_000;
+
+export class Candidate {
+  /** As ZooKeeper has it; null while no broker controls, or before it was read. */
+  controller: NodeId | null = null;
+  active: ElectedController | null = null;
+  readonly roles: RoleHistory<ZooKeeperRole>;
+  #isClaiming = false;
+  #mustLook = false;
+
+  /** @param client the session on which this broker is registered; null while it is not: then it has no part in elections */
+  constructor(
+    readonly world: World,
+    readonly config: ControllerConfig,
+    readonly client: () => ZooKeeper | null,
+    readonly clusterId: () => string,
+  ) {
+    this.roles = new RoleHistory(world.clock);
+    this.#noteRole();
+  }
+
+  get role(): ZooKeeperRole {
+    return this.active === null ? "broker" : this.active.log.newest === null ? "loading" : "controller";
+  }
+
+  /** The controller may have changed. */
+  look(): void {
+    if (this.client() === null) return;
+    this.#mustLook = true;
+    if (this.#isClaiming) return;
+    this.#isClaiming = true;
+    this.world.own(this.#claims(), "electing a controller");
+  }
+
+  resign(why: string): void {
+    this.active?.end(why);
+    this.active = null;
+    this.#noteRole();
+  }
+
+  #noteRole(): void {
+    this.roles.note(this.role, this.active?.fence.epoch ?? 0);
+  }
+
+  /** One claim at a time. */
+  async #claims(): Promise<void> {
+    for (;;) {
+      const client = this.client(); // another one after a wait, where the session has expired meanwhile
+      if (!this.#mustLook || client === null) break;
+      this.#mustLook = false;
+      const retryMs = await this.#claim(client).catch((error: unknown) => {
+        if (!(error instanceof ZnodeError)) throw error;
+        this.world.logger.warn({ detail: error.message }, "no controller can be elected");
+        return UNREADABLE_RETRY_MS;
+      });
+      if (retryMs === null) continue;
+      this.#mustLook = true;
+      await this.world.clock.sleep(retryMs);
+    }
+    this.#isClaiming = false;
+  }
+
+  /** @returns when to look again; null once the controller is known @throws ZnodeError */
+  async #claim(client: ZooKeeper): Promise<number | null> {
+    const { nodeId } = this.config;
+    const isLive = (): boolean => this.client() === client;
+    const controller = await whoControls(client);
+    if (controller === undefined || !isLive()) return RETRY_MS;
+    this.controller = controller;
+    if (controller === nodeId && this.active !== null) return null;
+    if (controller !== null && controller !== nodeId) {
+      this.resign("another broker has been elected");
+      return null;
+    }
+    if (controller === nodeId) await resignControl(client, nodeId);
+    const claim = await claimControl(client, nodeId, this.world.clock.wallMs());
+    if (!isLive()) return null;
+    if (claim.kind === "won") this.#control(client, claim.fence);
+    return claim.kind === "won" ? null : claim.kind === "taken" ? 0 : RETRY_MS;
+  }
+
+  #control(client: ZooKeeper, fence: ElectedController["fence"]): void {
+    this.resign("it was elected again");
+    this.controller = this.config.nodeId;
+    this.world.logger.info({ event: "controller-claimed", epoch: fence.epoch }, "elected: reading the metadata");
+    const active = new ElectedController(this.world, client, this.config, fence, (why) => {
+      if (this.active !== active) return;
+      this.resign(why);
+      this.world.clock.after(RETRY_MS, () => this.look());
+    });
+    this.active = active;
+    this.#noteRole();
+    this.world.own(
+      active.begin(this.clusterId()).then(() => this.#noteRole()),
+      "taking control",
+    );
+  }
+}

@@ -1,0 +1,179 @@
+/**
+ * The broker that ZooKeeper has elected as controller: it reads all metadata, watches which brokers are alive, commits decisions as transactions, and pushes the metadata to the
+ * brokers. It ends with its epoch, and knows nothing of an earlier one.
+ *
+ *     /controller ──won──▶ load ──▶ decide ──▶ transactions ──▶ push to brokers
+ *                                     ▲
+ *                    /brokers/ids ────┘ which brokers are alive
+ */
+import { Coalesced } from "../../../platform/base/coalesced.js";
+import type { NodeId } from "../../../platform/base/ids.js";
+import { ActiveController } from "../../coordination/active-controller.js";
+import { decideContext, type DecideContext, type OwnSettings } from "../../coordination/decide/context.js";
+import { foundingRecords } from "../../coordination/decide/founding.js";
+import { noteMetadata } from "../../coordination/events/metadata-events.js";
+import type { RebalanceSettings } from "../../coordination/lifecycle/leader-rebalance.js";
+import type { SessionHost } from "../../coordination/sessions.js";
+import { logTopics } from "../../coordination/topic-events.js";
+import type { ControllerResponse } from "../../coordination/wire.js";
+import type { RpcAddress } from "../../../platform/world/rpc.js";
+import type { World } from "../../../platform/world/world.js";
+import type { ZooKeeper } from "../client/client.js";
+import { BrokerDialer } from "./broker-dialer.js";
+import { LoadFault, loadMetadata } from "./load.js";
+import { brokerOf, brokerPath, BROKERS } from "./paths.js";
+import { ZnodeLog, type Fence } from "./znode-log.js";
+import { fromJson, type LivingBroker, ZnodeError } from "./znodes.js";
+
+export interface ControllerConfig {
+  readonly nodeId: NodeId;
+  readonly settings: OwnSettings & RebalanceSettings;
+  /** Many nodes in a transaction, or one in each as Kafka had it. */
+  readonly batched: boolean;
+}
+
+const RETRY_MS = 100;
+const LOAD_RETRY_MS = 1_000;
+const NOT_ACTIVE: ControllerResponse = {
+  kind: "refused",
+  error: "NOT_CONTROLLER",
+  message: "another broker is the active controller",
+};
+
+/** No quorum of ours votes, and the brokers' sessions with ZooKeeper say which of them are alive. */
+const HOST: SessionHost = {
+  elected: () => Promise.resolve(),
+  notActive: () => NOT_ACTIVE,
+  voters: () => [],
+  answerOnQuorum: () => NOT_ACTIVE,
+  onAlive: () => undefined,
+  onEnd: () => undefined,
+};
+
+export class ElectedController {
+  readonly log: ZnodeLog;
+  readonly #context: DecideContext;
+  readonly #controller: ActiveController;
+  readonly #dialer: BrokerDialer;
+  readonly #look: Coalesced;
+  #ended = false;
+
+  /** @param onLost it cannot go on: it has to be ended, and another one elected */
+  constructor(
+    readonly world: World,
+    readonly client: ZooKeeper,
+    readonly config: ControllerConfig,
+    readonly fence: Fence,
+    readonly onLost: (why: string) => void,
+  ) {
+    this.#context = decideContext(config.settings, world);
+    this.log = new ZnodeLog(client, fence, config.batched, {
+      onApplied: (after, changes, before) => {
+        logTopics(world.logger, after, changes);
+        noteMetadata(world.events, { before, after, changes, absences: this.#controller.lifecycle.absences });
+      },
+      onLost: (why) => this.#lose(why),
+    });
+    this.#controller = new ActiveController(world, {
+      log: this.log,
+      context: this.#context,
+      settings: config.settings,
+      host: HOST,
+      facts: { voters: () => [], newcomers: () => [], leaseMs: () => client.negotiatedMs, stepMs: () => 0 },
+    });
+    this.#dialer = new BrokerDialer(world, this.#controller.sessions, {
+      kind: "lead",
+      controller: config.nodeId,
+      epoch: fence.epoch,
+    });
+    this.#look = new Coalesced(() => this.#lookAtBrokers());
+  }
+
+  async begin(clusterId: string): Promise<void> {
+    const { clock, logger } = this.world;
+    const startMs = clock.nowMs();
+    try {
+      const watched = await this.client.watch(BROKERS, "recursive"); // before the brokers are read
+      if (!watched.ok) return this.#lose(`ZooKeeper does not list the brokers (${watched.error})`);
+      const image = await loadMetadata(clock, this.client, this.fence, clusterId);
+      if (this.#ended) return;
+      this.log.begin(image, this.config.nodeId);
+    } catch (error) {
+      if (!(error instanceof LoadFault || error instanceof ZnodeError)) throw error;
+      logger.warn({ detail: error.message }, "the metadata cannot be read from ZooKeeper");
+      await clock.sleep(LOAD_RETRY_MS);
+      return this.#lose(error.message);
+    }
+    if (this.log.image.clusterId === "")
+      await this.log.decide(() => ({ records: foundingRecords(clusterId, this.#context), reply: null }));
+    if (this.#ended) return;
+    this.#controller.begin();
+    this.world.events.note({ kind: "controller-elected", term: this.fence.epoch });
+    logger.info(
+      {
+        event: "controller-elected",
+        epoch: this.fence.epoch,
+        partitions: this.log.image.partitionCount,
+        loadMs: Math.round(clock.nowMs() - startMs),
+      },
+      "became active controller",
+    );
+    await this.#look.run();
+  }
+
+  end(why: string): void {
+    if (this.#ended) return;
+    this.#ended = true;
+    this.log.end();
+    this.#controller.end();
+    this.#dialer.end();
+    const fields = { event: "controller-resigned", epoch: this.fence.epoch, why } as const;
+    this.world.logger.info(fields, "no longer the active controller");
+    this.world.events.note({ kind: "controller-resigned", term: this.fence.epoch });
+  }
+
+  /** A node below /brokers/ids has changed, or may have while there was no connection. */
+  brokersChanged(): void {
+    if (!this.#ended && this.log.newest !== null) this.world.own(this.#look.run(), "looking which brokers are alive");
+  }
+
+  #lose(why: string): void {
+    if (!this.#ended) this.onLost(why);
+  }
+
+  /** Compares the brokers that are alive with those that have a stream and are not fenced. A node may have come and gone between two events. */
+  async #lookAtBrokers(): Promise<void> {
+    const found = await this.client.children(BROKERS);
+    const ids = found.ok ? found.value.names.flatMap((name) => brokerOf(`${BROKERS}/${name}`) ?? []) : [];
+    const nodes = await Promise.all(ids.map((id) => this.client.get(brokerPath(id))));
+    if (this.#ended) return;
+    // A broker whose node could not be read is not dead.
+    if (!found.ok || nodes.some((node) => !node.ok && node.error !== "no-node")) {
+      if (this.client.state === "connected") this.world.clock.after(RETRY_MS, () => this.brokersChanged());
+      return; // it looks again once there is a connection
+    }
+    const alive = new Map<NodeId, bigint>();
+    for (const [i, id] of ids.entries()) {
+      const node = nodes[i];
+      if (node?.ok !== true) continue;
+      alive.set(id, node.value.stat.czxid);
+      const address = this.#addressIn(id, node.value.data);
+      if (address !== null) this.#dialer.open(id, node.value.stat.czxid, address);
+    }
+    for (const id of this.#dialer.brokers) if (!alive.has(id)) this.#dialer.close(id);
+    for (const broker of this.log.newest?.brokers() ?? [])
+      if (!broker.fenced && alive.get(broker.id) !== broker.epoch)
+        this.#controller.lifecycle.fence(broker.id, broker.epoch, "session-expired");
+  }
+
+  /** Null for a broker of another kind. */
+  #addressIn(id: NodeId, data: Uint8Array): RpcAddress | null {
+    try {
+      return fromJson<LivingBroker>(brokerPath(id), data).kontiki?.rpc ?? null;
+    } catch (error) {
+      if (!(error instanceof ZnodeError)) throw error;
+      this.world.logger.warn({ broker: id, detail: error.message }, "this broker cannot be reached");
+      return null;
+    }
+  }
+}

@@ -1,0 +1,304 @@
+/**
+ * A broker's membership as Kafka had it until 3.9: its node below /brokers/ids lives as long as its session with ZooKeeper, and any broker may be elected controller. A session
+ * that has expired is followed by a new one, with a new registration.
+ *
+ * One thing differs from Kafka's design: a broker takes metadata in order, as numbered batches of one controller, in place of requests for single partitions, since our
+ * data plane reads whole images. What a controller sends is as much, and each new one sends all of it again.
+ */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { CallStream } from "../../coordination/calls/call-stream.js";
+import type { BrokerRegistration } from "../../coordination/coordination.js";
+import type { Registering } from "../../coordination/decide/brokers.js";
+import type { Lease, Membership, SessionPort } from "../../coordination/membership.js";
+import type { ReportScope } from "../../coordination/report.js";
+import { BrokerSession } from "../../coordination/session.js";
+import type { ControllerResponse } from "../../coordination/wire.js";
+import { ClusterImage } from "../../metadata/cluster-image.js";
+import type { ZooKeeperReport } from "../../../protocol/reports/coordinator-report.js";
+import type { ZooKeeperBrokerState } from "../../../protocol/reports/quorum.js";
+import type { RpcAddress } from "../../../platform/world/rpc.js";
+import { Signal } from "../../../platform/world/signal.js";
+import type { World } from "../../../platform/world/world.js";
+import { connectZooKeeper, type ZooKeeper } from "../client/client.js";
+import type { ZooKeeperConfig } from "../client/session.js";
+import { Candidate } from "./candidate.js";
+import type { ControllerConfig } from "./elected-controller.js";
+import { LeadStream } from "./lead-stream.js";
+import { brokerPath, CONTROLLER } from "./paths.js";
+import { takeProducerIds } from "./producer-ids.js";
+import { joinCluster, prepareNodes, registerBroker, TOO_OLD, unregisterBroker } from "./register.js";
+import { readZnodes, serversSeenBy } from "./report.js";
+import { ZnodeError } from "./znodes.js";
+import type { ZnodeLog } from "./znode-log.js";
+
+export interface ZooKeeperMembershipConfig extends ControllerConfig {
+  readonly zookeeper: ZooKeeperConfig;
+  /** Where controllers reach this node. */
+  readonly rpc: RpcAddress;
+}
+
+const RETRY_MS = 500;
+/** Until an operator has upgraded it: such a server ends the connection over each request for a watch. */
+const TOO_OLD_RETRY_MS = 30_000;
+
+/** The session of a broker with the active controller of a cluster on ZooKeeper. There are no voters to administer. */
+export function zookeeperSession(world: World, config: ZooKeeperMembershipConfig): BrokerSession<ZooKeeperMembership> {
+  const { nodeId, zookeeper } = config;
+  return new BrokerSession(world, { nodeId, leaseMs: zookeeper.sessionMs }, new ZooKeeperMembership(world, config));
+}
+
+export class ZooKeeperMembership implements Membership {
+  readonly heartbeatMs = null;
+  readonly lag = null;
+  readonly #candidate: Candidate;
+  readonly #changed: Signal;
+  #client: ZooKeeper | null = null;
+  /** The session on which this broker is registered: only then it has a say in elections. */
+  #joined: ZooKeeper | null = null;
+  #session: SessionPort | null = null;
+  #lead: LeadStream | null = null;
+  #broker: BrokerRegistration | null = null;
+  #clusterId = "";
+  /** Of the node that stands for this broker. */
+  #epoch: bigint | null = null;
+  #awaits: string | null = "ZooKeeper was not reached yet";
+  /** Why the controller refuses this broker. */
+  #refusal: string | null = null;
+  #closed = false;
+
+  constructor(
+    readonly world: World,
+    readonly config: ZooKeeperMembershipConfig,
+  ) {
+    this.#changed = new Signal(world);
+    this.#candidate = new Candidate(
+      world,
+      config,
+      () => (this.#joined !== null && this.#isLive(this.#joined) ? this.#joined : null),
+      () => this.#clusterId,
+    );
+  }
+
+  start(broker: BrokerRegistration, session: SessionPort): void {
+    this.#session = session;
+    this.#broker = broker;
+    this.#lead = new LeadStream(this.world, session, (id) => (this.#candidate.controller = id));
+    this.world.own(this.#run(broker), "keeping a session with ZooKeeper");
+  }
+
+  get image(): ClusterImage {
+    return this.#lead?.image ?? ClusterImage.empty;
+  }
+
+  get controller(): NodeId | null {
+    return this.#candidate.controller;
+  }
+
+  get servers(): readonly RpcAddress[] {
+    return this.config.zookeeper.servers;
+  }
+
+  /**
+   * Nothing is beyond dispute. A server that is cut off from its leader answers pings until it notices (`syncLimit` ticks, ten seconds as shipped), and the session may expire
+   * long before that: the controller has to be asked.
+   */
+  get lease(): Lease {
+    return { sinceMs: this.#client?.lastContactMs ?? -Infinity, ms: this.#client?.negotiatedMs ?? 0, undisputedMs: 0 };
+  }
+
+  get awaits(): string | null {
+    return this.#client?.awaits ?? this.#awaits ?? this.#refusal;
+  }
+
+  /** The client logs that ZooKeeper is away. */
+  get isReported(): boolean {
+    return (this.#client?.awaits ?? null) !== null;
+  }
+
+  /** What this broker decides as the controller; null while it is not. For simulators: to be looked at only. */
+  get decisions(): ZnodeLog | null {
+    return this.#candidate.active?.log ?? null;
+  }
+
+  registration(broker: Registering): Registering | null {
+    return this.#epoch === null ? null : { ...broker, clusterId: this.#clusterId, epoch: this.#epoch };
+  }
+
+  onRegistration(call: CallStream, response: ControllerResponse | null): void {
+    if (response?.kind === "registered") {
+      this.#refusal = null;
+      return;
+    }
+    if (response?.kind === "refused" && response.error !== "REQUEST_TIMED_OUT" && response.message !== this.#refusal) {
+      this.#refusal = response.message;
+      const { error, message } = response;
+      this.world.logger.warn({ controller: this.controller, error, detail: message }, "registration refused");
+    }
+    this.world.clock.after(RETRY_MS, () => this.#session?.register(call));
+  }
+
+  onHeartbeat(): void {
+    // The session with ZooKeeper keeps the lease.
+  }
+
+  onSilence(): void {
+    // The next heartbeat asks again. ZooKeeper elects another controller if this one has ended.
+  }
+
+  onRedirect(): void {
+    // The next controller opens a stream by itself.
+  }
+
+  onEnd(): void {
+    // Likewise.
+  }
+
+  registerAgain(): void {
+    const [client, broker] = [this.#joined, this.#broker];
+    if (client === null || broker === null) return;
+    this.#setEpoch(null);
+    const registering = this.#repeat(client, () => unregisterBroker(client, broker.nodeId)).then(() =>
+      this.#repeat(client, () => this.#register(client, broker)),
+    );
+    this.world.own(registering, "registering again with what was lost");
+  }
+
+  readonly allocateProducerIds = () => takeProducerIds(this.#client, this.config.nodeId);
+
+  async leave(): Promise<void> {
+    this.#closed = true;
+    this.#changed.notify();
+    this.#candidate.resign("this node stops");
+    await this.#client?.close();
+  }
+
+  close(): void {
+    this.#lead?.close();
+  }
+
+  /** Its part in the election of a controller; no effects. */
+  get state(): ZooKeeperBrokerState {
+    const { role, active } = this.#candidate;
+    const at = this.#client?.connected?.server;
+    return {
+      role,
+      epoch: active?.fence.epoch ?? this.#lead?.controllerEpoch ?? 0,
+      server: at === undefined ? null : this.config.zookeeper.servers.indexOf(at),
+    };
+  }
+
+  async report(scope: ReportScope): Promise<ZooKeeperReport> {
+    const client = this.#client;
+    const znodes = scope === "all" && client !== null ? await readZnodes(this.world.clock, client) : null;
+    const servers = serversSeenBy(client, this.servers);
+    return { kind: "zookeeper", state: this.state, roles: this.#candidate.roles.changes, servers, znodes };
+  }
+
+  inspect() {
+    const { active } = this.#candidate;
+    const client = this.#client;
+    return {
+      /** This broker takes itself for the controller. */
+      controls: active !== null && active.log.newest !== null,
+      controllerEpoch: active?.fence.epoch ?? null,
+      written: active?.log.written ?? null,
+      staleCommands: this.#lead?.staleCommands ?? 0,
+      zookeeper:
+        client === null ? null : { state: client.state, negotiatedMs: client.negotiatedMs, ...client.counters },
+      position: this.image.position,
+    };
+  }
+
+  /** One session after the other. */
+  async #run(broker: BrokerRegistration): Promise<void> {
+    while (!this.#closed) {
+      const client = connectZooKeeper(this.world, this.config.zookeeper);
+      this.#client = client;
+      client.onState((state) => {
+        this.#changed.notify();
+        if (state !== "connected") return;
+        this.#candidate.look(); // watches report nothing of what changed while there was no connection
+        this.#candidate.active?.brokersChanged();
+      });
+      client.onEvent(({ kind, path }) => {
+        if (path === CONTROLLER) return this.#candidate.look();
+        this.#candidate.active?.brokersChanged();
+        // Deleted by hand: to the others, a broker without a node is dead.
+        if (path === brokerPath(broker.nodeId) && kind === "deleted" && this.#joined === client)
+          this.world.own(
+            this.#repeat(client, () => this.#register(client, broker)),
+            "registering again",
+          );
+      });
+      if (await this.#join(client, broker)) {
+        this.#joined = client;
+        this.#candidate.look();
+      }
+      while (this.#isLive(client)) await this.#changed.wait(60_000);
+      if (this.#closed) return;
+      this.#awaits = "the session with ZooKeeper has expired";
+      this.world.logger.warn(
+        { event: "zookeeper-session-expired" },
+        "session with ZooKeeper expired: registering again",
+      );
+      this.#candidate.resign("its session with ZooKeeper has expired");
+      this.#candidate.controller = null;
+      this.#setEpoch(null);
+      client.abandon();
+    }
+  }
+
+  #isLive(client: ZooKeeper): boolean {
+    return !this.#closed && this.#client === client && client.state !== "expired" && client.state !== "closed";
+  }
+
+  /** Until this broker's node is there. False: the session has ended before. */
+  async #join(client: ZooKeeper, broker: BrokerRegistration): Promise<boolean> {
+    const { world, config } = this;
+    for (const step of [
+      () => prepareNodes(world, client, config, broker.clusterId),
+      () =>
+        joinCluster(world, client, broker.clusterId).then((joined) => {
+          if (joined.id !== null) this.#clusterId = joined.id;
+          return joined.missing;
+        }),
+      () => this.#register(client, broker),
+    ]) {
+      for (let logged: string | null = null; ;) {
+        const missing = await step().catch(unreadable);
+        if (!this.#isLive(client)) return false;
+        this.#awaits = missing;
+        if (missing === null) break;
+        if (missing !== logged && client.state === "connected")
+          world.logger.warn({ detail: missing }, "this broker cannot join the cluster yet");
+        logged = missing;
+        await (missing === TOO_OLD ? world.clock.sleep(TOO_OLD_RETRY_MS) : this.#changed.wait(RETRY_MS));
+      }
+    }
+    return true;
+  }
+
+  /** @returns what is missing */
+  async #register(client: ZooKeeper, broker: BrokerRegistration): Promise<string | null> {
+    const registered = await registerBroker(this.world, client, broker, this.config.rpc);
+    if (typeof registered === "string") return registered;
+    this.#setEpoch(registered);
+    return null;
+  }
+
+  /** @param step returns what is missing */
+  async #repeat(client: ZooKeeper, step: () => Promise<string | null>): Promise<void> {
+    while (this.#isLive(client) && (await step()) !== null) await this.world.clock.sleep(RETRY_MS);
+  }
+
+  #setEpoch(epoch: bigint | null): void {
+    this.#epoch = epoch;
+    this.#session?.epochChanged(epoch);
+  }
+}
+
+/** @throws any other error */
+function unreadable(error: unknown): string {
+  if (error instanceof ZnodeError) return error.message;
+  throw error;
+}

@@ -1,0 +1,34 @@
+/** Blocks of producer ids: each broker takes its own from ZooKeeper by compare-and-set, without the controller. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { Refusal } from "../../coordination/admin.js";
+import type { ZooKeeper } from "../client/client.js";
+import { PRODUCER_IDS } from "./paths.js";
+import { fromJson, toJson } from "./znodes.js";
+
+const BLOCK_IDS = 1000n;
+const TRIES = 100;
+
+export async function takeProducerIds(
+  client: ZooKeeper | null,
+  broker: NodeId,
+): Promise<{ readonly ok: true; readonly first: bigint; readonly count: number } | Refusal> {
+  for (let i = 0; client !== null && i < TRIES; i++) {
+    const known = await client.get(PRODUCER_IDS);
+    if (!known.ok && known.error !== "no-node") break;
+    const first = known.ok
+      ? BigInt(fromJson<{ readonly block_end: string }>(PRODUCER_IDS, known.value.data).block_end) + 1n
+      : 0n;
+    const data = toJson({
+      version: 1,
+      broker,
+      block_start: String(first),
+      block_end: String(first + BLOCK_IDS - 1n),
+    });
+    const taken = known.ok
+      ? await client.set(PRODUCER_IDS, data, known.value.stat.version)
+      : await client.create(PRODUCER_IDS, data);
+    if (taken.ok) return { ok: true, first, count: Number(BLOCK_IDS) };
+    if (taken.error !== "bad-version" && taken.error !== "node-exists") break; // another broker was quicker
+  }
+  return { ok: false, error: "COORDINATOR_NOT_AVAILABLE", message: "ZooKeeper did not give out producer ids" };
+}

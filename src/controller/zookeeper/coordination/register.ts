@@ -1,0 +1,121 @@
+/** What a broker reads and writes in ZooKeeper to belong to a cluster: the folders, the cluster's id, its own node. Each step returns what is missing, in a sentence. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { BrokerRegistration } from "../../coordination/coordination.js";
+import type { RpcAddress } from "../../../platform/world/rpc.js";
+import type { World } from "../../../platform/world/world.js";
+import { createChroot } from "../client/create-chroot.js";
+import type { ZooKeeper } from "../client/client.js";
+import type { ZooKeeperConfig } from "../client/session.js";
+import type { ZkError } from "../wire/messages.js";
+import { brokerPath, CLUSTER_ID, CONTROLLER, FOLDERS, REGISTRATIONS } from "./paths.js";
+import { fromJson, toJson, type LivingBroker } from "./znodes.js";
+
+export const TOO_OLD = "this ZooKeeper has no persistent watches: run ZooKeeper 3.6 or later";
+const KAFKA_LIVES_THERE =
+  "a cluster of Apache Kafka lives there: give this one a chroot of its own in zookeeper.connect, as in host:2181/kontiki";
+
+/** Folders, the chroot above all, and watches on the controller and on this broker's own node. @throws ZnodeError */
+export async function prepareNodes(
+  world: World,
+  client: ZooKeeper,
+  { nodeId, zookeeper }: { readonly nodeId: NodeId; readonly zookeeper: ZooKeeperConfig },
+  own: string,
+): Promise<string | null> {
+  const cluster = await findCluster(client, own);
+  if ("wrong" in cluster) return cluster.wrong;
+  if (zookeeper.chroot !== "") {
+    const root = await client.exists("/");
+    if (!root.ok) return refused(root.error);
+    if (root.value === null) await createChroot(world, zookeeper);
+  }
+  for (const answer of await Promise.all(FOLDERS.map((path) => client.create(path, new Uint8Array(0)))))
+    if (!answer.ok && answer.error !== "node-exists") return refused(answer.error);
+  for (const path of [CONTROLLER, brokerPath(nodeId)]) {
+    const watched = await client.watch(path, "persistent");
+    if (!watched.ok) return watched.error === "unimplemented" ? TOO_OLD : refused(watched.error);
+  }
+  return null;
+}
+
+/** The cluster's id in ZooKeeper; null while there is no cluster. Read before anything is written: the nodes may belong to another one. @throws ZnodeError */
+async function findCluster(
+  client: ZooKeeper,
+  own: string,
+): Promise<{ readonly id: string | null } | { readonly wrong: string }> {
+  const found = await client.get(CLUSTER_ID);
+  if (!found.ok && found.error !== "no-node") return { wrong: refused(found.error) };
+  const id = found.ok ? fromJson<{ readonly id: string }>(CLUSTER_ID, found.value.data).id : null;
+  if (own !== "" && own !== id)
+    return {
+      wrong: `the disk belongs to cluster ${own}, and ZooKeeper has ${id === null ? "no cluster there" : `cluster ${id}`}: check zookeeper.connect and its chroot`,
+    };
+  if (id === null) return { id };
+  const registrations = await client.exists(REGISTRATIONS); // which our own clusters have before they have an id
+  if (!registrations.ok) return { wrong: refused(registrations.error) };
+  return registrations.value === null ? { wrong: KAFKA_LIVES_THERE } : { id };
+}
+
+/** Founds the cluster where there is none. @throws ZnodeError */
+export async function joinCluster(
+  world: World,
+  client: ZooKeeper,
+  own: string,
+): Promise<{ readonly id: string | null; readonly missing: string | null }> {
+  const cluster = await findCluster(client, own);
+  if ("wrong" in cluster) return { id: null, missing: cluster.wrong };
+  if (cluster.id !== null) return { id: cluster.id, missing: null };
+  const created = await client.create(CLUSTER_ID, toJson({ version: "1", id: world.random.uuid() }));
+  return created.ok ? joinCluster(world, client, own) : { id: null, missing: "another broker founds the cluster" };
+}
+
+/** @returns the broker's epoch, which is the transaction that made its node; or what is in the way @throws ZnodeError */
+export async function registerBroker(
+  world: World,
+  client: ZooKeeper,
+  broker: BrokerRegistration,
+  rpc: RpcAddress,
+): Promise<bigint | string> {
+  const path = brokerPath(broker.nodeId);
+  const created = await client.create(path, toJson(nodeOf(broker, rpc, world.clock.wallMs())), { ephemeral: true });
+  if (created.ok) return created.value.stat.czxid;
+  if (created.error !== "node-exists") return refused(created.error);
+  const found = await client.get(path);
+  if (!found.ok) return found.error === "no-node" ? registerBroker(world, client, broker, rpc) : refused(found.error);
+  const { stat, data } = found.value;
+  const other = fromJson<LivingBroker>(path, data);
+  const own = other.kontiki;
+  if (own === undefined)
+    return `broker id ${broker.nodeId} is taken by a broker of another kind at ${other.host}:${other.port}: give this node another id, or its own chroot in zookeeper.connect`;
+  if (stat.ephemeralOwner === client.sessionId && own.incarnation === broker.incarnation) return stat.czxid; // the response to an earlier try was lost
+  // The lock on its disk proves that the process which left this node has ended.
+  if (own.directories.some((id) => broker.directories.includes(id))) {
+    await client.delete(path, stat.version);
+    return registerBroker(world, client, broker, rpc);
+  }
+  return `broker id ${broker.nodeId} is taken by ${other.host}:${other.port}, which has another disk: give this node another id, or wait until that one's session has ended`;
+}
+
+export async function unregisterBroker(client: ZooKeeper, id: NodeId): Promise<string | null> {
+  const gone = await client.delete(brokerPath(id));
+  return gone.ok || gone.error === "no-node" ? null : refused(gone.error);
+}
+
+function nodeOf(broker: BrokerRegistration, rpc: RpcAddress, wallMs: number): LivingBroker {
+  const { host, port } = broker.nodePort;
+  return {
+    version: 5,
+    host,
+    port,
+    jmx_port: -1,
+    timestamp: String(wallMs),
+    endpoints: broker.listeners.map((one) => `${one.name}://${one.host}:${one.port}`),
+    ...(broker.rack === null ? {} : { rack: broker.rack }),
+    listener_security_protocol_map: Object.fromEntries(broker.listeners.map((one) => [one.name, one.protocol])),
+    features: {},
+    kontiki: { incarnation: broker.incarnation, directories: broker.directories, rpc },
+  };
+}
+
+function refused(error: ZkError): string {
+  return `ZooKeeper does not serve yet (${error})`;
+}

@@ -1,0 +1,62 @@
+/** What a broker's own connection shows of ZooKeeper, for pictures. */
+import { REPORT_MS } from "../../coordination/report.js";
+import type { Znodes, ZooKeeperServer } from "../../../protocol/reports/quorum.js";
+import { addressText } from "../../../platform/world/address.js";
+import type { Clock } from "../../../platform/world/clock.js";
+import type { Remote } from "../../../platform/world/network.js";
+import { within } from "../../../platform/world/within.js";
+import type { Answer, ZooKeeper } from "../client/client.js";
+import { brokerIn, epochIn } from "./election.js";
+import { BROKERS, CONTROLLER, CONTROLLER_EPOCH } from "./paths.js";
+import { ZnodeError } from "./znodes.js";
+
+/** A client knows neither the modes of the servers, nor anything of those that it is not connected to. */
+export function serversSeenBy(client: ZooKeeper | null, servers: readonly Remote[]): readonly ZooKeeperServer[] {
+  const connected = client?.connected ?? null;
+  return servers.map((one) => ({
+    name: addressText(one),
+    absence: null,
+    mode: null,
+    zxid: connected?.server === one && connected.zxid > 0n ? halvesOf(connected.zxid) : null,
+  }));
+}
+
+export function halvesOf(zxid: bigint): NonNullable<ZooKeeperServer["zxid"]> {
+  return { epoch: Number(zxid >> 32n), counter: Number(BigInt.asUintN(32, zxid)) };
+}
+
+/** Null without a response. Nothing is asked without a connection, where requests would pile up. */
+export async function readZnodes(clock: Clock, client: ZooKeeper): Promise<Znodes | null> {
+  if (client.state !== "connected") return null;
+  const reads = Promise.all([client.get(CONTROLLER), client.get(CONTROLLER_EPOCH), client.children(BROKERS)]);
+  const answers = await within(clock, REPORT_MS, reads, null);
+  if (answers === null || answers.some((one) => !one.ok && one.error !== "no-node")) return null;
+  const [controller, epoch, brokers] = answers;
+  return znodesOf(
+    { controller: valueOf(controller)?.data, epoch: valueOf(epoch)?.data },
+    valueOf(brokers)?.names ?? [],
+  );
+}
+
+/** Null if one of them cannot be read. @param data undefined for a znode that does not exist */
+export function znodesOf(
+  data: { readonly [znode in "controller" | "epoch"]: Uint8Array | undefined },
+  brokers: Iterable<string>,
+): Znodes | null {
+  try {
+    return {
+      controller: data.controller === undefined ? null : brokerIn(data.controller),
+      epoch: data.epoch === undefined ? 0 : epochIn(data.epoch),
+      brokers: Array.from(brokers, Number)
+        .filter(Number.isInteger)
+        .sort((a, b) => a - b),
+    };
+  } catch (error) {
+    if (error instanceof ZnodeError) return null;
+    throw error;
+  }
+}
+
+function valueOf<T>(answer: Answer<T>): T | undefined {
+  return answer.ok ? answer.value : undefined;
+}

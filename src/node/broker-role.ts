@@ -1,0 +1,290 @@
+/** The broker role: starts logs, replicas, coordinators and listeners, in the order that safety requires. The coordination with the cluster is passed in, and started here. */
+import { BufferPool } from "../platform/base/buffer-pool.js";
+import { Admission } from "../broker/server/admission.js";
+import { createAuthorizer } from "../broker/server/acl-authorizer.js";
+import { BrokerListener } from "../broker/server/broker-listener.js";
+import { BrokerSettings } from "../broker/server/broker-settings-view.js";
+import { AutoTopicCreation } from "../broker/server/auto-create.js";
+import { ClusterEvents } from "../broker/server/events/cluster-events.js";
+import { findTransactions } from "../broker/server/peers/known-transactions.js";
+import { PeerLetterProducer } from "../broker/server/peers/letter-producer.js";
+import { PeerMarkers } from "../broker/server/peers/marker-links.js";
+import { PeerLinks } from "../broker/server/peers/peer-links.js";
+import { PeerPersister } from "../broker/server/peers/peer-persister.js";
+import { TransactionQuestions } from "../broker/server/peers/transaction-questions.js";
+import { ProducerIds } from "../broker/server/producer-ids.js";
+import { RequestTimes } from "../broker/server/request-times.js";
+import { ClientQuotas, quotaWindows } from "../broker/server/quotas/client-quotas.js";
+import { connectionLimits } from "../broker/server/quotas/connection-limits.js";
+import { concernQuotas } from "../broker/server/quotas/kept-quotas.js";
+import { Authenticator } from "../broker/server/sasl/authenticator.js";
+import type { BrokerServices } from "../broker/server/services.js";
+import { ClientTelemetry } from "../broker/server/telemetry/client-telemetry.js";
+import type { Coordination } from "../controller/coordination/coordination.js";
+import { MOVE_MS } from "../controller/coordination/shutdown/controlled-shutdown.js";
+import { GroupCoordinator } from "../broker/groups/coordinator.js";
+import type { Reserve } from "../broker/log/directory/room.js";
+import { observeBroker } from "./metrics/broker-metrics.js";
+import { EndOffsets } from "./metrics/end-offsets.js";
+import { FetchSessions } from "../broker/server/fetch/sessions.js";
+import { openLogDirectories } from "../broker/replication/log-directories.js";
+import { ReplicaManager } from "../broker/replication/replica-manager.js";
+import type { ReplicasInspection } from "../broker/replication/replicas.js";
+import { CORDONED, coversAll } from "../controller/metadata/cordon.js";
+import type { MetadataImage } from "../controller/metadata/image.js";
+import { JOURNAL_HALVES_LEVEL, JOURNAL_LEVEL } from "../controller/metadata/records.js";
+import { listOf } from "../controller/metadata/setting-value.js";
+import { initCodecs } from "../protocol/records/codecs.js";
+import { DeadLetterWriter } from "../broker/share/dead-letters/writer.js";
+import { SharePartitions } from "../broker/share/share-partitions.js";
+import { ShareCoordinator } from "../broker/share/state/coordinator.js";
+import { TransactionCoordinator } from "../broker/transactions/coordinator.js";
+import type { World } from "../platform/world/world.js";
+import type { BrokerConfig } from "./config.js";
+import { watchCertificates } from "./security/certificate-watch.js";
+
+/** How many of the logs that were found on the disk are open. */
+export interface Recovery {
+  readonly open: number;
+  readonly found: number;
+}
+
+export interface BrokerRole {
+  readonly coordination: Coordination;
+  /** What its API handlers use, for a test that reads without a client. */
+  readonly services: BrokerServices;
+  /** Where clients connect, by listener. */
+  readonly addresses: readonly { readonly name: string; readonly host: string; readonly port: number }[];
+  /** Empty while unknown. */
+  readonly clusterId: string;
+  /** Registered, unfenced, leased, and up to date with the metadata. */
+  isReady(): boolean;
+  /** In a sentence: why it is not ready. */
+  awaits(): string | null;
+  onReady(callback: () => void): void;
+  /** At the start: requests wait until the returned function is called. */
+  holdRequests(): () => void;
+  /** Plain data, no effects: the replicas, the groups, and the metadata as applied here. */
+  inspect(): {
+    readonly replicas: ReplicasInspection;
+    readonly groups: ReturnType<GroupCoordinator["inspect"]>;
+    readonly image: MetadataImage;
+  };
+  /** The replicas alone, and the metadata that they follow. */
+  inspectReplicas(): Pick<ReplicasInspection, "partitions"> & { readonly image: MetadataImage };
+  close(): Promise<void>;
+}
+
+/** Memory that is kept for large requests, and the largest request that it is reused for. */
+const FRAMES = { keepMaxBytes: 32 * 1024 * 1024, largestBytes: 4 * 1024 * 1024 };
+
+/** The default is bounded, so that a large disk takes writes while many GB are free. A share that was set is obeyed. */
+function reserveOf(settings: BrokerSettings): Reserve {
+  const name = "kontiki.disk.reserve.percent";
+  const share = settings.number(name) / 100;
+  return settings.layers(name)[0]?.source === "default" ? { share } : { share, maxBytes: Infinity };
+}
+
+/**
+ * @param coordination not started yet: the broker registers once its logs are open and it listens
+ * @param onRecovery called with a function that returns the progress while logs are opened
+ */
+export async function startBroker(
+  world: World,
+  config: BrokerConfig,
+  coordination: Coordination,
+  onRecovery: (progress: () => Recovery) => void = () => undefined,
+): Promise<BrokerRole> {
+  await initCodecs();
+  const { nodeId } = config;
+  const incarnation = config.incarnation ?? world.random.uuid();
+  const settings = new BrokerSettings(nodeId, config.settings, () => coordination.image);
+  const directories = await openLogDirectories(world, {
+    paths: config.dataDirectories,
+    nodeId,
+    clusterId: null,
+    reserve: () => reserveOf(settings),
+    journalBytes: () =>
+      coordination.image.featureLevel < JOURNAL_LEVEL ? 0 : settings.number("kontiki.log.journal.bytes"),
+    journalHasHalves: () => coordination.image.featureLevel >= JOURNAL_HALVES_LEVEL,
+    cordoned: () => listOf(settings.text(CORDONED) ?? ""),
+  });
+  onRecovery(() => directories.recovery);
+  const wasClean = () => directories.isComplete && directories.online.every(({ cleanShutdown }) => cleanShutdown);
+  world.events.note({ kind: "node-started", wasClean: wasClean() });
+  const producerIds = new ProducerIds(coordination);
+  const peers = new PeerLinks(world, {
+    nodeId,
+    coordination,
+    listener: config.interBrokerListener,
+    tls: config.peerTls,
+  });
+  const markers = new PeerMarkers(world, peers);
+  const verifier = new TransactionQuestions(world, {
+    nodeId,
+    settings,
+    links: peers,
+    transactions: () => transactions,
+  });
+  const replicas = new ReplicaManager(world, {
+    nodeId,
+    incarnation,
+    coordination,
+    directories,
+    settings,
+    defaults: settings.defaults,
+    listener: config.interBrokerListener,
+    tls: config.peerTls,
+    verifier,
+  });
+  const shareState = new ShareCoordinator(world, { replicas, coordination, settings });
+  const persister = new PeerPersister(world, { nodeId, coordination, coordinator: shareState, links: peers });
+  const producer = new PeerLetterProducer({ nodeId, coordination, replicas, links: peers });
+  const deadLetters = new DeadLetterWriter(world, { coordination, settings, replicas, producer });
+  const share = new SharePartitions(world, { replicas, coordination, settings, persister, deadLetters });
+  const endOffsets = new EndOffsets(world, replicas, coordination, nodeId, config.interBrokerListener, config.peerTls);
+  const groups = new GroupCoordinator(world, { replicas, coordination, settings, persister, endOffsets });
+  const transactions: TransactionCoordinator = new TransactionCoordinator(world, {
+    nodeId,
+    replicas,
+    coordination,
+    settings,
+    producerIds,
+    links: {
+      writeMarker: (to, where, end) => markers.writeMarker(to, where, end),
+      findTransactions: (at, producers) => findTransactions(peers, at, producers),
+    },
+  });
+  coordination.onImage((image, previous) => {
+    if (previous === null && image.clusterId !== "")
+      world.own(
+        directories.each((one) => one.adoptCluster(image.clusterId)),
+        "writing the cluster id to meta.properties",
+      );
+  });
+  const quotas = new ClientQuotas(world.clock, quotaWindows(settings));
+  const limits = connectionLimits({ world, settings }, config.listeners.length > 1 ? config.interBrokerListener : null);
+  coordination.onImage((image, previous, changes) => {
+    if (previous !== null && !concernQuotas(changes.configs)) return;
+    const changed = previous === null ? undefined : changes.configs;
+    quotas.update(image, changed);
+    limits.update(image, changed);
+  });
+  await replicas.start(); // before registration, which reports data that recovery has lost
+  const admission = new Admission(world, nodeId, coordination);
+  const services: BrokerServices = {
+    world,
+    nodeId,
+    settings,
+    coordination,
+    admission,
+    authorizer: createAuthorizer(world, config.access, coordination, admission),
+    authenticator: new Authenticator(world, coordination, config.settings),
+    replicas,
+    fetchSessions: new FetchSessions(
+      () => settings.number("max.incremental.fetch.session.cache.slots"),
+      () => world.random.fraction(),
+    ),
+    groups,
+    transactions,
+    share,
+    shareState,
+    persister,
+    producerIds,
+    peers,
+    autoCreation: new AutoTopicCreation(world, coordination, settings),
+    quotas,
+    telemetry: new ClientTelemetry(world, coordination, settings),
+    events: new ClusterEvents(world, { nodeId, coordination, links: peers }),
+    times: new RequestTimes(),
+    tracing: { recorder: null },
+    reporting: { reports: null },
+    frames: new BufferPool(FRAMES),
+  };
+
+  // The port is open before registration, so that a refused connection proves that the broker is dead.
+  const listeners = config.listeners.map(
+    (one) => new BrokerListener(services, one.name, one.bind, one.security, limits, one.isDialled && config.originOf),
+  );
+  for (const listener of listeners) await listener.open();
+  const advertised = config.listeners.map((one, i) => ({
+    ...one.advertised,
+    port: one.advertised.port === 0 ? (listeners[i]?.port ?? 0) : one.advertised.port,
+    host: one.advertised.host === "" ? config.machineName : one.advertised.host,
+  }));
+  watchCertificates(
+    world,
+    config.listeners.map(({ name, security }, i) => ({ name, tls: security.tls, host: advertised[i]?.host })),
+  );
+  const inner = advertised.find((one) => one.name === config.interBrokerListener) ?? advertised[0];
+  observeBroker({
+    services,
+    replicas,
+    listeners,
+    address: `${inner?.host ?? ""}:${inner?.port ?? 0}`,
+    interBrokerListener: config.interBrokerListener,
+    tls: config.peerTls,
+  });
+  let ready = [() => replicas.pressure.warnOfStoredDefault()];
+  coordination.onSession((state) => {
+    world.logger.info({ state }, "session");
+    if (state !== "active") return;
+    for (const callback of ready) callback();
+    ready = [];
+  });
+  coordination.start({
+    clusterId: directories.clusterId ?? "",
+    nodeId,
+    incarnation,
+    get directories() {
+      return directories.online.map(({ directoryId }) => directoryId); // of the moment of each registration
+    },
+    listeners: advertised,
+    nodePort: { host: inner?.host ?? "localhost", port: inner?.port ?? 0 },
+    rack: config.rack,
+    cordoned: coversAll(config.settings.list(CORDONED), config.dataDirectories.length),
+    ...(config.exposure?.isRefused === true ? { exposed: config.exposure.why } : {}),
+    previousBrokerEpoch: directories.online[0]?.previousBrokerEpoch ?? -1n,
+    cleanShutdown: wasClean(),
+  });
+
+  return {
+    coordination,
+    services,
+    addresses: advertised.map(({ name, host, port }) => ({ name, host, port })),
+    get clusterId() {
+      return coordination.image.clusterId;
+    },
+    isReady: () => coordination.leased && coordination.controller !== null,
+    awaits: () => coordination.awaits,
+    onReady: (callback) => {
+      if (coordination.leased) callback();
+      else ready.push(callback);
+    },
+    holdRequests: () => admission.hold(),
+    inspect: () => ({
+      replicas: replicas.inspect(),
+      groups: groups.inspect(),
+      image: coordination.image,
+    }),
+    inspectReplicas: () => ({ partitions: replicas.inspect().partitions, image: coordination.image }),
+    async close() {
+      if (config.settings.flag("controlled.shutdown.enable"))
+        await coordination.shutdown.leave({ waitMs: config.settings.number("kontiki.stop.wait.ms"), moveMs: MOVE_MS });
+      groups.close();
+      transactions.close();
+      share.close();
+      deadLetters.close();
+      persister.close();
+      shareState.close();
+      peers.close();
+      await coordination.close();
+      const closed = Promise.all(listeners.map((listener) => listener.close()));
+      admission.close();
+      await closed;
+      services.authenticator.close();
+      await replicas.close();
+      await directories.each((one) => one.close(coordination.brokerEpoch ?? -1n));
+    },
+  };
+}

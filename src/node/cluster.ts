@@ -1,0 +1,211 @@
+/** A cluster inside the caller's process, for tests and embedding. */
+import { openLog, type LogSink } from "../platform/host/logging/logger.js";
+import { freePorts } from "../platform/host/network/free-ports.js";
+import { makeTemporaryFolder, removeFolder, removeIfKilled } from "../platform/host/disk/temporary.js";
+import { RpcHub } from "../platform/host/rpc/hub.js";
+import { makeWorld, type HostWorld } from "../platform/host/world.js";
+import { addressText } from "../platform/world/address.js";
+import { NetworkFault } from "../platform/world/network.js";
+import { startBroker, type BrokerRole } from "./broker-role.js";
+import { brokerCoordination } from "./coordination.js";
+import { COORDINATION, coordinatorIn } from "./coordinator-settings.js";
+import { checkFolders, coordinatorBelow } from "./folders.js";
+import { startController, type ControllerRole } from "./controller-role.js";
+import { jobs } from "./jobs.js";
+import { nodeSettings } from "./dev-settings.js";
+import { nodeReports, processMeter } from "./node-reports.js";
+import type { OwnZooKeeper } from "./own-zookeeper.js";
+import { processConfig, type ProcessConfig } from "./process-config.js";
+import { quorumCoordination } from "./quorum-coordination.js";
+import { UntrustedNodes } from "./security/untrusted-nodes.js";
+import { readSettings, SettingsError } from "./settings.js";
+
+export interface ClusterOptions {
+  /** 1, 3 or 5. */
+  readonly nodes?: number;
+  /** First client port; free ports when left out. */
+  readonly port?: number;
+  /** The data folder; a temporary one, removed at close, when left out. */
+  readonly data?: string;
+  /** `zookeeper`: the nodes use the ZooKeeper that `zookeeper.connect` in the settings names, or else a built-in server. Default `raft`. */
+  readonly coordination?: "raft" | "zookeeper";
+  /** More settings for all nodes, by Kafka's names. */
+  readonly settings?: { readonly [name: string]: string | number | boolean };
+}
+
+export interface Cluster {
+  /** `host:port` of each node. */
+  readonly bootstrap: readonly string[];
+  /** The same, separated by commas. */
+  readonly bootstrapServers: string;
+  /** May be called more than once. */
+  close(): Promise<void>;
+}
+
+interface RunningNode {
+  /** None with ZooKeeper. */
+  readonly controller: ControllerRole | null;
+  readonly broker: BrokerRole;
+}
+
+/** Shared by the nodes of one cluster, with all that has to be released at its end. */
+interface Surroundings {
+  readonly log: LogSink;
+  readonly onFault: (fault: unknown) => void;
+  readonly hubs: RpcHub[];
+  readonly worlds: HostWorld[];
+  zookeeper: OwnZooKeeper | null;
+}
+
+/** A free port may be taken by another cluster before this one listens on it. */
+const PORT_TRIES = 5;
+
+/** Ready for clients when it resolves; leaves nothing behind if it rejects. @throws SettingsError, NetworkFault "address-in-use" */
+export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+  const count = options.nodes ?? 1;
+  if (!Number.isSafeInteger(count) || count < 1)
+    throw new SettingsError(`nodes: ${String(count)} is not a number of nodes: use 1, 3 or 5`);
+  const mayRetry = options.port === undefined && options.data === undefined;
+  for (let tries = 1; ; tries++) {
+    try {
+      return await startOnce(options, count);
+    } catch (error) {
+      const isTaken = error instanceof NetworkFault && error.code === "address-in-use";
+      if (!isTaken || !mayRetry || tries === PORT_TRIES) throw error;
+    }
+  }
+}
+
+async function startOnce(options: ClusterOptions, count: number): Promise<Cluster> {
+  const folder = options.data ?? (await makeTemporaryFolder("kontiki-"));
+  const endWatch = options.data === undefined ? removeIfKilled(folder) : null;
+  const faults: unknown[] = [];
+  let failStart: (fault: unknown) => void = () => undefined;
+  const halted = new Promise<never>((_, reject) => (failStart = reject)); // a halted role never answers
+  const shared: Surroundings = {
+    log: openLog({ level: "silent" }),
+    onFault: (fault) => (faults.push(fault), failStart(fault)),
+    hubs: [],
+    worlds: [],
+    zookeeper: null,
+  };
+  const release = async (): Promise<void> => {
+    for (const world of shared.worlds) world.halt("closed");
+    for (const hub of shared.hubs) hub.close();
+    await shared.zookeeper?.close();
+    if (options.data === undefined) await removeFolder(folder);
+    await endWatch?.();
+  };
+  const nodes = await Promise.race([startNodes(options, count, folder, shared), halted]).catch(
+    async (error: unknown) => {
+      await release();
+      throw error;
+    },
+  );
+  const stopRoles = async (): Promise<void> => {
+    await Promise.all(nodes.map((node) => node.broker.close()));
+    if (options.data === undefined) return; // nothing is kept, and a leader would look for a successor for a second
+    await Promise.all(nodes.flatMap(({ controller }) => (controller === null ? [] : [controller.close()])));
+  };
+  const close = async (): Promise<void> => {
+    await Promise.race([halted, stopRoles()]).finally(release);
+    if (faults.length > 0) throw faults[0];
+  };
+  const bootstrap = nodes.flatMap((node) => node.broker.addresses.map(addressText));
+  let closed: Promise<void> | null = null;
+  return { bootstrap, bootstrapServers: bootstrap.join(","), close: () => (closed ??= close()) };
+}
+
+async function startNodes(
+  options: ClusterOptions,
+  count: number,
+  folder: string,
+  shared: Surroundings,
+): Promise<readonly RunningNode[]> {
+  const more = Object.entries(options.settings ?? {}).map(([name, value]) => [name, String(value)] as const);
+  const coordination = options.coordination ?? coordinatorIn(String(options.settings?.[COORDINATION]));
+  const before = coordinatorBelow(folder);
+  if (before !== null && before !== coordination)
+    throw new SettingsError(
+      `data: ${folder} belongs to a cluster that is coordinated by ${before}: set coordination: "${before}", or use another folder`,
+    );
+  const ports =
+    options.port === undefined
+      ? await freePorts(2 * count)
+      : Array.from({ length: 2 * count }, (_, i) => (options.port as number) + (i < count ? i : 10_000 + i - count));
+  const zookeeper = coordination === "zookeeper" ? await ownZooKeeper(options, folder, shared) : null;
+  shared.zookeeper = zookeeper;
+  const configs = Array.from({ length: count }, (_, index) => {
+    const given = nodeSettings({
+      index,
+      count,
+      ports: ports.slice(0, count),
+      controllerPorts: ports.slice(count),
+      data: folder,
+      zookeeper: coordination === "zookeeper" ? (zookeeper === null ? "" : addressText(zookeeper)) : null,
+    });
+    if (options.settings?.["listeners"] !== undefined) given.delete("advertised.listeners"); // it belongs to the replaced listeners
+    const config = processConfig(readSettings(new Map([...given, ...more])).settings);
+    return { ...config, exposure: null }; // no warning about open controllers in an embedded cluster
+  });
+  for (const config of configs) checkFolders(config);
+  const neighbours = new Map<string, RpcHub>();
+  const placed: { readonly config: ProcessConfig; readonly hub: RpcHub }[] = [];
+  for (const config of configs) {
+    const security = new UntrustedNodes().watching(config.nodeSecurity);
+    // grpc-js runs on the global timers, which a test may fake. Only nodes that authenticate each other go through it.
+    const hub = await RpcHub.start({ ...placeOf(config), security, ...(security === null ? { neighbours } : {}) });
+    shared.hubs.push(hub);
+    placed.push({ config, hub });
+  }
+  const nodes = await Promise.all(placed.map(({ config, hub }) => startNode(config, hub, shared)));
+  await Promise.all(nodes.map((node) => new Promise<void>((resolve) => node.broker.onReady(resolve))));
+  return nodes;
+}
+
+async function ownZooKeeper(
+  { settings }: ClusterOptions,
+  folder: string,
+  { log, onFault }: Surroundings,
+): Promise<OwnZooKeeper | null> {
+  if (settings?.["zookeeper.connect"] !== undefined) return null;
+  const { startOwnZooKeeper } = await import("./own-zookeeper.js");
+  return startOwnZooKeeper({ root: folder, log, onFault });
+}
+
+async function startNode(config: ProcessConfig, hub: RpcHub, shared: Surroundings): Promise<RunningNode> {
+  const world = (role: "controller" | "broker") => {
+    const made = makeWorld({
+      root: config.dataDirectory,
+      syncClass: role === "controller" ? "raft" : "data",
+      rpc: hub,
+      log: shared.log,
+      jobs,
+      onHalt: (halt) => void (halt.cause !== undefined && shared.onFault(halt.cause)),
+    });
+    shared.worlds.push(made);
+    return made;
+  };
+  const brokerWorld = world("broker"); // before any await, so that a failed start finds it
+  const controller = config.coordinator === "raft" ? await startController(world("controller"), config) : null;
+  // After jest.resetModules(), what is loaded on demand gets other classes than the rest: the usual case does without.
+  const coordination =
+    config.coordinator === "raft"
+      ? quorumCoordination(brokerWorld, config)
+      : await brokerCoordination(brokerWorld, config, hub.self);
+  const broker = await startBroker(brokerWorld, config, coordination);
+  broker.services.reporting.reports = nodeReports({
+    world: brokerWorld,
+    coordination,
+    thread: null,
+    meter: processMeter(),
+  });
+  return { controller, broker };
+}
+
+function placeOf(config: ProcessConfig): Parameters<typeof RpcHub.start>[0] {
+  if (config.coordinator === "zookeeper") return { listen: config.rpc.listen, self: config.rpc.advertised };
+  const own = config.controllerAt(config.nodeId);
+  if (config.controllerListener === null || own === null) throw new Error("every node of this cluster is a controller");
+  return { listen: config.controllerListener, self: { host: own.host, port: own.port } };
+}

@@ -1,0 +1,176 @@
+/**
+ * Kafka's config providers, which read values from elsewhere: `${file:/run/secrets/node.properties:password}`, `${dir:/run/secrets:password}`, `${env:PASSWORD}`. They are
+ * declared by `config.providers=file,dir,env`, and `config.providers.file.class=` for each.
+ */
+import { decodeText } from "../platform/base/text-file.js";
+import { readInputFile } from "../platform/host/disk/input-file.js";
+import { absolutePath } from "../platform/host/process/process.js";
+import { listOf } from "../controller/metadata/setting-value.js";
+import { PropertiesError, readProperties } from "./properties.js";
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** An error message that contains no value. */
+interface Wrong {
+  readonly wrong: string;
+}
+
+/** Finds the value of a reference, which is the part behind the provider's name and the colon. */
+type Provider = (reference: string) => string | Wrong;
+
+export interface Resolved {
+  /** Settings with a value from a provider, which no message shows. */
+  readonly secret: ReadonlySet<string>;
+  /** Settings whose value could not be found. */
+  readonly problems: readonly { readonly name: string; readonly wrong: string }[];
+}
+
+const PROVIDERS = "config.providers";
+const PACKAGE = "org.apache.kafka.common.config.provider.";
+/** Kafka's providers, each with its only parameter. */
+const KNOWN: Readonly<
+  Record<string, { readonly limit: string; make(limit: string | null, environment: Environment): Provider | Wrong }>
+> = {
+  FileConfigProvider: { limit: "allowed.paths", make: fileProvider },
+  DirectoryConfigProvider: { limit: "allowed.paths", make: directoryProvider },
+  EnvVarConfigProvider: { limit: "allowlist.pattern", make: environmentProvider },
+};
+/** Values are not resolved again, so that a password may contain anything. */
+const REFERENCE = /\$\{([^}:$]+):([^}]*)\}/g;
+
+/** Does it configure the providers themselves? The environment may do that too. */
+export function isProviderSetting(name: string): boolean {
+  return name.startsWith(`${PROVIDERS}.`);
+}
+
+/**
+ * Replaces each reference by its value, and removes the providers' own settings.
+ *
+ * @param isUsed settings that are ignored are not resolved
+ */
+export function resolveValues(
+  values: Map<string, string>,
+  environment: Environment,
+  isUsed: (name: string) => boolean = () => true,
+): Resolved {
+  const providers = providersOf(values, environment);
+  const secret = new Set<string>();
+  const problems: { name: string; wrong: string }[] = [];
+  for (const name of [...values.keys()]) if (isProviderSetting(name)) values.delete(name);
+  for (const [name, value] of values) {
+    if (!value.includes("${") || !isUsed(name)) continue;
+    const found = value.replace(REFERENCE, (whole, word: string, reference: string) => {
+      secret.add(name);
+      const provider = providers.get(word) ?? {
+        wrong: `${PROVIDERS} names no ${word}: add it there, and ${PROVIDERS}.${word}.class`,
+      };
+      const text = typeof provider === "function" ? provider(reference) : provider;
+      if (typeof text === "string") return text;
+      problems.push({ name, wrong: `${whole}: ${text.wrong}` });
+      return whole;
+    });
+    values.set(name, found);
+  }
+  return { secret, problems };
+}
+
+/** An invalid provider is an error only if it is used. */
+function providersOf(values: ReadonlyMap<string, string>, environment: Environment): Map<string, Provider | Wrong> {
+  return new Map(
+    listOf(values.get(PROVIDERS) ?? "").map((word) => [word, providerOf(`${PROVIDERS}.${word}`, values, environment)]),
+  );
+}
+
+function providerOf(setting: string, values: ReadonlyMap<string, string>, environment: Environment): Provider | Wrong {
+  const named = values.get(`${setting}.class`)?.trim() ?? "";
+  const known = named.startsWith(PACKAGE) ? KNOWN[named.slice(PACKAGE.length)] : undefined;
+  if (known === undefined) {
+    const classes = Object.keys(KNOWN).map((one) => PACKAGE + one);
+    return { wrong: `${setting}.class${named === "" ? " is missing" : `=${named}`}: must be ${classes.join(" or ")}` };
+  }
+  const limit = `${setting}.param.${known.limit}`;
+  const unknown = [...values.keys()].find((name) => name.startsWith(`${setting}.param.`) && name !== limit);
+  if (unknown !== undefined) return { wrong: `${unknown}: no such parameter; there is ${limit}` };
+  return known.make(values.get(limit)?.trim() ?? null, environment);
+}
+
+/** `PATH:KEY`, of a file with `name=value` lines. */
+function fileProvider(limit: string | null): Provider | Wrong {
+  return pathProvider(limit, "the file's path must be followed by a colon and a key in the file", (file, key) => {
+    const bytes = readInputFile(absolutePath(file));
+    return "wrong" in bytes ? bytes : valueIn(decodeText(bytes).text, key);
+  });
+}
+
+function valueIn(text: string, key: string): string | Wrong {
+  try {
+    return readProperties(text).values.get(key) ?? { wrong: `the file has no key ${key}` };
+  } catch (error) {
+    if (error instanceof PropertiesError) return { wrong: `invalid file: ${error.message}` };
+    throw error;
+  }
+}
+
+/** `PATH:FILE`, the content of a file, as in a mounted Secret. */
+function directoryProvider(limit: string | null): Provider | Wrong {
+  const missing = "the folder's path must be followed by a colon and the name of a file in it";
+  return pathProvider(limit, missing, (folder, file) => {
+    if (/[/\\]|^\.*$/.test(file)) return { wrong: "the file name must not contain a folder" };
+    const bytes = readInputFile(absolutePath(`${folder}/${file}`));
+    return "wrong" in bytes ? bytes : withoutLineEnd(decodeText(bytes).text);
+  });
+}
+
+/** @param limit the allowed paths. @param missing the message without a second part. The path ends at the first colon, as in Kafka */
+function pathProvider(
+  limit: string | null,
+  missing: string,
+  read: (path: string, rest: string) => string | Wrong,
+): Provider | Wrong {
+  const isAllowed = allowedPaths(limit);
+  if (typeof isAllowed !== "function") return isAllowed;
+  return (reference) => {
+    const [, path, rest] = /^([^:]*):([^]*)$/.exec(reference) ?? [];
+    if (path === undefined || rest === undefined) return { wrong: missing };
+    return isAllowed(path) ? read(path, rest) : { wrong: `${path} is outside allowed.paths` };
+  };
+}
+
+function environmentProvider(limit: string | null, environment: Environment): Provider | Wrong {
+  const pattern = patternOf(limit ?? ".*");
+  if (pattern === null) return { wrong: "allowlist.pattern is not a valid regular expression" };
+  return (reference) => {
+    const name = reference.replace(/^:/, ""); // Kafka allows an empty path before the name
+    if (!pattern.test(name)) return { wrong: "allowlist.pattern does not allow that variable" };
+    const value = environment[name];
+    return value === undefined ? { wrong: `the variable ${name} is not set` } : withoutLineEnd(value);
+  };
+}
+
+function patternOf(text: string): RegExp | null {
+  try {
+    return new RegExp(`^(?:${text})$`);
+  } catch {
+    return null;
+  }
+}
+
+/** Below one of these, with `..` resolved. Without a limit every path is allowed. */
+function allowedPaths(limit: string | null): ((given: string) => boolean) | Wrong {
+  if (limit === null) return () => true;
+  const given = listOf(limit);
+  const allowed = given.map((one) => absolutePath(one));
+  const relative = given.find((one) => !/^([/\\]|[A-Za-z]:)/.test(one));
+  if (relative !== undefined) return { wrong: `allowed.paths: ${relative} must be an absolute path` };
+  return (place) => {
+    const whole = absolutePath(place);
+    return allowed.some(
+      (one) => whole === one || (whole.startsWith(one) && /[/\\]/.test(one.slice(-1) + whole.charAt(one.length))),
+    );
+  };
+}
+
+/** Editors and `echo` end a file with a line break, which is not part of the password. */
+function withoutLineEnd(text: string): string {
+  return text.replace(/[\r\n]+$/, "");
+}

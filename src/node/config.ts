@@ -1,0 +1,279 @@
+/**
+ * The configuration of one node, read from its settings: identity, roles, listeners and peers. BrokerConfig is the part that every broker needs, also one that is coordinated by
+ * ZooKeeper.
+ */
+import { nodeId, type NodeId, type Uuid } from "../platform/base/ids.js";
+import type { AccessConfig } from "../broker/server/acl-authorizer.js";
+import type { OriginOf } from "../broker/server/dialled-address.js";
+import type { ListenerImage } from "../controller/metadata/image.js";
+import type { PeerTls } from "../broker/replication/follower/replica-client.js";
+import { isWildcard, readAddress, readListeners, type Address, type NamedAddress } from "./addresses.js";
+import { exposureOf, type Exposure } from "../protocol/security/exposed-controllers.js";
+import type { ListenerSecurity, SecurityProtocol } from "../protocol/security/listener-security.js";
+import { readQuorum, type Voter } from "./quorum-config.js";
+import { accessConfig } from "./security/access-settings.js";
+import { interBrokerListener, listenerProtocols, listenerSecurity } from "./security/listener-security.js";
+import { type NodeSecurity, readNodeSecurity, readPeerTls } from "./security/node-security.js";
+import { SettingsError, type Settings } from "./settings.js";
+
+export interface BrokerConfig {
+  readonly nodeId: NodeId;
+  /** Where clients and followers connect. Empty without the broker role. */
+  readonly listeners: readonly ListenerConfig[];
+  readonly interBrokerListener: string;
+  /** TLS identity for connections to other brokers. */
+  readonly peerTls: PeerTls;
+  /** The first of `dataDirectories`. */
+  readonly dataDirectory: string;
+  readonly dataDirectories: readonly string[];
+  /** Advertised where neither the listener nor advertised.listeners has a host. */
+  readonly machineName: string;
+  /** For listeners with `isDialled`; only a real process has it. */
+  readonly originOf?: OriginOf;
+  readonly rack: string | null;
+  /** Metrics and health; null: off. */
+  readonly http: Address | null;
+  /** Null: there is no authorizer, and everything is allowed. */
+  readonly access: AccessConfig | null;
+  /** Set if clients that reach the controllers could change ACLs. */
+  readonly exposure: Exposure | null;
+  readonly settings: Settings;
+  /** Of the process that this one continues, with all that it had written: its registration stands. Only a test's restore can know that. */
+  readonly incarnation?: Uuid;
+}
+
+/** A node of a cluster with a Raft quorum: a controller, a broker, or both. */
+export interface NodeConfig extends BrokerConfig {
+  readonly coordinator: "raft";
+  readonly roles: { readonly broker: boolean; readonly controller: boolean };
+  /** The initial voters. Once the cluster is bootstrapped, voters are in its metadata log. */
+  readonly voters: readonly Voter[];
+  /** The address of a node's controller; null if it is not in the settings. */
+  readonly controllerAt: (id: NodeId) => Address | null;
+  /** May this node bootstrap a new cluster? Otherwise it waits for an existing one. */
+  readonly mayBootstrap: boolean;
+  /** Where this node's rpc server listens; null without the controller role. */
+  readonly controllerListener: Address | null;
+  /** Of the controllers' listener, which brokers connect to as well. */
+  readonly nodeSecurity: NodeSecurity | null;
+  readonly metadataDirectory: string;
+}
+
+export interface ListenerConfig {
+  readonly name: string;
+  /** Where it listens; an empty host: on all interfaces. */
+  readonly bind: Address;
+  /** The address for clients; an empty host: the machine's name. */
+  readonly advertised: ListenerImage;
+  readonly security: ListenerSecurity;
+  /** Clients are told the address that they have dialled, where it is known. */
+  readonly isDialled?: true;
+}
+
+const DIRECTORIES_MAX = 64;
+/** In `cordoned.log.dirs`: all directories. */
+export const ALL_DIRECTORIES = "*";
+
+/** @param machineName by which other machines reach this one. @throws SettingsError, with a line for each problem */
+export function nodeConfig(settings: Settings, machineName = "localhost"): NodeConfig {
+  const id = identity(settings);
+  const roleNames = settings.list("process.roles");
+  if (roleNames.length === 0)
+    throw new SettingsError("process.roles is required: broker, controller, or broker,controller");
+  if (new Set(roleNames).size !== roleNames.length) throw new SettingsError("process.roles: duplicate role");
+  const roles = { broker: roleNames.includes("broker"), controller: roleNames.includes("controller") };
+  const controllerNames = settings.list("controller.listener.names").map((name) => name.toUpperCase());
+  if (controllerNames.length === 0)
+    throw new SettingsError(
+      "controller.listener.names is required: the name of the controllers' listener, for instance CONTROLLER",
+    );
+  const given = readAllListeners(settings, controllerNames);
+  const listening = roles.broker ? readBrokerListeners(settings, given, controllerNames) : NO_LISTENERS;
+  const controllerListener = roles.controller
+    ? (given.all.find((one) => controllerNames.includes(one.name)) ?? null)
+    : null;
+  if (roles.controller && controllerListener === null)
+    throw new SettingsError(
+      `listeners: add ${controllerNames[0] ?? "CONTROLLER"}://host:port, the controller role listens there`,
+    );
+  const controllerName = controllerListener?.name ?? controllerNames[0] ?? "";
+  const { voters, controllerAt } = readQuorum(settings, {
+    id,
+    controller: roles.controller,
+    at: [...given.all, ...given.advertised].filter((one) => one.name === controllerListener?.name),
+  });
+  return {
+    ...readCommon(settings, machineName, given),
+    coordinator: "raft",
+    nodeId: id,
+    roles,
+    voters,
+    controllerAt,
+    mayBootstrap: settings.flag("kontiki.quorum.found"),
+    ...listening,
+    controllerListener: controllerListener && { host: controllerListener.host, port: controllerListener.port },
+    nodeSecurity: readNodeSecurity(settings, {
+      name: controllerName,
+      protocol: given.protocols.get(controllerName) ?? "PLAINTEXT",
+      host: controllerListener?.host ?? null,
+    }),
+  };
+}
+
+/**
+ * A broker that is not coordinated by a Raft quorum: settings of controllers are not read.
+ *
+ * @param reserved names of listeners that are not for clients. @throws SettingsError
+ */
+export function brokerConfig(
+  settings: Settings,
+  machineName = "localhost",
+  reserved: readonly string[] = [],
+): BrokerConfig {
+  const nodeId = identity(settings);
+  const given = readAllListeners(settings, reserved);
+  return {
+    nodeId,
+    ...readBrokerListeners(settings, given, reserved),
+    ...readCommon(settings, machineName, given),
+  };
+}
+
+/** All that does not depend on the coordinator. */
+function readCommon(settings: Settings, machineName: string, { all }: Listeners) {
+  const directories = readDirectories(settings);
+  const listeners = all.map((one) => one.name);
+  checkAmong(settings, "early.start.listeners", "listeners", listeners);
+  return {
+    ...directories,
+    machineName,
+    rack: settings.text("broker.rack"),
+    http: readHttp(settings),
+    access: accessConfig(settings),
+    exposure: exposureOf((name) => settings.text(name)),
+    settings,
+  };
+}
+
+function identity(settings: Settings): NodeId {
+  if (!settings.has("node.id") || settings.number("node.id") < 0)
+    throw new SettingsError("node.id is required: a number from 0 up, different for each node");
+  const [node, broker] = [settings.text("node.id"), settings.text("broker.id")];
+  if (node !== broker) throw new SettingsError(`node.id and broker.id differ (${node} and ${broker}): keep node.id`);
+  return nodeId(settings.number("node.id"));
+}
+
+interface Listeners {
+  readonly all: readonly NamedAddress[];
+  readonly advertised: readonly NamedAddress[];
+  readonly protocols: ReadonlyMap<string, SecurityProtocol>;
+}
+
+/** All listeners of the node, including the controllers'. */
+function readAllListeners(settings: Settings, controllerNames: readonly string[]): Listeners {
+  const all = readListeners(settings.list("listeners"), "listeners");
+  const twice = all.find(
+    (one, i) => one.port !== 0 && all.findIndex((other) => other.port === one.port && other.host === one.host) < i,
+  );
+  if (twice !== undefined)
+    throw new SettingsError(`listeners: ${twice.name} has the same port as another listener: use a port for each`);
+  const advertised = readListeners(settings.list("advertised.listeners"), "advertised.listeners");
+  const protocols = listenerProtocols(
+    settings,
+    all.map((one) => one.name),
+    controllerNames,
+  );
+  return { all, advertised, protocols };
+}
+
+type Listening = Pick<BrokerConfig, "listeners" | "interBrokerListener" | "peerTls">;
+
+const NO_LISTENERS: Listening = { listeners: [], interBrokerListener: "", peerTls: null };
+
+function readBrokerListeners(
+  settings: Settings,
+  { all, advertised, protocols }: Listeners,
+  controllerNames: readonly string[],
+): Listening {
+  const own = all.filter((one) => !controllerNames.includes(one.name));
+  if (own.length === 0)
+    throw new SettingsError("listeners: a broker needs a listener for clients, for instance PLAINTEXT://:9092");
+  for (const one of advertised) {
+    if (!all.some((listener) => listener.name === one.name))
+      throw new SettingsError(`advertised.listeners: ${one.name} is not in listeners`);
+    if (isWildcard(one.host))
+      throw new SettingsError(`advertised.listeners: clients cannot connect to ${one.host}: use a host name`);
+  }
+  if (settings.has("advertised.listeners") && !advertised.some((one) => !controllerNames.includes(one.name))) {
+    throw new SettingsError(
+      "advertised.listeners: a listener for clients is missing, for instance PLAINTEXT://host:9092",
+    );
+  }
+  const listeners = own.map((one): ListenerConfig => {
+    const shown = advertised.find((other) => other.name === one.name) ?? one;
+    const isDialled =
+      settings.flag("kontiki.advertise.dialled") && [one, shown].every(({ host }) => host === "" || isWildcard(host));
+    if (isWildcard(shown.host) && !isDialled)
+      throw new SettingsError(
+        `listeners: clients cannot connect to ${one.host}: add advertised.listeners=${one.name}://HOST:${one.port} with the name of this machine`,
+      );
+    const protocol = protocols.get(one.name) ?? "PLAINTEXT";
+    return {
+      name: one.name,
+      bind: { host: one.host, port: one.port },
+      advertised: { name: one.name, host: isDialled ? "" : shown.host, port: shown.port, protocol },
+      security: listenerSecurity(settings, one.name, protocol),
+      ...(isDialled ? { isDialled } : {}),
+    };
+  });
+  const inner = interBrokerListener(settings, listeners);
+  const peerTls = readPeerTls(
+    settings,
+    listeners.find((one) => one.name === inner),
+  );
+  return { listeners, interBrokerListener: inner, peerTls };
+}
+
+function readDirectories(
+  settings: Settings,
+): Pick<NodeConfig, "dataDirectory" | "dataDirectories" | "metadataDirectory"> {
+  const directories = [...new Set(settings.list(settings.has("log.dirs") ? "log.dirs" : "log.dir"))];
+  const dataDirectory = directories[0] ?? "";
+  const metadataDirectory = settings.text("metadata.log.dir") || dataDirectory;
+  for (const path of [dataDirectory, ...directories.slice(1)]) checkFolder("log.dirs", path);
+  checkApart(directories);
+  checkFolder("metadata.log.dir", metadataDirectory);
+  checkAmong(settings, "cordoned.log.dirs", "log.dirs", [...directories, ALL_DIRECTORIES]);
+  return { dataDirectory, dataDirectories: directories, metadataDirectory };
+}
+
+function checkApart(directories: readonly string[]): void {
+  if (directories.length > DIRECTORIES_MAX)
+    throw new SettingsError(`log.dirs has ${directories.length} folders: a node takes ${DIRECTORIES_MAX} at most`);
+  for (const outer of directories) {
+    const inner = directories.find((path) => path.startsWith(`${outer}/`) || path.startsWith(`${outer}\\`));
+    if (inner !== undefined)
+      throw new SettingsError(`log.dirs: ${inner} is inside ${outer}: give each disk a folder beside the others`);
+  }
+}
+
+/** Refuses paths with typical mistakes of settings files. */
+function checkFolder(setting: string, path: string): void {
+  if (path === "") throw new SettingsError(`${setting} is required: the folder for this node's data`);
+  if (/[\u0000-\u001f]/.test(path))
+    throw new SettingsError(
+      `${setting}: ${JSON.stringify(path)} contains a control character: in a settings file a backslash is written as \\\\`,
+    );
+  if (/(^|\/)(["']).*\2$/.test(path))
+    throw new SettingsError(`${setting}: ${path}: the quotes would be part of the path: remove them`);
+}
+
+function checkAmong(settings: Settings, name: string, other: string, known: readonly string[]): void {
+  const strange = settings.list(name).find((one) => !known.some((item) => item.toUpperCase() === one.toUpperCase()));
+  if (strange !== undefined) throw new SettingsError(`${name}: ${strange} is not in ${other}`);
+}
+
+function readHttp(settings: Settings): Address | null {
+  const text = settings.text("kontiki.http.listener") ?? "";
+  return text === "" ? null : readAddress(text.replace(/^http:\/\//, ""), "kontiki.http.listener");
+}

@@ -1,0 +1,141 @@
+/** The console of a node, from its settings. Settings with which it would be a way around the cluster's logins or rules prevent the start. */
+import type { ListenerTls } from "../../protocol/security/listener-security.js";
+import { type Address, isLoopback, isWildcard, readAddress } from "../addresses.js";
+import type { BrokerConfig, ListenerConfig } from "../config.js";
+import { tlsSecurity } from "../security/tls-security.js";
+import { Settings, SettingsError } from "../settings.js";
+
+export interface ConsoleConfig {
+  readonly at: Address;
+  readonly tls: ListenerTls | null;
+  /** Where the console connects to brokers. */
+  readonly listener: ListenerConfig;
+  readonly urls: readonly URL[];
+  readonly allowsChanges: boolean;
+}
+
+export const LISTENER = "kontiki.console.listener";
+const LOGIN_LISTENER = "kontiki.console.login.listener";
+const URLS = "kontiki.console.url";
+const KEYSTORE = "kontiki.console.keystore";
+
+type Node = Pick<BrokerConfig, "settings" | "listeners" | "interBrokerListener" | "access">;
+
+/** @returns null: it is off, or the node is no broker. @throws SettingsError */
+export function consoleConfig(node: Node): ConsoleConfig | null {
+  const { settings, listeners } = node;
+  const text = settings.text(LISTENER) ?? "";
+  if (text === "" || listeners.length === 0) return null;
+  const { scheme, at } = readListener(text);
+  const listener = chooseListener(node);
+  const urls = settings.list(URLS).map(readUrl);
+  const hasKeystore = (settings.text(`${KEYSTORE}.location`) ?? "") !== "";
+  if (hasKeystore && scheme === "http")
+    throw new SettingsError(`${KEYSTORE}.location is set, and ${LISTENER} begins with http://: write https://`);
+  const hasTls =
+    scheme === null ? hasKeystore || (listener.security.tls !== null && !isLoopback(at.host)) : scheme === "https";
+  const config = {
+    at,
+    tls: hasTls ? readTls(settings, listener, hasKeystore) : null,
+    listener,
+    urls,
+    allowsChanges: settings.flag("kontiki.console.changes"),
+  };
+  if (listener.security.sasl === null) checkOpen(config, node);
+  else checkPasswords(config);
+  return config;
+}
+
+/** `8080` is on loopback, `:8080` on all interfaces. */
+function readListener(text: string): { readonly scheme: string | null; readonly at: Address } {
+  const [, given, rest = ""] = /^(?:(\w+):\/\/)?(.*?)\/?$/s.exec(text) ?? [];
+  const scheme = given?.toLowerCase() ?? null;
+  if (scheme !== null && scheme !== "http" && scheme !== "https")
+    throw new SettingsError(`${LISTENER}: ${text} must begin with https://, http://, or the host`);
+  if (rest.includes("/")) throw new SettingsError(`${LISTENER}: ${text} has a path: that belongs in ${URLS}`);
+  return { scheme, at: readAddress(/^\d+$/.test(rest) ? `localhost:${rest}` : rest, LISTENER, text) };
+}
+
+function readUrl(text: string): URL {
+  if (!/^https?:\/\/[^?#@]+$/i.test(text) || !URL.canParse(text))
+    throw new SettingsError(`${URLS}: write the address that browsers open, such as https://tools.example.com/kafka/`);
+  return new URL(text.endsWith("/") ? text : `${text}/`);
+}
+
+/** If any listener checks who its clients are, the console has logins, or does not run. */
+function chooseListener({ settings, listeners, interBrokerListener }: Node): ListenerConfig {
+  const isGuarded = listeners.some(
+    ({ security: { sasl, tls } }) => sasl !== null || (tls?.clients ?? "none") !== "none",
+  );
+  const flawOf = ({ security: { sasl, tls } }: ListenerConfig): string | null => {
+    if (tls?.clients === "required") return "requires client certificates, and the console never uses the node's";
+    return isGuarded && sasl === null
+      ? "has no logins, so the console would let in whom other listeners keep out"
+      : null;
+  };
+  // Brokers certainly reach each other's inter-broker listener, but people's logins are rather for another one.
+  const rank = ({ name, security }: ListenerConfig) =>
+    isGuarded
+      ? 2 * Number(security.tls === null) + Number(name === interBrokerListener)
+      : Number(name !== interBrokerListener);
+  const usable = listeners.filter((one) => flawOf(one) === null).sort((a, b) => rank(a) - rank(b));
+  const [best] = usable;
+  if (best === undefined)
+    throw new SettingsError(
+      `${LISTENER}: clients of this node authenticate by certificates, which a browser cannot pass on: add a listener with SASL that does not require them, or remove this setting`,
+    );
+  const name = settings.text(LOGIN_LISTENER)?.toUpperCase() || best.name;
+  const named = listeners.find((one) => one.name === name);
+  if (named !== undefined && usable.includes(named)) return named;
+  const flaw = named === undefined ? "is not among the broker's listeners" : flawOf(named);
+  throw new SettingsError(`${LOGIN_LISTENER}: ${name} ${flaw}: use ${usable.map((one) => one.name).join(" or ")}`);
+}
+
+function readTls(settings: Settings, listener: ListenerConfig, hasKeystore: boolean): ListenerTls {
+  const tls = hasKeystore
+    ? ownTls(settings.of(listener.name))
+    : (listener.security.tls ?? tlsSecurity(settings.of(listener.name), listener.name));
+  if (tls.current().own !== null) return tls;
+  throw new SettingsError(
+    `${LISTENER}: HTTPS needs a certificate: set ${KEYSTORE}.location to a PEM or PKCS#12 file with the certificate and its key`,
+  );
+}
+
+/** The console's certificate, with the listener's versions and ciphers. */
+function ownTls(settings: Settings): ListenerTls {
+  const sources = [
+    ...["location", "password"].map((part) => [`ssl.keystore.${part}`, `${KEYSTORE}.${part}`] as const),
+    ...["ssl.protocol", "ssl.enabled.protocols", "ssl.cipher.suites"].map((name) => [name, name] as const),
+  ];
+  const given = sources
+    .filter(([, from]) => settings.has(from))
+    .map(([name, from]) => [name, settings.text(from) ?? ""] as const);
+  try {
+    return tlsSecurity(new Settings(new Map(given)), "console");
+  } catch (error) {
+    if (!(error instanceof SettingsError)) throw error;
+    const message = error.message.replace("listener console: ", "").replaceAll("ssl.key.", "ssl.keystore.");
+    throw new SettingsError(message.replaceAll("ssl.keystore", KEYSTORE));
+  }
+}
+
+function checkPasswords({ at, tls, urls }: ConsoleConfig): void {
+  if (tls !== null || isLoopback(at.host) || urls.some(({ protocol }) => protocol === "https:")) return;
+  throw new SettingsError(
+    `${LISTENER}: passwords would cross the network in plain text: write https://${at.host}:${at.port}, or ${at.port} alone for loopback; behind a proxy with TLS, set ${URLS}=https://...`,
+  );
+}
+
+/** Without logins, the console must not be open to more people than the listener is. */
+function checkOpen({ at, listener, urls }: ConsoleConfig, { access }: Node): void {
+  const advice = `write ${at.port} alone for loopback, or add a listener with SASL`;
+  if (access !== null && (!isLoopback(at.host) || urls.length > 0))
+    throw new SettingsError(
+      `${LISTENER}: without logins, every browser would have the rights that ACLs give this node's address: ${advice}${urls.length > 0 ? `; and remove ${URLS}` : ""}`,
+    );
+  const { host } = listener.bind;
+  if (!isLoopback(at.host) && host !== "" && !isWildcard(host) && host !== at.host)
+    throw new SettingsError(
+      `${LISTENER}: without logins, the console would open the cluster beyond ${host}, where ${listener.name} listens: ${isLoopback(host) ? "" : `write ${host}:${at.port}, or `}${advice}`,
+    );
+}

@@ -1,0 +1,35 @@
+/** A console on loopback for a cluster without logins, served by a program beside it, such as `kontiki dev`. */
+import type { Remote } from "../../platform/world/network.js";
+import type { ApiSettings, LogLine } from "./api-call.js";
+import { ApiThread } from "./api-thread.js";
+import { serveConsole } from "./serve.js";
+
+export interface LocalConsole {
+  readonly url: string;
+  close(): Promise<void>;
+}
+
+/** @throws NetworkFault "address-in-use", "failed" */
+export async function serveLocalConsole(options: {
+  /** 0: a free one. */
+  readonly port: number;
+  /** None: there is no cluster. */
+  readonly bootstrap: readonly Remote[];
+  readonly allowsChanges?: boolean;
+  readonly fixed?: ApiSettings["fixed"];
+  readonly log?: (line: LogLine) => void;
+}): Promise<LocalConsole> {
+  const { port, bootstrap, fixed = {}, log = () => undefined } = options;
+  const hasCluster = bootstrap.length > 0;
+  const allowsChanges = hasCluster && options.allowsChanges !== false;
+  const server = await serveConsole({
+    at: { host: "localhost", port },
+    tls: null,
+    hasLogins: false,
+    names: [],
+    urls: [],
+    api: new ApiThread({ mechanisms: [], subjectClaim: "sub", allowsChanges, hasCluster, fixed }, log),
+    cluster: () => ({ bootstrap }),
+  });
+  return { url: `http://127.0.0.1:${server.port}`, close: () => server.close() };
+}

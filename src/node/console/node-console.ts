@@ -1,0 +1,96 @@
+/** The console of a node: it reaches the cluster at this node's own listener. */
+import type { HttpServer } from "../../platform/host/http/http.js";
+import { ownAddresses } from "../../platform/host/network/listening.js";
+import type { MetadataImage } from "../../controller/metadata/image.js";
+import { addressText } from "../../platform/world/address.js";
+import type { Logger } from "../../platform/world/logger.js";
+import { NetworkFault } from "../../platform/world/network.js";
+import { isLoopback, isWildcard } from "../addresses.js";
+import type { BrokerRole } from "../broker-role.js";
+import type { BrokerConfig } from "../config.js";
+import { SettingsError } from "../settings.js";
+import type { ClusterAccess } from "./api-call.js";
+import { ApiThread } from "./api-thread.js";
+import { type ConsoleConfig, LISTENER } from "./config.js";
+import { principalsWithHostRules } from "./host-rules.js";
+import { serveConsole } from "./serve.js";
+
+type Broker = Pick<BrokerRole, "addresses" | "coordination">;
+
+/** @param broker null while it starts. @throws SettingsError if it cannot listen */
+export async function serveNodeConsole(
+  config: ConsoleConfig,
+  node: BrokerConfig,
+  broker: () => Broker | null,
+  logger: Logger,
+): Promise<HttpServer> {
+  const { at, tls, urls, listener, allowsChanges } = config;
+  const { sasl } = listener.security;
+  const mechanisms = sasl?.mechanisms ?? [];
+  const settings = {
+    mechanisms,
+    subjectClaim: sasl?.tokens?.subjectClaim ?? "",
+    allowsChanges,
+    hasCluster: true,
+    fixed: {},
+  };
+  const names = [node.machineName, at.host, ...node.listeners.map(({ advertised }) => advertised.host)];
+  const access = accessOf(config, node);
+  const server = await serveConsole({
+    at,
+    tls,
+    urls,
+    hasLogins: sasl !== null,
+    names: names.filter((name) => name !== "").map((name) => name.toLowerCase()),
+    api: new ApiThread(settings, ({ level, fields, message }) => logger[level](fields, message)),
+    cluster() {
+      const running = broker();
+      return running === null ? null : access(running);
+    },
+  }).catch((error: unknown) => {
+    if (!(error instanceof NetworkFault)) throw error;
+    const why = error.code === "address-in-use" ? "the port is in use: choose another" : error.message;
+    throw new SettingsError(`${LISTENER}: cannot listen at ${addressText(at)}: ${why}`);
+  });
+  const host = isEverywhere(at.host) ? listener.advertised.host || node.machineName : at.host;
+  const url = `${tls === null ? "http" : "https"}://${addressText({ host, port: server.port })}`;
+  logger.info({ url, listener: listener.name, changes: allowsChanges }, "console listening");
+  if (sasl === null && !isLoopback(at.host))
+    logger.warn({ url }, "the console has no logins, like the cluster: whoever reaches it can read all records");
+  return server;
+}
+
+function accessOf({ listener }: ConsoleConfig, { access }: BrokerConfig): (broker: Broker) => ClusterAccess {
+  const {
+    bind,
+    security: { tls, sasl },
+  } = listener;
+  const affected = new WeakMap<MetadataImage, ReadonlySet<string>>();
+  const affectedIn = (image: MetadataImage) => {
+    const principals = affected.get(image) ?? principalsWithHostRules(image, ownAddresses());
+    affected.set(image, principals);
+    return principals;
+  };
+  return ({ addresses, coordination }) => {
+    const { host, port } = addresses.find(({ name }) => name === listener.name) ?? listener.advertised;
+    const bound = { host: isEverywhere(bind.host) ? "127.0.0.1" : bind.host, port: bind.port || port };
+    return {
+      bootstrap: [{ host, port }],
+      own: { advertised: { host, port }, bound },
+      ...(tls !== null && {
+        tls: {
+          authorities: tls.current().authorities,
+          versions: tls.versions,
+          ciphers: tls.ciphers,
+          checksNames: tls.checksNames,
+        },
+      }),
+      ...(access !== null &&
+        sasl !== null && { hostRules: { affected: affectedIn(coordination.image), superUsers: access.superUsers } }),
+    };
+  };
+}
+
+function isEverywhere(host: string): boolean {
+  return host === "" || isWildcard(host);
+}

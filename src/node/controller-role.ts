@@ -1,0 +1,67 @@
+/** The controller role: the Raft quorum, and the service that decides on metadata. It runs in any thread. */
+import { serveEvents } from "../broker/server/events/controller-calls.js";
+import type { ControlledShutdown } from "../controller/coordination/shutdown/controlled-shutdown.js";
+import { ControllerShutdown } from "../controller/coordination/shutdown/controller-shutdown.js";
+import type { MetadataMachine } from "../controller/quorum/machine.js";
+import { ControllerService } from "../controller/quorum/service.js";
+import { meterController } from "./metrics/controller-metrics.js";
+import { startQuorum } from "../controller/raft/driver.js";
+import type { MetadataImage } from "../controller/metadata/image.js";
+import { FEATURE_LEVEL } from "../controller/metadata/records.js";
+import type { Quorum, QuorumInspection, StateMachine } from "../controller/raft/quorum.js";
+import type { World } from "../platform/world/world.js";
+import type { NodeConfig } from "./config.js";
+
+export interface ControllerRole {
+  readonly quorum: Quorum;
+  /** Plain data, no effects: the quorum, and the metadata as committed and applied here. */
+  inspect(): {
+    readonly quorum: QuorumInspection;
+    readonly service: ReturnType<ControllerService["inspect"]>;
+    readonly image: MetadataImage;
+  };
+  /** Of a node without a broker. */
+  readonly shutdown: ControlledShutdown;
+  /** Hands leadership over, then ends. */
+  close(): Promise<void>;
+}
+
+/** @param wrap puts something around the state machine of the quorum, as comparisons do */
+export async function startController(
+  world: World,
+  config: NodeConfig,
+  wrap: (machine: MetadataMachine) => StateMachine = (machine) => machine,
+): Promise<ControllerRole> {
+  const service = new ControllerService(world, config.settings);
+  meterController(world.meter, service.activeStats, () => service.machine.image);
+  const quorum = await startQuorum(
+    world,
+    {
+      nodeId: config.nodeId,
+      directory: `${config.metadataDirectory}/quorum`,
+      peers: config.voters,
+      ...(config.settings.has("kontiki.quorum.size") ? { controllerAt: config.controllerAt } : {}),
+      mayBootstrap: config.mayBootstrap,
+      reads: FEATURE_LEVEL,
+      segmentBytes: config.settings.number("kontiki.quorum.segment.bytes"),
+      snapshotEntries: config.settings.number("kontiki.quorum.snapshot.entries"),
+      ...(config.settings.has("controller.quorum.election.timeout.ms")
+        ? { electionMs: config.settings.number("controller.quorum.election.timeout.ms") }
+        : {}),
+    },
+    wrap(service.machine),
+  );
+  service.attach(quorum);
+  serveEvents(world, config.nodeId, () => quorum.status());
+  const member = new ControllerShutdown(world, config.nodeId, quorum, service.stops);
+  const close = (): Promise<void> => {
+    member.close();
+    return quorum.close();
+  };
+  return {
+    quorum,
+    shutdown: member.shutdown,
+    inspect: () => ({ quorum: quorum.inspect(), service: service.inspect(), image: service.machine.image }),
+    close,
+  };
+}

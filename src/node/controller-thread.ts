@@ -1,0 +1,90 @@
+/** The controller in a thread of its own, since a late heartbeat could cause an election. The node's RPC hub, with grpc-js, runs here too. */
+import "../platform/host/process/launch.js";
+import type { Patience } from "../controller/coordination/shutdown/controlled-shutdown.js";
+import { openLog, type LogLevel } from "../platform/host/logging/logger.js";
+import { observeThread } from "../platform/host/metrics/process-metrics.js";
+import { RpcHub } from "../platform/host/rpc/hub.js";
+import { threadSide, type ThreadSide } from "../platform/host/threads/thread.js";
+import { makeWorld } from "../platform/host/world.js";
+import { keepYoungHeapSmall } from "../platform/host/process/young-heap.js";
+import { nodeConfig } from "./config.js";
+import { startController } from "./controller-role.js";
+import { UntrustedNodes } from "./security/untrusted-nodes.js";
+import { LoneVoter } from "./lone-voter.js";
+import { serveReport } from "./node-reports.js";
+import { Settings } from "./settings.js";
+import { whereClientsConnect, WrongPort } from "./wrong-port.js";
+
+export interface ControllerThreadData {
+  readonly given: readonly (readonly [string, string])[];
+  readonly level: LogLevel;
+}
+
+/** The response to `status`. */
+export interface ControllerStatus {
+  readonly leader: number | null;
+  /** In a sentence: why there is no leader. */
+  readonly awaits: string | null;
+  /** For how long it has been behind the leader's committed log. */
+  readonly behindMs?: number;
+  /** There is no leader because the other voters are not running: lone-voter.ts. */
+  readonly waitsInVain?: boolean;
+}
+
+async function run(side: ThreadSide): Promise<void> {
+  const { given, level } = side.data as ControllerThreadData; // what run-node.ts passes
+  const config = nodeConfig(new Settings(new Map(given)));
+  const own = config.controllerAt(config.nodeId);
+  if (config.controllerListener === null || own === null) throw new Error("a controller has a listener");
+  keepYoungHeapSmall();
+  const log = openLog({ level });
+  const untrusted = new UntrustedNodes();
+  let wrongPort: WrongPort | null = null;
+  const hub = await RpcHub.start({
+    listen: config.controllerListener,
+    self: { host: own.host, port: own.port },
+    security: untrusted.watching(config.nodeSecurity),
+    onStranger: (host, opening) => wrongPort?.note(host, opening),
+    ...(config.roles.broker && config.voters.length === 1 ? { neighbours: new Map() } : {}), // most likely alone
+  });
+  const world = makeWorld({
+    root: config.metadataDirectory,
+    syncClass: "raft",
+    rpc: hub,
+    log,
+    logFields: { node: config.nodeId, role: "controller" },
+    meterLabels: { role: "controller" },
+    onHalt: (halt) => {
+      log.flush();
+      side.send({ halted: halt.reason, fault: halt.cause !== undefined });
+    },
+  });
+  if (config.nodeSecurity !== null) untrusted.logTo(world, config.nodeSecurity);
+  const role = await startController(world, config);
+  wrongPort = new WrongPort(world.clock, world.logger, "the port of the controllers", () =>
+    whereClientsConnect(role.inspect().image, config),
+  );
+  hub.attach(side.rpcPort); // streams of the broker have been queued until here
+  if (config.http !== null) observeThread(world.meter, "controller");
+  if (!config.roles.broker) serveReport(world);
+  side.answer("metrics", () => world.metrics());
+  const lone = new LoneVoter(world);
+  side.answer("status", async (): Promise<ControllerStatus> => {
+    const { leader, awaits, behindMs = Infinity, electorate } = role.quorum.status();
+    return { leader, awaits, behindMs, waitsInVain: electorate !== undefined && (await lone.check(electorate)) };
+  });
+  side.answer("leave", (patience) => role.shutdown.leave(patience as Patience));
+  side.answer("stay", () => role.shutdown.stay());
+  side.answer("standing", () => role.shutdown.standing);
+  side.answer("may-stop", (deadlineMs) => role.shutdown.ask(deadlineMs as number));
+  side.answer("hand-over", () => role.quorum.status().voters.length < 2 || role.quorum.transferLeadership());
+  side.answer("close", async () => {
+    await role.close();
+    hub.close();
+    log.flush();
+  });
+  side.ready({ port: hub.port });
+}
+
+const side = threadSide();
+if (side !== null) run(side).catch((error: unknown) => side.failed(error));

@@ -1,0 +1,46 @@
+/** Checks that settings fit the coordinator, Raft or ZooKeeper: those of the other one are a mistake, or from a file that was written for it. */
+import type { Coordinator } from "../controller/metadata/broker-settings.js";
+import { listOf } from "../controller/metadata/setting-value.js";
+
+export type { Coordinator };
+export const COORDINATION = "kontiki.coordination";
+const ZOOKEEPER = "zookeeper.connect";
+const ROLES = "process.roles";
+
+/** The error message, and the setting that it is about. */
+export interface Misplaced {
+  readonly name: string;
+  readonly wrong: string;
+}
+
+type Given = ReadonlyMap<string, string>;
+
+/** Ignores case. Other values are refused where settings are validated. */
+export function coordinatorIn(text: string | null | undefined): Coordinator {
+  return text?.trim().toLowerCase() === "zookeeper" ? "zookeeper" : "raft";
+}
+
+/** Refuses a file for Kafka on ZooKeeper, where the nodes have a quorum of their own. A file for KRaft may still have zookeeper.connect. */
+export function withoutZooKeeper(given: Given): Misplaced | null {
+  if (!given.has(ZOOKEEPER) || given.has(ROLES) || given.has(COORDINATION)) return null;
+  return { name: ZOOKEEPER, wrong: `${ZOOKEEPER}=${given.get(ZOOKEEPER)?.trim()}: ${IN_ITS_PLACE}` };
+}
+
+const IN_ITS_PLACE = `the nodes store the metadata themselves, without ZooKeeper. Replace it by process.roles=broker,controller and node.id=1, controller.listener.names=CONTROLLER, \
+add CONTROLLER://:9093 to listeners, and list all controllers: controller.quorum.voters=1@host1:9093,2@host2:9093,3@host3:9093; or keep ZooKeeper with ${COORDINATION}=zookeeper`;
+
+/** Refuses settings of a Raft quorum beside ZooKeeper. */
+export function quorumBesideZooKeeper(given: Given): Misplaced | null {
+  const names = [...given]
+    .filter(([name, value]) =>
+      name === ROLES ? listOf(value).includes("controller") : /^(controller|kontiki)\.quorum\./.test(name),
+    )
+    .filter(([, value]) => value.trim() !== "")
+    .map(([name]) => name);
+  const [name] = names;
+  if (name === undefined) return null;
+  return {
+    name,
+    wrong: `${names.join(", ")}: remove ${names.length === 1 ? "it" : "them"}, since with ${COORDINATION}=zookeeper there is no quorum of controllers`,
+  };
+}

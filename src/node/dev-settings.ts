@@ -1,0 +1,65 @@
+/**
+ * Settings of a development cluster on one machine, on loopback. With three or more nodes, topics have three replicas, two of which must be in sync. The nodes are combined
+ * brokers and controllers, or use ZooKeeper.
+ */
+import type { Coordinator } from "../controller/metadata/broker-settings.js";
+
+export interface DevNode {
+  readonly index: number;
+  readonly count: number;
+  readonly ports: readonly number[];
+  /** Of the quorum; unused with ZooKeeper. */
+  readonly controllerPorts: readonly number[];
+  readonly data: string;
+  /** `zookeeper.connect`; null or left out with a Raft quorum. */
+  readonly zookeeper?: string | null;
+}
+
+const HOST = "127.0.0.1";
+/** It has two addresses, IPv4 and IPv6, and clients differ in which they try: the node listens on both. */
+const BOTH = "localhost";
+
+export function nodeSettings(node: DevNode): Map<string, string> {
+  const replicas = String(Math.min(3, node.count));
+  const port = node.ports[node.index] ?? 0;
+  const inSync = node.count >= 3 ? "2" : "1";
+  const { zookeeper = null } = node;
+  return new Map<string, string>([
+    ["node.id", String(node.index + 1)],
+    ...(zookeeper === null ? quorumOf(node) : onZooKeeper(zookeeper, port)),
+    ["advertised.listeners", `PLAINTEXT://${HOST}:${port}`],
+    ["log.dirs", `${node.data}/node-${node.index + 1}`],
+    ["default.replication.factor", replicas],
+    ["min.insync.replicas", inSync],
+    ["offsets.topic.replication.factor", replicas],
+    ["transaction.state.log.replication.factor", replicas],
+    ["transaction.state.log.min.isr", inSync],
+    ["group.initial.rebalance.delay.ms", "0"],
+  ]);
+}
+
+type Some = readonly (readonly [string, string])[];
+
+function quorumOf({ index, ports, controllerPorts }: DevNode): Some {
+  return [
+    ["process.roles", "broker,controller"],
+    ["controller.quorum.voters", controllerPorts.map((port, i) => `${i + 1}@${HOST}:${port}`).join(",")],
+    ["controller.listener.names", "CONTROLLER"],
+    ["listeners", `PLAINTEXT://${BOTH}:${ports[index] ?? 0},CONTROLLER://${HOST}:${controllerPorts[index] ?? 0}`],
+    ["listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"],
+  ];
+}
+
+/** Of the built-in ZooKeeper server: sessions last from 2 to 20 ticks. */
+export const OWN_TICK_MS = 500;
+/** As long as with a Raft quorum (`broker.session.timeout.ms`), where Kafka waits for 18 s. */
+const SESSION_MS = 3_000;
+
+function onZooKeeper(connect: string, port: number): Some {
+  return [
+    ["kontiki.coordination", "zookeeper" satisfies Coordinator],
+    ["zookeeper.connect", connect],
+    ["zookeeper.session.timeout.ms", String(SESSION_MS)],
+    ["listeners", `PLAINTEXT://${BOTH}:${port}`],
+  ];
+}

@@ -1,0 +1,70 @@
+/** The environment beyond plain settings: variables that container images translate to settings, options for Java, and unknown names. */
+import { readTextFile } from "../platform/host/process/process.js";
+import { META_PROPERTIES, metaValues } from "../broker/log/directory/meta-properties.js";
+import { javaProperties, javaWarnings } from "./java-options.js";
+import type { EnvironmentSetting } from "./properties.js";
+import { withAllowedUrls } from "./security/allowed-urls.js";
+import { withImageStores } from "./security/image-stores.js";
+import { withJaasFile } from "./security/jaas-file.js";
+import { ownProtocols } from "./security/listener-security.js";
+import { asksForCertificates, isAboutSafety } from "./setting-names.js";
+import { SettingsError, type Settings, type SettingsReport } from "./settings.js";
+
+/**
+ * @param others variables that are not settings
+ * @throws SettingsError if a new node would be less secure than they ask for
+ */
+export function withEnvironment(
+  settings: Settings,
+  environment: Readonly<Record<string, string | undefined>>,
+  others: readonly EnvironmentSetting[],
+): SettingsReport {
+  const java = javaProperties(environment["KAFKA_OPTS"] ?? "");
+  const stores = withImageStores(settings, environment);
+  const jaas = withJaasFile(withAllowedUrls(stores.settings, java), java);
+  return {
+    settings: jaas.settings,
+    warnings: [...stores.warnings, ...jaas.warnings, ...javaWarnings(java), ...judge(jaas.settings, others)],
+  };
+}
+
+/** Used by Kafka's start scripts, and here. */
+const KNOWN = /^KAFKA_SSL_(KEY|KEYSTORE|TRUSTSTORE)_(FILENAME|CREDENTIALS)$/;
+
+function judge(settings: Settings, others: readonly EnvironmentSetting[]): readonly string[] {
+  const asking = others.find(({ name, value }) => asksForCertificates(name, value));
+  const unmet =
+    asking === undefined || !letsAllIn(settings)
+      ? null
+      : `${asking.variable}=${asking.value}: unknown setting, so clients can connect without a certificate: use KAFKA_SSL_CLIENT_AUTH=required instead`;
+  if (unmet !== null && !hasRun(settings)) throw new SettingsError(unmet);
+  const ignored = others.filter(
+    (one) => isAboutSafety(one.name) && !KNOWN.test(one.variable) && (unmet === null || one !== asking),
+  );
+  return [
+    ...(unmet === null ? [] : [unmet]),
+    ...(ignored.length === 0 ? [] : [`${ignored.map((one) => one.variable).join(", ")}: not a setting, ignored`]),
+  ];
+}
+
+/** Does this node belong to a cluster already? Earlier builds allowed this configuration, and an upgrade must not stop the node. */
+function hasRun(settings: Settings): boolean {
+  const folders = settings.list(settings.has("log.dirs") ? "log.dirs" : "log.dir");
+  const clusterOf = (folder: string) => {
+    try {
+      return metaValues(readTextFile(`${folder}/${META_PROPERTIES}`) ?? "").get("cluster.id");
+    } catch {
+      return undefined; // its disk has failed, which the start reports
+    }
+  };
+  return folders.some((folder) => (clusterOf(folder) ?? "") !== "");
+}
+
+/** Is there a listener with TLS, but without SASL, that does not require client certificates? */
+function letsAllIn(settings: Settings): boolean {
+  const controllers = settings.list("controller.listener.names").map((name) => name.toUpperCase());
+  return [...ownProtocols(settings)].some(
+    ([name, protocol]) =>
+      protocol === "SSL" && !controllers.includes(name) && settings.of(name).text("ssl.client.auth") === "none",
+  );
+}

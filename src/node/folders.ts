@@ -1,0 +1,92 @@
+/** Checks a node's folders before it starts: to which node they belong, and how many logs they have. */
+import { errorMessage } from "../platform/base/realm.js";
+import { MORE_FILES } from "../platform/host/disk/fault.js";
+import { listFolder } from "../platform/host/disk/temporary.js";
+import { pathBeside, readTextFile } from "../platform/host/process/process.js";
+import { LogDirectoryRefused, ownershipProblem, type FolderView } from "../broker/log/directory/folder-owner.js";
+import { META_PROPERTIES } from "../broker/log/directory/meta-properties.js";
+import { parseFolderName } from "../broker/log/files/file-names.js";
+import type { Coordinator } from "../controller/metadata/broker-settings.js";
+import type { BrokerConfig, NodeConfig } from "./config.js";
+import type { ProcessConfig } from "./process-config.js";
+
+/** Writes nothing. @throws LogDirectoryRefused if they belong to another node */
+export function checkFolders(config: ProcessConfig): void {
+  const { nodeId, dataDirectory } = config;
+  const metadataDirectory = config.coordinator === "raft" ? config.metadataDirectory : dataDirectory;
+  const quorum = look(`${metadataDirectory}/quorum`);
+  if (config.coordinator === "zookeeper" && quorum.meta !== null)
+    throw new LogDirectoryRefused(
+      `${dataDirectory} holds the metadata of a cluster that needs no ZooKeeper: start this node without kontiki.coordination=zookeeper, or give it an empty folder with log.dirs`,
+    );
+  const lookAtFirst = config.dataDirectories.length > 1 ? lookIfReadable : look;
+  const voter = {
+    quorum: config.roles.controller ? quorum : null,
+    alone: config.coordinator === "raft" && isAlone(config),
+  };
+  const refusal = ownershipProblem({
+    node: nodeId,
+    data: lookAtFirst(dataDirectory),
+    metadata: (config.roles.controller ? look : lookAtFirst)(metadataDirectory),
+    above: [dataDirectory, metadataDirectory].map((path) => look(pathBeside(path, ".."))),
+    ...voter,
+  });
+  if (refusal !== null) throw new LogDirectoryRefused(refusal);
+  for (const path of config.dataDirectories.slice(1)) {
+    const data = lookIfReadable(path);
+    const problem = ownershipProblem({ node: nodeId, data, metadata: data, above: [], ...voter });
+    if (problem !== null) throw new LogDirectoryRefused(problem);
+  }
+}
+
+function isAlone({ nodeId, roles, voters, mayBootstrap }: NodeConfig): boolean {
+  return roles.controller && mayBootstrap && voters.length === 1 && voters[0]?.id === nodeId;
+}
+
+/**
+ * The coordinator of the nodes whose folders, `node-1` and so on, are in this one. Null if there are none, or if it is unknown: a single node may store its metadata elsewhere.
+ */
+export function coordinatorBelow(folder: string): Coordinator | null {
+  const names = listFolder(folder) ?? [];
+  if (names.includes(OWN_ZOOKEEPER)) return "zookeeper";
+  const nodes = names.filter((name) => /^node-\d+$/.test(name)).map((name) => look(`${folder}/${name}`));
+  if (nodes.some((node) => node.names.includes("quorum"))) return "raft";
+  return nodes.filter(({ meta }) => /^cluster\.id=./m.test(meta ?? "")).length > 1 ? "zookeeper" : null;
+}
+
+/** The folder of a built-in ZooKeeper server, beside those of the nodes. */
+export const OWN_ZOOKEEPER = "zookeeper";
+
+/** For other files, and some clients. */
+const FILES_BESIDE_LOGS = 500;
+
+/** The warning at the start if the limit of open files is low for the number of logs. */
+export function fewFiles(limit: number | null, logs: number): string | null {
+  const needed = FILES_BESIDE_LOGS + logs;
+  if (limit === null || limit >= needed) return null;
+  return `this process may have ${limit} files and connections open, and needs about ${needed} for ${logs} logs and their clients: ${MORE_FILES}`;
+}
+
+export function countLogs({ dataDirectories }: BrokerConfig): number {
+  return dataDirectories.flatMap((path) => listFolder(path) ?? []).filter((name) => parseFolderName(name) !== null)
+    .length;
+}
+
+/** One disk of several may have failed: the broker starts without it. */
+function lookIfReadable(path: string): FolderView {
+  try {
+    return look(path);
+  } catch {
+    return { path, names: [], meta: null };
+  }
+}
+
+function look(path: string): FolderView {
+  const names = listFolder(path) ?? [];
+  if (!names.includes(META_PROPERTIES)) return { path, names, meta: null };
+  try {
+    return { path, names, meta: readTextFile(`${path}/${META_PROPERTIES}`) };
+  } catch (error) {
+    throw new LogDirectoryRefused(`${path}/${META_PROPERTIES} cannot be read: ${errorMessage(error)}`);
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * Health checks and metrics over plain HTTP. They are served from the start, also while logs are recovered: otherwise a failing liveness probe would restart the node, and the
+ * recovery with it.
+ */
+import { Coalesced } from "../platform/base/coalesced.js";
+import { serveHttp, type HttpServer } from "../platform/host/http/http.js";
+import type { MetricSnapshot } from "../platform/host/metrics/meter.js";
+import { uptimeMs } from "../platform/host/process/process.js";
+import { observeThread } from "../platform/host/metrics/process-metrics.js";
+import { PROMETHEUS_CONTENT_TYPE, prometheusText } from "../platform/host/metrics/prometheus.js";
+import type { RoleThread } from "../platform/host/threads/thread.js";
+import type { HostWorld } from "../platform/host/world.js";
+import type { BrokerRole, Recovery } from "./broker-role.js";
+import type { ControllerStatus } from "./controller-thread.js";
+import { processMeter } from "./node-reports.js";
+import { Pulse, STUCK_MS } from "./pulse.js";
+import { mayStopText, type StopRequest, type StopRequests, type NodeShutdown } from "./stopping.js";
+
+const WAIT_MOST_MS = 24 * 3_600_000;
+/** The default of controller.quorum.fetch.timeout.ms in Kafka. */
+const BEHIND_MAX_MS = 2_000;
+
+type Serving = Pick<BrokerRole, "isReady" | "awaits">;
+
+/** The state of a node, read for each request. */
+export interface NodeView {
+  readonly thread: RoleThread | null;
+  readonly world: HostWorld | null;
+  readonly broker: Serving | null;
+  /** Its logs are recovered, and all its roles run. */
+  readonly started: boolean;
+  readonly recovery: (() => Recovery) | null;
+  /** Whether an unfenced broker has caught up. */
+  readonly catchingUp: { awaits(nowMs: number): string | null } | null;
+  /** How it leaves the cluster, once it has started. */
+  readonly shutdown: NodeShutdown | null;
+}
+
+export async function serveRoutes(
+  at: { readonly host: string; readonly port: number },
+  node: NodeView,
+  stops: Pick<StopRequests, "ask"> | null = null,
+  onStranger: (host: string, opening: Uint8Array) => void = () => undefined,
+  meter = processMeter(),
+): Promise<HttpServer> {
+  observeThread(meter, "main");
+  const scrape = new Coalesced(async () => {
+    const controller = node.thread !== null && node.started ? await node.thread.ask("metrics") : [];
+    const broker = (await node.world?.metrics()) ?? [];
+    return prometheusText([broker, controller as readonly MetricSnapshot[], await meter.scrape()]);
+  });
+  const pulse = node.thread === null ? null : new Pulse(node.thread);
+  const text = (status: number, body: string) => ({ status, contentType: "text/plain; charset=utf-8", body });
+  return serveHttp({
+    ...at,
+    onStranger,
+    routes: {
+      "/live": async () => {
+        const silentMs = (await pulse?.silentMs()) ?? 0;
+        return silentMs < STUCK_MS
+          ? text(200, "live\n")
+          : text(503, `the controller thread has not responded for ${Math.round(silentMs / 1000)} s\n`);
+      },
+      "/startup": () =>
+        node.started ? text(200, "started\n") : text(503, `${recoveryText(node.recovery?.() ?? null)}\n`),
+      "/ready": async () => {
+        const { missing, inVain } = node.started
+          ? await readinessOf(node)
+          : { missing: recoveryText(node.recovery?.() ?? null), inVain: false };
+        if (missing === null) return text(200, "ready\n");
+        return inVain
+          ? text(200, `ready for an update to go on, and not for clients: ${missing}\n`)
+          : text(503, `not ready: ${missing}\n`);
+      },
+      "/can-stop": async () => {
+        const { may, text: why } = await mayStopText(node.shutdown);
+        return text(may ? 200 : 503, `${why}\n`);
+      },
+      "/metrics": async () => {
+        const body = Buffer.concat(await scrape.run());
+        return { status: 200, contentType: PROMETHEUS_CONTENT_TYPE, body };
+      },
+    },
+    commands:
+      stops === null
+        ? {}
+        : {
+            "/stop": async (words) => ({
+              ...text(200, JSON.stringify(await stops.ask(stopRequest(words)))),
+              contentType: "application/json",
+            }),
+          },
+  });
+}
+
+function stopRequest(words: URLSearchParams): StopRequest {
+  const waitMs = Number(words.get("waitMs") ?? "0");
+  return { waitMs: waitMs >= 0 && waitMs <= WAIT_MOST_MS ? waitMs : 0, end: words.get("end") === "true" };
+}
+
+interface Readiness {
+  readonly missing: string | null;
+  /** The node waits for others that are only replaced once it is ready: lone-voter.ts. */
+  readonly inVain: boolean;
+}
+
+async function readinessOf({ broker, thread, catchingUp, shutdown }: NodeView): Promise<Readiness> {
+  if (broker === null && shutdown !== null && ["moves", "safe"].includes((await shutdown.standing()).phase))
+    return { missing: "this controller is stopping", inVain: false }; // a stopping broker is not ready, since it has lost its lease
+  if (broker?.isReady() === true) return { missing: catchingUp?.awaits(uptimeMs()) ?? null, inVain: false };
+  const quorum = thread === null ? null : ((await thread.ask("status")) as ControllerStatus);
+  return { missing: whatIsMissing(broker, quorum), inVain: quorum?.waitsInVain === true };
+}
+
+export function recoveryText(recovery: Recovery | null): string {
+  return recovery === null || recovery.found === 0 || recovery.open === recovery.found
+    ? "the node starts"
+    : `the node starts: ${recovery.open} of ${recovery.found} logs are open`;
+}
+
+/** A broker is ready while it holds its lease. A controller without a broker is ready if there is a leader and it keeps up with it. */
+export function whatIsMissing(broker: Serving | null, quorum: ControllerStatus | null): string | null {
+  if (broker === null) {
+    if (quorum !== null && quorum.leader === null) return quorum.awaits ?? "the metadata quorum has no leader";
+    return (quorum?.behindMs ?? 0) < BEHIND_MAX_MS ? null : "this controller is behind the metadata quorum";
+  }
+  if (broker.isReady()) return null;
+  return quorum?.awaits ?? broker.awaits() ?? "this broker has not been unfenced by the active controller yet";
+}

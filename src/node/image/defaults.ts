@@ -1,0 +1,118 @@
+/** Completes the settings of the image's default command: with none given it is a single node. Given settings are never changed. */
+import { listOf } from "../../controller/metadata/setting-value.js";
+import { SettingsError } from "../settings.js";
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+export type Values = Map<string, string>;
+
+const MAP = "listener.security.protocol.map";
+const VOTERS = "controller.quorum.voters";
+const CONTROLLERS = "controller.listener.names";
+const INTERNAL_FACTORS = ["offsets.topic.replication.factor", "transaction.state.log.replication.factor"] as const;
+
+/** Where volumes are mounted for other images, and the data directory that they have there. */
+const DATA_FOLDERS: readonly (readonly [mount: string, data: string])[] = [
+  ["/data", "/data"],
+  ["/bitnami/kafka/data", "/bitnami/kafka/data"],
+  ["/bitnami/kafka", "/bitnami/kafka/data"],
+  ["/bitnami", "/bitnami/kafka/data"],
+  ["/var/lib/kafka/data", "/var/lib/kafka/data"],
+  ["/var/lib/kafka", "/var/lib/kafka/data"],
+  ["/kafka", "/kafka/data"],
+  ["/tmp/kraft-combined-logs", "/tmp/kraft-combined-logs"],
+  ["/tmp/kafka-logs", "/tmp/kafka-logs"],
+];
+
+/** @param mounts mount points of the container. @throws SettingsError */
+export function addDefaults(values: Values, environment: Environment, mounts: readonly string[]): void {
+  const fill = (name: string, value: string) => void (values.has(name) || values.set(name, value));
+  refuseCommands(environment);
+  const hasId = values.has("broker.id") || values.has("node.id"); // one of several brokers needs its own
+  if (!hasId) values.set("node.id", "1");
+  if (!values.has("log.dir") && !values.has("log.dirs")) values.set("log.dirs", dataFolder(mounts));
+  fill("kontiki.advertise.dialled", "true");
+  addClientListeners(values, environment);
+  if (values.has("zookeeper.connect") && !values.has("process.roles")) fill("kontiki.coordination", "zookeeper");
+  const hasZooKeeper = values.get("kontiki.coordination")?.trim().toLowerCase() === "zookeeper";
+  const isAlone = hasZooKeeper ? !hasId || !expectsThree(environment) : addQuorum(values);
+  const hasSeveral = ["kontiki.quorum.size", "default.replication.factor"].some((one) => Number(values.get(one)) > 2);
+  if (isAlone && !hasSeveral) for (const factor of INTERNAL_FACTORS) fill(factor, "1");
+  else if (!hasZooKeeper && !hasSeveral && isOnlyVoter(values) && !asksForReplicas(values))
+    fill("kontiki.brokers.expected", "1"); // other brokers may join it: internal topics get a replica on each, up to three
+  if (values.get("transaction.state.log.replication.factor")?.trim() === "1")
+    fill("transaction.state.log.min.isr", "1");
+}
+
+/** Never a guess between two volumes: the wrong one would look like a cluster that has lost its records. */
+function dataFolder(mounts: readonly string[]): string {
+  const folders = [...new Set(DATA_FOLDERS.filter(([mount]) => mounts.includes(mount)).map(([, data]) => data))];
+  if (folders.length > 1)
+    throw new SettingsError(`there are volumes for ${folders.join(" and ")}: add KAFKA_LOG_DIRS with the one to use`);
+  return folders[0] ?? "/data";
+}
+
+/** wurstmeister's image runs these as shell commands. */
+const COMMANDS = {
+  HOSTNAME_COMMAND: "KAFKA_ADVERTISED_LISTENERS",
+  PORT_COMMAND: "KAFKA_ADVERTISED_LISTENERS",
+  BROKER_ID_COMMAND: "KAFKA_BROKER_ID",
+  RACK_COMMAND: "KAFKA_BROKER_RACK",
+};
+
+function refuseCommands(environment: Environment): void {
+  const lines = Object.entries(COMMANDS)
+    .filter(([variable]) => (environment[variable] ?? "") !== "")
+    .map(([variable, instead]) => `${variable}: commands are not run: remove it, and put its result into ${instead}`);
+  if (lines.length > 0) throw new SettingsError(lines.join("\n"));
+}
+
+/** Confluent's image derives the listeners from the advertised ones; wurstmeister's has variables for host and port. */
+function addClientListeners(values: Values, environment: Environment): void {
+  const [host, shownPort, ownPort] = ["ADVERTISED_HOST_NAME", "ADVERTISED_PORT", "PORT"].map(
+    (name) => environment[`KAFKA_${name}`]?.trim() ?? "",
+  );
+  const port = /^\d+$/.test(ownPort ?? "") ? ownPort : "9092"; // Kubernetes sets KAFKA_PORT to a service's URL
+  const advertised = listOf(values.get("advertised.listeners") ?? "");
+  if (!values.has("listeners")) {
+    const derived = advertised.map((one) => one.replace(/:\/\/.*:/, "://:"));
+    values.set("listeners", derived.join(",") || `PLAINTEXT://:${port}`);
+  }
+  if (advertised.length === 0 && (host || shownPort))
+    values.set("advertised.listeners", `PLAINTEXT://${host}:${shownPort || port}`);
+}
+
+/** A node that names its controller's listener may be one of several, so it has to name the voters too. @returns whether no other node can reach the quorum */
+function addQuorum(values: Values): boolean {
+  if (!values.has("process.roles")) values.set("process.roles", "broker,controller");
+  if (!values.has(CONTROLLERS)) values.set(CONTROLLERS, "CONTROLLER");
+  const name = listOf(values.get(CONTROLLERS) ?? "")[0] ?? "";
+  const listeners = listOf(values.get("listeners") ?? "");
+  const isNamed = (list: readonly string[]) =>
+    list.some((one) => one.toUpperCase().startsWith(`${name.toUpperCase()}:`));
+  const hasQuorum = [VOTERS, "controller.quorum.bootstrap.servers", "kontiki.quorum.size"].some((one) =>
+    values.has(one),
+  );
+  if (hasQuorum || isNamed(listeners) || !rolesOf(values).includes("controller")) return false;
+  let port = 9093;
+  while (listeners.some((one) => one.endsWith(`:${port}`))) port++;
+  values.set("listeners", [...listeners, `${name}://127.0.0.1:${port}`].join(","));
+  values.set(VOTERS, `${(values.get("node.id") ?? values.get("broker.id") ?? "").trim()}@127.0.0.1:${port}`);
+  const protocols = listOf(values.get(MAP) ?? "");
+  if (values.has(MAP) && !isNamed(protocols)) values.set(MAP, [...protocols, `${name}:PLAINTEXT`].join(","));
+  return true;
+}
+
+const rolesOf = (values: Values) => listOf(values.get("process.roles") ?? "");
+
+const asksForReplicas = (values: Values) =>
+  [...INTERNAL_FACTORS, "default.replication.factor"].some((one) => Number(values.get(one)) > 1);
+
+function isOnlyVoter(values: Values): boolean {
+  const voters = listOf(values.get(VOTERS) ?? values.get("controller.quorum.bootstrap.servers") ?? "");
+  return voters.length === 1 && rolesOf(values).length === 2;
+}
+
+/** Bitnami's and wurstmeister's images give internal topics one replica by default, the others three. */
+function expectsThree(environment: Environment): boolean {
+  return !Object.keys(environment).some((name) => /^KAFKA_(CFG_|ADVERTISED_HOST_NAME$|CREATE_TOPICS$)/.test(name));
+}

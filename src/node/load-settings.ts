@@ -1,0 +1,105 @@
+/** Loads a node's settings from files and the environment, which overrides them. */
+import { decodeText } from "../platform/base/text-file.js";
+import { readInputFile } from "../platform/host/disk/input-file.js";
+import { absolutePath } from "../platform/host/process/process.js";
+import { ALL_DIRECTORIES } from "./config.js";
+import { isProviderSetting, type Resolved, resolveValues } from "./config-providers.js";
+import { consoleConfig } from "./console/config.js";
+import { fillIn } from "./placeholders.js";
+import { processConfig } from "./process-config.js";
+import { withEnvironment } from "./environment-settings.js";
+import { type Names, othersOfEnvironment, readProperties, settingsOfEnvironment } from "./properties.js";
+import { isSettingName, nearestSetting, readSettings, SettingsError, type SettingsReport } from "./settings.js";
+
+/**
+ * @param files paths; later files override earlier ones; null: only the environment
+ * @param complete adds to the values before they are validated
+ * @throws SettingsError
+ */
+export function loadSettings(
+  files: string | readonly string[] | null,
+  environment: Readonly<Record<string, string | undefined>>,
+  complete?: (values: Map<string, string>) => void,
+): SettingsReport {
+  const values = new Map<string, string>();
+  const places = new Map<string, string>();
+  for (const file of files === null ? [] : typeof files === "string" ? [files] : files) {
+    const found = readInputFile(absolutePath(file));
+    if ("wrong" in found) throw new SettingsError(`--config: ${found.wrong}`);
+    const properties = readProperties(decodeText(found).text);
+    for (const [name, value] of properties.values) values.set(name, value);
+    for (const [name, line] of properties.lines) places.set(name, `line ${line} of ${file}`);
+  }
+  for (const { name, value, variable } of settingsOfEnvironment(environment, NAMES)) {
+    values.set(name, value);
+    places.set(name, variable);
+  }
+  complete?.(values);
+  const { settings, warnings } = settingsOf(values, places, environment);
+  const whole = withEnvironment(settings, environment, othersOfEnvironment(environment, NAMES));
+  return { settings: whole.settings, warnings: [...warnings, ...whole.warnings] };
+}
+
+const NAMES: Names = {
+  isSetting: (name) => isSettingName(name) || isProviderSetting(name),
+  nearest: nearestSetting,
+};
+
+/**
+ * The settings of a client, as for `--command-config` of Kafka's tools, with values of config providers resolved.
+ *
+ * @throws SettingsError
+ */
+export function loadClientSettings(
+  file: string,
+  environment: Readonly<Record<string, string | undefined>>,
+): ReadonlyMap<string, string> {
+  const found = readInputFile(absolutePath(file));
+  if ("wrong" in found) throw new SettingsError(found.wrong);
+  const values = new Map(readProperties(decodeText(found).text).values);
+  refuse(resolveValues(values, environment), () => file);
+  return values;
+}
+
+/** Example values for the placeholders of pods. */
+const SOME_POD = { POD_NAME: "pod-0", POD_IP: "127.0.0.1", HOST_IP: "127.0.0.1", ZONE: "zone" };
+
+/** Validates settings before nodes start with them. @throws SettingsError */
+export function checkSettings(text: string): void {
+  const { values } = readProperties(text);
+  consoleConfig(processConfig(settingsOf(new Map(values), new Map(), SOME_POD).settings));
+}
+
+function refuse({ problems }: Resolved, placeOf: (name: string) => string | undefined): void {
+  const lines = problems.map(({ name, wrong }) => {
+    const place = placeOf(name);
+    return `${name}: ${wrong}${place === undefined ? "" : ` (${place})`}`;
+  });
+  if (lines.length > 0) throw new SettingsError(lines.join("\n"));
+}
+
+function settingsOf(
+  values: Map<string, string>,
+  places: ReadonlyMap<string, string>,
+  environment: Readonly<Record<string, string | undefined>>,
+): SettingsReport {
+  const resolved = resolveValues(values, environment, isSettingName);
+  refuse(resolved, (name) => places.get(name));
+  fillIn(values, environment);
+  const { settings, warnings } = readSettings(values, places, resolved.secret);
+  const folders = ["log.dirs", "log.dir", "metadata.log.dir", "cordoned.log.dirs"].filter(
+    (name) => settings.has(name) && settings.text(name) !== "",
+  );
+  return {
+    settings: settings.with(
+      folders.map((name) => [
+        name,
+        settings
+          .list(name)
+          .map((path) => (path === ALL_DIRECTORIES ? path : absolutePath(path)))
+          .join(","),
+      ]),
+    ),
+    warnings,
+  };
+}

@@ -1,0 +1,73 @@
+/**
+ * Is this controller waiting for voters that are not running? Kubernetes replaces the pods of a StatefulSet one by one, each once the previous one is ready. If all pods were
+ * broken, the first fixed one has no quorum, and would never become ready. So it reports ready: without a running majority there is nothing to protect. This has to be certain:
+ * connections to a majority of the voters are refused, or their names do not resolve. A timeout proves nothing, since a majority may be running behind a network partition.
+ */
+import type { Electorate } from "../controller/raft/quorum.js";
+import { dialOnce, isAbsent, majorityMayRun } from "../platform/world/dial-once.js";
+import type { World } from "../platform/world/world.js";
+
+/** Pods that restart together do not come up at the same moment. */
+export const RESTART_MS = 20_000;
+/** At the first start some machines still pull the image. */
+export const FIRST_START_MS = 45_000;
+/** If checks are further apart, a voter may have been up in between. */
+export const CHECK_GAP_MS = 10_000;
+const DIAL_MS = 1_000;
+
+export interface AbsenceWatch {
+  /** Since when no majority can have been running; null: one may be. */
+  readonly sinceMs: number | null;
+  readonly lookedMs: number;
+}
+
+export const NO_WATCH: AbsenceWatch = { sinceMs: null, lookedMs: -Infinity };
+
+/** `absent`: voters among the missing ones that are known not to be running. */
+export interface VoterCheck {
+  readonly count: number;
+  readonly missing: number;
+  readonly absent: number;
+  readonly isFounded: boolean;
+}
+
+/** A majority of the voters forms a quorum; bootstrapping a cluster takes all of them. */
+function mayForm({ count, missing, absent, isFounded }: VoterCheck): boolean {
+  return isFounded ? majorityMayRun({ count, absent }) : absent === 0 || absent < missing;
+}
+
+export function afterCheck(watch: AbsenceWatch, looked: VoterCheck, nowMs: number): AbsenceWatch {
+  if (mayForm(looked)) return { sinceMs: null, lookedMs: nowMs };
+  const goesOn = watch.sinceMs !== null && nowMs - watch.lookedMs <= CHECK_GAP_MS;
+  return { sinceMs: goesOn ? watch.sinceMs : nowMs, lookedMs: nowMs };
+}
+
+export function waitsInVain({ sinceMs, lookedMs }: AbsenceWatch, isFounded: boolean): boolean {
+  return sinceMs !== null && lookedMs - sinceMs >= (isFounded ? RESTART_MS : FIRST_START_MS);
+}
+
+export class LoneVoter {
+  #watch = NO_WATCH;
+  #isLogged = false;
+
+  constructor(readonly world: Pick<World, "clock" | "network" | "logger">) {}
+
+  /** Tries to connect to the missing voters. Called by each readiness probe while there is no leader. */
+  async check({ count, missing, isFounded }: Electorate): Promise<boolean> {
+    const { clock, network, logger } = this.world;
+    const ends = await Promise.all(missing.map(({ address }) => dialOnce(network, address, DIAL_MS)));
+    this.#watch = afterCheck(
+      this.#watch,
+      { count, missing: missing.length, absent: ends.filter(isAbsent).length, isFounded },
+      clock.nowMs(),
+    );
+    const inVain = waitsInVain(this.#watch, isFounded);
+    if (inVain && !this.#isLogged)
+      logger.warn(
+        { missing: missing.map(({ id }) => id) },
+        "no quorum: the other voters are not running. Reporting ready, so that the rolling update reaches them",
+      );
+    this.#isLogged = inVain;
+    return inVain;
+  }
+}

@@ -1,0 +1,230 @@
+/**
+ * Metrics of a broker: its own (`kontiki_`), and those that dashboards for Kafka know, by the names of Strimzi's JMX exporter rules and of kafka_exporter. Each node reports what
+ * it knows itself, and no two nodes report the same, so that a sum over all nodes is right for the cluster.
+ */
+import { Recent } from "../../platform/base/recent.js";
+import type { BrokerListener } from "../../broker/server/broker-listener.js";
+import { quantileMs, type Times } from "../../broker/server/request-times.js";
+import type { BrokerServices } from "../../broker/server/services.js";
+import { API_NAMES } from "../../protocol/wire/apis.js";
+import type { PeerTls } from "../../broker/replication/follower/replica-client.js";
+import { countReplicas, type ReplicaCounts } from "../../broker/replication/replica-counts.js";
+import type { ReplicaManager } from "../../broker/replication/replica-manager.js";
+import type { TrafficCounts } from "../../broker/replication/traffic.js";
+import { labelText, samples, type Labels, type MetricType, type Read } from "../../platform/world/meter.js";
+import { observeAuthentication } from "./authentication-metrics.js";
+import { observeCompaction } from "./compaction-metrics.js";
+import { observeDisks } from "./disk-metrics.js";
+import { EndOffsets } from "./end-offsets.js";
+import { observeGroups } from "./group-metrics.js";
+import { observePartitions } from "./partition-metrics.js";
+import { observeQuotas } from "./quota-metrics.js";
+import { observeShareLag } from "./share-lag.js";
+import { observeShare } from "./share-metrics.js";
+
+const TRAFFIC: readonly { readonly name: string; readonly help: string; readonly of: keyof TrafficCounts }[] = [
+  { name: "messagesin", help: "Records written by clients.", of: "messagesIn" },
+  { name: "bytesin", help: "Bytes written by clients.", of: "bytesIn" },
+  { name: "bytesout", help: "Bytes read by clients.", of: "bytesOut" },
+  { name: "totalproducerequests", help: "Partitions that Produce requests wrote to.", of: "produceRequests" },
+  {
+    name: "failedproducerequests",
+    help: "Of those, failed with an error that a retry does not solve.",
+    of: "failedProduceRequests",
+  },
+  { name: "totalfetchrequests", help: "Partitions that clients' Fetch requests read from.", of: "fetchRequests" },
+  {
+    name: "failedfetchrequests",
+    help: "Of those, failed with an error that a retry does not solve.",
+    of: "failedFetchRequests",
+  },
+];
+/** As Kafka has them. */
+const QUANTILES = ["0.50", "0.75", "0.95", "0.98", "0.99", "0.999"] as const;
+
+export interface ObservedBroker {
+  readonly services: BrokerServices;
+  readonly replicas: ReplicaManager;
+  readonly listeners: readonly BrokerListener[];
+  readonly address: string;
+  /** Of the brokers among themselves. */
+  readonly interBrokerListener: string;
+  readonly tls: PeerTls;
+}
+
+export function observeBroker(broker: ObservedBroker): void {
+  const { services, replicas, interBrokerListener, tls } = broker;
+  const { world, coordination, nodeId, settings } = services;
+  const { meter } = world;
+  const byPartition = () => settings.flag("kontiki.metrics.partitions");
+  observeOwn(broker);
+  observeAsKafka(broker);
+  observeAuthentication(meter, services.authenticator.counts);
+  observeReplicas(broker);
+  observeRequests(broker);
+  observeQuotas(meter, services.quotas, world.clock);
+  observeDisks(world, replicas);
+  observeTraffic(broker);
+  observePartitions(meter, { replicas: () => replicas.held, image: () => coordination.image, byPartition });
+  observeCompaction(meter, replicas.compaction, {
+    clock: world.clock,
+    directories: replicas.directories.slots.map(({ path }) => path),
+    directoryOf: ({ topic, partition }) => {
+      const topicId = coordination.image.topic(topic)?.id;
+      const replica = topicId === undefined ? undefined : replicas.replica(topicId, partition);
+      return replica === undefined ? null : replicas.directories.of(replica.log).path;
+    },
+    byPartition,
+  });
+  const ends = new EndOffsets(world, services.replicas, coordination, nodeId, interBrokerListener, tls);
+  observeShare(meter, { share: services.share, byPartition });
+  observeShareLag(meter, {
+    states: () =>
+      coordination.leased ? services.shareState.inspect().flatMap(({ loaded, states }) => (loaded ? states : [])) : [],
+    topicName: (topicId) => coordination.image.topicById(topicId)?.name ?? null,
+    ends,
+    byPartition,
+  });
+  observeGroups(meter, {
+    // Without its lease another broker may coordinate them by now.
+    groups: () => (coordination.leased ? services.groups.summaries() : []),
+    ends,
+    byPartition,
+  });
+}
+
+function observeOwn({ services, replicas }: ObservedBroker): void {
+  const { world, coordination, settings } = services;
+  const gauge = (name: string, help: string, read: Read) => world.meter.observe(`kontiki_${name}`, help, read);
+  const counts = () => countReplicas(replicas.held);
+  gauge("broker_leased", "1 while this broker holds its lease.", () => (coordination.leased ? 1 : 0));
+  gauge(
+    "disk_silent_seconds",
+    "For how long the disk has not responded to any request.",
+    () => world.disk.silentMs / 1000,
+  );
+  gauge("metadata_position", "Position of the newest metadata applied here.", () =>
+    Number(coordination.image.position),
+  );
+  gauge("replicas_leaders", "Partitions led here.", (scrape) => scrape.share(counts).leaders);
+  gauge("replicas_followers", "Partitions followed here.", (scrape) => scrape.share(counts).followers);
+  gauge(
+    "replicas_tailing",
+    "Partitions followed here that are in sync, and need no Fetch.",
+    () => replicas.tailingCount,
+  );
+  gauge(
+    "partitions_under_replicated",
+    "Partitions led here whose ISR is not full.",
+    (scrape) => scrape.share(counts).incomplete,
+  );
+  gauge("requests_waiting", "Produce and fetch requests that wait.", () => replicas.purgatory.count);
+  gauge("acks_durable", "1 if acknowledged means on disk by this broker's default.", () =>
+    settings.flag("kontiki.acks.durable") ? 1 : 0,
+  );
+}
+
+function observeAsKafka({ services, listeners, address }: ObservedBroker): void {
+  const { coordination, nodeId, world } = services;
+  const { meter } = world;
+  meter.observe("kafka_brokers", "Brokers of the cluster that are up; reported by the one with the lowest id.", () => {
+    const unfenced = coordination.image.brokers().filter((one) => !one.fenced && one.unregistered !== true);
+    return unfenced[0]?.id === nodeId ? samples([[{}, unfenced.length]]) : null;
+  });
+  meter.observe("kafka_exporter_build_info", "Always 1: dashboards for kafka_exporter find clusters by it.", () =>
+    samples([[{}, 1]]),
+  );
+  meter.observe("kafka_broker_info", "1 for this broker.", () => samples([[{ id: nodeId, address }, 1]]));
+  meter.observe(
+    "kafka_server_socket_server_metrics_connection_count",
+    "Open connections of clients and followers.",
+    () => samples(listeners.map(({ name, connectionCount }) => [{ listener: name }, connectionCount])),
+  );
+}
+
+function observeReplicas({ services, replicas }: ObservedBroker): void {
+  const counts = () => countReplicas(replicas.held);
+  const observe = (name: string, help: string, of: (counts: ReplicaCounts) => number) =>
+    services.world.meter.observe(`kafka_server_replicamanager_${name}`, help, (scrape) =>
+      samples([[{}, of(scrape.share(counts))]]),
+    );
+  observe("leadercount", "Partitions led here.", (count) => count.leaders);
+  observe("partitioncount", "Replicas on this broker.", (count) => count.leaders + count.followers + count.offline);
+  observe(
+    "underreplicatedpartitions",
+    "Partitions led here with a replica out of sync.",
+    (count) => count.underReplicated,
+  );
+  observe(
+    "atminisrpartitioncount",
+    "Partitions led here with exactly min.insync.replicas replicas in sync.",
+    (count) => count.atMinIsr,
+  );
+  observe(
+    "underminisrpartitioncount",
+    "Partitions led here with fewer: writes with acks=all are rejected.",
+    (count) => count.underMinIsr,
+  );
+  observe("isrshrinks_total", "ISR shrinks of partitions led here.", () => replicas.traffic.total().isrShrinks);
+  observe("isrexpands_total", "ISR expansions of partitions led here.", () => replicas.traffic.total().isrExpands);
+}
+
+function observeTraffic({ services, replicas }: ObservedBroker): void {
+  const { traffic } = replicas;
+  const topics = () => {
+    const known = [...traffic.topics];
+    return {
+      labels: ["", ...known.map(([topic]) => labelText({ topic }))],
+      counts: [traffic.total(), ...known.map(([, counts]) => counts)],
+    };
+  };
+  for (const { name, help, of } of TRAFFIC)
+    services.world.meter.observe(
+      `kafka_server_brokertopicmetrics_${name}_total`,
+      `${help} Without a topic: all of them.`,
+      (scrape) => {
+        const { labels, counts } = scrape.share(topics);
+        return { labels, values: counts.map((count) => count[of]) };
+      },
+    );
+}
+
+function observeRequests({ services }: ObservedBroker): void {
+  const { times, world } = services;
+  const recent = new Map<string, Recent<Float64Array>>();
+  const lately = (request: string, { buckets }: Times): Float64Array => {
+    const nowMs = world.clock.nowMs();
+    let known = recent.get(request);
+    if (known === undefined) recent.set(request, (known = new Recent(nowMs, new Float64Array(buckets.length))));
+    const before = known.before(nowMs, () => buckets.slice()).totals;
+    return buckets.map((count, i) => count - (before[i] ?? 0));
+  };
+  const nameOf = (key: number) => {
+    const name = API_NAMES.get(key) ?? String(key);
+    return name === "Fetch" ? "FetchConsumer" : name;
+  };
+  const known = (): readonly (readonly [request: string, times: Times])[] => [
+    ...Array.from(times.byApi, ([key, of]) => [nameOf(key), of] as const),
+    ...(times.followers.count > 0 ? [["FetchFollower", times.followers] as const] : []),
+  ];
+  const observe = (name: string, help: string, read: Read, type: MetricType) =>
+    world.meter.observe(`kafka_network_requestmetrics_${name}`, help, read, {}, type);
+  const count = () => samples(known().map(([request, of]) => [{ request }, of.count]));
+  observe("requests_total", "Requests answered.", count, "counter");
+  observe("totaltimems_count", "Requests answered.", count, "counter");
+  observe(
+    "totaltimems",
+    "Milliseconds until the response was ready, in the last minute; a Fetch waits for records.",
+    () =>
+      samples(
+        known().flatMap(([request, of]) => {
+          const buckets = lately(request, of);
+          return QUANTILES.map((quantile): [Labels, number] => [
+            { request, quantile },
+            quantileMs(buckets, Number(quantile)) ?? 0,
+          ]);
+        }),
+      ),
+    "gauge",
+  );
+}

@@ -1,0 +1,103 @@
+/** Log compaction: by the names under which Kafka's JMX exporter reports its log cleaner, and what is still to be compacted in each log. */
+import { dirtyRatio } from "../../broker/replication/compaction/choose-log.js";
+import type { CompactionState, ReplicaCompaction } from "../../broker/replication/compaction/replica-compaction.js";
+import type { Clock } from "../../platform/world/clock.js";
+import { samples, type Meter, type Scrape } from "../../platform/world/meter.js";
+
+export interface CompactionOptions {
+  readonly clock: Pick<Clock, "nowMs">;
+  /** The folders of `log.dirs`. */
+  readonly directories: readonly string[];
+  readonly directoryOf: (log: CompactionState) => string | null;
+  /** False: sums by topic. */
+  readonly byPartition: () => boolean;
+}
+
+export function observeCompaction(meter: Meter, compaction: ReplicaCompaction, options: CompactionOptions): void {
+  observeCleaner(meter, compaction);
+  const standings = () => [...compaction.states()];
+  const failed = (scrape: Scrape) => scrape.share(standings).filter((one) => one.failed !== null);
+  const manager = (name: string, help: string, read: (scrape: Scrape) => number) =>
+    meter.observe(`kafka_log_logcleanermanager_${name}`, help, (scrape) => samples([[{}, read(scrape)]]));
+  const uncleanable = (name: string, help: string, of: (logs: readonly CompactionState[]) => number) =>
+    meter.observe(`kafka_log_logcleanermanager_uncleanable_${name}`, help, (scrape) =>
+      samples(
+        options.directories.map((path) => [
+          { logdirectory: path },
+          of(failed(scrape).filter((one) => options.directoryOf(one) === path)),
+        ]),
+      ),
+    );
+  uncleanable("partitions_count", "Logs whose compaction has failed.", (logs) => logs.length);
+  uncleanable("bytes", "Bytes of those logs.", (logs) =>
+    logs.reduce((sum, { cleanBytes, dirtyBytes, heldBytes }) => sum + cleanBytes + dirtyBytes + heldBytes, 0),
+  );
+  manager("max_dirty_percent", "The dirty part of the dirtiest log.", (scrape) =>
+    Math.round(100 * scrape.share(standings).reduce((most, one) => Math.max(most, dirtyRatio(one)), 0)),
+  );
+  manager("time_since_last_run_ms", "Milliseconds since the last compaction ended, or since the start.", () =>
+    Math.round(options.clock.nowMs() - compaction.lastEndedMs),
+  );
+
+  const logs = (scrape: Scrape): readonly Waiting[] =>
+    options.byPartition() ? scrape.share(standings) : byTopic(scrape.share(standings));
+  meter.observe("kontiki_compaction_dirty_bytes", "Bytes that are to be compacted.", (scrape) =>
+    samples(scrape.share(logs).map(({ topic, partition, dirtyBytes }) => [labelsOf(topic, partition), dirtyBytes])),
+  );
+  meter.observe(
+    "kontiki_compaction_held_bytes",
+    "Bytes that must not be compacted yet, and the reason for the oldest; the active segment is always among them.",
+    (scrape) =>
+      samples(
+        scrape.share(logs).map(({ topic, partition, heldBytes, heldBy }) => {
+          const labels = labelsOf(topic, partition);
+          return [partition === null ? labels : { ...labels, by: heldBy }, heldBytes];
+        }),
+      ),
+  );
+}
+
+function observeCleaner(meter: Meter, compaction: ReplicaCompaction): void {
+  const cleaner = (name: string, help: string, read: () => number) =>
+    meter.observe(`kafka_log_logcleaner_${name}`, help, () => samples([[{}, Math.round(read())]]));
+  cleaner("cleaner_recopy_percent", "How much of its input the last compaction kept.", () => {
+    const { bytesBefore, bytesAfter } = compaction.last ?? { bytesBefore: 0, bytesAfter: 0 };
+    return bytesBefore === 0 ? 0 : (100 * bytesAfter) / bytesBefore;
+  });
+  cleaner(
+    "max_buffer_utilization_percent",
+    "How full the map of keys was in the last compaction: log.cleaner.dedupe.buffer.size bounds it.",
+    () => 100 * (compaction.last?.keysFilled ?? 0),
+  );
+  cleaner("max_clean_time_secs", "How long the last compaction took.", () => (compaction.last?.tookMs ?? 0) / 1000);
+  cleaner(
+    "max_compaction_delay_secs",
+    "For how long the log compacted last had waited beyond max.compaction.lag.ms.",
+    () => (compaction.last?.overdueMs ?? 0) / 1000,
+  );
+  cleaner("deadthreadcount", "Always 0: a node whose compaction crashes stops.", () => 0);
+}
+
+interface Waiting extends Pick<CompactionState, "topic" | "dirtyBytes" | "heldBytes" | "heldBy"> {
+  /** Null: all of the topic. */
+  readonly partition: number | null;
+}
+
+function labelsOf(topic: string, partition: number | null) {
+  return partition === null ? { topic } : { topic, partition };
+}
+
+function byTopic(standings: readonly CompactionState[]): readonly Waiting[] {
+  const sums = new Map<string, Waiting>();
+  for (const { topic, dirtyBytes, heldBytes, heldBy } of standings) {
+    const sum = sums.get(topic) ?? { dirtyBytes: 0, heldBytes: 0 };
+    sums.set(topic, {
+      topic,
+      partition: null,
+      dirtyBytes: sum.dirtyBytes + dirtyBytes,
+      heldBytes: sum.heldBytes + heldBytes,
+      heldBy,
+    });
+  }
+  return [...sums.values()];
+}

@@ -1,0 +1,76 @@
+/**
+ * Metrics of a controller: our own, and those of Kafka. Of the latter the active controller alone reports values, and the others report 0: so a sum over all nodes is right, and so is the
+ * largest of them.
+ */
+import type { ActiveStats } from "../../controller/quorum/active-stats.js";
+import type { ClusterImage } from "../../controller/metadata/cluster-image.js";
+import type { Meter } from "../../platform/world/meter.js";
+
+interface Counts {
+  readonly offline: number;
+  readonly notPreferred: number;
+}
+
+export function meterController(
+  meter: Meter,
+  stats: Readonly<Pick<ActiveStats, "active" | "uncleanElections">>,
+  newest: () => ClusterImage,
+): void {
+  meter.observe("kontiki_controller_active", "1 while this node is the active controller.", () =>
+    stats.active ? 1 : 0,
+  );
+  meter.observe("kontiki_controller_topics", "Topics of the cluster.", () => newest().topicCount);
+  meter.observe("kontiki_controller_partitions", "Partitions of the cluster.", () => newest().partitionCount);
+  meter.observe(
+    "kontiki_controller_unclean_elections_total",
+    "Leaders elected outside ISR and ELR.",
+    () => newest().uncleanElections,
+  );
+
+  let counted: { readonly image: ClusterImage; readonly counts: Counts } | null = null;
+  const counts = (image: ClusterImage): Counts => {
+    if (counted?.image !== image) counted = { image, counts: countPartitions(image) };
+    return counted.counts;
+  };
+  const gauge = (name: string, help: string, read: (image: ClusterImage) => number) =>
+    meter.observe(`kafka_controller_kafkacontroller_${name}`, help, () => (stats.active ? read(newest()) : 0));
+  const brokers = (image: ClusterImage, fenced: boolean) =>
+    image.brokers().filter((one) => one.fenced === fenced && one.unregistered !== true).length;
+  gauge("activecontrollercount", "1 while this node is the active controller.", () => 1);
+  gauge("activebrokercount", "Brokers that are up.", (image) => brokers(image, false));
+  gauge("fencedbrokercount", "Brokers that are registered and not up.", (image) => brokers(image, true));
+  gauge("globaltopiccount", "Topics of the cluster.", (image) => image.topicCount);
+  gauge("globalpartitioncount", "Partitions of the cluster.", (image) => image.partitionCount);
+  gauge(
+    "offlinepartitionscount",
+    "Partitions without a leader: they can be neither read nor written.",
+    (image) => counts(image).offline,
+  );
+  gauge(
+    "preferredreplicaimbalancecount",
+    "Partitions that are not led by their preferred replica.",
+    (image) => counts(image).notPreferred,
+  );
+  meter.observe(
+    "kafka_controller_controllerstats_uncleanleaderelections_total",
+    "Leaders elected outside ISR and ELR, by this controller: records may have been lost.",
+    () => stats.uncleanElections,
+  );
+}
+
+/** No object is made for a partition. */
+function countPartitions(image: ClusterImage): Counts {
+  const counts = { offline: 0, notPreferred: 0 };
+  for (const { columns } of image.topics()) {
+    columns.scan(
+      null,
+      ({ leader, preferred }) => {
+        if (leader < 0) counts.offline++;
+        if (leader !== preferred) counts.notPreferred++;
+        return false;
+      },
+      Infinity,
+    );
+  }
+  return counts;
+}

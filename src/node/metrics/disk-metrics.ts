@@ -1,0 +1,84 @@
+/** The folders of `log.dirs`: their room, whether they work, and what was deleted to make room. Kafka's metrics name a folder by the label `logdirectory`; so do ours. */
+import type { Room } from "../../broker/log/directory/room.js";
+import type { ReplicaManager } from "../../broker/replication/replica-manager.js";
+import { samples, type Scrape } from "../../platform/world/meter.js";
+import { within } from "../../platform/world/within.js";
+import type { World } from "../../platform/world/world.js";
+
+/** A disk that hangs does not hold up the scrape: it has no numbers. */
+const DISK_MS = 500;
+
+interface Measured {
+  readonly path: string;
+  readonly room: Room;
+}
+
+export function observeDisks({ clock, meter }: World, replicas: ReplicaManager): void {
+  const { directories } = replicas;
+  const measuring = new Map<Room, Promise<boolean>>(); // a disk that hangs is asked once
+  const measure = async (directory: Measured): Promise<readonly Measured[]> => {
+    const { room } = directory;
+    const asked =
+      measuring.get(room) ??
+      room
+        .measure()
+        .then(
+          () => true,
+          () => false,
+        )
+        .finally(() => measuring.delete(room));
+    measuring.set(room, asked);
+    return (await within(clock, DISK_MS, asked, false)) ? [directory] : [];
+  };
+  const measured = async () => (await Promise.all(directories.online.map(measure))).flat();
+  const logBytes = () => {
+    const bytes = new Map<Room, number>();
+    for (const { log } of replicas.held) bytes.set(log.room, (bytes.get(log.room) ?? 0) + log.bytes);
+    return bytes;
+  };
+  const each = (name: string, help: string, of: (room: Room, scrape: Scrape) => number) =>
+    meter.observe(`kontiki_log_dir_${name}`, help, async (scrape) =>
+      samples((await scrape.share(measured)).map(({ path, room }) => [{ logdirectory: path }, of(room, scrape)])),
+    );
+  each("size_bytes", "Size of the folder's disk.", (room) => room.totalBytes);
+  each("free_bytes", "Bytes that are free on the folder's disk.", (room) => room.freeBytes);
+  each("reserve_bytes", "Bytes that records of clients' topics must leave free.", (room) => room.reserveBytes);
+  each("log_bytes", "Bytes of the folder's logs.", (room, scrape) => scrape.share(logBytes).get(room) ?? 0);
+  each("full", "1 while the folder is below its reserve, and takes no records of clients' topics.", ({ level }) =>
+    level === "reserve" || level === "none" ? 1 : 0,
+  );
+
+  meter.observe("kontiki_disk_free_bytes", "Bytes that are free for logs, summed over all folders.", async (scrape) => {
+    const all = await scrape.share(measured);
+    return all.length === 0 ? null : samples([[{}, sum(all.map(({ room }) => room.freeBytes))]]);
+  });
+  meter.observe("kontiki_disk_log_bytes", "Bytes of all logs on this node.", (scrape) =>
+    samples([[{}, sum([...scrape.share(logBytes).values()])]]),
+  );
+
+  const offline = () =>
+    directories.slots.map(({ path, online }) => [{ logdirectory: path }, online === null ? 1 : 0] as const);
+  meter.observe("kafka_log_logmanager_logdirectoryoffline", "1 if the folder's disk has failed.", () =>
+    samples(offline()),
+  );
+  meter.observe("kafka_log_logmanager_offlinelogdirectorycount", "Folders whose disk has failed.", () =>
+    samples([[{}, sum(offline().map(([, count]) => count))]]),
+  );
+
+  meter.observe(
+    "kontiki_log_dir_journal_syncs_total",
+    "Syncs of the folder's journal, each for several partitions.",
+    () => samples(directories.online.map(({ path, services }) => [{ logdirectory: path }, services.journal.frames])),
+  );
+
+  for (const of of ["segments", "bytes"] as const)
+    meter.observe(
+      `kontiki_deleted_under_pressure_${of}_total`,
+      `Deleted before their time because the disk was near its reserve: ${of}.`,
+      () => samples(Array.from(replicas.pressure.deleted, ([path, counts]) => [{ logdirectory: path }, counts[of]])),
+    );
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}

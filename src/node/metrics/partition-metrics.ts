@@ -1,0 +1,137 @@
+/**
+ * Metrics of partitions, by Kafka's JMX names and by those of kafka_exporter. A partition's leader reports them, so that sums over all nodes are right; only the size of a log is
+ * reported by each node that holds one. Where a line for each partition is too much, `kontiki.metrics.partitions=false` leaves sums by topic, without the label `partition`.
+ */
+import type { MetadataImage } from "../../controller/metadata/image.js";
+import type { Replica } from "../../broker/replication/replica.js";
+import { labelText, SampleList, type Meter, type Samples, type Scrape } from "../../platform/world/meter.js";
+
+/** Of a partition led here; in this order. `one`: means nothing as a sum over a topic. */
+const OF_LEADERS: readonly { readonly name: string; readonly help: string; readonly one?: true }[] = [
+  { name: "kafka_topic_partition_current_offset", help: "End of what is committed in this partition." },
+  { name: "kafka_topic_partition_oldest_offset", help: "First offset of this partition." },
+  { name: "kafka_topic_partition_in_sync_replica", help: "Replicas that are in sync." },
+  { name: "kafka_topic_partition_replicas", help: "Replicas of this partition." },
+  { name: "kafka_topic_partition_under_replicated_partition", help: "1 while a replica is not in sync." },
+  { name: "kafka_topic_partition_leader", help: "Id of the broker that leads.", one: true },
+  { name: "kafka_topic_partition_leader_is_preferred", help: "1 while the first of the replicas leads.", one: true },
+  { name: "kafka_cluster_partition_replicascount", help: "Replicas of this partition." },
+  {
+    name: "kafka_cluster_partition_atminisr",
+    help: "1 while exactly min.insync.replicas replicas are in sync.",
+  },
+  {
+    name: "kafka_cluster_partition_underminisr",
+    help: "1 while fewer than min.insync.replicas replicas are in sync: writes with acks=all are rejected.",
+  },
+];
+const PAUSE_AFTER = 16;
+
+export interface ObservedPartitions {
+  readonly replicas: () => Iterable<Replica>;
+  readonly image: () => MetadataImage;
+  /** False: sums by topic. */
+  readonly byPartition: () => boolean;
+}
+
+export function observePartitions(meter: Meter, observed: ObservedPartitions): void {
+  const read = (scrape: Scrape) => readReplicas(observed, scrape);
+  meter.observe("kafka_topic_partitions", "Partitions of this topic.", (scrape) => countPartitions(observed, scrape));
+  meter.observe("kafka_log_log_size", "Bytes of this log on this node.", async (scrape) =>
+    (await scrape.share(read)).sizes.column(0),
+  );
+  OF_LEADERS.forEach(({ name, help, one }, i) =>
+    meter.observe(name, help, async (scrape) =>
+      one === true && !observed.byPartition() ? null : (await scrape.share(read)).leaders.column(i),
+    ),
+  );
+}
+
+/** Values of several metrics that have the same labels. */
+class Table {
+  readonly #labels: string[] = [];
+  readonly #columns: readonly number[][];
+  readonly #rows = new Map<string, number>();
+
+  constructor(columns: number) {
+    this.#columns = Array.from({ length: columns }, () => []);
+  }
+
+  add(labels: string, values: readonly number[]): void {
+    this.#labels.push(labels);
+    for (let i = 0; i < values.length; i++) this.#columns[i]?.push(values[i] ?? 0);
+  }
+
+  /** Adds up what comes with the same key. */
+  sum(key: string, values: readonly number[]): void {
+    const row = this.#rows.get(key);
+    if (row === undefined) {
+      this.#rows.set(key, this.#labels.length);
+      return this.add(labelText({ topic: key }), values);
+    }
+    this.#columns.forEach((column, i) => (column[row] = (column[row] ?? 0) + (values[i] ?? 0)));
+  }
+
+  column(i: number): Samples {
+    return { labels: this.#labels, values: this.#columns[i] ?? [] };
+  }
+}
+
+async function readReplicas({ replicas, byPartition }: ObservedPartitions, scrape: Scrape) {
+  const each = byPartition();
+  const [sizes, leaders] = [new Table(1), new Table(OF_LEADERS.length)];
+  let walked = 0;
+  for (const replica of replicas()) {
+    if (++walked % PAUSE_AFTER === 0) await scrape.pause();
+    const { topic, partition, log } = replica;
+    const values = valuesOf(replica);
+    if (each) {
+      const labels = `{topic="${topic}",partition="${partition}"}`; // a topic's name has nothing to escape
+      sizes.add(labels, [log.bytes]);
+      if (values !== null) leaders.add(labels, values);
+    } else {
+      sizes.sum(topic, [log.bytes]);
+      if (values !== null) leaders.sum(topic, values);
+    }
+  }
+  return { sizes, leaders };
+}
+
+/** One broker reports what is known of a topic as a whole: the leader of its first partition that has one. */
+async function countPartitions({ replicas, image }: ObservedPartitions, scrape: Scrape): Promise<Samples> {
+  const counts = new SampleList();
+  let walked = 0;
+  for (const replica of replicas()) {
+    if (++walked % PAUSE_AFTER === 0) await scrape.pause();
+    if (!leadsFirst(image(), replica)) continue;
+    const { topic, topicId } = replica;
+    counts.add(labelText({ topic }), image().topicById(topicId)?.partitionCount ?? 0);
+  }
+  return counts;
+}
+
+function valuesOf({ role, highWatermark, log }: Replica): readonly number[] | null {
+  if (role.name !== "leader") return null;
+  const { isr, minIsr, replicas, replicationFactor, self } = role.view;
+  const flag = (is: boolean) => (is ? 1 : 0);
+  return [
+    highWatermark,
+    log.start,
+    isr.length,
+    replicas.length,
+    flag(isr.length < replicationFactor),
+    self,
+    flag(replicas[0] === self),
+    replicas.length,
+    flag(isr.length === minIsr),
+    flag(isr.length < minIsr),
+  ];
+}
+
+function leadsFirst(image: MetadataImage, { role, topicId, partition }: Replica): boolean {
+  if (role.name !== "leader") return false;
+  const topic = partition === 0 ? null : image.topicById(topicId);
+  for (let before = 0; before < partition; before++)
+    if ((topic?.partition(before)?.leader ?? null) !== null) return false;
+  return true;
+}

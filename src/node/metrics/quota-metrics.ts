@@ -1,0 +1,55 @@
+/**
+ * Clients that have a quota, by the names that dashboards for Kafka's quotas query: their rates and throttle times. Kafka has a line for every client that ever connected;
+ * here only the most recent ones have one.
+ */
+import type { ClientQuotas } from "../../broker/server/quotas/client-quotas.js";
+import type { Account } from "../../broker/server/quotas/accounts.js";
+import type { Clock } from "../../platform/world/clock.js";
+import { samples, type Meter } from "../../platform/world/meter.js";
+
+const CLIENTS_MAX = 500;
+
+const KINDS: readonly {
+  readonly quota: Account["kind"];
+  readonly type: string;
+  readonly rate: string;
+  readonly help: string;
+}[] = [
+  { quota: "producer_byte_rate", type: "produce", rate: "byte_rate", help: "Bytes a second of Produce requests" },
+  { quota: "consumer_byte_rate", type: "fetch", rate: "byte_rate", help: "Bytes a second of records read" },
+  {
+    quota: "request_percentage",
+    type: "request",
+    rate: "request_time",
+    help: "Percent of the event loop's time that requests took",
+  },
+  {
+    quota: "controller_mutation_rate",
+    type: "controllermutation",
+    rate: "mutation_rate",
+    help: "Partitions created and deleted a second",
+  },
+];
+
+export function observeQuotas(meter: Meter, quotas: ClientQuotas, clock: Pick<Clock, "nowMs">): void {
+  const accounts = () => (quotas.inForce ? quotas.accounts().slice(0, CLIENTS_MAX) : []);
+  for (const { quota, type, rate, help } of KINDS) {
+    const observe = (name: string, text: string, of: (account: Account, nowMs: number) => number) =>
+      meter.observe(`kafka_server_${type}_${name}`, text, (scrape) => {
+        const nowMs = clock.nowMs();
+        const mine = scrape.share(accounts).filter(({ kind }) => kind === quota);
+        return samples(
+          mine.map((account) => {
+            const { user, client } = account.sharers;
+            return [{ user: user ?? "", client_id: client ?? "" }, of(account, nowMs)];
+          }),
+        );
+      });
+    observe(rate, `${help}, of clients that have a quota.`, (account, nowMs) => account.rate.perSecond(nowMs));
+    observe(
+      "throttle_time",
+      "Average throttle time of recent responses that had one, in milliseconds.",
+      (account, nowMs) => account.throttled.average(nowMs),
+    );
+  }
+}

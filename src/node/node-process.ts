@@ -1,0 +1,250 @@
+/** The roles of one process: the broker on the main thread, the controller on its own thread, the HTTP server for metrics and health, and the console. */
+import { MOVE_MS } from "../controller/coordination/shutdown/controlled-shutdown.js";
+import type { HttpServer } from "../platform/host/http/http.js";
+import { openLog, type LogLevel } from "../platform/host/logging/logger.js";
+import {
+  pathBeside,
+  deadline,
+  exit,
+  onNpmGone,
+  onParentGone,
+  onStopSignal,
+  onUncaughtError,
+  sendToParent,
+  uptimeMs,
+} from "../platform/host/process/process.js";
+import { PortCarrier } from "../platform/host/rpc/port.js";
+import type { OnStranger } from "../platform/host/rpc/accept.js";
+import type { RpcHub } from "../platform/host/rpc/hub.js";
+import type { RpcSecurity } from "../platform/host/rpc/security.js";
+import type { RoleThread } from "../platform/host/threads/thread.js";
+import { runtimeVersion } from "../platform/host/process/machine-facts.js";
+import { releaseToUse } from "../platform/host/process/runtime-version.js";
+import { makeWorld, type HostWorld } from "../platform/host/world.js";
+import { keepYoungHeapSmall } from "../platform/host/process/young-heap.js";
+import { addressText } from "../platform/world/address.js";
+import type { Logger } from "../platform/world/logger.js";
+import type { BrokerRole } from "./broker-role.js";
+import { CatchingUp } from "./catching-up.js";
+import type { ConsoleConfig } from "./console/config.js";
+import { serveRoutes, type NodeView } from "./http-routes.js";
+import { nodeReports, processMeter } from "./node-reports.js";
+import type { ProcessConfig } from "./process-config.js";
+import { watchCertificates } from "./security/certificate-watch.js";
+import { UntrustedNodes } from "./security/untrusted-nodes.js";
+import { StopRequests, shutdownOf } from "./stopping.js";
+import { NO_BROKER, whereClientsConnect, WrongPort } from "./wrong-port.js";
+
+const CLOSE_MAX_MS = 20_000;
+/** For a controller that may be leader already, if the node is stopped during its start. */
+const GIVE_UP_MAX_MS = 1_000;
+/** A single stop may send two signals: to the process and to its group, as `timeout` does, or from a terminal and from npm. */
+const IMPATIENT_MS = 1_000;
+
+export interface Roles {
+  readonly config: ProcessConfig;
+  /** The same with this machine's name, which may take a while to resolve. */
+  readonly named: Promise<ProcessConfig>;
+  /** The console; null: off. */
+  readonly web: ConsoleConfig | null;
+  readonly level: LogLevel;
+  readonly warnings: readonly string[];
+  /** The controller's; null in a node that is only a broker. */
+  readonly thread: RoleThread | null;
+  /** Runs beside the broker, from before it serves. */
+  readonly onBroker?: ((broker: BrokerRole) => Promise<void>) | undefined;
+}
+
+export async function joinRoles({ config, web, named, level, warnings, thread, onBroker }: Roles): Promise<void> {
+  keepYoungHeapSmall();
+  const log = openLog({ level });
+  const lines = log.logger({ node: config.nodeId }, null);
+  for (const warning of warnings) lines.warn({ detail: warning }, "setting");
+  warnOfOutdatedRuntime(lines);
+  const running: Running = {
+    thread,
+    world: null,
+    broker: null,
+    hub: null,
+    http: null,
+    web: null,
+    started: false,
+    recovery: null,
+    catchingUp: null,
+    shutdown: null,
+  };
+  const waitMs = config.settings.number("kontiki.stop.wait.ms");
+  let stopping = false;
+  let askedMs = 0;
+  const fail = (reason: string, cause: unknown): never => {
+    lines.error({ event: "node-failed", reason, cause }, "node failed: exiting");
+    return exit(1, log);
+  };
+  const stop = (why: string) => {
+    if (stopping) return uptimeMs() - askedMs < IMPATIENT_MS ? undefined : exit(1, log); // a second signal ends the process at once
+    stopping = true;
+    askedMs = uptimeMs();
+    lines.info({ event: "node-stopping", why }, running.started ? "stopping" : "stopping during start");
+    deadline(waitMs + CLOSE_MAX_MS, () => fail("shutdown timed out", null));
+    void (running.started ? close(running, waitMs) : abandonStart(running)).then(
+      () => exit(0, log),
+      (error: unknown) => fail("shutdown failed", error),
+    );
+  };
+  onUncaughtError((error) => fail("uncaught exception", error));
+  onStopSignal((signal) => void stop(signal));
+  onParentGone(() => void stop("parent process has exited"));
+  onNpmGone(() => {
+    if (!stopping) stop("npm, the parent process, has exited");
+  });
+
+  thread?.onMessage((fact) => fail("controller halted", fact));
+  const controller = thread?.started.then(() =>
+    thread.onExit((cause) => {
+      if (!stopping) fail("controller thread has exited", cause);
+    }),
+  );
+  controller?.catch(() => undefined); // awaited below
+  try {
+    const stops = new StopRequests(
+      config.nodeId,
+      () => running.shutdown,
+      async () => thread?.ask("hand-over"),
+      () => stop("kontiki stop"),
+      () => stopping,
+      (message, facts) => lines.info(facts, message),
+    );
+    const clientsAt = () =>
+      running.broker === null ? NO_BROKER : whereClientsConnect(running.broker.coordination.image, config);
+    const wrongPort = new WrongPort(
+      { nowMs: uptimeMs },
+      lines,
+      "the port for metrics and health, by plain HTTP",
+      clientsAt,
+    );
+    const meter = processMeter();
+    if (config.http !== null)
+      running.http = await serveRoutes(config.http, running, stops, (host, sent) => wrongPort.note(host, sent), meter); // first of all, or liveness probes would fail during a long recovery
+    if (web !== null) {
+      const { serveNodeConsole } = await import("./console/node-console.js");
+      running.web = await serveNodeConsole(web, await named, () => running.broker, lines);
+    }
+    const untrusted = new UntrustedNodes();
+    const nodePort = new WrongPort({ nowMs: uptimeMs }, lines, "the port between nodes", clientsAt);
+    const hub = (running.hub =
+      thread === null
+        ? await startHub(config, named, untrusted.watching(config.nodeSecurity), (host, sent) =>
+            nodePort.note(host, sent),
+          )
+        : null);
+    const carrier = thread === null ? hub : new PortCarrier(thread.rpcPort);
+    const world = (running.world =
+      !config.roles.broker || carrier === null || stopping
+        ? null
+        : makeWorld({
+            root: config.dataDirectory,
+            syncClass: "data",
+            rpc: carrier,
+            log,
+            logFields: { node: config.nodeId, role: "broker" },
+            meterLabels: { role: "broker" },
+            jobs: { module: pathBeside(__dirname, "jobs.js") },
+            onHalt: (halt) => {
+              if (!stopping) fail(halt.reason, halt.cause);
+            },
+          }));
+    if (world !== null && hub !== null && config.nodeSecurity !== null) untrusted.logTo(world, config.nodeSecurity);
+    if (world !== null && web !== null && web.tls !== web.listener.security.tls)
+      watchCertificates(world, [{ name: "console", tls: web.tls }]);
+    const load = async (its: HostWorld) => {
+      const { startBroker } = await import("./broker-role.js");
+      const { brokerCoordination } = await import("./coordination.js");
+      const settled = await named;
+      const coordination = await brokerCoordination(its, settled, hub?.self ?? null);
+      const started = await startBroker(its, settled, coordination, (progress) => (running.recovery = progress));
+      started.services.reporting.reports = nodeReports({ world: its, coordination, thread, meter });
+      if (onBroker !== undefined) its.own(onBroker(started), "preparing the broker");
+      return started;
+    };
+    const [broker] = await Promise.all([world === null ? null : load(world), controller]);
+    running.broker = broker;
+    if (broker !== null) {
+      const givenUp = (missing: string) =>
+        lines.warn(
+          { detail: missing },
+          "reporting ready before all replicas are in sync: kontiki.ready.catch.up.max.ms has passed",
+        );
+      running.catchingUp = new CatchingUp(
+        config.nodeId,
+        broker.coordination,
+        config.settings.number("kontiki.ready.catch.up.max.ms"),
+        givenUp,
+      );
+    }
+    running.shutdown = shutdownOf(broker, thread);
+    running.started = true;
+    broker?.onReady(() => {
+      lines.info(
+        {
+          event: "node-ready",
+          ms: Math.round(uptimeMs()),
+          addresses: broker.addresses.map((one) => `${one.name}://${addressText(one)}`),
+        },
+        "ready",
+      );
+      sendToParent({ ready: true, ms: Math.round(uptimeMs()) });
+      if (world !== null)
+        world.own(
+          import("./self-check.js").then(({ checkSelf }) => checkSelf(world, config.nodeId, broker, config.listeners)),
+          "checking its advertised listeners",
+        );
+    });
+  } catch (error) {
+    if (!stopping) throw error; // errors are expected if the start was abandoned
+  }
+}
+
+function warnOfOutdatedRuntime(lines: Logger): void {
+  const version = runtimeVersion();
+  const use = releaseToUse(version);
+  if (use !== null)
+    lines.warn({ event: "runtime-outdated", version, use }, "this version of Node has known memory faults in HTTP/2");
+}
+
+/** For a node without a controller thread, which would have the hub. gRPC is loaded only if it is used. */
+async function startHub(
+  config: ProcessConfig,
+  named: Promise<ProcessConfig>,
+  security: RpcSecurity | null,
+  onStranger: OnStranger,
+): Promise<RpcHub> {
+  const { RpcHub } = await import("../platform/host/rpc/hub.js");
+  if (config.coordinator === "raft") return RpcHub.start({ listen: null, security }); // it only connects to others
+  const { listen, advertised } = config.rpc;
+  const host = advertised.host === "" ? (await named).machineName : advertised.host;
+  return RpcHub.start({ listen, self: { host, port: advertised.port }, security, onStranger });
+}
+
+/** The parts that are running so far. */
+type Running = { -readonly [part in keyof NodeView]: NodeView[part] } & {
+  broker: BrokerRole | null;
+  hub: RpcHub | null;
+  http: HttpServer | null;
+  web: HttpServer | null;
+};
+
+async function close({ broker, thread, hub, http, web, shutdown }: Running, waitMs: number): Promise<void> {
+  if (broker === null) await shutdown?.leave({ waitMs, moveMs: MOVE_MS });
+  await broker?.close(); // includes the controlled shutdown
+  await thread?.ask("close");
+  hub?.close();
+  await http?.close();
+  await web?.close();
+}
+
+/** Stops during the start are handled like a crash, except that a controller may have to hand over leadership of the quorum. */
+async function abandonStart({ world, thread }: Running): Promise<void> {
+  world?.halt("stopped during start");
+  const closed = thread?.ask("close").catch(() => undefined); // it may not respond yet
+  await Promise.race([closed, new Promise<void>((resolve) => deadline(GIVE_UP_MAX_MS, resolve))]);
+}

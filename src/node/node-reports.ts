@@ -1,0 +1,106 @@
+/**
+ * The build and the metrics of a node, for DescribeMetrics. A controller without a broker has no port for clients: a broker asks it at the port between nodes.
+ *
+ *     kontiki bundle ── DescribeMetrics ──▶ broker ── Metrics ──▶ controller
+ */
+import { Coalesced } from "../platform/base/coalesced.js";
+import type { Metric, NodeReport, NodeReports } from "../broker/server/metrics/node-report.js";
+import { VERSION } from "../client/connection/version.js";
+import { encodeCall } from "../controller/coordination/calls/envelope.js";
+import { callOnce } from "../controller/coordination/calls/single-call.js";
+import type { Coordination } from "../controller/coordination/coordination.js";
+import { machineFacts, runtimeVersion } from "../platform/host/process/machine-facts.js";
+import { HostMeter, type MetricSnapshot } from "../platform/host/metrics/meter.js";
+import { observeProcess } from "../platform/host/metrics/process-metrics.js";
+import type { RoleThread } from "../platform/host/threads/thread.js";
+import type { HostWorld } from "../platform/host/world.js";
+import type { RpcAddress } from "../platform/world/rpc.js";
+import type { World } from "../platform/world/world.js";
+
+const METRICS = "kontiki.controller.v1.Controller/Metrics";
+const CONTROLLER_MS = 3_000;
+
+/** The metrics of this process. It costs nothing until it is scraped. */
+export function processMeter(): HostMeter {
+  const meter = new HostMeter();
+  observeProcess(meter);
+  return meter;
+}
+
+interface BrokerNode {
+  readonly world: HostWorld;
+  readonly coordination: Pick<Coordination, "quorum">;
+  /** The controller's, if it has one. */
+  readonly thread: RoleThread | null;
+  readonly meter: HostMeter;
+}
+
+export function nodeReports({ world, coordination, thread, meter }: BrokerNode): NodeReports {
+  const own = new Coalesced(async () => {
+    const late = world.clock.sleep(CONTROLLER_MS).then(() => []); // a stuck controller must not hide the broker's
+    const controller = thread === null ? [] : await Promise.race([thread.ask("metrics"), late]);
+    return reportOf([...(await world.metrics()), ...(controller as MetricSnapshot[]), ...(await meter.scrape())]);
+  });
+  return {
+    own: () => own.run(),
+    async ofController(id) {
+      const address = coordination.quorum?.controllers().find((one) => one.id === id);
+      return address === undefined ? `no controller ${id} is known` : askController(world, address);
+    },
+  };
+}
+
+/** On the thread of a controller without a broker. */
+export function serveReport(world: HostWorld): void {
+  const meter = processMeter();
+  const report = new Coalesced(async () => reportOf([...(await world.metrics()), ...(await meter.scrape())]));
+  world.rpc.serve(METRICS, (stream) =>
+    stream.onMessage(() => {
+      const sent = report.run().then((found) => {
+        stream.send(encodeCall(1, { kind: "metrics", ...found }));
+        stream.close();
+      });
+      world.own(sent, "reporting metrics");
+    }),
+  );
+}
+
+function reportOf(metrics: readonly Metric[]): NodeReport {
+  return { version: VERSION, runtime: runtimeVersion(), ...machineFacts(), metrics };
+}
+
+async function askController(world: World, { host, port }: RpcAddress): Promise<NodeReport | string> {
+  let why = `it has not answered within ${CONTROLLER_MS / 1_000} s`;
+  const onEnd = (end: string) => (why = `it is down, or runs an older build (${end})`);
+  const request = { kind: "describe-metrics" };
+  const sent = await callOnce<NodeReport & typeof request>(
+    world,
+    { host, port },
+    METRICS,
+    request,
+    CONTROLLER_MS,
+    onEnd,
+  );
+  return sent === null ? why : (checked(sent) ?? "its answer cannot be read");
+}
+
+/** Whatever another process has sent, the result can be encoded. */
+function checked(sent: NodeReport): NodeReport | null {
+  try {
+    const text = (value: unknown) => String(value).slice(0, 200);
+    return {
+      version: text(sent.version),
+      runtime: text(sent.runtime),
+      system: text(sent.system),
+      cores: sent.cores | 0,
+      memoryMb: sent.memoryMb | 0,
+      metrics: sent.metrics.map(({ name, labels, values }) => ({
+        name: text(name),
+        labels: labels.map(String),
+        values: values.map((value) => (typeof value === "number" ? value : NaN)),
+      })),
+    };
+  } catch {
+    return null;
+  }
+}

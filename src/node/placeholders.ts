@@ -1,0 +1,66 @@
+/**
+ * Placeholders for what differs between nodes with the same settings file, like the pods of a StatefulSet: `node.id={ordinal+100}`,
+ * `advertised.listeners=EXTERNAL://b{id}.example.com:{id+31090}`. A name in braces, with an optional number that is added to its value.
+ */
+import { hostText } from "../platform/world/address.js";
+import { SettingsError } from "./settings.js";
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** Settings that may have them, in the order in which they are replaced: later ones may use the node's id. */
+const FILLED = ["node.id", "listeners", "advertised.listeners", "broker.rack", "kontiki.http.listener"] as const;
+const NODE_ID = "node.id";
+
+/** Placeholder names, and the environment variables with their values. */
+const VARIABLES: Readonly<Record<string, string>> = {
+  pod: "POD_NAME",
+  ordinal: "POD_NAME",
+  hostIP: "HOST_IP",
+  podIP: "POD_IP",
+  zone: "ZONE",
+};
+/** Not behind a `$`, which belongs to another template engine. */
+const PLACEHOLDER = /(?<!\$)\{([A-Za-z]+)(?:\s*\+\s*(\d+))?\}/g;
+
+/** @throws SettingsError for an unknown placeholder, or one without a value */
+export function fillIn(values: Map<string, string>, environment: Environment): void {
+  for (const setting of FILLED) {
+    const text = values.get(setting);
+    if (text === undefined || !text.includes("{")) continue;
+    const filled = text.replace(PLACEHOLDER, (whole, word: string, added: string | undefined) => {
+      const found =
+        word === "id" && setting !== NODE_ID ? idOf(values, setting) : read(word, setting, whole, environment);
+      if (added === undefined) return found;
+      if (!/^\d+$/.test(found))
+        throw new SettingsError(`${setting}: ${whole}: ${word} is ${found}, which is not a number`);
+      return String(Number(found) + Number(added));
+    });
+    if (setting === "broker.rack" && filled.trim() === "")
+      values.delete(setting); // the machine is in no zone
+    else values.set(setting, filled);
+  }
+}
+
+function idOf(values: ReadonlyMap<string, string>, setting: string): string {
+  const id = values.get(NODE_ID)?.trim();
+  if (id === undefined) throw new SettingsError(`${setting}: {id} is replaced by node.id, which is missing`);
+  return id;
+}
+
+function read(word: string, setting: string, whole: string, environment: Environment): string {
+  const variable = VARIABLES[word];
+  if (variable === undefined)
+    throw new SettingsError(
+      `${setting}: ${whole} is unknown; there are ${["id", ...Object.keys(VARIABLES)].map((one) => `{${one}}`).join(", ")}`,
+    );
+  const value = environment[variable]?.trim();
+  if (value === undefined || (value === "" && word !== "zone"))
+    throw new SettingsError(`${setting}: ${whole} is replaced by the variable ${variable}, which is not set`);
+  if (word !== "ordinal") return word.endsWith("IP") ? hostText(value) : value;
+  const ordinal = /-(\d+)$/.exec(value)?.[1];
+  if (ordinal === undefined)
+    throw new SettingsError(
+      `${setting}: ${whole} is replaced by the number at the end of ${variable}, but ${value} has none`,
+    );
+  return String(Number(ordinal));
+}

@@ -1,0 +1,22 @@
+/** The broker's session in a cluster of our own quorum, by the node's settings. */
+import { boundedDelayMs } from "../platform/base/bounded-delay.js";
+import { quorumSession, type QuorumMembership } from "../controller/quorum/quorum-membership.js";
+import type { BrokerSession } from "../controller/coordination/session.js";
+import type { World } from "../platform/world/world.js";
+import type { NodeConfig } from "./config.js";
+
+/** Kafka takes a heartbeat interval of 0 and less, too: heartbeats would follow each other without a pause. */
+const HEARTBEAT_LEAST_MS = 10;
+
+/** It does nothing before it is started. */
+export function quorumCoordination(
+  world: World,
+  { nodeId, voters, settings }: NodeConfig,
+): BrokerSession<QuorumMembership> {
+  return quorumSession(world, {
+    nodeId,
+    controllers: voters,
+    heartbeatMs: boundedDelayMs(settings.number("broker.heartbeat.interval.ms"), HEARTBEAT_LEAST_MS),
+    leaseMs: settings.number("broker.session.timeout.ms"),
+  });
+}

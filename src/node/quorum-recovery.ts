@@ -1,0 +1,76 @@
+/** `kontiki quorum recover`: opens the quorum data of a stopped node, by its settings or its folder. See raft/unsafe-recovery.ts. */
+import { absolutePath, environment } from "../platform/host/process/process.js";
+import { IdentityError } from "../controller/raft/store/identity.js";
+import { addressIn, becomeOnlyVoter, readSurvivor, type Survivor } from "../controller/raft/unsafe-recovery.js";
+import type { World } from "../platform/world/world.js";
+import type { Address } from "./addresses.js";
+import { nodeConfig } from "./config.js";
+import { loadSettings } from "./load-settings.js";
+import { SettingsError } from "./settings.js";
+
+export interface Where {
+  /** The node's settings, as `kontiki node` takes them. */
+  readonly config: readonly string[] | null;
+  /** Or the folder itself: log.dirs, or metadata.log.dir. */
+  readonly data: string | null;
+}
+
+export interface QuorumRecovery {
+  readonly survivor: Survivor;
+  /** Makes this node the only voter. @returns the path of a backup of its log */
+  goOnAlone(): Promise<string>;
+}
+
+const SEGMENT_BYTES = 8 << 20;
+
+/** Changes nothing yet, and locks the folder against a start of the node. @throws IdentityError, SettingsError */
+export async function openQuorumData(world: World, where: Where): Promise<QuorumRecovery> {
+  const place = placeOf(where);
+  if (!(await world.disk.exists(place.quorum)))
+    throw new IdentityError(
+      `${place.quorum} does not exist: use the folder of log.dirs or metadata.log.dir of the node`,
+    );
+  // A running node locks the first of them; older builds lock only the others.
+  for (const folder of new Set([place.quorum, ...place.folders])) {
+    if (!(await world.disk.exists(folder)) || (await world.disk.lock(`${folder}/.lock`)) !== null) continue;
+    throw new IdentityError(
+      `a node is running on ${folder}: nothing was changed. If a majority of the voters is lost for good, stop it first; otherwise start the other voters instead`,
+    );
+  }
+  const survivor = await readSurvivor(world, place.quorum);
+  if (survivor === null || survivor.last.index === 0)
+    throw new IdentityError(`${place.quorum} has no quorum data: run this on the disk of a controller`);
+  const at = place.at ?? addressIn(survivor);
+  if (at === null)
+    throw new IdentityError("the address of this controller is not on the disk: pass the node's settings by --config");
+  return { survivor, goOnAlone: () => becomeOnlyVoter(world, survivor, at, place.segmentBytes) };
+}
+
+interface Place {
+  readonly quorum: string;
+  /** Folders that a running node locks. */
+  readonly folders: readonly string[];
+  readonly at: Address | null;
+  readonly segmentBytes: number;
+}
+
+function placeOf({ config, data }: Where): Place {
+  if ((config === null) === (data === null))
+    throw new SettingsError("use either --config, the node's settings, or --data, its folder");
+  if (data !== null) {
+    const folder = absolutePath(data);
+    return { quorum: `${folder}/quorum`, folders: [folder], at: null, segmentBytes: SEGMENT_BYTES };
+  }
+  const { settings } = loadSettings(config, environment());
+  if (settings.coordinator === "zookeeper")
+    throw new SettingsError("this node is coordinated by ZooKeeper, and has no quorum data");
+  const node = nodeConfig(settings);
+  if (!node.roles.controller)
+    throw new SettingsError(`node ${node.nodeId} is not a controller, and has no quorum data`);
+  return {
+    quorum: `${node.metadataDirectory}/quorum`,
+    folders: [node.metadataDirectory, ...node.dataDirectories],
+    at: node.controllerAt(node.nodeId),
+    segmentBytes: node.settings.number("kontiki.quorum.segment.bytes"),
+  };
+}

@@ -1,0 +1,44 @@
+/** Runs a node in this process. The controller thread takes longest to start, so it is started before this thread loads the rest. */
+import { openFilesLimit } from "../platform/host/disk/file-descriptors.js";
+import { pathBeside } from "../platform/host/process/process.js";
+import { startThread } from "../platform/host/threads/thread.js";
+import type { LogLevel } from "../platform/host/logging/logger.js";
+import { isLoopback } from "./addresses.js";
+import { consoleConfig } from "./console/config.js";
+import { checkFolders, countLogs, fewFiles } from "./folders.js";
+import type { Roles } from "./node-process.js";
+import { processConfig, type ProcessConfig } from "./process-config.js";
+import type { Settings } from "./settings.js";
+
+export async function runNode(
+  settings: Settings,
+  level: LogLevel,
+  warnings: readonly string[],
+  onBroker?: Roles["onBroker"],
+): Promise<void> {
+  const config = processConfig(settings);
+  const web = consoleConfig(config);
+  checkFolders(config);
+  const thread = config.roles.controller
+    ? startThread({
+        module: pathBeside(__dirname, "controller-thread.js"),
+        name: "controller",
+        data: { given: settings.given(), level },
+      })
+    : null;
+  const named = namedConfig(config, web !== null && !isLoopback(web.at.host));
+  named.catch(() => undefined); // awaited later
+  const { joinRoles } = await import("./node-process.js");
+  const own = [config.exposure?.why, fewFiles(openFilesLimit(), countLogs(config))].filter((one) => one != null);
+  await joinRoles({ config, web, named, level, warnings: [...warnings, ...own], thread, onBroker });
+}
+
+/** Resolves the machine's name only if it is to be advertised, or the console has to know it, since a name server may be slow. */
+async function namedConfig(config: ProcessConfig, hasPublicConsole: boolean): Promise<ProcessConfig> {
+  const advertised = config.listeners.map((listener) => listener.advertised.host);
+  if (config.coordinator === "zookeeper") advertised.push(config.rpc.advertised.host);
+  if (!advertised.includes("") && !hasPublicConsole) return config;
+  const { machineName } = await import("../platform/host/process/machine-name.js");
+  const { originOf } = await import("../platform/host/network/connection-origin.js");
+  return { ...config, machineName: await machineName(), originOf };
+}

@@ -1,0 +1,90 @@
+/**
+ * The JAAS file that the Java option `java.security.auth.login.config` in `KAFKA_OPTS` names, with users and login modules. Each module becomes the `sasl.jaas.config` of a listener
+ * and mechanism, which Kafka treats alike; the settings themselves take precedence.
+ */
+import { decodeText } from "../../platform/base/text-file.js";
+import { readInputFile } from "../../platform/host/disk/input-file.js";
+import { absolutePath } from "../../platform/host/process/process.js";
+import { jaasText, readJaasFile, type JaasSections } from "../../protocol/security/jaas.js";
+import { isMechanism, type Mechanism } from "../../protocol/security/sasl/mechanisms.js";
+import { prefixesOf } from "../setting-names.js";
+import type { Settings, SettingsReport } from "../settings.js";
+import { ownProtocols } from "./listener-security.js";
+import { JAAS, MODULES } from "./sasl-security.js";
+
+const OPTION = "java.security.auth.login.config";
+
+/**
+ * A file that cannot be read causes a warning, and its users cannot log in. The node starts, since it may not need them.
+ *
+ * @param properties of Java, by name
+ */
+export function withJaasFile(settings: Settings, properties: ReadonlyMap<string, string>): SettingsReport {
+  const given = properties.get(OPTION) ?? "";
+  const logins = loginsOf(settings);
+  const isNeeded = logins.length > 0 || settings.coordinator === "zookeeper";
+  if (given === "" || !isNeeded) return { settings, warnings: [] };
+  const at = `KAFKA_OPTS: ${OPTION}`;
+  const sections = readSections(given, properties);
+  if ("wrong" in sections)
+    return {
+      settings: settings.with(withoutUsers(settings, logins)),
+      warnings: [`${at}: ${sections.wrong}: its users cannot log in`],
+    };
+  const warnings: string[] = [];
+  const found: [string, string][] = [];
+  for (const { listener, mechanism } of logins) {
+    const modules = sections.get(`${listener.toLowerCase()}.KafkaServer`) ?? sections.get("KafkaServer") ?? [];
+    const module = modules.find((one) => one.name === MODULES[mechanism]);
+    const [prefix = ""] = prefixesOf(listener, mechanism);
+    if (module === undefined || settings.has(prefix + JAAS)) continue;
+    if (settings.of(listener, mechanism).has(JAAS))
+      warnings.push(
+        `${JAAS}: takes precedence over the file in KAFKA_OPTS. In Kafka the file does, and only ${prefix}${JAAS} overrides it`,
+      );
+    else found.push([prefix + JAAS, jaasText(module)]);
+  }
+  if (logins.length > 0 && ![...sections.keys()].some((name) => /(^|\.)KafkaServer$/.test(name)))
+    warnings.push(`${at}: ${given} has no section KafkaServer, so it has no users`);
+  if (settings.coordinator === "zookeeper" && sections.has("Client"))
+    warnings.push(`${at}: the section Client has no effect, since logins to ZooKeeper are not supported`);
+  return { settings: settings.with(found), warnings: [...new Set(warnings)] };
+}
+
+/** An empty JAAS configuration for PLAIN: without any, all users of the cluster could log in. */
+function withoutUsers(settings: Settings, logins: readonly Login[]): readonly (readonly [string, string])[] {
+  return logins
+    .filter(({ listener, mechanism }) => mechanism === "PLAIN" && !settings.of(listener, mechanism).has(JAAS))
+    .map(({ listener, mechanism }) => [
+      (prefixesOf(listener, mechanism)[0] ?? "") + JAAS,
+      jaasText({ name: MODULES[mechanism], options: new Map() }),
+    ]);
+}
+
+interface Login {
+  readonly listener: string;
+  readonly mechanism: Mechanism;
+}
+
+function loginsOf(settings: Settings): readonly Login[] {
+  return [...ownProtocols(settings)].flatMap(([listener, protocol]) =>
+    protocol.startsWith("SASL_")
+      ? settings
+          .of(listener)
+          .list("sasl.enabled.mechanisms")
+          .flatMap((mechanism) => (isMechanism(mechanism) ? [{ listener, mechanism }] : []))
+      : [],
+  );
+}
+
+/** @param given a path or file URL; Java allows a second `=` before it */
+function readSections(
+  given: string,
+  properties: ReadonlyMap<string, string>,
+): JaasSections | { readonly wrong: string } {
+  const path = absolutePath(given.replace(/^=/, "").replace(/^file:(\/\/(?=\/))?/, ""));
+  const bytes = readInputFile(path);
+  if ("wrong" in bytes) return bytes;
+  const sections = readJaasFile(decodeText(bytes).text, properties);
+  return "wrong" in sections ? { wrong: `${path}: ${sections.wrong}` } : sections;
+}

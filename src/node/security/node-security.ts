@@ -1,0 +1,118 @@
+/**
+ * Authentication between nodes, on the listener of the controllers or, with ZooKeeper, on the RPC listener of brokers. With TLS both sides present a certificate. A peer is accepted as
+ * a node of the cluster if its certificate maps to the same principal as our own, or to one of `super.users`.
+ */
+import { subjectOfChain } from "../../platform/host/tls/subject.js";
+import type { RpcSecurity } from "../../platform/host/rpc/security.js";
+import type { PeerTls } from "../../broker/replication/follower/replica-client.js";
+import { readSuperUsers } from "../../protocol/security/acl/super-users.js";
+import {
+  tlsClientOptions,
+  type ListenerSecurity,
+  type ListenerTls,
+  type SecurityProtocol,
+} from "../../protocol/security/listener-security.js";
+import { principalTexts } from "../../protocol/security/principal.js";
+import { certificateNames } from "../../protocol/security/principal-mapping.js";
+import type { TlsMaterial } from "../../platform/world/tls.js";
+import { isLoopback } from "../addresses.js";
+import { SettingsError, type Settings } from "../settings.js";
+import { checkServing, principalRules, tlsSecurity } from "./tls-security.js";
+
+const ACCEPTS = "kontiki.controller.accepts";
+
+export interface NodeSecurity extends Omit<RpcSecurity, "onUntrusted"> {
+  /** The listener that the certificates belong to. */
+  readonly listener: { readonly name: string; readonly tls: ListenerTls };
+}
+
+export interface NodePort {
+  /** The listener's. */
+  readonly name: string;
+  readonly protocol: SecurityProtocol;
+  /** Where it listens; null on a node that only connects to others. */
+  readonly host: string | null;
+}
+
+/** Null: plain text, without authentication. @throws SettingsError */
+export function readNodeSecurity(settings: Settings, port: NodePort): NodeSecurity | null {
+  const { name, protocol } = port;
+  if (protocol !== "PLAINTEXT" && protocol !== "SSL")
+    throw new SettingsError(
+      `listener ${name}: nodes authenticate to each other by certificates, not by ${protocol}: use ${name}:SSL in listener.security.protocol.map`,
+    );
+  const accepts = readAccepts(settings, port);
+  checkOpenPort(settings, port, accepts);
+  if (!accepts.tls) return null;
+  const own = settings.of(name);
+  const tls = checkServing({ ...tlsSecurity(own, name), clients: "required" }, name); // required between nodes, whatever the setting for clients
+  const principals = principalRules(own);
+  const superUsers = readSuperUsers(settings.text("super.users") ?? "");
+  if ("wrong" in superUsers) throw new SettingsError(`super.users: ${superUsers.wrong}`);
+  const nameOfOwn = remembered(
+    (material) => certificateNames(principals, subjectOfChain(material.own?.chain ?? ""))?.name,
+  );
+  return {
+    accepts,
+    serving: tls,
+    listener: { name, tls },
+    dialling: (host) => (protocol === "SSL" ? tlsClientOptions(tls, host) : null),
+    isNode(subject) {
+      if (subject === null) return false;
+      const shown = certificateNames(principals, subject);
+      if (shown === null) return false;
+      return (
+        shown.name === nameOfOwn(tls.current()) ||
+        principalTexts({ type: "User", ...shown }).some((text) => superUsers.has(text))
+      );
+    },
+  };
+}
+
+function readAccepts(settings: Settings, { name, protocol }: NodePort): NodeSecurity["accepts"] {
+  const given = settings.list(ACCEPTS).map((one) => one.toUpperCase());
+  if (given.length > 0 && !given.includes(protocol))
+    throw new SettingsError(`${ACCEPTS}: add ${protocol}, which the other nodes use for ${name}`);
+  const all = given.length === 0 ? [protocol] : given;
+  return { plaintext: all.includes("PLAINTEXT"), tls: all.includes("SSL") };
+}
+
+/** ACLs would be useless if every client that reaches the quorum could change them. */
+function checkOpenPort(settings: Settings, { name, host }: NodePort, accepts: NodeSecurity["accepts"]): void {
+  const isGuarded = (settings.text("authorizer.class.name") ?? "") !== "";
+  if (!isGuarded || !accepts.plaintext || settings.has(ACCEPTS) || host === null || isLoopback(host)) return;
+  throw new SettingsError(
+    `authorizer.class.name: every client that reaches the listener ${name} could change ACLs, since it is PLAINTEXT: use ${name}:SSL in listener.security.protocol.map, or ${ACCEPTS}=PLAINTEXT if only the nodes reach it`,
+  );
+}
+
+/** Cached until there is new TLS material, which is another object. */
+function remembered<T>(read: (material: TlsMaterial) => T): (material: TlsMaterial) => T {
+  let last: { readonly of: TlsMaterial; readonly value: T } | null = null;
+  return (material) => {
+    if (last?.of !== material) last = { of: material, value: read(material) };
+    return last.value;
+  };
+}
+
+/**
+ * TLS identity for connections to other brokers. A broker may have certificates before its own listener has TLS, so that brokers can be migrated one by one. @throws SettingsError
+ */
+export function readPeerTls(
+  settings: Settings,
+  listener: { readonly name: string; readonly security: Pick<ListenerSecurity, "tls"> } | undefined,
+): PeerTls {
+  if (listener === undefined) return null;
+  const served = listener.security.tls;
+  if (served !== null) return (host) => tlsClientOptions(served, host);
+  const own = settings.of(listener.name);
+  const hasCertificates = [
+    "ssl.keystore.location",
+    "ssl.keystore.key",
+    "ssl.truststore.location",
+    "ssl.truststore.certificates",
+  ].some((one) => own.has(one));
+  if (!hasCertificates) return null;
+  const tls = tlsSecurity(own, listener.name);
+  return (host) => tlsClientOptions(tls, host);
+}

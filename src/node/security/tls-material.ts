@@ -1,0 +1,167 @@
+/**
+ * The certificate, key and trusted authorities of one side of TLS, from Kafka's settings: in files, or in the settings themselves. Error messages name the setting and how to fix it,
+ * and never contain a part of a key or password.
+ */
+import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
+import { decodeText } from "../../platform/base/text-file.js";
+import { readStoreFile } from "../../platform/host/disk/store-file.js";
+import type { TlsMaterial } from "../../platform/world/tls.js";
+import { SettingsError } from "../settings.js";
+import { pemBlocks, type PemBlock } from "./pem.js";
+import { readPkcs12 } from "./pkcs12.js";
+
+/** The value or the default; null if there is neither. */
+export type SettingText = (name: string) => string | null;
+
+/** In a folder, as cert-manager and Kubernetes name them. */
+const KEY_FILES: readonly string[] = ["tls.key", "tls.crt"];
+const AUTHORITY_FILES: readonly string[] = ["ca.crt"];
+
+/** The content of files and settings, which is compared to detect changes. */
+export interface TlsSource {
+  readonly own: Source | null;
+  readonly trusted: Source | null;
+}
+
+interface Source {
+  /** The setting, and the file that it names. */
+  readonly at: string;
+  readonly bytes: Uint8Array;
+  readonly password: string | null;
+}
+
+/** @throws SettingsError */
+export function readTlsSource(value: SettingText): TlsSource {
+  const [key, chain] = [given(value, "ssl.keystore.key"), given(value, "ssl.keystore.certificate.chain")];
+  const authorities = given(value, "ssl.truststore.certificates");
+  if ((key === null) !== (chain === null))
+    throw new SettingsError(
+      "ssl.keystore.key and ssl.keystore.certificate.chain must be set together; or use ssl.keystore.location",
+    );
+  const inline = key !== null && chain !== null;
+  return {
+    own: inline
+      ? { at: "ssl.keystore.key", bytes: Buffer.from(`${key}\n${chain}`), password: given(value, "ssl.key.password") }
+      : readLocation(value, "ssl.keystore", KEY_FILES),
+    trusted:
+      authorities === null
+        ? readLocation(value, "ssl.truststore", AUTHORITY_FILES)
+        : { at: "ssl.truststore.certificates", bytes: Buffer.from(authorities), password: null },
+  };
+}
+
+export function sameSource(a: TlsSource, b: TlsSource): boolean {
+  const same = (one: Source | null, other: Source | null) =>
+    one === null || other === null ? one === other : Buffer.compare(one.bytes, other.bytes) === 0;
+  return same(a.own, b.own) && same(a.trusted, b.trusted);
+}
+
+/** @throws SettingsError */
+export function materialOf({ own, trusted }: TlsSource, nowMs: number): TlsMaterial {
+  return {
+    own: own === null ? null : readOwn(own, nowMs),
+    authorities: trusted === null ? null : readAuthorities(trusted),
+  };
+}
+
+function given(value: SettingText, name: string): string | null {
+  const text = value(name)?.trim() ?? "";
+  return text === "" ? null : text;
+}
+
+function readLocation(
+  value: SettingText,
+  store: "ssl.keystore" | "ssl.truststore",
+  inFolder: readonly string[],
+): Source | null {
+  const path = given(value, `${store}.location`);
+  if (path === null) return null;
+  const bytes = readStoreFile(path, inFolder);
+  if ("wrong" in bytes) throw new SettingsError(`${store}.location: ${bytes.wrong}`);
+  const own = store === "ssl.keystore" ? given(value, "ssl.key.password") : null;
+  return { at: `${store}.location: ${path}`, bytes, password: given(value, `${store}.password`) ?? own };
+}
+
+/** Keys and certificates in any format. The format is detected from the content, and not from ssl.keystore.type, which is easily forgotten when the file changes. */
+function blocksIn({ at, bytes, password }: Source): readonly PemBlock[] {
+  const magic = Buffer.from(bytes.subarray(0, 4)).toString("hex");
+  if (magic === "feedfeed" || magic === "cececece")
+    throw new SettingsError(
+      `${at} is a JKS key store, which only Java can read. Convert it: keytool -importkeystore -srckeystore OLD.jks -destkeystore NEW.p12 -deststoretype PKCS12`,
+    );
+  const text = pemBlocks(decodeText(bytes).text);
+  if (text.length > 0 || bytes[0] !== 0x30) return text;
+  const der = readCertificate(bytes);
+  if (der !== null) return [{ label: "CERTIFICATE", text: der.toString() }];
+  const found = readPkcs12(bytes, password ?? "");
+  if ("wrong" in found)
+    throw new SettingsError(`${at}: ${found.wrong}${password === null ? "; no password is set" : ""}`);
+  return [
+    ...found.keys.map((one) => ({ label: "PRIVATE KEY", text: one })),
+    ...found.certificates.map((one) => ({ label: "CERTIFICATE", text: one })),
+  ];
+}
+
+function readOwn(source: Source, nowMs: number): { readonly key: string; readonly chain: string } {
+  const { at } = source;
+  const blocks = blocksIn(source);
+  const keys = blocks.filter(({ label }) => label.endsWith("PRIVATE KEY"));
+  if (keys.length === 0) throw new SettingsError(`${at}: no private key found`);
+  const certificates = certificatesIn(blocks, at);
+  for (const { text } of keys) {
+    const key = readKey(text, source);
+    const leaf = certificates.find((one) => one.checkPrivateKey(key));
+    if (leaf === undefined) continue;
+    const until = Date.parse(leaf.validTo);
+    if (until < nowMs) throw new SettingsError(`${at}: the certificate expired on ${leaf.validTo}: renew it`);
+    const chain = chainFrom(leaf, certificates).map(String).join("");
+    return { key: key.export({ type: "pkcs8", format: "pem" }).toString(), chain };
+  }
+  throw new SettingsError(`${at}: the private key does not match any certificate there`);
+}
+
+function readKey(pem: string, { at, password }: Source): KeyObject {
+  try {
+    return createPrivateKey({ key: pem, ...(password === null ? {} : { passphrase: password }) });
+  } catch {
+    const encrypted = /ENCRYPTED/.test(pem);
+    if (encrypted && password === null)
+      throw new SettingsError(`${at}: the private key is encrypted: set ssl.key.password`);
+    throw new SettingsError(
+      `${at}: the private key cannot be read${encrypted ? ": ssl.key.password may be wrong" : ""}`,
+    );
+  }
+}
+
+function readAuthorities(source: Source): string {
+  return certificatesIn(blocksIn(source), source.at).map(String).join("");
+}
+
+function certificatesIn(blocks: readonly PemBlock[], at: string): readonly X509Certificate[] {
+  const texts = blocks.filter(({ label }) => label === "CERTIFICATE" || label === "X509 CERTIFICATE");
+  if (texts.length === 0) throw new SettingsError(`${at}: no certificate found`);
+  return texts.map(({ text }, i) => {
+    const found = readCertificate(text.replaceAll("X509 CERTIFICATE", "CERTIFICATE"));
+    if (found === null) throw new SettingsError(`${at}: certificate ${i + 1} is invalid`);
+    return found;
+  });
+}
+
+function readCertificate(from: string | Uint8Array): X509Certificate | null {
+  try {
+    return new X509Certificate(from);
+  } catch {
+    return null;
+  }
+}
+
+/** The chain from the leaf up, whatever the order in the file, without the root: peers have that themselves. */
+function chainFrom(leaf: X509Certificate, all: readonly X509Certificate[]): readonly X509Certificate[] {
+  const chain = [leaf];
+  for (let last = leaf; ;) {
+    const next = all.find((one) => !chain.includes(one) && last.checkIssued(one) && !one.checkIssued(one));
+    if (next === undefined) return chain;
+    chain.push(next);
+    last = next;
+  }
+}

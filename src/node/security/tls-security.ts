@@ -1,0 +1,146 @@
+/** The TLS settings of one listener. Certificates are reloaded when their files change. */
+import { X509Certificate } from "node:crypto";
+import { isErrorNamed } from "../../platform/base/realm.js";
+import { cipherList } from "../../platform/host/tls/ciphers.js";
+import { wallMs } from "../../platform/host/disk/store-file.js";
+import type { CertificateState, ListenerTls, SecurityProtocol } from "../../protocol/security/listener-security.js";
+import { readPrincipalRules, type PrincipalRules } from "../../protocol/security/principal-mapping.js";
+import type { TlsIdentity, TlsMaterial, TlsServerOptions, TlsVersion } from "../../platform/world/tls.js";
+import { listOf } from "../../controller/metadata/setting-value.js";
+import { SettingsError, type Settings } from "../settings.js";
+import { materialOf, readTlsSource, sameSource, type SettingText, type TlsSource } from "./tls-material.js";
+
+/**
+ * @param settings of this listener
+ * @param protocol of this listener; a node that only connects to others needs no certificate
+ * @throws SettingsError, also for invalid files
+ */
+export function tlsSecurity(settings: Settings, listener: string, protocol: SecurityProtocol = "SSL"): ListenerTls {
+  const value: SettingText = (name) => settings.text(name);
+  // As in Kafka, a listener with SASL requests client certificates only if its own settings say so.
+  const asks = protocol === "SSL" || settings.isOwn("ssl.client.auth");
+  const clients = (asks ? settings.text("ssl.client.auth") : "none") as TlsServerOptions["clients"]; // the table allows no other value
+  const kept = prefixed(listener, () => new KeptMaterial(value));
+  return {
+    current: () => kept.state().material,
+    state: () => kept.state(),
+    ...prefixed(listener, () => versionsAndCiphers(value, (name) => settings.has(name))),
+    clients,
+    checksNames: checksNames(value),
+  };
+}
+
+/** @throws SettingsError if a setting is missing that a listener needs to serve clients */
+export function checkServing(tls: ListenerTls, listener: string): ListenerTls {
+  const { own, authorities } = tls.current();
+  if (own === null)
+    throw new SettingsError(
+      `listener ${listener}: TLS needs a certificate: set ssl.keystore.location to a PEM or PKCS#12 file with the certificate and its key`,
+    );
+  if (tls.clients !== "none" && authorities === null)
+    throw new SettingsError(
+      `listener ${listener}: ssl.client.auth=${tls.clients} needs ssl.truststore.location: otherwise clients with a certificate of any public authority would be accepted`,
+    );
+  return tls;
+}
+
+/** @param settings of a listener. @throws SettingsError */
+export function principalRules(settings: Settings): PrincipalRules {
+  const name = "ssl.principal.mapping.rules";
+  try {
+    return readPrincipalRules(settings.text(name) ?? "");
+  } catch (error) {
+    throw isErrorNamed(error, "SyntaxError") ? new SettingsError(`${name}: ${error.message}`) : error;
+  }
+}
+
+function prefixed<T>(listener: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof SettingsError ? new SettingsError(`listener ${listener}: ${error.message}`) : error;
+  }
+}
+
+/** The TLS settings of a client, by the same names. @throws SettingsError */
+export function tlsIdentity(
+  value: SettingText,
+  has: (name: string) => boolean = (name) => value(name) !== null,
+): TlsIdentity & { readonly checksNames: boolean } {
+  const kept = new KeptMaterial(value);
+  return { current: () => kept.state().material, ...versionsAndCiphers(value, has), checksNames: checksNames(value) };
+}
+
+function checksNames(value: SettingText): boolean {
+  return (value("ssl.endpoint.identification.algorithm") ?? "https").trim() !== "";
+}
+
+/** How often files are checked for changes. */
+const LOOK_MS = 5_000;
+
+/** The last valid certificates. It is read at each handshake, which also checks the files for changes. */
+class KeptMaterial {
+  #source: TlsSource;
+  #state: CertificateState;
+  #refused: TlsSource | null = null;
+  #lookedMs: number;
+
+  constructor(private readonly value: SettingText) {
+    this.#lookedMs = wallMs();
+    this.#source = readTlsSource(value);
+    this.#state = stateOf(materialOf(this.#source, this.#lookedMs));
+  }
+
+  state(): CertificateState {
+    const nowMs = wallMs();
+    if (Math.abs(nowMs - this.#lookedMs) >= LOOK_MS) {
+      this.#lookedMs = nowMs;
+      this.#look(nowMs);
+    }
+    return this.#state;
+  }
+
+  #look(nowMs: number): void {
+    let source: TlsSource | null = null;
+    try {
+      source = readTlsSource(this.value);
+      if (this.#refused !== null && sameSource(source, this.#refused)) return;
+      if (!sameSource(source, this.#source)) this.#state = stateOf(materialOf(source, nowMs));
+      else if (this.#state.wrong !== null) this.#state = { ...this.#state, wrong: null };
+      [this.#source, this.#refused] = [source, null];
+    } catch (error) {
+      if (!(error instanceof SettingsError)) throw error;
+      this.#refused = source;
+      if (this.#state.wrong !== error.message) this.#state = { ...this.#state, wrong: error.message };
+    }
+  }
+}
+
+function stateOf(material: TlsMaterial): CertificateState {
+  const { own } = material;
+  return { material, untilMs: own === null ? null : Date.parse(new X509Certificate(own.chain).validTo), wrong: null };
+}
+
+const VERSIONS: readonly TlsVersion[] = ["TLSv1.2", "TLSv1.3"];
+
+function versionsAndCiphers(
+  value: SettingText,
+  has: (name: string) => boolean,
+): Pick<TlsIdentity, "versions" | "ciphers"> {
+  const protocol = value("ssl.protocol") ?? "TLSv1.3";
+  const enabled = listOf(value("ssl.enabled.protocols") ?? VERSIONS.join());
+  const wanted = protocol === "TLSv1.2" && !has("ssl.enabled.protocols") ? [protocol] : enabled;
+  for (const [setting, one] of [
+    ["ssl.protocol", protocol] as const,
+    ...wanted.map((one) => ["ssl.enabled.protocols", one] as const),
+  ])
+    if (!VERSIONS.some((version) => version === one) && !(setting === "ssl.protocol" && one === "TLS"))
+      throw new SettingsError(
+        `${setting}: ${one} is not one of ${VERSIONS.join(" and ")}; older versions are not secure`,
+      );
+  const names = listOf(value("ssl.cipher.suites") ?? "");
+  const ciphers = names.length === 0 ? null : cipherList(names);
+  if (ciphers !== null && typeof ciphers !== "string")
+    throw new SettingsError(`ssl.cipher.suites: ${ciphers.unknown.join(", ")}: not supported here: remove it`);
+  return { versions: VERSIONS.filter((one) => wanted.includes(one)), ciphers };
+}

@@ -1,0 +1,41 @@
+/** Logs connections between nodes that failed because of a certificate, and counts them: one line for each peer and reason, since nodes reconnect at once, for ever. */
+import type { RpcSecurity, Untrusted } from "../../platform/host/rpc/security.js";
+import { RefusalLog } from "../../broker/server/refusal-log.js";
+import { addressText } from "../../platform/world/address.js";
+import type { World } from "../../platform/world/world.js";
+import { watchCertificates } from "./certificate-watch.js";
+import type { NodeSecurity } from "./node-security.js";
+
+const METRIC = "kontiki_nodes_untrusted_total";
+const HELP = "Connections between nodes that ended because one side did not accept the other's certificate.";
+
+export class UntrustedNodes {
+  readonly #count = { ours: 0, theirs: 0 };
+  #log: (refusal: Untrusted) => void = () => undefined;
+
+  /** For the RPC hub, which starts before there is a World. */
+  watching(security: NodeSecurity | null): RpcSecurity | null {
+    return security === null ? null : { ...security, onUntrusted: (refusal) => this.#note(refusal) };
+  }
+
+  /** Also watches the certificates of the listener itself. */
+  logTo(world: World, { listener }: NodeSecurity): void {
+    const { clock, logger, meter } = world;
+    watchCertificates(world, [listener]);
+    const log = new RefusalLog(clock);
+    for (const dial of ["ours", "theirs"] as const) meter.observe(METRIC, HELP, () => this.#count[dial], { dial });
+    this.#log = ({ dial, peer, subject, why }) => {
+      const from = dial === "ours" ? addressText(peer) : peer.host; // an incoming connection has another port each time
+      if (!log.isDue(from, `${subject} ${why}`)) return;
+      const facts = { peer: from, certificate: subject, detail: why };
+      if (dial === "ours")
+        logger.error(facts, "connection to a node failed: certificate not accepted by one of the two");
+      else logger.error(facts, "connection refused: certificate is not a node of this cluster");
+    };
+  }
+
+  #note(refusal: Untrusted): void {
+    this.#count[refusal.dial]++;
+    this.#log(refusal);
+  }
+}

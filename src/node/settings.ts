@@ -1,0 +1,204 @@
+/** Settings by Kafka's names. They are validated at the start: an invalid one stops the node, with a message that says how to fix it. */
+import { nearestOf } from "../platform/base/similar-names.js";
+import {
+  BROKER_SETTINGS,
+  isFor,
+  isUnsupportedGuard,
+  type BrokerSetting,
+  type Coordinator,
+} from "../controller/metadata/broker-settings.js";
+import { brokenRelations, adjustedDefaults } from "../controller/metadata/setting-relations.js";
+import { listOf, readValue } from "../controller/metadata/setting-value.js";
+import { COORDINATION, coordinatorIn, quorumBesideZooKeeper, withoutZooKeeper } from "./coordinator-settings.js";
+import { isGuarded, isPlugged, ofListener, prefixesOf } from "./setting-names.js";
+
+export class SettingsError extends Error {
+  override readonly name = "SettingsError";
+}
+
+/** The node's static settings. Their values are validated, so the typed getters cannot fail on them. */
+export class Settings {
+  readonly #given: ReadonlyMap<string, string>;
+  readonly #prefixes: readonly string[];
+
+  /**
+   * @param given as `readSettings` returns them
+   * @param prefixes tried before the plain name, in this order
+   */
+  constructor(given: ReadonlyMap<string, string>, prefixes: readonly string[] = []) {
+    this.#given = given;
+    this.#prefixes = prefixes;
+  }
+
+  /** The settings of one listener, or of one SASL mechanism there: `listener.name.<listener>.<setting>` overrides `<setting>`. */
+  of(listener: string, mechanism?: string): Settings {
+    return new Settings(this.#given, prefixesOf(listener, mechanism));
+  }
+
+  /** Is it set, in a file or the environment? */
+  has(name: string): boolean {
+    return this.#find(name) !== undefined;
+  }
+
+  /** Is it set for this listener? */
+  isOwn(name: string): boolean {
+    return this.#prefixes.some((prefix) => this.#given.has(prefix + name));
+  }
+
+  /** The value or the default; null if there is neither. */
+  text(name: string): string | null {
+    return this.#find(name) ?? SETTING_BY_NAME.get(name)?.default ?? null;
+  }
+
+  number(name: string): number {
+    const text = this.text(name);
+    if (text === null) throw new SettingsError(`${name} is required: add ${name}=...`);
+    return Number(text);
+  }
+
+  flag(name: string): boolean {
+    return this.text(name) === "true";
+  }
+
+  list(name: string): readonly string[] {
+    return listOf(this.text(name) ?? "");
+  }
+
+  get coordinator(): Coordinator {
+    return coordinatorIn(this.text(COORDINATION));
+  }
+
+  /** All that are set, sorted by name. */
+  given(): readonly (readonly [string, string])[] {
+    return [...this.#given].sort(([a], [b]) => (a < b ? -1 : 1));
+  }
+
+  /** A copy with some values changed. */
+  with(changes: readonly (readonly [string, string])[]): Settings {
+    return new Settings(new Map([...this.#given, ...changes]), this.#prefixes);
+  }
+
+  #find(name: string): string | undefined {
+    for (const prefix of this.#prefixes) {
+      const own = this.#given.get(prefix + name);
+      if (own !== undefined) return own;
+    }
+    return this.#given.get(name);
+  }
+}
+
+export interface SettingsReport {
+  readonly settings: Settings;
+  /** One line each: unknown settings, and settings without effect here. */
+  readonly warnings: readonly string[];
+}
+
+const SETTING_BY_NAME: ReadonlyMap<string, BrokerSetting> = new Map(
+  BROKER_SETTINGS.map((setting) => [setting.name, setting]),
+);
+
+const NOT_BUILT = "not supported yet, and ignoring it would make the node less secure. Remove it to run without";
+/** Not a name of Kafka's, so its meaning is unknown. */
+const UNKNOWN_GUARD = "unknown setting, and ignoring it might make the node less secure. Correct or remove it";
+
+/**
+ * @param places where each setting is set, for messages: "line 12 of server.properties"
+ * @param secret settings whose values are not shown in messages, besides passwords
+ * @throws SettingsError with a line for each problem
+ */
+export function readSettings(
+  given: ReadonlyMap<string, string>,
+  places: ReadonlyMap<string, string> = new Map(),
+  secret: ReadonlySet<string> = new Set(),
+): SettingsReport {
+  const problems: string[] = [];
+  const warnings: string[] = [];
+  const read = new Map<string, string>();
+  const at = (name: string) => (places.has(name) ? ` (${places.get(name)})` : "");
+  const coordinator = coordinatorIn(given.get(COORDINATION));
+  const misplaced = coordinator === "raft" ? withoutZooKeeper(given) : quorumBesideZooKeeper(given);
+  if (misplaced !== null) problems.push(`${misplaced.wrong}${at(misplaced.name)}`);
+  const listeners = listenerNames(given);
+  for (const [name, value] of given) {
+    const one = ofListener(name, listeners);
+    if (one !== null && "wrong" in one) {
+      problems.push(`${name}: ${one.wrong}${at(name)}`);
+      continue;
+    }
+    const setting = SETTING_BY_NAME.get(one?.setting ?? name);
+    if (setting === undefined) {
+      const own = one?.setting ?? name;
+      const near = nearestSetting(own, coordinator);
+      if (near !== null)
+        problems.push(
+          `${name}: no such setting; did you mean ${name.slice(0, name.length - own.length)}${near}?${at(name)}`,
+        );
+      else if (isGuarded(name, coordinator)) problems.push(`${name}: ${UNKNOWN_GUARD}${at(name)}`);
+      else warnings.push(`${name}: unknown setting, ignored${at(name)}`);
+      continue;
+    }
+    if (!isFor(setting, coordinator)) {
+      warnings.push(`${name}: has no meaning here, ignored${at(name)}`);
+      continue;
+    }
+    const reading = readValue(setting, value);
+    const shown = setting.type === "password" || secret.has(name) ? "[hidden]" : value.trim();
+    if (!reading.ok) problems.push(`${name}=${shown}: ${reading.wrong}${slipIn(value)}${at(name)}`);
+    else if (isUnsupportedGuard(setting, reading.text)) problems.push(`${name}: ${NOT_BUILT}${at(name)}`);
+    else if (setting.use === "none") warnings.push(`${name}: has no meaning here, ignored${at(name)}`);
+    if (reading.ok) read.set(name, reading.text);
+    if (reading.ok && isQuoted(value) && setting.type !== "password")
+      warnings.push(`${name}=${shown}: the quotes are part of the value: remove them${at(name)}`);
+  }
+  if (problems.length === 0)
+    for (const { name, wrong, isBorne } of complete(read)) (isBorne ? warnings : problems).push(`${wrong}${at(name)}`);
+  if (problems.length > 0) throw new SettingsError(problems.join("\n"));
+  return { settings: new Settings(read), warnings };
+}
+
+/** All names of listeners in the settings, in lower case. The node need not have them all: controllers and brokers may share a file. */
+function listenerNames(given: ReadonlyMap<string, string>): readonly string[] {
+  const named = ["listeners", "listener.security.protocol.map"].flatMap((setting) =>
+    listOf(given.get(setting) ?? SETTING_BY_NAME.get(setting)?.default ?? "").map((item) => item.split(":")[0] ?? ""),
+  );
+  const alone = listOf(
+    `${given.get("controller.listener.names") ?? ""},${given.get("control.plane.listener.name") ?? ""}`,
+  );
+  return [...new Set([...named, ...alone].map((name) => name.trim().toLowerCase()))].filter((name) => name !== "");
+}
+
+/** Adds values that follow from others. @returns contradictions */
+function complete(read: Map<string, string>): ReturnType<typeof brokenRelations> {
+  const value = (name: string) => Number(read.get(name) ?? SETTING_BY_NAME.get(name)?.default ?? "NaN");
+  const isGiven = (name: string) => read.has(name);
+  for (const [name, n] of adjustedDefaults(value, isGiven)) read.set(name, String(n));
+  if (read.has(COORDINATION)) read.set(COORDINATION, coordinatorIn(read.get(COORDINATION)));
+  const [node, broker] = [read.get("node.id"), read.get("broker.id")]; // two names of one setting, as in Kafka
+  if (node !== undefined && broker === undefined) read.set("broker.id", node);
+  if (node === undefined && broker !== undefined) read.set("node.id", broker);
+  return brokenRelations(value, isGiven);
+}
+
+/** Hints for syntax that a properties file does not have. */
+function slipIn(value: string): string {
+  if (isQuoted(value)) return "; remove the quotes";
+  return /\s#/.test(value) ? "; put the comment on its own line" : "";
+}
+
+function isQuoted(value: string): boolean {
+  return /^\s*(["']).*\1\s*$/.test(value);
+}
+
+/** Is a variable of the environment a setting? Unknown `sasl.` and `ssl.` names are not: they usually are passwords of other programs. */
+export function isSettingName(name: string): boolean {
+  return SETTING_BY_NAME.has(name) || isPlugged(name);
+}
+
+/** The known setting that a misspelled name is close to; null if there is none. With coordinator null, settings of both are considered. */
+export function nearestSetting(name: string, coordinator: Coordinator | null = null): string | null {
+  const known = BROKER_SETTINGS.filter((one) => coordinator === null || isFor(one, coordinator));
+  return nearestOf(
+    name,
+    known.map((one) => one.name),
+  );
+}

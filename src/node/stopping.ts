@@ -1,0 +1,149 @@
+/**
+ * The shutdown of a process, by a signal, by `kontiki stop`, or by the preStop hook of Kubernetes. It waits until it is safe for this node to stop, moves leadership to other nodes,
+ * and only then exits.
+ */
+import type { StopVerdict } from "../controller/coordination/shutdown/verdict.js";
+import {
+  MOVE_MS,
+  STAYS,
+  type Patience,
+  type StopStanding,
+} from "../controller/coordination/shutdown/controlled-shutdown.js";
+import { deadline, uptimeMs } from "../platform/host/process/process.js";
+import type { RoleThread } from "../platform/host/threads/thread.js";
+import type { LogFields } from "../platform/world/logger.js";
+import type { BrokerRole } from "./broker-role.js";
+
+/** A stop request over HTTP is repeated until it is done; without a repetition for so long it is abandoned. */
+const ABANDONED_MS = 10_000;
+/** A node that is safe to stop, and is not stopped within this time, keeps running. */
+const UNENDED_MS = 60_000;
+const CHECK_MS = 1_000;
+const MAY_STOP_MS = 2_000;
+
+/** Controlled shutdown of this node: of the broker, or of a controller without a broker. */
+export interface NodeShutdown {
+  leave(patience: Patience): Promise<StopStanding>;
+  stay(): unknown;
+  standing(): StopStanding | Promise<StopStanding>;
+  /** Null: the active controller is an older build without this check. */
+  mayStop(deadlineMs: number): Promise<StopVerdict | null>;
+}
+
+export function shutdownOf(
+  broker: Pick<BrokerRole, "coordination"> | null,
+  thread: RoleThread | null,
+): NodeShutdown | null {
+  if (broker !== null) {
+    const { shutdown } = broker.coordination;
+    return {
+      leave: (patience) => shutdown.leave(patience),
+      stay: () => shutdown.stay(),
+      standing: () => shutdown.standing,
+      mayStop: (ms) => shutdown.ask(ms),
+    };
+  }
+  if (thread === null) return null;
+  return {
+    leave: async (patience) => (await thread.ask("leave", patience)) as StopStanding,
+    stay: () => thread.ask("stay"),
+    standing: async () => (await thread.ask("standing")) as StopStanding,
+    mayStop: async (ms) => (await thread.ask("may-stop", ms)) as StopVerdict | null,
+  };
+}
+
+export interface StopRequest {
+  readonly waitMs: number;
+  /** End the process, too, once that is safe. */
+  readonly end: boolean;
+}
+
+/** The response to each request of `kontiki stop`. */
+export interface StopAnswer extends StopStanding {
+  readonly node: number;
+}
+
+/** Stop requests over HTTP, repeated until the node has stopped. */
+export class StopRequests {
+  #prepared: Promise<void> | null = null;
+  #isPrepared = false;
+  #askedMs = 0;
+  #ending = false;
+
+  /**
+   * @param handOver moves leadership of the quorum away from this node
+   * @param end ends the process
+   * @param isEnding a signal was received, or `end` was called: that cannot be abandoned
+   */
+  constructor(
+    readonly node: number,
+    readonly shutdown: () => NodeShutdown | null,
+    readonly handOver: () => Promise<unknown>,
+    readonly end: () => void,
+    readonly isEnding: () => boolean,
+    readonly note: (message: string, facts: LogFields) => void,
+  ) {}
+
+  async ask({ waitMs, end }: StopRequest): Promise<StopAnswer> {
+    this.#askedMs = uptimeMs();
+    const shutdown = this.shutdown();
+    if (shutdown === null) {
+      if (end) this.#endSoon(); // it has not started yet, so it is safe to stop
+      return { node: this.node, ...STAYS, phase: "safe" };
+    }
+    if (this.#prepared === null) {
+      this.note("stop requested", { waitMs });
+      this.#prepared = this.#prepare(shutdown, waitMs);
+      this.#prepared.catch(() => undefined); // the process ends, with its controller
+      this.#watchForSilence(shutdown);
+    }
+    const standing = await shutdown.standing();
+    if (this.#isPrepared && end) this.#endSoon();
+    return {
+      node: this.node,
+      ...standing,
+      phase: standing.phase === "safe" && !this.#isPrepared ? "moves" : standing.phase,
+    };
+  }
+
+  async #prepare(shutdown: NodeShutdown, waitMs: number): Promise<void> {
+    const { phase, broke } = await shutdown.leave({ waitMs, moveMs: MOVE_MS });
+    if (phase !== "safe") return;
+    await this.handOver();
+    this.#isPrepared = true;
+    this.note("safe to stop", broke.length === 0 ? {} : { broke });
+  }
+
+  #watchForSilence(shutdown: NodeShutdown): void {
+    deadline(CHECK_MS, () => {
+      if (this.isEnding()) return;
+      if (uptimeMs() - this.#askedMs < (this.#isPrepared ? UNENDED_MS : ABANDONED_MS))
+        return this.#watchForSilence(shutdown);
+      this.#prepared = null;
+      this.#isPrepared = false;
+      void shutdown.stay();
+      this.note("stop request abandoned: the node keeps running", {});
+    });
+  }
+
+  /** After the response is sent. Only once, since a second signal would end the process at once. */
+  #endSoon(): void {
+    if (!this.#ending) deadline(50, this.end);
+    this.#ending = true;
+  }
+}
+
+/** `/can-stop`: is it safe to stop this node now, and if not, why? */
+export async function mayStopText(
+  shutdown: NodeShutdown | null,
+): Promise<{ readonly may: boolean; readonly text: string }> {
+  if (shutdown === null) return { may: true, text: "the node has not started yet" };
+  if ((await shutdown.standing()).phase !== "stays") return { may: true, text: "it is stopping" };
+  const verdict = await shutdown.mayStop(MAY_STOP_MS);
+  if (verdict === null)
+    return { may: true, text: "the active controller is an older build, which allows every node to stop" };
+  const costs = verdict.costs.map((one) => `\nbut ${one}`).join("");
+  return verdict.may
+    ? { may: true, text: `it can stop${costs}` }
+    : { may: false, text: [...verdict.waits, ...verdict.harms].join("\n") };
+}

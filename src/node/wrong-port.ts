@@ -1,0 +1,60 @@
+/**
+ * Clients that connect to a wrong port: that of the controllers, or the one for metrics. The protocol there has no error that they would show, so the node logs the client's address,
+ * and where to connect instead. One line for each client and protocol, since clients reconnect at once.
+ */
+import { protocolOf, type ClientProtocol } from "../broker/server/foreign-protocols.js";
+import { RefusalLog } from "../broker/server/refusal-log.js";
+import type { MetadataImage } from "../controller/metadata/image.js";
+import { addressText } from "../platform/world/address.js";
+import type { Clock } from "../platform/world/clock.js";
+import type { Logger } from "../platform/world/logger.js";
+import type { BrokerConfig } from "./config.js";
+
+const CAME: { readonly [spoken in ClientProtocol]: string } = {
+  kafka: "a request of a Kafka client",
+  tls: "a TLS handshake",
+  http: "an HTTP request",
+  "http-connect": "an HTTP CONNECT",
+  "proxy-protocol": "a PROXY protocol header",
+};
+const NAMED_MAX = 3;
+
+export class WrongPort {
+  readonly #log: RefusalLog;
+
+  /** @param port its purpose, for the message. @param advice where to connect instead */
+  constructor(
+    clock: Pick<Clock, "nowMs">,
+    readonly logger: Pick<Logger, "warn">,
+    readonly port: string,
+    readonly advice: () => string,
+  ) {
+    this.#log = new RefusalLog(clock);
+  }
+
+  note(client: string, opening: Uint8Array): void {
+    const spoken = protocolOf(opening);
+    const sent = spoken === null ? "bytes of another protocol" : CAME[spoken];
+    if (!this.#log.isDue(client, sent)) return;
+    this.logger.warn(
+      { client, sent, detail: `this is ${this.port}: ${this.advice()}` },
+      "wrong port: connection closed",
+    );
+  }
+}
+
+export const NO_BROKER = "clients connect to a listener of a broker";
+
+/** The listeners for clients: of this node's broker, or else of another one. */
+export function whereClientsConnect(
+  image: Pick<MetadataImage, "broker" | "brokers">,
+  { nodeId, interBrokerListener }: Pick<BrokerConfig, "nodeId" | "interBrokerListener">,
+): string {
+  const [other] = image.brokers();
+  const listeners = (image.broker(nodeId) ?? other)?.listeners ?? [];
+  const outer = listeners.filter((one) => one.name !== interBrokerListener);
+  const named = (outer.length === 0 ? listeners : outer).slice(0, NAMED_MAX);
+  return named.length === 0
+    ? NO_BROKER
+    : `clients connect to ${named.map((one) => `${one.name}://${addressText(one)}`).join(" or ")}`;
+}

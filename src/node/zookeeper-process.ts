@@ -1,0 +1,124 @@
+/** `kontiki zookeeper`: the built-in ZooKeeper server as a process, alone or in an ensemble. */
+import { nodeId } from "../platform/base/ids.js";
+import { openLog, type LogLevel } from "../platform/host/logging/logger.js";
+import {
+  absolutePath,
+  deadline,
+  exit,
+  onNpmGone,
+  onParentGone,
+  onStopSignal,
+  onUncaughtError,
+  print,
+} from "../platform/host/process/process.js";
+import { NO_RPC } from "../platform/host/rpc/none.js";
+import { makeWorld } from "../platform/host/world.js";
+import { addressText } from "../platform/world/address.js";
+import type { Carrier } from "../platform/world/rpc-carrier.js";
+import { startZooKeeperServer } from "../controller/zookeeper/server/server.js";
+import { isLoopback } from "./addresses.js";
+import { OWN_ZOOKEEPER } from "./folders.js";
+
+export interface EnsembleMember {
+  readonly id: number;
+  readonly host: string;
+  /** Where the members speak to each other. */
+  readonly quorumPort: number;
+}
+
+export interface ZooKeeperProcess {
+  /** Empty: all interfaces of this machine. */
+  readonly host: string;
+  readonly port: number;
+  readonly data: string;
+  readonly id: number;
+  /** This member too; none for a lone server. */
+  readonly ensemble: readonly EnsembleMember[];
+  readonly tickMs: number;
+  /** How long a leader may be silent. */
+  readonly electionMs: number;
+  readonly level: LogLevel;
+}
+
+const CLOSE_MAX_MS = 10_000;
+const IMPATIENT_MS = 1_000;
+/** How long nodes that stop together with this server may take to give back what they have here. */
+const LAST_MAX_MS = 20_000;
+const LOOK_MS = 100;
+
+export async function runZooKeeper(options: ZooKeeperProcess): Promise<void> {
+  const { id, ensemble, tickMs, electionMs } = options;
+  const log = openLog({ level: options.level, descriptor: 2 });
+  const lines = log.logger({ node: id }, null);
+  const fail = (reason: string, cause: unknown): never => {
+    lines.error({ event: "node-failed", reason, cause }, "server failed: exiting");
+    return exit(1, log);
+  };
+  let closing = false;
+  onUncaughtError((error) => fail("uncaught exception", error));
+
+  const self = ensemble.find((member) => member.id === id);
+  const world = makeWorld({
+    root: absolutePath(options.data),
+    syncClass: "raft",
+    rpc: self === undefined ? NO_RPC : await openHub(self),
+    log,
+    logFields: { node: id, role: "zookeeper" },
+    onHalt: ({ reason, cause }) => {
+      if (!closing) fail(reason, cause);
+    },
+  });
+  const alone = { id, host: "127.0.0.1", quorumPort: 0 };
+  const server = await startZooKeeperServer(world, {
+    listen: { host: options.host, port: options.port },
+    tickMs,
+    quorum: {
+      nodeId: nodeId(id),
+      directory: OWN_ZOOKEEPER,
+      peers: (self === undefined ? [alone] : ensemble).map((member) => ({
+        id: nodeId(member.id),
+        host: member.host,
+        port: member.quorumPort,
+      })),
+      electionMs,
+    },
+  });
+
+  const stop = () => {
+    if (closing) return;
+    closing = true;
+    deadline(CLOSE_MAX_MS, () => fail("shutdown timed out", null));
+    server.close().then(
+      () => exit(0, log),
+      (error: unknown) => fail("shutdown failed", error),
+    );
+  };
+  let askedMs = -Infinity;
+  onStopSignal(() => {
+    const nowMs = world.clock.nowMs();
+    if (closing && nowMs - askedMs >= IMPATIENT_MS) exit(1, log); // a second signal ends the process at once
+    if (!closing) askedMs = nowMs;
+    stop();
+  });
+  onNpmGone(stop);
+  onParentGone(() => {
+    const endMs = world.clock.nowMs() + LAST_MAX_MS;
+    const look = () => {
+      if (server.status().connections === 0 || world.clock.nowMs() >= endMs) stop();
+      else deadline(LOOK_MS, look);
+    };
+    look();
+  });
+
+  await server.serving();
+  const at = addressText({ host: options.host === "" ? "localhost" : options.host, port: server.port });
+  print(`serving ZooKeeper's protocol at ${at} as ${server.status().mode ?? "a member"}\n`);
+}
+
+/** The name of this member may not be one of the machine itself, so it listens on all interfaces, unless it is a loopback address. */
+async function openHub({ host, quorumPort }: EnsembleMember): Promise<Carrier> {
+  const { RpcHub } = await import("../platform/host/rpc/hub.js"); // a single server needs no gRPC
+
+  const listen = { host: isLoopback(host) ? host : "", port: quorumPort };
+  return RpcHub.start({ listen, self: { host, port: quorumPort } });
+}

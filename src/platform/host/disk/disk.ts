@@ -1,0 +1,231 @@
+/** The Disk on Node: files under one root. */
+import * as fs from "node:fs";
+import * as os from "node:os";
+import * as path from "node:path";
+import { errorCode } from "../../base/realm.js";
+import {
+  DiskFault,
+  type Disk,
+  type DiskEntry,
+  type DiskFile,
+  type DiskLock,
+  type DiskSpace,
+} from "../../world/disk.js";
+import { diskFault } from "./fault.js";
+import { HostFile } from "./file.js";
+import { lockFile } from "./lock.js";
+import { FileDescriptors } from "./file-descriptors.js";
+import { space } from "./space.js";
+import { DiskTraffic, type DiskWork, type SyncClass } from "./traffic.js";
+import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "./paths.js";
+import { fileQuirks, retryWhileOpen } from "./file-quirks.js";
+import type { Life } from "../process/life.js";
+import { makeFolder } from "./make-folder.js";
+
+const STATS_AT_ONCE = 16;
+const QUIRKS = fileQuirks(process.platform);
+const FILE_MODE = 0o640;
+const FOLDER_MODE = 0o750;
+
+export class HostDisk implements Disk {
+  /** Thousands of metadata records, or 256 small files. */
+  readonly ballastBytes = 1024 * 1024;
+  readonly #root: DiskRoot;
+  readonly #traffic: DiskTraffic;
+  readonly #room: FileDescriptors;
+  #ignoresCase: boolean | null = null;
+
+  /** @param syncClass "raft" for the quorum's log, whose work never waits for that of data */
+  constructor(
+    private readonly life: Life,
+    root: string,
+    syncClass: SyncClass,
+  ) {
+    this.#root = { rules: path, folder: path.resolve(root) };
+    this.#traffic = new DiskTraffic(life, syncClass);
+    this.#room = new FileDescriptors(life);
+  }
+
+  get openFilesMax(): number {
+    return this.#room.openFilesMax;
+  }
+
+  get ignoresCase(): boolean {
+    return (this.#ignoresCase ??= isCaseInsensitive(this.#root, identityOf, QUIRKS.ignoresCase));
+  }
+
+  onCrowded(closeSome: () => void): void {
+    this.#room.onCrowded(closeSome);
+  }
+
+  giveWay(): void {
+    this.#room.giveWay();
+  }
+
+  get silentMs(): number {
+    return this.#traffic.silence.ms;
+  }
+
+  /** Number of syncs. */
+  get syncs(): number {
+    return this.#traffic.syncs;
+  }
+
+  open(name: string, options: { readonly create?: boolean; readonly readOnly?: boolean } = {}): DiskFile {
+    this.life.check();
+    const { O_RDONLY, O_RDWR, O_CREAT } = fs.constants;
+    const full = this.#at(name);
+    let fd = -1;
+    try {
+      const flags = (options.readOnly === true ? O_RDONLY : O_RDWR) | (options.create === true ? O_CREAT : 0);
+      fd = this.#room.now(() => fs.openSync(full, flags, FILE_MODE));
+      if (!fs.fstatSync(fd).isFile()) throw new DiskFault("failed", full, "not a file");
+      return new HostFile(this.life, this.#traffic, withSlashes(this.#root, full), fd);
+    } catch (error) {
+      if (fd >= 0) fs.closeSync(fd);
+      throw diskFault(error, full);
+    }
+  }
+
+  readFile(name: string): Promise<Uint8Array | null> {
+    return this.#run(name, (full) => unlessMissing(fs.promises.readFile(full), null));
+  }
+
+  exists(name: string): Promise<boolean> {
+    return this.#run(name, (full) =>
+      unlessMissing(
+        fs.promises.stat(full).then(() => true),
+        false,
+      ),
+    );
+  }
+
+  list(name: string, isWanted: (name: string) => boolean = () => true): Promise<readonly DiskEntry[]> {
+    return this.#run(name, async (full) => {
+      const names = (await unlessMissing(fs.promises.readdir(full), [])).filter(isWanted);
+      const found: DiskEntry[] = [];
+      for (let i = 0; i < names.length; i += STATS_AT_ONCE) {
+        const some = await Promise.all(names.slice(i, i + STATS_AT_ONCE).map((one) => describe(full, one)));
+        for (const entry of some) if (entry !== null) found.push(entry);
+      }
+      return found.sort((a, b) => (a.name < b.name ? -1 : 1)); // by code units, independent of the locale
+    });
+  }
+
+  makeDirectory(name: string): Promise<void> {
+    return this.#run(name, async (full) => void (await makeFolder(full, FOLDER_MODE)));
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return this.#run(from, (full) => retryWhileOpen(QUIRKS, () => fs.promises.rename(full, this.#at(to))));
+  }
+
+  unlink(name: string): Promise<void> {
+    return this.#run(name, (full) =>
+      unlessMissing(
+        retryWhileOpen(QUIRKS, () => fs.promises.unlink(full)),
+        undefined,
+      ),
+    );
+  }
+
+  removeTree(name: string): Promise<void> {
+    return this.#run(name, (full) =>
+      retryWhileOpen(QUIRKS, () => fs.promises.rm(full, { force: true, recursive: true })),
+    );
+  }
+
+  syncDirectory(name: string): Promise<void> {
+    return this.#run(
+      name,
+      async (full) => {
+        if (!QUIRKS.syncsFolders) return;
+        const handle = await fs.promises.open(full, "r");
+        try {
+          await handle.sync();
+        } finally {
+          await handle.close();
+        }
+      },
+      "sync",
+    );
+  }
+
+  lock(name: string): Promise<DiskLock | null> {
+    return this.#run(name, async (full) => {
+      const held = await lockFile(full);
+      if (held === null) return null;
+      let free = () => {
+        free = () => undefined;
+        held.release();
+      };
+      // All work of the halted World in the thread pool must end before another one may use the folder.
+      const whenIdle = () => this.#traffic.whenIdle(() => free());
+      if (this.life.halted) whenIdle(); // halted while waiting for this lock
+      const forget = this.life.keep(whenIdle);
+      return {
+        release: () =>
+          this.life.living(async () => {
+            forget();
+            free();
+          }),
+      };
+    });
+  }
+
+  async freeBytes(name: string): Promise<number> {
+    return (await this.space(name)).freeBytes;
+  }
+
+  space(name: string): Promise<DiskSpace> {
+    return this.#run(name, space, "space");
+  }
+
+  bootId(): Promise<string> {
+    return this.#run("", () =>
+      fs.promises.readFile("/proc/sys/kernel/random/boot_id", "utf8").then((text) => text.trim(), bootIdFromUptime),
+    );
+  }
+
+  #run<T>(name: string, work: (full: string) => Promise<T>, kind: DiskWork = "other"): Promise<T> {
+    // Waiting for a descriptor takes no thread, and does not count as a hung disk.
+    return this.life.living(() => this.#room.soon(() => this.#traffic.run(kind, name, () => work(this.#at(name)))));
+  }
+
+  #at(name: string): string {
+    const full = resolvePath(this.#root, name);
+    if (full === null) throw new DiskFault("failed", name, "the path is outside the data directory");
+    return full;
+  }
+}
+
+function identityOf(full: string): string | null {
+  try {
+    const { dev, ino } = fs.statSync(full, { bigint: true });
+    return `${dev}:${ino}`;
+  } catch {
+    return null;
+  }
+}
+
+/** For systems without a boot id: the time of boot, in units of 6 s. If the clock is set it changes, which errs on the safe side. */
+function bootIdFromUptime(): string {
+  return `boot-${Math.round((Date.now() - os.uptime() * 1000) / 6000)}`;
+}
+
+async function describe(folder: string, name: string): Promise<DiskEntry | null> {
+  const stats = await unlessMissing(fs.promises.stat(path.join(folder, name)), null); // null: removed meanwhile
+  if (stats?.isDirectory() === true) return { name, kind: "directory", bytes: 0, modifiedMs: 0 };
+  return stats?.isFile() === true
+    ? { name, kind: "file", bytes: stats.size, modifiedMs: Math.floor(stats.mtimeMs) }
+    : null;
+}
+
+async function unlessMissing<T, U>(promise: Promise<T>, otherwise: U): Promise<T | U> {
+  try {
+    return await promise;
+  } catch (error) {
+    if (errorCode(error) === "ENOENT" || errorCode(error) === "ENOTDIR") return otherwise;
+    throw error;
+  }
+}

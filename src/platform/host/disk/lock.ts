@@ -1,0 +1,145 @@
+/**
+ * An exclusive lock without native code. The kernel releases it when the holder dies, even by kill -9, and keeps it while the holder
+ * is only frozen. (Node has no flock, and a process id in a file means nothing in another container.)
+ *
+ *   1. a listening Unix socket in Linux's abstract namespace, named after the lock file's device and folder inode: bind is atomic, so
+ *      exactly one process of a network namespace succeeds;
+ *   2. a listening Unix socket at the lock's path. A connection to it succeeds while the holder lives, from any container on the
+ *      host that mounts the folder (a pod that was force deleted may still run beside its successor).
+ *
+ * On file systems without sockets, or without room for one, only step 1 is used. On macOS and Windows an opened file is the lock (open-lock.ts); other systems use only step 2.
+ */
+import { randomBytes } from "node:crypto";
+import * as fs from "node:fs";
+import * as net from "node:net";
+import * as path from "node:path";
+import { errorCode } from "../../base/realm.js";
+import { exclusiveFlags, openExclusively } from "./open-lock.js";
+
+export interface HeldLock {
+  /** Synchronous: after a halt, the lock must be free. */
+  release(): void;
+}
+
+const TRIES = 5; // each lost to a process that took or released the lock at the same moment
+const NO_SOCKETS_HERE = new Set(["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL", "EROFS", "EACCES"]);
+const NO_ROOM = new Set(["ENOSPC", "EDQUOT"]);
+
+/** @returns null if the lock is taken */
+export async function lockFile(file: string): Promise<HeldLock | null> {
+  const exclusive = exclusiveFlags(process.platform);
+  if (exclusive !== null) return lockByOpening(file, exclusive);
+  const folder = fs.openSync(path.dirname(file), "r");
+  try {
+    if (process.platform !== "linux") return await lockByPath(file, file);
+    const { dev, ino } = fs.fstatSync(folder);
+    const first = await listen(`\0kontiki-lock:${dev}:${ino}:${path.basename(file)}`);
+    if (first === null) return null;
+    // A socket's path may have 107 characters; through the open folder it is short whatever the data directory is called.
+    const short = `/proc/self/fd/${folder}/${path.basename(file)}`;
+    const second = await lockByPath(file, short).catch(async (error: unknown) => {
+      if (NO_SOCKETS_HERE.has(errorCode(error))) return "unsupported" as const;
+      if (NO_ROOM.has(errorCode(error))) return (await answers(short)) ? null : ("unsupported" as const);
+      first.close();
+      throw error;
+    });
+    if (second === "unsupported") return { release: () => void first.close() };
+    if (second === null) {
+      first.close();
+      return null;
+    }
+    return {
+      release() {
+        second.release();
+        first.close();
+      },
+    };
+  } finally {
+    fs.closeSync(folder);
+  }
+}
+
+async function lockByOpening(file: string, exclusive: number): Promise<HeldLock | null> {
+  const { O_RDWR, O_CREAT } = fs.constants;
+  const open = (path: string, flags: number) => fs.openSync(path, O_RDWR | O_CREAT | flags, 0o640);
+  const fd = await openExclusively(file, exclusive, { open, answers });
+  return fd === null ? null : { release: () => fs.closeSync(fd) };
+}
+
+/** @param short a shorter path of `file` that fits into a socket's address */
+async function lockByPath(file: string, short: string): Promise<HeldLock | null> {
+  const own = `.${randomBytes(4).toString("hex")}`;
+  const server = await listen(short + own);
+  if (server === null) throw new Error("the lock's own name is taken");
+  try {
+    for (let attempt = 0; attempt < TRIES; attempt++) {
+      if (link(short + own, short)) {
+        fs.unlinkSync(short + own);
+        return {
+          release() {
+            try {
+              fs.rmSync(file, { force: true });
+            } catch {
+              // The disk has failed. The next holder removes the file, and the open socket would keep the disk from being unmounted.
+            }
+            server.close();
+          },
+        };
+      }
+      if (await answers(short)) break;
+      await setAside(short);
+    }
+  } catch (error) {
+    server.close();
+    throw error;
+  }
+  fs.rmSync(short + own, { force: true });
+  server.close();
+  return null;
+}
+
+/** Removes a dead holder's socket. It is renamed first, so that no other socket is removed. */
+async function setAside(short: string): Promise<void> {
+  const aside = `${short}.${randomBytes(4).toString("hex")}`;
+  try {
+    fs.renameSync(short, aside);
+  } catch (error) {
+    if (errorCode(error) === "ENOENT") return;
+    throw error;
+  }
+  if (await answers(aside)) link(aside, short); // a live one was created in between: restore it
+  fs.rmSync(aside, { force: true });
+}
+
+function link(from: string, to: string): boolean {
+  try {
+    fs.linkSync(from, to);
+    return true;
+  } catch (error) {
+    if (errorCode(error) === "EEXIST") return false;
+    throw error;
+  }
+}
+
+/** Only a refused connection means that the lock is free; a full backlog is a frozen holder. */
+function answers(address: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = net.connect({ path: address });
+    socket.once("connect", () => {
+      socket.destroy();
+      resolve(true);
+    });
+    socket.once("error", (error) => resolve(!["ECONNREFUSED", "ENOENT", "ENOTSOCK"].includes(errorCode(error))));
+  });
+}
+
+function listen(address: string): Promise<net.Server | null> {
+  const server = net.createServer((socket) => socket.destroy());
+  return new Promise((resolve, reject) => {
+    server.once("error", (error) => (errorCode(error) === "EADDRINUSE" ? resolve(null) : reject(error)));
+    server.listen(address, () => {
+      server.unref(); // a lock does not keep the process alive
+      resolve(server);
+    });
+  });
+}

@@ -1,0 +1,56 @@
+/** One file for the user, which only its owner can read. */
+import * as fs from "node:fs";
+import * as path from "node:path";
+import { errorCode, errorMessage } from "../../base/realm.js";
+
+const WRONG: { readonly [code: string]: string } = {
+  EEXIST: "it exists; --force replaces it",
+  ENOENT: "its folder does not exist",
+  ENOTDIR: "its folder does not exist",
+  EACCES: "this user may not write there",
+  EROFS: "the file system is read-only",
+  ENOSPC: "the disk is full",
+};
+
+/** Why `writePrivateFile` would fail, as far as that can be known before; null if nothing speaks against it. */
+export function whyUnwritable(file: string, { replace }: { readonly replace: boolean }): string | null {
+  return attempt(() => {
+    const found = fs.lstatSync(file, { throwIfNoEntry: false });
+    if (found !== undefined && !found.isFile()) return found.isDirectory() ? "it is a folder" : "it is no plain file";
+    if (found !== undefined && !replace) return WRONG["EEXIST"] ?? null;
+    fs.accessSync(path.dirname(file), fs.constants.W_OK);
+    return null;
+  });
+}
+
+/** Whole or not at all; a file that is replaced does not pass on its mode. @returns what went wrong; null if it is written */
+export function writePrivateFile(
+  file: string,
+  text: string,
+  { replace }: { readonly replace: boolean },
+): string | null {
+  const first = replace ? `${file}.${process.pid}.partial` : file;
+  return attempt(() => {
+    const handle = fs.openSync(first, "wx", 0o600);
+    try {
+      try {
+        fs.writeFileSync(handle, text);
+      } finally {
+        fs.closeSync(handle);
+      }
+      if (replace) fs.renameSync(first, file);
+      return null;
+    } catch (error) {
+      fs.rmSync(first, { force: true });
+      throw error;
+    }
+  });
+}
+
+function attempt(work: () => string | null): string | null {
+  try {
+    return work();
+  } catch (error) {
+    return WRONG[errorCode(error) ?? ""] ?? errorMessage(error);
+  }
+}

@@ -1,0 +1,143 @@
+/** Files below a folder that a user names. Only their owner can read them, and each appears whole and synced, or not at all. */
+import { randomBytes } from "node:crypto";
+import * as fs from "node:fs/promises";
+import * as path from "node:path";
+import { errorCode } from "../../base/realm.js";
+import { makeFolder } from "./make-folder.js";
+
+const READ_BYTES = 1024 * 1024;
+/** A removal may take an empty folder away just after it was created. */
+const CREATE_ATTEMPTS = 10;
+
+export interface NewFile {
+  append(bytes: Uint8Array): Promise<void>;
+  /** Gives it its name, in place of any file of that name. */
+  commit(): Promise<void>;
+  /** Never fails. */
+  discard(): Promise<void>;
+}
+
+export interface ListedFile {
+  readonly key: string;
+  readonly bytes: number;
+  readonly modifiedMs: number;
+}
+
+/** Is it the temporary name of a file that was not committed? */
+export const isUnfinished = (key: string): boolean => /(^|\/)\.[\da-f]{16}\.partial$/.test(key);
+
+/** Keys are relative paths with `/`. Errors are those of Node. */
+export class PrivateFolder {
+  /** The highest folder whose entries may be unsynced: the root, or the parent of the first folder that was created for it. */
+  #top: Promise<string> | null = null;
+
+  constructor(private readonly root: string) {}
+
+  async create(key: string): Promise<NewFile> {
+    const target = path.join(this.root, key);
+    const folder = path.dirname(target);
+    const temporary = path.join(folder, `.${randomBytes(8).toString("hex")}.partial`);
+    const top = await (this.#top ??= this.#createRoot());
+    const file = await openNew(temporary);
+    return {
+      append: (bytes) => file.writeFile(bytes),
+      async commit() {
+        await file.sync();
+        await file.close();
+        await fs.rename(temporary, target);
+        // Each level: another writer may have created one, and not synced it yet.
+        for (let at = folder; ; at = path.dirname(at)) {
+          await syncFolder(at);
+          if (at === top || at === path.dirname(at)) return;
+        }
+      },
+      async discard() {
+        await file.close().catch(() => undefined);
+        await fs.unlink(temporary).catch(() => undefined);
+      },
+    };
+  }
+
+  async *read(key: string, start: number, end: number): AsyncIterable<Uint8Array> {
+    const file = await fs.open(path.join(this.root, key), "r");
+    try {
+      const until = Math.min(end, (await file.stat()).size);
+      for (let position = start; position < until;) {
+        const buffer = Buffer.allocUnsafeSlow(Math.min(READ_BYTES, until - position));
+        const { bytesRead } = await file.read(buffer, 0, buffer.length, position);
+        if (bytesRead === 0) return;
+        position += bytesRead;
+        yield buffer.subarray(0, bytesRead);
+      }
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** Unfinished files too, in no order. */
+  async list(prefix: string): Promise<ListedFile[]> {
+    const files: ListedFile[] = [];
+    const visit = async (folder: string): Promise<void> => {
+      for (const name of (await unlessGone(fs.readdir(path.join(this.root, folder)))) ?? []) {
+        const key = folder + name;
+        if (!key.startsWith(prefix) || key === "lost+found") continue; // at the top of a volume, and only root may read it
+        const found = await unlessGone(fs.stat(path.join(this.root, key)));
+        if (found?.isDirectory() === true) await visit(`${key}/`);
+        else if (found?.isFile() === true)
+          files.push({ key, bytes: found.size, modifiedMs: Math.floor(found.mtimeMs) });
+      }
+    };
+    await visit(prefix.slice(0, prefix.lastIndexOf("/") + 1));
+    return files;
+  }
+
+  /** Durably, so that removals survive a crash in their order. Folders that become empty go too. */
+  async remove(key: string): Promise<void> {
+    const target = path.join(this.root, key);
+    if ((await unlessGone(fs.unlink(target))) === null) return;
+    await unlessGone(syncFolder(path.dirname(target)));
+    try {
+      for (let at = path.dirname(target); at.length > this.root.length; at = path.dirname(at)) await fs.rmdir(at);
+    } catch {
+      // not empty
+    }
+  }
+
+  async #createRoot(): Promise<string> {
+    try {
+      const first = await makeFolder(this.root, 0o700);
+      return first === undefined ? this.root : path.dirname(first);
+    } catch (error) {
+      this.#top = null;
+      throw error;
+    }
+  }
+}
+
+async function openNew(file: string): Promise<fs.FileHandle> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await makeFolder(path.dirname(file), 0o700);
+      return await fs.open(file, "wx", 0o600);
+    } catch (error) {
+      const mayBeRemoved = ["ENOENT", "ENOTDIR"].includes(errorCode(error)); // a recursive mkdir says the second of a folder that vanishes under it
+      if (!mayBeRemoved || attempt === CREATE_ATTEMPTS) throw error;
+    }
+  }
+}
+
+async function syncFolder(folder: string): Promise<void> {
+  if (process.platform === "win32") return; // it cannot open a folder
+  const handle = await fs.open(folder, "r");
+  try {
+    await handle.sync();
+  } catch (error) {
+    if (!["EINVAL", "ENOTSUP"].includes(errorCode(error))) throw error; // some network file systems cannot sync a folder
+  } finally {
+    await handle.close();
+  }
+}
+
+function unlessGone<T>(work: Promise<T>): Promise<T | null> {
+  return work.catch((error: unknown) => (errorCode(error) === "ENOENT" ? null : Promise.reject(error)));
+}

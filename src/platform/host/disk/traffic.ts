@@ -1,0 +1,84 @@
+/**
+ * The asynchronous work of one Disk in the thread pool: limited unless it is the quorum's, never started by a halted World, and
+ * counted, so that the folder's lock is released only when all of it has ended.
+ */
+import { diskFault } from "./fault.js";
+import { never } from "../../world/lifetime.js";
+import { PendingCalls } from "../../world/pending-calls.js";
+import type { Life } from "../process/life.js";
+import { realNowMs } from "../real-timers.js";
+import { dataGate, type PoolWork } from "../threads/thread-pool.js";
+
+export type SyncClass = "raft" | "data";
+
+/** "space": the kernel knows it without the device, so a response does not show that the disk still works. */
+export type DiskWork = PoolWork | "space";
+
+export class DiskTraffic {
+  readonly silence = new PendingCalls(() => realNowMs());
+  /** Number of syncs. */
+  syncs = 0;
+  #running = 0;
+  #onIdle: (() => void)[] = [];
+
+  constructor(
+    private readonly life: Life,
+    private readonly syncClass: SyncClass,
+  ) {}
+
+  /** @param after runs when the work has ended, even if the World has halted meanwhile */
+  run<T>(kind: DiskWork, path: string, work: () => Promise<T>, after: () => void = () => undefined): Promise<T> {
+    if (this.life.halted) return never();
+    this.#running++;
+    if (kind === "sync") this.syncs++;
+    const silence = kind === "space" ? null : this.silence;
+    silence?.asked();
+    const gate = this.syncClass === "raft" ? null : dataGate;
+    const pooled = kind === "space" ? "other" : kind;
+    // One promise, and no async function: each produce request waits for this three times.
+    return new Promise((resolve, reject) => {
+      const end = <Value>(settle: (value: Value) => void, value: Value) => {
+        gate?.leave(pooled);
+        this.#running--;
+        silence?.answered();
+        try {
+          after();
+          this.#settle();
+          if (!this.life.halted) settle(value);
+        } catch (error) {
+          if (!this.life.halted) reject(diskFault(error, path));
+        }
+      };
+      const begin = () =>
+        void this.#whileAlive(work).then(
+          (value) => end(resolve, value),
+          (error: unknown) => end(reject, diskFault(error, path)),
+        );
+      if (gate === null) begin();
+      else gate.enter(pooled, begin);
+    });
+  }
+
+  /** Checked again after waiting for a thread. This rejection is never seen, since a halted World settles nothing. */
+  #whileAlive<T>(work: () => Promise<T>): Promise<T> {
+    try {
+      this.life.check();
+      return work();
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+  }
+
+  /** Calls back at once, or when all work in flight has ended. */
+  whenIdle(fn: () => void): void {
+    this.#onIdle.push(fn);
+    this.#settle();
+  }
+
+  #settle(): void {
+    if (this.#running > 0 || this.#onIdle.length === 0) return;
+    const waiting = this.#onIdle;
+    this.#onIdle = [];
+    for (const fn of waiting) fn();
+  }
+}

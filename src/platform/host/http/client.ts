@@ -1,0 +1,128 @@
+/** Requests to an HTTP or HTTPS server that a user names. No redirect is followed, and no proxy is used. */
+import * as http from "node:http";
+import * as https from "node:https";
+import { clearTimeout, setTimeout } from "../real-timers.js";
+
+/** A larger body is announced first: a server that refuses it midway resets the connection, and its reason is lost. */
+const ANNOUNCE_FROM_BYTES = 64 * 1024;
+/** Some servers and proxies never answer the announcement. */
+const CONTINUE_MS = 1_000;
+/** Each slice that the kernel takes counts as progress. */
+const SLICE_BYTES = 256 * 1024;
+/** Shorter than servers keep an idle connection. */
+const IDLE_MS = 4_000;
+
+export interface HttpRequest {
+  readonly method: string;
+  /** Scheme, host and port. */
+  readonly origin: string;
+  /** With the query; sent as it is. */
+  readonly path: string;
+  readonly headers: { readonly [name: string]: string };
+  readonly body: Uint8Array;
+}
+
+export interface HttpResponse {
+  readonly status: number;
+  header(name: string): string | null;
+  /** Must be read, if only in part, or discarded. Throws if it is cut short. */
+  readonly body: AsyncIterable<Uint8Array>;
+  discard(): void;
+}
+
+export interface Http {
+  /** @throws errors of Node; code "ESTALLED" if nothing moves for too long */
+  send(request: HttpRequest): Promise<HttpResponse>;
+  close(): void;
+}
+
+export class HttpClient implements Http {
+  readonly #plain = new http.Agent({ keepAlive: true, timeout: IDLE_MS });
+  readonly #secure: https.Agent;
+
+  /**
+   * @param stallMs longest wait for any progress; a slow transfer may take any time
+   * @param ca      certificates in PEM, trusted in place of Node's
+   */
+  constructor(
+    private readonly stallMs: number,
+    ca: string | null = null,
+  ) {
+    this.#secure = new https.Agent({ keepAlive: true, timeout: IDLE_MS, ...(ca !== null && { ca }) });
+  }
+
+  send({ method, origin, path, headers, body }: HttpRequest): Promise<HttpResponse> {
+    return new Promise((resolve, reject) => {
+      const isSecure = origin.startsWith("https:");
+      const announces = body.length >= ANNOUNCE_FROM_BYTES;
+      const request = (isSecure ? https : http).request(origin, {
+        method,
+        path,
+        agent: isSecure ? this.#secure : this.#plain,
+        headers: {
+          ...headers,
+          ...((method === "PUT" || method === "POST") && { "content-length": body.length }),
+          ...(announces && { expect: "100-continue" }),
+        },
+      });
+      let phase: "waiting" | "sending" | "settled" = "waiting";
+      const stall = setTimeout(() => request.destroy(this.#stalled()), this.stallMs);
+      const write = (position: number): void => {
+        if (phase === "settled") return;
+        stall.refresh();
+        const slice = body.subarray(position, position + SLICE_BYTES);
+        if (position + SLICE_BYTES >= body.length) request.end(slice, () => phase === "sending" && stall.refresh());
+        else request.write(slice, (error) => error ?? write(position + SLICE_BYTES));
+      };
+      const begin = (): void => {
+        if (phase !== "waiting") return;
+        phase = "sending";
+        write(0);
+      };
+      const announced = announces ? setTimeout(begin, CONTINUE_MS) : undefined;
+      const settle = (): void => {
+        phase = "settled";
+        clearTimeout(stall);
+        clearTimeout(announced);
+      };
+      request.on("continue", begin);
+      request.on("error", (error) => (settle(), reject(error)));
+      request.on("response", (response) => {
+        settle();
+        response.on("error", () => undefined); // reading the body reports it
+        resolve({
+          status: response.statusCode ?? 0,
+          header: (name) => response.headers[name]?.toString() ?? null,
+          body: this.#read(request, response),
+          discard: () => request.destroy(),
+        });
+      });
+      if (!announces) begin();
+    });
+  }
+
+  close(): void {
+    this.#plain.destroy();
+    this.#secure.destroy();
+  }
+
+  /** The time that the reader takes for a chunk is no stall. */
+  async *#read(request: http.ClientRequest, response: http.IncomingMessage): AsyncIterable<Uint8Array> {
+    const watch = () => setTimeout(() => response.destroy(this.#stalled()), this.stallMs);
+    let stall = watch();
+    try {
+      for await (const chunk of response as AsyncIterable<Uint8Array>) {
+        clearTimeout(stall);
+        yield chunk;
+        stall = watch();
+      }
+    } finally {
+      clearTimeout(stall);
+      if (!request.writableEnded) request.destroy(); // answered before its body was sent
+    }
+  }
+
+  #stalled(): Error {
+    return Object.assign(new Error(`no progress for ${this.stallMs / 1_000} s`), { code: "ESTALLED" });
+  }
+}

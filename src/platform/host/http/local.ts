@@ -1,0 +1,92 @@
+/** JSON over HTTP between programs of this machine: a server on loopback that no web page can use, and its client. */
+import * as http from "node:http";
+import { close, type HttpServer, isFromHere } from "./http.js";
+import { listenAt, startListening } from "../network/listening.js";
+import { networkFault } from "../network/network-fault.js";
+
+export interface LocalRequest {
+  readonly method: string;
+  /** Path and query, as they were sent. */
+  readonly target: string;
+  readonly body: Uint8Array;
+}
+
+export interface LocalAnswer {
+  readonly status: number;
+  /** JSON. */
+  readonly body: string;
+  /** The methods of this path, with status 405. */
+  readonly allow?: string;
+}
+
+export const BODY_MAX_BYTES = 1 << 20;
+const CONNECTIONS_MAX = 256;
+/** To receive a request. Its answer may take any time. */
+const REQUEST_MAX_MS = 30_000;
+
+export const jsonText = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
+export const refusal = (status: number, error: string): LocalAnswer => ({ status, body: jsonText({ error }) });
+
+/** On 127.0.0.1 and ::1. @param answer never rejects. @throws NetworkFault "address-in-use", "failed" */
+export async function serveLocally(
+  port: number,
+  answer: (request: LocalRequest) => Promise<LocalAnswer>,
+): Promise<HttpServer> {
+  const servers = await listenAt({ host: "localhost", port }, async (host, at) => {
+    const limits = { requestTimeout: REQUEST_MAX_MS, headersTimeout: REQUEST_MAX_MS };
+    const server = http.createServer(limits, (request, response) => receive(request, response, answer));
+    server.maxConnections = CONNECTIONS_MAX;
+    return { port: (await startListening(server, host, at)).port, close: () => close(server) };
+  });
+  return { port: servers[0].port, close: async () => void (await Promise.all(servers.map((one) => one.close()))) };
+}
+
+/** A body that is refused is read to its end too: a client that still writes would see a reset in place of the answer. */
+function receive(
+  request: http.IncomingMessage,
+  response: http.ServerResponse,
+  answer: (request: LocalRequest) => Promise<LocalAnswer>,
+): void {
+  const parts: Buffer[] = [];
+  let bytes = 0;
+  const judge = async (): Promise<LocalAnswer> => {
+    if (!isFromHere(request) || isFromPage(request))
+      return refusal(403, "only programs of this machine may ask, at localhost or 127.0.0.1: no web page, no proxy");
+    if (bytes > BODY_MAX_BYTES) return refusal(413, `the body has ${bytes} bytes, and the limit is ${BODY_MAX_BYTES}`);
+    return answer({ method: request.method ?? "", target: request.url ?? "", body: Buffer.concat(parts) });
+  };
+  request.on("data", (part: Buffer) => (bytes += part.length) <= BODY_MAX_BYTES && parts.push(part));
+  request.on("end", () => void judge().then((answered) => send(response, answered)));
+}
+
+/** A page's GET for an image or a script has no Origin. "none" is an address that the user has typed. */
+function isFromPage({ headers }: http.IncomingMessage): boolean {
+  return (headers["sec-fetch-site"] ?? "none") !== "none";
+}
+
+function send(response: http.ServerResponse, { status, body, allow }: LocalAnswer): void {
+  response.writeHead(status, {
+    "content-type": "application/json; charset=utf-8",
+    "content-length": Buffer.byteLength(body),
+    "cache-control": "no-store",
+    "x-content-type-options": "nosniff",
+    connection: "close", // no client finds a pooled connection closed under its POST, or holds on to the limit
+    ...(allow === undefined ? {} : { allow }),
+  });
+  response.end(body);
+}
+
+/** Waits for as long as the answer takes. @throws NetworkFault */
+export function askLocally(port: number, { method, target, body }: LocalRequest): Promise<LocalAnswer> {
+  return new Promise((resolve, reject) => {
+    const failed = (error: unknown): void => reject(networkFault(error));
+    const headers = { "content-type": "application/json", "content-length": body.length };
+    const request = http.request({ host: "127.0.0.1", port, method, path: target, headers, agent: false });
+    request.on("error", failed).on("response", (response) => {
+      const parts: Buffer[] = [];
+      response.on("data", (part: Buffer) => parts.push(part)).on("error", failed);
+      response.on("end", () => resolve({ status: response.statusCode ?? 0, body: Buffer.concat(parts).toString() }));
+    });
+    request.end(body);
+  });
+}

@@ -1,0 +1,117 @@
+/**
+ * Log lines by pino to a descriptor: one JSON object a line, or a short text on a terminal. Written in the background and flushed when the
+ * process ends.
+ */
+import { isatty } from "node:tty";
+import type pino from "pino";
+import { isError } from "../../base/realm.js";
+import type { LogFields, Logger } from "../../world/logger.js";
+import type { Life } from "../process/life.js";
+import { logFormat } from "./log-format.js";
+import { LogPipe } from "./log-pipe.js";
+import { NodeEvents } from "../process/node-events.js";
+import { setTimeout } from "../real-timers.js";
+
+export type LogLevel = "debug" | "info" | "warn" | "error" | "silent";
+
+/** `kontiki dev` prints its own lines for these. */
+const OF_ONE_NODE = { "node-ready": "ready", "node-stopping": "stopping" } as const;
+
+/** Takes lines of JSON. */
+export function humanReadable(print: (text: string) => void): (line: string) => void {
+  const events = new NodeEvents(print, (ms, then) => void setTimeout(then, ms).unref(), OF_ONE_NODE);
+  return (line) => events.line(Number(/"node":(\d+)/.exec(line)?.[1] ?? 0), line.trimEnd());
+}
+
+/** The log of the process, from which the loggers of its Worlds are made. */
+export interface LogSink {
+  logger(fields: LogFields, life: Life | null): Logger;
+  /** Writes what is still queued. */
+  flush(): void;
+}
+
+/** @param options.descriptor 1 is standard output; `write` takes the lines instead (tests, in-process clusters) */
+export function openLog(options: {
+  readonly level: LogLevel;
+  readonly descriptor?: number;
+  readonly write?: (line: string) => void;
+}): LogSink {
+  if (options.level === "silent") return { logger: (_fields, life) => silentLogger(life), flush: () => undefined };
+  const { write } = options;
+  const descriptor = options.descriptor ?? 1;
+  const pipe = write === undefined ? new LogPipe(descriptor) : null;
+  const isText = pipe !== null && logFormat(process.env["KONTIKI_LOG_FORMAT"], isatty(descriptor)) === "text";
+  const output = isText
+    ? humanReadable((text) => pipe.write(text))
+    : (line: string) => (pipe === null ? write?.(line) : pipe.write(line));
+  const makeRoot = require("pino") as typeof pino; // not loaded for a silent log
+  const root = makeRoot(
+    {
+      level: options.level,
+      base: null,
+      timestamp: makeRoot.stdTimeFunctions.isoTime,
+      formatters: { level: (label) => ({ level: label }), log: plainFields },
+    },
+    { write: output },
+  );
+  return {
+    logger: (fields, life) => loggerOf(root.child(fields), life),
+    flush: () => pipe?.flush(),
+  };
+}
+
+function silentLogger(life: Life | null): Logger {
+  const check = () => life?.check();
+  const logger: Logger = {
+    debug: check,
+    info: check,
+    warn: check,
+    error: check,
+    logsDebug: false,
+    with: () => (check(), logger),
+  };
+  return logger;
+}
+
+function loggerOf(inner: pino.Logger, life: Life | null): Logger {
+  const at = (level: Exclude<LogLevel, "silent">) => (fields: LogFields, message: string) => {
+    life?.check();
+    inner[level](fields, message);
+  };
+  return {
+    debug: at("debug"),
+    info: at("info"),
+    warn: at("warn"),
+    error: at("error"),
+    logsDebug: inner.isLevelEnabled("debug"),
+    with(fields) {
+      life?.check();
+      return loggerOf(inner.child(fields), life);
+    },
+  };
+}
+
+/** Errors as plain objects, with their causes; 64-bit numbers as strings. */
+function plainFields(fields: LogFields): { [name: string]: unknown } {
+  const plain: { [name: string]: unknown } = {};
+  for (const [name, value] of Object.entries(fields))
+    plain[name] = isError(value) ? plainError(value, 3) : typeof value === "bigint" ? value.toString() : value;
+  return plain;
+}
+
+function plainError(error: Error, depth: number): { [name: string]: unknown } {
+  const { name, message, stack, cause, ...facts } = Object.assign({ cause: error.cause }, error, {
+    name: error.name,
+    message: error.message,
+    stack: error.stack,
+  });
+  return {
+    name,
+    message,
+    ...facts,
+    stack,
+    ...(cause === undefined
+      ? {}
+      : { cause: isError(cause) && depth > 0 ? plainError(cause, depth - 1) : String(cause) }),
+  };
+}

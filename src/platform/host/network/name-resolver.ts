@@ -1,0 +1,98 @@
+/**
+ * Resolves names by the system's lookup, since only that knows the hosts file and the search domains. While a name server is silent, each lookup blocks one of the few threads that all
+ * lookups of a process share. So concurrent calls for a name share one lookup, and names that
+ * were slow before are limited among themselves. The last answer is kept for connections that cannot wait (dial-known-address.ts); each connection asks again.
+ */
+import * as dns from "node:dns";
+import type * as net from "node:net";
+import { errorCode } from "../../base/realm.js";
+import { Semaphore } from "../../base/semaphore.js";
+import { KnownNames } from "../../world/known-names.js";
+import { NetworkFault, NoSuchName } from "../../world/network.js";
+import { queryNameFor, readNameSettings } from "./query-name.js";
+import { clearTimeout, realNowMs, setTimeout } from "../real-timers.js";
+import { sharedNames } from "./shared-names.js";
+
+export type LookUp = (name: string) => Promise<readonly dns.LookupAddress[]>;
+
+/** Shorter than any connection timeout, so that the error names the lookup. */
+export const NAME_MAX_MS = 2_500;
+const SLOW_MS = 1_000;
+/** Per thread. A process has two that connect, and libuv gives lookups half of its 32 threads: ten are left for names that answer, and none is taken from disks. */
+const SLOW_AT_ONCE = 3;
+
+export class NameResolver {
+  readonly #asked = new Map<string, Promise<readonly dns.LookupAddress[]>>();
+  readonly #slow = new Set<string>();
+  readonly #slowLookups = new Semaphore(SLOW_AT_ONCE);
+
+  constructor(
+    readonly lookUp: LookUp = lookUpBySystem,
+    readonly known: Pick<KnownNames<dns.LookupAddress>, "of" | "note"> = new KnownNames(),
+  ) {}
+
+  /** @throws NetworkFault "unresolved" */
+  resolve(name: string, withinMs = NAME_MAX_MS): Promise<readonly dns.LookupAddress[]> {
+    let asked = this.#asked.get(name);
+    if (asked === undefined) {
+      const ask = () => this.#ask(name);
+      asked = (this.#slow.has(name) ? this.#slowLookups.run(ask) : ask()).finally(() => this.#asked.delete(name));
+      this.#asked.set(name, asked);
+    }
+    const answer = asked;
+    return new Promise((resolve, reject) => {
+      const refuse = (why: string, cause?: unknown) =>
+        reject(
+          errorCode(cause) === "ENOTFOUND"
+            ? new NoSuchName(`the name ${name} ${why}`, { cause })
+            : new NetworkFault("unresolved", `the name ${name} ${why}`, { cause }),
+        );
+      const late = setTimeout(() => refuse(`was not resolved within ${withinMs} ms`), withinMs);
+      answer
+        .then(
+          (addresses) => (addresses.length === 0 ? refuse("has no address") : resolve(addresses)),
+          (error: unknown) => refuse("cannot be resolved", error),
+        )
+        .finally(() => clearTimeout(late));
+    });
+  }
+
+  /** In the form that Node's sockets take. */
+  readonly forSockets: net.LookupFunction = (name, options, callback) => {
+    this.resolve(name).then(
+      (addresses) => lookupFor(addresses)(name, options, callback),
+      (error: NodeJS.ErrnoException) => callback(error, ""),
+    );
+  };
+
+  async #ask(name: string): Promise<readonly dns.LookupAddress[]> {
+    const beganMs = realNowMs();
+    try {
+      const found = await this.lookUp(name);
+      this.known.note(name, found);
+      return found;
+    } catch (error) {
+      if (errorCode(error) === "ENOTFOUND") this.known.note(name, []);
+      throw error;
+    } finally {
+      if (realNowMs() - beganMs < SLOW_MS) this.#slow.delete(name);
+      else this.#slow.add(name);
+    }
+  }
+}
+
+function lookUpBySystem(name: string): Promise<dns.LookupAddress[]> {
+  return dns.promises.lookup(queryNameFor(name, readNameSettings), { all: true });
+}
+
+/** A lookup function for a socket that returns these addresses. */
+export function lookupFor(addresses: readonly dns.LookupAddress[]): net.LookupFunction {
+  return (_name, options, callback) => {
+    const [first] = addresses;
+    if (options.all === true || first === undefined) callback(null, [...addresses]);
+    else callback(null, first.address, first.family);
+  };
+}
+
+/** Shared by this thread. */
+export const nameResolver = new NameResolver(lookUpBySystem, sharedNames());

@@ -1,0 +1,273 @@
+/** TCP on Node: listeners, outgoing connections, and reads into a shared buffer. */
+import * as net from "node:net";
+import { errorCode } from "../../base/realm.js";
+import { type Connection, type Listener, type ListenOptions, type Network, NetworkFault } from "../../world/network.js";
+import type { TlsClientOptions, TlsPeer, TlsServerOptions } from "../../world/tls.js";
+import { HostConnection } from "./connection.js";
+import { connectionFdLimit, nextDescriptor, openFilesLimit } from "../disk/file-descriptors.js";
+import { connectKnownFirst } from "./dial-known-address.js";
+import type { Life } from "../process/life.js";
+import { listenAt, plainHost, startListening } from "./listening.js";
+import { nameResolver, type NameResolver } from "./name-resolver.js";
+import { networkFault } from "./network-fault.js";
+import { PreparedNames } from "./prepared-names.js";
+import { clearTimeout, realNowMs, setTimeout } from "../real-timers.js";
+import { NotTls } from "../tls/fault.js";
+import { dialTls, TlsHandshakes } from "../tls/handshake.js";
+
+export interface NetworkOptions {
+  readonly names?: NameResolver;
+  /** How many files and connections the process may have open. Default: the system's limit. */
+  readonly openFilesMax?: number;
+  /** Closes files that can be reopened, before a client is refused for lack of descriptors. */
+  readonly giveWay?: () => void;
+  /** Its listeners do not keep the process alive. */
+  readonly unref?: boolean;
+}
+
+const SHARED_BYTES = 64 * 1024;
+/** Refused clients reconnect at once, so this is logged rarely. */
+const CROWDED_LOG_INTERVAL_MS = 600_000;
+
+/** Shared by this thread, which is 2 to 3 times cheaper than a buffer for each read. A chunk is valid only within its callback, so one is enough for all connections. */
+const shared = Buffer.allocUnsafeSlow(SHARED_BYTES);
+
+/** Bun has sockets of its own under Node's names: their handles cannot be moved or written to. */
+const HAS_NODE_SOCKETS = process.versions["bun"] === undefined;
+
+/** Receives a socket's bytes. The connection is created after the socket, and set later. */
+interface Sink {
+  connection: HostConnection | null;
+}
+
+export class HostNetwork implements Network {
+  readonly #end: number;
+  readonly #handshakes = new TlsHandshakes();
+  readonly #names: NameResolver;
+  readonly #prepared: PreparedNames;
+  #crowdedLoggedMs = -Infinity;
+
+  /** @param onCrowded called when clients are refused, since the process is close to its limit of open files */
+  constructor(
+    private readonly life: Life,
+    private readonly onCrowded: () => void,
+    private readonly options: NetworkOptions,
+  ) {
+    this.#names = options.names ?? nameResolver;
+    this.#prepared = new PreparedNames(life, this.#names);
+    this.#end = connectionFdLimit(options.openFilesMax ?? openFilesLimit());
+  }
+
+  listen(options: ListenOptions, onConnection: (connection: Connection) => void): Promise<Listener> {
+    return this.life.living(async () => {
+      const [first, ...more] = await listenAt(options, (host, port) =>
+        this.#listen({ ...options, host, port }, onConnection),
+      );
+      return {
+        host: first.host,
+        port: first.port,
+        close: () => this.life.living(async () => [first, ...more].forEach((one) => one.close())),
+      };
+    });
+  }
+
+  connect(options: DialOptions): Promise<Connection> {
+    return this.life.living(() => this.#connect(options));
+  }
+
+  async #listen(
+    options: ListenOptions,
+    onConnection: (connection: Connection) => void,
+  ): Promise<{ readonly host: string; readonly port: number; close(): void }> {
+    const server = net.createServer({ pauseOnConnect: true, allowHalfOpen: true, noDelay: true });
+    server.on("connection", (socket) => this.#accept(socket, options, onConnection));
+    if (this.options.unref === true) server.unref();
+    const forget = this.life.keep(() => void server.close());
+    const close = () => {
+      forget();
+      server.close();
+    };
+    try {
+      const { address, port } = await startListening(server, options.host, options.port);
+      return { host: address, port, close };
+    } catch (error) {
+      forget();
+      throw error;
+    }
+  }
+
+  #accept(accepted: net.Socket, options: ListenOptions, onConnection: (connection: Connection) => void): void {
+    if (descriptorOf(accepted) >= this.#end && !this.#makesRoom()) {
+      accepted.destroy();
+      return this.#logCrowded();
+    }
+    const { tls, welcomes } = options;
+    if (welcomes !== undefined && !this.#isWelcome(accepted, welcomes)) return void accepted.destroy();
+    if (tls !== undefined) return this.#secure(accepted, tls, options, onConnection);
+    const sink: Sink = { connection: null };
+    const socket = HAS_NODE_SOCKETS ? readIntoShared(accepted, sink) : accepted;
+    socket.on("error", () => undefined); // may come before the connection is set up; "close" follows
+    if (this.life.halted || socket.remoteAddress === undefined) return void socket.destroy();
+    this.life.run(() => onConnection(this.#wrap(socket, sink)));
+  }
+
+  #makesRoom(): boolean {
+    this.options.giveWay?.();
+    return nextDescriptor() < this.#end;
+  }
+
+  #isWelcome(accepted: net.Socket, welcomes: NonNullable<ListenOptions["welcomes"]>): boolean {
+    let welcome = false;
+    this.life.run(() => (welcome = welcomes(remoteOf(accepted))));
+    return welcome;
+  }
+
+  #secure(
+    accepted: net.Socket,
+    tls: TlsServerOptions,
+    { onRefused }: ListenOptions,
+    onConnection: (connection: Connection) => void,
+  ): void {
+    const remote = remoteOf(accepted);
+    const forget = this.life.keep(() => void accepted.destroy());
+    this.#handshakes.accept(accepted, tls).then(
+      ({ socket, peer }) => {
+        forget();
+        if (socket.destroyed) return; // already closed
+        this.life.run(() => onConnection(this.#wrapStream(socket, peer)));
+      },
+      (error: unknown) => {
+        forget();
+        const fault = networkFault(error);
+        if (fault.code !== "reset")
+          this.life.run(() => onRefused?.(remote, fault, fault instanceof NotTls ? fault.sent : null)); // port checks close without a word
+      },
+    );
+  }
+
+  #logCrowded(): void {
+    const nowMs = realNowMs();
+    if (nowMs - this.#crowdedLoggedMs < CROWDED_LOG_INTERVAL_MS) return;
+    this.#crowdedLoggedMs = nowMs;
+    this.onCrowded();
+  }
+
+  prepare(hosts: readonly string[]): void {
+    this.#prepared.set(hosts);
+  }
+
+  #connect(options: DialOptions): Promise<Connection> {
+    const dial = (lookup: net.LookupFunction) => this.#dial(options, lookup);
+    return options.anew === true
+      ? dial(this.#names.forSockets)
+      : connectKnownFirst(this.#names, options.host, dial, (late) => late.destroy());
+  }
+
+  #dial(options: DialOptions, lookup: net.LookupFunction): Promise<Connection> {
+    const { tls } = options;
+    const startMs = realNowMs();
+    const sink: Sink = { connection: null };
+    return new Promise((resolve, reject) => {
+      const socket = net.connect({
+        host: options.host,
+        port: options.port,
+        allowHalfOpen: true,
+        noDelay: true,
+        lookup,
+        ...(tls === undefined && HAS_NODE_SOCKETS ? { onread: sinkReader(sink) } : {}),
+      });
+      const forget = this.life.keep(() => void socket.destroy());
+      const settle = () => {
+        clearTimeout(timeout);
+        forget();
+        socket.removeAllListeners("error");
+        socket.on("error", () => undefined);
+      };
+      const refuse = (fault: NetworkFault) => {
+        settle();
+        socket.destroy();
+        reject(fault);
+      };
+      const timeout = setTimeout(
+        () => refuse(new NetworkFault("timed-out", `no connection within ${options.timeoutMs} ms`)),
+        options.timeoutMs,
+      );
+      socket.once("error", (error) =>
+        refuse(networkFault("errors" in error && Array.isArray(error.errors) ? worst(error.errors) : error)),
+      );
+      socket.once("connect", () => {
+        // TCP may connect a socket to itself on a free local port, and a dead node would look alive.
+        const itself = socket.localPort === socket.remotePort && socket.localAddress === socket.remoteAddress;
+        if (itself)
+          return refuse(new NetworkFault("refused", "the connection reached itself: the port has no listener"));
+        settle();
+        if (tls === undefined) return resolve(this.#wrap(socket, sink));
+        const done = this.life.keep(() => void socket.destroy());
+        const timeoutMs = Math.max(1, options.timeoutMs - (realNowMs() - startMs));
+        dialTls(socket, tls, { timeoutMs })
+          .then(({ socket: its, peer }) => {
+            if (its.destroyed)
+              reject(new NetworkFault("reset", "the other side closed the connection after the TLS handshake"));
+            else resolve(this.#wrapStream(its, peer));
+          }, reject)
+          .finally(done);
+      });
+    });
+  }
+
+  #wrap(socket: net.Socket, sink: Sink): HostConnection {
+    if (!HAS_NODE_SOCKETS) return this.#wrapStream(socket);
+    return (sink.connection = new HostConnection(this.life, socket, { descriptor: descriptorOf(socket) }));
+  }
+
+  /** Reads by Node's stream, with a buffer for each chunk. */
+  #wrapStream(socket: net.Socket, tls?: TlsPeer): HostConnection {
+    const connection = new HostConnection(this.life, socket, tls === undefined ? {} : { tls });
+    socket.on("data", (chunk) => connection.deliver(chunk));
+    if (tls === undefined) socket.resume(); // it was accepted paused
+    return connection;
+  }
+}
+
+interface DialOptions {
+  readonly host: string;
+  readonly port: number;
+  readonly timeoutMs: number;
+  readonly tls?: TlsClientOptions;
+  readonly anew?: boolean;
+}
+
+function remoteOf(socket: net.Socket): { readonly host: string; readonly port: number } {
+  return { host: plainHost(socket.remoteAddress), port: socket.remotePort ?? 0 };
+}
+
+/** For a name with several addresses: a refusal by one says nothing about another that has timed out. */
+function worst(errors: readonly unknown[]): unknown {
+  return errors.find((error) => errorCode(error) === "ETIMEDOUT") ?? errors[0];
+}
+
+function sinkReader(sink: Sink): net.OnReadOpts {
+  return {
+    buffer: shared,
+    callback(bytes, buffer) {
+      sink.connection?.deliver(buffer.subarray(0, bytes));
+      return true;
+    },
+  };
+}
+
+/** -1 if unknown. */
+function descriptorOf(socket: net.Socket): number {
+  return (socket as unknown as { readonly _handle: { readonly fd?: number } | null })._handle?.fd ?? -1; // not in Node's types
+}
+
+/** Moves an accepted connection's handle to a socket that reads into the shared buffer. Node offers that only for outgoing connections. */
+function readIntoShared(accepted: net.Socket, sink: Sink): net.Socket {
+  const inner = accepted as unknown as { _handle: unknown }; // not in Node's types
+  const handle = inner._handle;
+  if (handle === null) return accepted; // already closed
+  inner._handle = null;
+  // `handle` and `onread` together are not in the types either; the constructor reads both in Node 20 to 26.
+  const options = { handle, allowHalfOpen: true, onread: sinkReader(sink) } as net.SocketConstructorOpts;
+  return new net.Socket(options);
+}

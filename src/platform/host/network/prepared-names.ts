@@ -1,0 +1,42 @@
+/** Keeps names resolved before they are connected to. They are refreshed, since nodes move. */
+import { isIP } from "node:net";
+import type { Life } from "../process/life.js";
+import type { NameResolver } from "./name-resolver.js";
+import { clearTimeout, setInterval } from "../real-timers.js";
+
+const REFRESH_MS = 60_000;
+
+export class PreparedNames {
+  #hosts: readonly string[] = [];
+  #timer: NodeJS.Timeout | null = null;
+  #asking = false;
+
+  constructor(
+    readonly life: Life,
+    readonly names: NameResolver,
+  ) {}
+
+  /** Replaces the names. */
+  set(hosts: readonly string[]): void {
+    this.#hosts = [...new Set(hosts)].filter((host) => host !== "" && isIP(host) === 0);
+    void this.#ask();
+    if (this.#timer !== null) return;
+    const timer = setInterval(() => void this.#ask({ again: true }), REFRESH_MS).unref();
+    this.#timer = timer;
+    this.life.keep(() => clearTimeout(timer));
+  }
+
+  /** One after the other, since lookups have few threads. */
+  async #ask({ again = false } = {}): Promise<void> {
+    if (this.#asking) return;
+    this.#asking = true;
+    const asked = new Set<string>();
+    const next = () =>
+      this.#hosts.find((host) => !asked.has(host) && (again || this.names.known.of(host).length === 0));
+    for (let host = next(); host !== undefined && !this.life.halted; host = next()) {
+      asked.add(host);
+      await this.names.resolve(host).catch(() => undefined); // no name server answers, or the name is not published yet
+    }
+    this.#asking = false;
+  }
+}

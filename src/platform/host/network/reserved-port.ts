@@ -1,0 +1,26 @@
+/** A free port that stays ours while nothing listens on it: the system gives out no port that has a connection, so one is kept open. */
+import * as net from "node:net";
+import type { Life } from "../process/life.js";
+import { addressesOf, startListening } from "./listening.js";
+import { networkFault } from "./network-fault.js";
+
+const LOOPBACK_OF: { readonly [wildcard: string]: string } = { "0.0.0.0": "127.0.0.1", "::": "::1" };
+
+/** Until `life` ends. It does not keep the process alive. @throws NetworkFault */
+export async function reservePort(life: Life, host: string): Promise<number> {
+  const server = net.createServer();
+  const keep = (socket: net.Socket) => {
+    socket.on("error", () => undefined).unref();
+    life.keep(() => void socket.destroy());
+  };
+  try {
+    const { address, port } = await startListening(server, addressesOf(host)[0], 0);
+    await new Promise<void>((resolve, reject) => {
+      server.on("connection", (socket) => (keep(socket), resolve()));
+      keep(net.connect(port, LOOPBACK_OF[address] ?? address).on("error", (error) => reject(networkFault(error))));
+    });
+    return port;
+  } finally {
+    server.close();
+  }
+}

@@ -1,0 +1,67 @@
+/** Child processes that run our own scripts, such as the nodes of `kontiki dev`. They notice by a closed channel when their parent has ended (process/parent.ts). */
+import { spawn, type ChildProcess } from "node:child_process";
+import { POOL_THREADS } from "../threads/pool-threads.js";
+import { stopMessage } from "./stop-message.js";
+
+export interface Child {
+  readonly pid: number;
+  /** Whole lines of standard output. */
+  onLine(callback: (line: string) => void): void;
+  onErrorLine(callback: (line: string) => void): void;
+  /** Facts that it sends with `sendToParent`. */
+  onMessage(callback: (fact: unknown) => void): void;
+  /** Once, after its last line. `signal` is null if it ended by itself; both are null if it could not be started. */
+  onExit(callback: (end: { readonly code: number | null; readonly signal: string | null }) => void): void;
+  /** Plain data for its `onParentMessage`. No effect once it has ended. */
+  send(fact: { readonly [name: string]: unknown }): void;
+  signal(name: "SIGTERM" | "SIGKILL" | "SIGINT" | "SIGSTOP" | "SIGCONT"): void;
+}
+
+const LINE_MAX_CHARACTERS = 1 << 20;
+
+/**
+ * Runs one of our scripts with the same Node, in its own process group: a terminal's Ctrl-C only reaches the parent, which then stops
+ * its nodes in order. A node that got both signals would take the second as a request to exit at once.
+ */
+export function startNodeProcess(options: {
+  readonly script: string;
+  readonly arguments: readonly string[];
+  readonly environment?: { readonly [name: string]: string | undefined };
+}): Child {
+  const child = spawn(process.execPath, [options.script, ...options.arguments], {
+    env: { UV_THREADPOOL_SIZE: POOL_THREADS, ...process.env, ...options.environment },
+    stdio: ["ignore", "pipe", "pipe", "ipc"],
+    detached: true,
+    windowsHide: true, // otherwise each opens a console
+  });
+  return {
+    ...followed(child),
+    onLine: (callback) => eachLine(child.stdout, callback),
+    onErrorLine: (callback) => eachLine(child.stderr, callback),
+    onMessage: (callback) => void child.on("message", callback),
+    send: (fact) => void (child.connected && child.send(fact, () => undefined)),
+    signal(name) {
+      const message = stopMessage(process.platform, name);
+      if (message !== null && child.connected) child.send(message, () => undefined);
+      else child.kill(name);
+    },
+  };
+}
+
+export function followed(child: ChildProcess): Pick<Child, "pid" | "onExit"> {
+  let onExit: Parameters<Child["onExit"]>[0] = () => undefined;
+  child.on("error", () => onExit({ code: null, signal: null })); // could not be started
+  child.on("close", (code, signal) => onExit({ code, signal }));
+  return { pid: child.pid ?? 0, onExit: (callback) => (onExit = callback) };
+}
+
+/** Calls back with whole lines, however the stream is chunked. */
+export function eachLine(stream: NodeJS.ReadableStream | null, callback: (line: string) => void): void {
+  let rest = "";
+  stream?.setEncoding("utf8");
+  stream?.on("data", (text: string) => {
+    const lines = (rest + text).split("\n");
+    rest = (lines.pop() ?? "").slice(0, LINE_MAX_CHARACTERS);
+    for (const line of lines) callback(line);
+  });
+}

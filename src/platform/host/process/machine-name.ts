@@ -1,0 +1,30 @@
+/** The machine's canonical host name, as Java reports it to Kafka. */
+import { lookup, lookupService } from "node:dns/promises";
+import { hostname } from "node:os";
+import { isIP } from "node:net";
+import { clearTimeout, setTimeout } from "../real-timers.js";
+
+/** A dead name server must not delay the start. */
+const PATIENCE_MS = 2_000;
+
+export async function machineName(): Promise<string> {
+  const own = hostname();
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<string>((resolve) => (timer = setTimeout(() => resolve(own), PATIENCE_MS)));
+  try {
+    return await Promise.race([canonical(own), late]);
+  } catch {
+    return own; // unknown to name servers: its own name is the best available
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+async function canonical(own: string): Promise<string> {
+  const { address } = await lookup(own);
+  const { hostname: name } = await lookupService(address, 0);
+  return ONLY_HERE.test(name) || isIP(name) !== 0 ? own : name;
+}
+
+/** Names of loopback in Linux distributions: localhost.localdomain, localhost6, ip6-localhost. */
+const ONLY_HERE = /^(ip6-)?localhost(\d|\.|$)/;

@@ -1,0 +1,143 @@
+/**
+ * Runs jobs in worker threads: pure functions over bytes, in a small pool that starts with the first job, or in a dedicated
+ * thread, whose jobs share memory. In an in-process cluster, jobs run in the caller's thread, one turn of the loop later.
+ */
+import { Worker } from "node:worker_threads";
+import { assert } from "../../base/assert.js";
+import { workerHere } from "../../world/worker-here.js";
+import type { JobTable, OffloadMemory, OffloadParameters, OwnWorker, World } from "../../world/world.js";
+import type { Life } from "../process/life.js";
+import { setImmediate } from "../real-timers.js";
+
+/**
+ * `{ module }`: the absolute path of a compiled CommonJS module that exports `jobs: JobTable`, loaded by each worker thread.
+ * A table: jobs run in the caller's thread.
+ */
+export type Jobs = JobTable | { readonly module: string };
+
+type RunJob = OwnWorker["run"];
+
+const THREADS = 2;
+const QUEUE_MAX_JOBS = 10_000;
+
+export function makeOffload(life: Life, jobs: Jobs): Pick<World, "offload" | "worker"> {
+  if (isModule(jobs)) {
+    const begin = (threads: number, keepsMemory: boolean) => {
+      const pool = new JobThreads(jobs.module, threads, keepsMemory);
+      const forget = life.keep(() => pool.end());
+      const run: RunJob = (job, input, parameters) => life.living(() => pool.run(job, input, parameters));
+      return { run, end: () => (forget(), pool.end()) };
+    };
+    return { offload: begin(THREADS, false).run, worker: () => begin(1, true) };
+  }
+  const runWith =
+    (memory: OffloadMemory): RunJob =>
+    (job, input, parameters) =>
+      life.living(async () => {
+        const work = Object.hasOwn(jobs, job) ? jobs[job] : undefined;
+        assert(work !== undefined, `unknown job ${job}`);
+        await new Promise<void>((resolve) => setImmediate(resolve));
+        return work(input, parameters, memory);
+      });
+  return { offload: (...given) => runWith(new Map())(...given), worker: () => workerHere(runWith) };
+}
+
+function isModule(jobs: Jobs): jobs is { readonly module: string } {
+  return typeof jobs["module"] === "string";
+}
+
+interface Order {
+  readonly job: string;
+  readonly input: Uint8Array;
+  readonly parameters: OffloadParameters;
+  readonly resolve: (output: Uint8Array) => void;
+  readonly reject: (error: Error) => void;
+}
+
+type Outcome =
+  { readonly output: Uint8Array } | { readonly error: { readonly name: string; readonly message: string } };
+
+/** The worker's source, as text so that it needs no file of its own. Runs one job at a time, with the thread's memory or a new one, and returns errors as plain data. */
+const WORKER = `
+const { parentPort, workerData } = require("node:worker_threads");
+const { jobs } = require(workerData.module);
+const kept = workerData.keepsMemory ? new Map() : null;
+parentPort.on("message", async ({ job, input, parameters }) => {
+  try {
+    if (!Object.hasOwn(jobs, job)) throw new Error("unknown job " + job);
+    const output = new Uint8Array(await jobs[job](input, parameters, kept ?? new Map()));
+    parentPort.postMessage({ output }, [output.buffer]);
+  } catch (thrown) {
+    const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+    parentPort.postMessage({ error: { ...JSON.parse(JSON.stringify(error)), name: error.name, message: error.message } });
+  }
+});
+`;
+
+class JobThreads {
+  readonly #idle: Worker[] = [];
+  readonly #busy = new Map<Worker, Order>();
+  readonly #waiting: Order[] = [];
+  #ended = false;
+
+  constructor(
+    private readonly module: string,
+    private readonly most: number,
+    private readonly keepsMemory: boolean,
+  ) {}
+
+  run(job: string, input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      if (this.#waiting.length >= QUEUE_MAX_JOBS) return reject(new Error(`the queue is full: ${QUEUE_MAX_JOBS} jobs`));
+      this.#waiting.push({ job, input, parameters, resolve, reject });
+      this.#next();
+    });
+  }
+
+  end(): void {
+    this.#ended = true;
+    const workers = [...this.#idle, ...this.#busy.keys()];
+    this.#busy.clear(); // pending jobs never settle
+    for (const worker of workers) void worker.terminate();
+  }
+
+  #next(): void {
+    if (this.#ended || this.#waiting.length === 0) return;
+    const worker = this.#idle.pop() ?? (this.#busy.size < this.most ? this.#start() : null);
+    const order = worker === null ? undefined : this.#waiting.shift();
+    if (worker === null || order === undefined) return;
+    this.#busy.set(worker, order);
+    worker.ref();
+    const input = new Uint8Array(order.input);
+    worker.postMessage({ job: order.job, input, parameters: order.parameters }, [input.buffer]);
+  }
+
+  #start(): Worker {
+    const { module, keepsMemory } = this;
+    const worker = new Worker(WORKER, { eval: true, workerData: { module, keepsMemory } });
+    worker.on("message", (outcome: Outcome) => {
+      const order = this.#busy.get(worker);
+      this.#busy.delete(worker);
+      this.#idle.push(worker);
+      worker.unref(); // idle threads do not keep the process alive
+      if (order !== undefined) settle(order, outcome);
+      this.#next();
+    });
+    const lost = (error: Error) => {
+      const order = this.#busy.get(worker);
+      this.#busy.delete(worker);
+      const at = this.#idle.indexOf(worker);
+      if (at >= 0) this.#idle.splice(at, 1);
+      order?.reject(error);
+      this.#next(); // in another thread
+    };
+    worker.on("error", lost);
+    worker.on("exit", () => lost(new Error("the worker thread has ended")));
+    return worker;
+  }
+}
+
+function settle(order: Order, outcome: Outcome): void {
+  if ("output" in outcome) order.resolve(outcome.output);
+  else order.reject(Object.assign(new Error(outcome.error.message), outcome.error));
+}

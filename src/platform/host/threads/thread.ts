@@ -1,0 +1,181 @@
+/**
+ * A role in its own thread: starts it, exchanges plain data with it, and reports its end. Streams between nodes do not go this way, but
+ * through the rpc port that comes with the thread.
+ */
+import { MessageChannel, type MessagePort, parentPort, Worker, workerData } from "node:worker_threads";
+import { isError } from "../../base/realm.js";
+
+export interface RoleThread {
+  /** For a PortCarrier here; the other end is `threadSide().rpcPort`. Messages wait until the thread reads them. */
+  readonly rpcPort: MessagePort;
+  /** The value that the thread passes to `ready`; rejects with an earlier error. Errors keep name, message and code, but not their class. */
+  readonly started: Promise<unknown>;
+  /** Sends a request to the thread; rejects with the error of its handler, or when the thread ends. */
+  ask(question: string, argument?: unknown): Promise<unknown>;
+  /** Called for facts that the thread reports by itself. */
+  onMessage(callback: (fact: unknown) => void): void;
+  /** Called once when the thread has ended, with its uncaught error if there is one. */
+  onExit(callback: (cause: unknown) => void): void;
+  /** Terminates it at once. */
+  terminate(): Promise<void>;
+}
+
+export interface ThreadSide {
+  readonly data: unknown;
+  readonly rpcPort: MessagePort;
+  ready(started: unknown): void;
+  failed(error: unknown): void;
+  send(fact: unknown): void;
+  answer(question: string, answerer: (argument: unknown) => unknown): void;
+}
+
+type FromThread =
+  | { readonly kind: "ready"; readonly started: unknown }
+  | { readonly kind: "failed"; readonly error: ErrorFacts }
+  | { readonly kind: "fact"; readonly fact: unknown }
+  | { readonly kind: "answer"; readonly id: number; readonly value: unknown }
+  | { readonly kind: "no-answer"; readonly id: number; readonly error: ErrorFacts };
+
+interface Question {
+  readonly id: number;
+  readonly question: string;
+  readonly argument: unknown;
+}
+
+interface StartData {
+  readonly data: unknown;
+  readonly rpcPort: MessagePort;
+}
+
+/**
+ * @param options.module absolute path of a compiled module, which calls `threadSide()` as it loads
+ * @param options.data plain data (structured clone)
+ */
+export function startThread(options: {
+  readonly module: string;
+  readonly name: string;
+  readonly data: unknown;
+  /** Beyond it the thread ends with an error. Left out: the limit of the process. */
+  readonly heapMaxMb?: number;
+}): RoleThread {
+  const { port1, port2 } = new MessageChannel();
+  const start: StartData = { data: options.data, rpcPort: port2 };
+  const worker = new Worker(options.module, {
+    name: options.name,
+    workerData: start,
+    transferList: [port2],
+    ...(options.heapMaxMb === undefined ? {} : { resourceLimits: { maxOldGenerationSizeMb: options.heapMaxMb } }),
+  });
+  const asked = new Map<
+    number,
+    { readonly resolve: (value: unknown) => void; readonly reject: (error: unknown) => void }
+  >();
+  let questions = 0;
+  let onMessage: (fact: unknown) => void = () => undefined;
+  let onExit: (cause: unknown) => void = () => undefined;
+  let uncaught: unknown = undefined;
+  let ended = false;
+
+  const started = new Promise<unknown>((resolve, reject) => {
+    worker.on("message", (message: FromThread) => {
+      switch (message.kind) {
+        case "ready":
+          return resolve(message.started);
+        case "failed":
+          void worker.terminate();
+          return reject(errorOf(message.error));
+        case "fact":
+          return onMessage(message.fact);
+        case "answer":
+          asked.get(message.id)?.resolve(message.value);
+          return void asked.delete(message.id);
+        case "no-answer":
+          asked.get(message.id)?.reject(errorOf(message.error));
+          return void asked.delete(message.id);
+      }
+    });
+    worker.on("error", (error) => {
+      uncaught = error;
+      reject(error);
+    });
+    worker.on("exit", () => {
+      ended = true;
+      const gone = new Error(`the thread ${options.name} has ended`);
+      reject(uncaught ?? gone);
+      for (const one of asked.values()) one.reject(gone);
+      asked.clear();
+      onExit(uncaught);
+    });
+  });
+
+  started.catch(() => undefined); // it may be awaited later
+
+  return {
+    rpcPort: port1,
+    started,
+    ask: (question, argument) =>
+      new Promise((resolve, reject) => {
+        if (ended) return reject(new Error(`the thread ${options.name} has ended`));
+        const id = questions++;
+        asked.set(id, { resolve, reject });
+        worker.postMessage({ id, question, argument } satisfies Question);
+      }),
+    onMessage: (callback) => (onMessage = callback),
+    onExit: (callback) => (onExit = callback),
+    terminate: async () => void (await worker.terminate()),
+  };
+}
+
+/** That of the container; Infinity where there is none. */
+export function memoryLimitMb(): number {
+  return (process.constrainedMemory() || Infinity) / 2 ** 20;
+}
+
+/** For a thread started by `startThread`; null in the main thread. */
+export function threadSide(): ThreadSide | null {
+  const port = parentPort;
+  if (port === null) return null;
+  const { data, rpcPort } = workerData as StartData; // set by startThread
+  const answerers = new Map<string, (argument: unknown) => unknown>();
+  const send = (message: FromThread) => port.postMessage(message);
+  port.on("message", (asked: Question) => void reply(asked));
+  const reply = async ({ id, question, argument }: Question) => {
+    try {
+      const answerer = answerers.get(question);
+      if (answerer === undefined) throw new Error(`no handler for ${question}`);
+      send({ kind: "answer", id, value: await answerer(argument) });
+    } catch (error) {
+      send({ kind: "no-answer", id, error: errorFacts(error) });
+    }
+  };
+  return {
+    data,
+    rpcPort,
+    ready: (started) => send({ kind: "ready", started }),
+    failed: (error) => send({ kind: "failed", error: errorFacts(error) }),
+    send: (fact) => send({ kind: "fact", fact }),
+    answer: (question, answerer) => void answerers.set(question, answerer),
+  };
+}
+
+/** Errors are sent between threads as plain data, without their class. */
+interface ErrorFacts {
+  readonly name: string;
+  readonly message: string;
+  readonly code: string;
+  readonly stack: string;
+}
+
+function errorFacts(error: unknown): ErrorFacts {
+  if (!isError(error)) return { name: "Error", message: String(error), code: "", stack: "" };
+  return {
+    name: error.name,
+    message: error.message,
+    code: "code" in error ? String(error.code) : "",
+    stack: error.stack ?? "",
+  };
+}
+
+function errorOf(facts: ErrorFacts): Error {
+  return Object.assign(new Error(facts.message), facts);
+}

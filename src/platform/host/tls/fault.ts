@@ -1,0 +1,62 @@
+/** Explains failed TLS handshakes, with what to do, in place of OpenSSL's messages. */
+import { errorCode, isError } from "../../base/realm.js";
+import { NetworkFault } from "../../world/network.js";
+import { networkFault } from "../network/network-fault.js";
+
+/** The other side does not speak TLS at all. */
+export class NotTls extends NetworkFault {
+  /** Its first bytes, if it has sent any. */
+  readonly sent: Uint8Array | null;
+
+  constructor(detail: string, options?: { readonly cause?: unknown; readonly sent?: Uint8Array }) {
+    super("untrusted", detail, options);
+    this.sent = options?.sent ?? null;
+  }
+}
+
+/** Faults of the other side's certificate. */
+const ABOUT_ITS_CERTIFICATE: readonly (readonly [RegExp, string])[] = [
+  [/^CERT_HAS_EXPIRED$/, "its certificate has expired: renew it"],
+  [/^CERT_NOT_YET_VALID$/, "its certificate is not valid yet: check the clocks of both machines"],
+  [/^ERR_TLS_CERT_ALTNAME_INVALID$/, "its certificate is for other host names"],
+  [/^CERT_REVOKED$/, "its certificate was revoked"],
+  [/^INVALID_PURPOSE$/, "its certificate is not for this purpose: check its extended key usage"],
+  [/^(UNSPECIFIED|UNABLE_TO_GET_CERT)$/, "it presented no certificate"],
+  [
+    /^(DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|UNABLE_TO_\w+|CERT_UNTRUSTED|CERT_SIGNATURE_FAILURE)$/,
+    "its certificate is from an untrusted authority: add that authority to ssl.truststore",
+  ],
+];
+
+/** Alerts from the other side, and failed negotiation. */
+const ABOUT_US: readonly (readonly [RegExp, string])[] = [
+  [/CERTIFICATE_REQUIRED|PEER_DID_NOT_RETURN/, "the client must present a certificate: set ssl.keystore there"],
+  [/ALERT_CERTIFICATE_EXPIRED/, "the other side rejects our certificate, which has expired"],
+  [/ALERT_UNKNOWN_CA/, "the other side does not trust the authority of our certificate"],
+  [
+    /ALERT_(BAD_CERTIFICATE|CERTIFICATE_UNKNOWN|UNSUPPORTED_CERTIFICATE|ACCESS_DENIED)/,
+    "the other side does not trust our certificate",
+  ],
+  [/ALERT_PROTOCOL_VERSION|UNSUPPORTED_PROTOCOL|VERSION_TOO_LOW/, "no common TLS version: check ssl.enabled.protocols"],
+  [
+    /NO_SHARED_CIPHER|HANDSHAKE_FAILURE|NO_SUITABLE_SIGNATURE/,
+    "no common cipher suite: check ssl.cipher.suites and the type of the key",
+  ],
+];
+
+export function tlsFault(error: unknown): NetworkFault {
+  if (error instanceof NetworkFault) return error;
+  const code = errorCode(error);
+  if (/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|HTTP_REQUEST/.test(code))
+    return new NotTls("the other side does not use TLS: this may be a plaintext port", { cause: error });
+  const reason = reasonOf(code, error);
+  if (reason === null && !/^ERR_(SSL|TLS)_|^ERR_OSSL/.test(code)) return networkFault(error);
+  return new NetworkFault("untrusted", reason ?? (isError(error) ? error.message : code), { cause: error });
+}
+
+function reasonOf(code: string, error: unknown): string | null {
+  const its = ABOUT_ITS_CERTIFICATE.find(([pattern]) => pattern.test(code))?.[1];
+  if (its !== undefined && code === "ERR_TLS_CERT_ALTNAME_INVALID")
+    return `${its}: ${isError(error) && "reason" in error ? String(error.reason) : code}`;
+  return its ?? ABOUT_US.find(([pattern]) => pattern.test(code))?.[1] ?? null;
+}

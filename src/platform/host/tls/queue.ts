@@ -1,0 +1,104 @@
+/**
+ * Schedules TLS handshakes. Each takes up to some milliseconds of this thread, and a peer that goes silent holds memory. Neither many at once nor unfinished ones may
+ * affect established connections.
+ */
+import { nextTick, realNowMs, setImmediate, setTimeout } from "../real-timers.js";
+
+/** Peers that have to send something. If there are too many, the slowest is dropped: real clients respond soon. */
+export class PendingPeers {
+  readonly #all = new Set<() => void>();
+  readonly #byHost = new Map<string, Set<() => void>>();
+
+  constructor(
+    readonly allMax: number,
+    readonly perHostMax: number,
+  ) {}
+
+  get count(): number {
+    return this.#all.size;
+  }
+
+  /** @param drop drops the peer. @returns a function to call once, when the peer has sent it or is dropped */
+  wait(host: string, drop: () => void): () => void {
+    const its = this.#byHost.get(host) ?? new Set();
+    this.#byHost.set(host, its);
+    const entry = () => drop(); // the same function may wait twice
+    its.add(entry);
+    this.#all.add(entry);
+    const [oldest] = its.size > this.perHostMax ? its : this.#all.size > this.allMax ? this.#all : [];
+    oldest?.();
+    return () => {
+      this.#all.delete(entry);
+      its.delete(entry);
+      if (its.size === 0 && this.#byHost.get(host) === its) this.#byHost.delete(host);
+    };
+  }
+}
+
+/** Longer handshakes are due to other processes on the machine. */
+const REST_MAX_MS = 5;
+/** The least time between cheap handshakes: a new connection also causes work that is not measured here, and garbage, which matters at a thousand a second. */
+const APART_MS = 2;
+
+/** One handshake at a time, round-robin by host. After each comes a pause of the same length, so that other work gets at least half of the thread. */
+export class HandshakeQueue {
+  readonly #waiting = new Map<string, Set<() => void>>();
+  #count = 0;
+  #planned = false;
+  #nextMs = 0;
+
+  constructor(
+    readonly allMax: number,
+    readonly perHostMax: number,
+  ) {}
+
+  /** @returns a function that leaves the queue, or which limit is reached */
+  queue(host: string, begin: () => void): (() => void) | "all" | "host" {
+    if (this.#count >= this.allMax) return "all";
+    const its = this.#waiting.get(host) ?? new Set();
+    if (its.size >= this.perHostMax) return "host";
+    this.#waiting.set(host, its);
+    its.add(begin);
+    this.#count++;
+    this.#plan();
+    return () => {
+      if (!its.delete(begin)) return;
+      this.#count--;
+      if (its.size === 0 && this.#waiting.get(host) === its) this.#waiting.delete(host);
+    };
+  }
+
+  #plan(): void {
+    if (this.#planned || this.#count === 0) return;
+    this.#planned = true;
+    const next = () => {
+      this.#planned = false;
+      this.#next();
+    };
+    const restMs = this.#nextMs - realNowMs();
+    if (restMs <= 0) setImmediate(next);
+    else setTimeout(next, restMs);
+  }
+
+  #next(): void {
+    const [first] = this.#waiting;
+    if (first === undefined) return;
+    const [host, its] = first;
+    const [begin] = its;
+    this.#waiting.delete(host);
+    if (begin === undefined) return this.#plan();
+    its.delete(begin);
+    this.#count--;
+    if (its.size > 0) this.#waiting.set(host, its); // at the end
+    const startMs = realNowMs();
+    this.#planned = true;
+    begin();
+    // Node reads the received bytes in the next tick, which is when the work happens.
+    nextTick(() => {
+      this.#planned = false;
+      const nowMs = realNowMs();
+      this.#nextMs = Math.max(startMs + APART_MS, nowMs + Math.min(REST_MAX_MS, nowMs - startMs));
+      this.#plan();
+    });
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * Builds the World of one role from the parts of host/. In a process of its own, `onHalt` ends the process; in an in-process
+ * cluster only this role ends, and a restarted one gets a new World.
+ */
+import { EventRing } from "../world/event-ring.js";
+import type { Halt } from "../world/lifetime.js";
+import type { LogFields } from "../world/logger.js";
+import type { Labels } from "../world/meter.js";
+import { WorldRandom } from "../world/random.js";
+import { type Carrier, CarrierRpc } from "../world/rpc-carrier.js";
+import type { World } from "../world/world.js";
+import { HostClock } from "./clock.js";
+import { HostDisk } from "./disk/disk.js";
+import { MORE_FILES } from "./disk/fault.js";
+import type { SyncClass } from "./disk/traffic.js";
+import { Life } from "./process/life.js";
+import type { LogSink } from "./logging/logger.js";
+import { HostMeter, type MetricSnapshot } from "./metrics/meter.js";
+import { HostNetwork, type NetworkOptions } from "./network/network.js";
+import { type Jobs, makeOffload } from "./threads/offload.js";
+import { SYSTEM_RANDOM } from "./random.js";
+import { watchThread } from "./threads/thread-watch.js";
+
+export interface WorldOptions {
+  /** The data directory: relative paths of the Disk are below it. It need not exist yet. */
+  readonly root: string;
+  /** "raft" for the controller, whose disk work never waits for that of data. */
+  readonly syncClass: SyncClass;
+  /** A RpcHub of this thread, or a PortCarrier to the hub of another. */
+  readonly rpc: Carrier;
+  readonly log: LogSink;
+  /** On each line, for instance { node, role }. */
+  readonly logFields?: LogFields;
+  /** On each metric, for instance { role }. */
+  readonly meterLabels?: Labels;
+  readonly jobs?: Jobs;
+  readonly network?: NetworkOptions;
+  /** Called once, after the World has halted. */
+  readonly onHalt: (halt: Halt) => void;
+}
+
+export interface HostWorld extends World {
+  /** Its metrics as plain data. Also works after a halt. */
+  metrics(): Promise<readonly MetricSnapshot[]>;
+}
+
+export function makeWorld(options: WorldOptions): HostWorld {
+  const lastWords = options.log.logger(options.logFields ?? {}, null);
+  const life = new Life(({ reason, cause }) => {
+    if (cause === undefined) lastWords.info({ event: "role-stopped", reason }, "stopped");
+    else lastWords.error({ event: "role-halted", reason, cause }, "halted");
+    options.onHalt({ reason, cause });
+  });
+  const meter = new HostMeter(options.meterLabels);
+  const disk = new HostDisk(life, options.root, options.syncClass);
+  meter.observe("kontiki_disk_syncs_total", "Number of syncs to disk.", () => disk.syncs);
+  const clock = new HostClock(life);
+  return {
+    clock,
+    pass: life.pass,
+    random: new WorldRandom(life, SYSTEM_RANDOM),
+    disk,
+    network: new HostNetwork(
+      life,
+      () => lastWords.error({ detail: MORE_FILES }, "connections refused: close to the limit of open files"),
+      { giveWay: () => disk.giveWay(), ...options.network },
+    ),
+    rpc: new CarrierRpc(life, options.rpc),
+    logger: options.log.logger(options.logFields ?? {}, life),
+    events: new EventRing(clock),
+    meter,
+    ...makeOffload(life, options.jobs ?? {}),
+    watchThread: (onPause) => watchThread(life, onPause),
+    own(promise, what) {
+      promise.catch((error: unknown) => life.halt(`${what} failed`, error)); // ignored once halted
+    },
+    halt: (reason, cause) => life.halt(reason, cause),
+    get halted() {
+      return life.halted;
+    },
+    metrics: () => meter.scrape(),
+  };
+}

@@ -1,0 +1,118 @@
+/**
+ * The last events of one role of a node, in memory and whatever the log level: `kontiki explain` and the console ask for them. Each kind has a ring of its own, so
+ * that a storm of effects cannot push out its cause, and partitions to which the same happens at once share an entry. It has no timer.
+ */
+import type { NodeFacts, PartitionFacts } from "../base/events.js";
+import type { Clock } from "./clock.js";
+
+/** For each kind. */
+export const RING_LIMITS = { nodeEntries: 200, partitionEntries: 5_000, partitions: 200_000 } as const;
+/** What is noted within so long counts as at once. */
+const AT_ONCE_MS = 100;
+/** In place of a partition. */
+export const WHOLE_TOPIC = -1;
+
+/** The batch of metadata that an event was read from. Every controller applies it; only the one that has decided it knows all causes. */
+export interface Batch {
+  readonly position: number;
+  readonly isOwn: boolean;
+}
+
+interface Entry {
+  readonly atMs: number;
+  /** Rises with each entry, of whatever kind. */
+  readonly order: number;
+  readonly batch: Batch | null;
+}
+
+export interface NodeEntry extends Entry {
+  readonly facts: NodeFacts;
+  /** Null: this node. */
+  readonly node: number | null;
+}
+
+/** The partitions of `topics[i]` begin at `starts[i]`. An array for each topic would take several times the memory. */
+export interface PartitionEntry extends Entry {
+  readonly facts: PartitionFacts;
+  readonly topics: string[];
+  readonly starts: number[];
+  readonly partitions: number[];
+}
+
+interface PartitionRing {
+  readonly entries: PartitionEntry[];
+  partitions: number;
+  /** The newest entries, which take more partitions, by their facts. */
+  readonly open: Map<string, PartitionEntry>;
+}
+
+export class EventRing {
+  readonly #ofNodes = new Map<string, NodeEntry[]>();
+  readonly #ofPartitions = new Map<string, PartitionRing>();
+  #order = 0;
+
+  constructor(readonly clock: Pick<Clock, "wallMs">) {}
+
+  /** @param node the one that it is about, if that is another one */
+  note(facts: NodeFacts, node: number | null = null, batch: Batch | null = null): void {
+    const entries = this.#ofNodes.get(facts.kind) ?? [];
+    this.#ofNodes.set(facts.kind, entries);
+    entries.push({ atMs: this.clock.wallMs(), order: this.#order++, batch, facts, node });
+    if (entries.length > RING_LIMITS.nodeEntries) entries.shift();
+  }
+
+  notePartition(
+    { topic, partition }: { readonly topic: string; readonly partition: number },
+    facts: PartitionFacts,
+    batch: Batch | null = null,
+  ): void {
+    const ring = this.#ringOf(facts.kind);
+    const entry = this.#openEntry(ring, facts, batch);
+    if (entry.topics.at(-1) !== topic) {
+      entry.topics.push(topic);
+      entry.starts.push(entry.partitions.length);
+    }
+    entry.partitions.push(partition);
+    ring.partitions++;
+    while (ring.entries.length > RING_LIMITS.partitionEntries || ring.partitions > RING_LIMITS.partitions) {
+      const oldest = ring.entries.shift();
+      ring.partitions -= oldest?.partitions.length ?? 0;
+      if (ring.entries.length < ring.open.size) ring.open.clear(); // it was among them
+    }
+  }
+
+  /** Oldest first. */
+  nodeEntries(): readonly NodeEntry[] {
+    return [...this.#ofNodes.values()].flat().sort(byOrder);
+  }
+
+  /** Oldest first. */
+  partitionEntries(): readonly PartitionEntry[] {
+    return [...this.#ofPartitions.values()].flatMap(({ entries }) => entries).sort(byOrder);
+  }
+
+  #ringOf(kind: string): PartitionRing {
+    let ring = this.#ofPartitions.get(kind);
+    if (ring === undefined) this.#ofPartitions.set(kind, (ring = { entries: [], partitions: 0, open: new Map() }));
+    return ring;
+  }
+
+  #openEntry({ entries, open }: PartitionRing, facts: PartitionFacts, batch: Batch | null): PartitionEntry {
+    const first = entries[entries.length - open.size];
+    const isSameMoment =
+      first?.batch === batch && (batch !== null || Math.abs(this.clock.wallMs() - first.atMs) < AT_ONCE_MS);
+    if (!isSameMoment && open.size > 0) open.clear();
+    const key = Object.values(facts).join(" ");
+    const known = open.get(key);
+    if (known !== undefined) return known;
+    const atMs = this.clock.wallMs();
+    const entry: PartitionEntry = { atMs, order: this.#order++, batch, facts, topics: [], starts: [], partitions: [] };
+    entries.push(entry);
+    open.set(key, entry);
+    return entry;
+  }
+}
+
+function byOrder(a: Entry, b: Entry): number {
+  return a.order - b.order;
+}

@@ -1,0 +1,100 @@
+/**
+ * The leader's checks of batches that are copied from another cluster. They are stored as they come, so they may have what compaction leaves: fewer records than offsets, or
+ * none. They have no producer, whose id could be one of ours, and no gaps between them, which followers can only hold below the high watermark.
+ */
+import type { ErrorName } from "../wire/errors.js";
+import type { OffloadParameters, World } from "../../platform/world/world.js";
+import { CODECS, HEADER_BYTES, isIntact, readBatchHeader, splitBatches, type BatchHeader } from "./batch.js";
+import { CodecError, initCodecs } from "./codecs.js";
+import { packOutput, unpackOutput } from "./job-output.js";
+import { RecordCursor, RecordFault, recordsSection } from "./record.js";
+import { decompressedMaxBytes, OFFLOAD_FROM_BYTES } from "./validate.js";
+
+/** The name under which app/ registers `validateCopiedJob`. */
+export const VALIDATE_COPIED_JOB = "validate-copied";
+
+export interface CopyRefusal {
+  readonly error: ErrorName;
+  readonly message: string;
+}
+
+/** Checks few bytes here, and many in a worker thread. @returns null if all batches may be appended */
+export async function validateCopied(
+  world: Pick<World, "offload">,
+  bytes: Uint8Array,
+  maxMessageBytes: number,
+): Promise<CopyRefusal | null> {
+  if (bytes.length <= OFFLOAD_FROM_BYTES) return checkCopied(bytes, maxMessageBytes);
+  const output = await world.offload(VALIDATE_COPIED_JOB, bytes, { maxMessageBytes });
+  return unpackOutput<{ readonly refusal: CopyRefusal | null }>(output).facts.refusal;
+}
+
+export async function validateCopiedJob(input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array> {
+  await initCodecs();
+  return packOutput({ refusal: checkCopied(input, Number(parameters["maxMessageBytes"])) }, []);
+}
+
+export function checkCopied(bytes: Uint8Array, maxMessageBytes: number): CopyRefusal | null {
+  const { spans, end } = splitBatches(bytes);
+  if (end.reason !== "end" || spans.length === 0)
+    return { error: "CORRUPT_MESSAGE", message: "the records are not whole batches of format 2" };
+  let next: number | null = null;
+  for (const span of spans) {
+    const batch = bytes.subarray(span.position, span.position + span.bytes);
+    const header = readBatchHeader(batch);
+    const refuse = (error: ErrorName, what: string) => ({
+      error,
+      message: `the batch at offset ${header.baseOffset} ${what}`,
+    });
+    if (!isIntact(batch, 0, batch.length)) return refuse("CORRUPT_MESSAGE", "has a wrong checksum");
+    if (batch.length > maxMessageBytes)
+      return refuse("MESSAGE_TOO_LARGE", `has ${batch.length} bytes, max.message.bytes allows ${maxMessageBytes}`);
+    if (next !== null && header.baseOffset !== next) return refuse("INVALID_RECORD", `does not follow ${next - 1}`);
+    const fault = headerFault(header) ?? recordsFault(batch, header, maxMessageBytes);
+    if (fault !== null) return refuse("INVALID_RECORD", fault);
+    next = header.lastOffset + 1;
+  }
+  return null;
+}
+
+/** Bits above the delete horizon. */
+const UNDEFINED_ATTRIBUTES = ~0x7f;
+
+function headerFault(header: BatchHeader): string | null {
+  if (header.baseOffset < 0 || header.lastOffsetDelta < 0 || !Number.isSafeInteger(header.lastOffset + 1))
+    return "has invalid offsets";
+  if (header.producerId !== -1n || (header.transactional && !header.control)) return "has a producer";
+  if (header.codec >= CODECS.length || (header.attributes & UNDEFINED_ATTRIBUTES) !== 0)
+    return "has unknown attributes";
+  if (!Number.isSafeInteger(header.maxTimestamp) || !Number.isSafeInteger(header.baseTimestamp))
+    return "has an invalid timestamp";
+  if (header.control && (header.recordCount !== 1 || !header.transactional)) return "is no marker";
+  return header.recordCount === 0 && header.bytes > HEADER_BYTES ? "has bytes, but no records" : null;
+}
+
+function recordsFault(batch: Uint8Array, header: BatchHeader, maxMessageBytes: number): string | null {
+  if (header.recordCount === 0) return null;
+  try {
+    const section = recordsSection(batch, header, decompressedMaxBytes({ maxMessageBytes }));
+    const cursor = new RecordCursor(section, header.recordCount);
+    for (let last = -1; cursor.next(); last = cursor.offsetDelta) {
+      if (cursor.offsetDelta <= last || cursor.offsetDelta > header.lastOffsetDelta) return "has offsets out of order";
+      if (!Number.isSafeInteger(header.baseTimestamp + cursor.timestampDelta)) return "has an invalid timestamp";
+      if (header.control && !isCommit(cursor)) return "is no commit marker";
+    }
+    return null;
+  } catch (error) {
+    if (error instanceof RecordFault || error instanceof CodecError) return `cannot be read: ${error.message}`;
+    throw error;
+  }
+}
+
+const MARKER_KEY = [0, 0, 0, 1] as const;
+const MARKER_VALUE_BYTES = 6;
+
+/** In version 0, which every client reads. */
+function isCommit(cursor: RecordCursor): boolean {
+  const key = cursor.key();
+  const isKey = key?.length === MARKER_KEY.length && MARKER_KEY.every((byte, i) => key[i] === byte);
+  return isKey && cursor.valueBytes === MARKER_VALUE_BYTES;
+}

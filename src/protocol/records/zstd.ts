@@ -1,0 +1,127 @@
+/**
+ * Zstandard: by Node (from 22.15 on), else a native package, else WebAssembly, which needs `initZstd` once before its first use.
+ *
+ * Only Node's decoder stops at a limit. For the others, each frame's size is bounded first (zstd-frames.ts), and a frame that may exceed the limit is
+ * refused. Frames are decoded one by one, since not every decoder continues after the first.
+ */
+import * as zlib from "node:zlib";
+import { isErrorNamed } from "../../platform/base/realm.js";
+import { asBuffer } from "./batch.js";
+import { CodecError } from "./codec-error.js";
+import { lazy } from "./lazy.js";
+import { BLOCK_MAX_BYTES, zstdFrames, type ZstdFrame } from "./zstd-frames.js";
+
+export interface Zstd {
+  compress(bytes: Buffer): Uint8Array;
+  /**
+   * One frame.
+   * @param bound enough for the whole output; with `stops`, the limit
+   * @throws any error; a RangeError if it stopped at the bound
+   */
+  decompress(frame: Buffer, bound: number): Uint8Array;
+  /** Stops at the bound by itself, even if a frame has no content size. */
+  readonly stops: boolean;
+}
+
+const LEVEL = 3;
+
+type NodeZstd = {
+  zstdCompressSync?(b: Uint8Array): Buffer;
+  zstdDecompressSync?(b: Uint8Array, o: { maxOutputLength: number }): Buffer;
+};
+
+/** Null before Node 22.15. */
+export const nodeZstd = lazy((): Zstd | null => {
+  const { zstdCompressSync, zstdDecompressSync } = zlib as NodeZstd;
+  if (zstdCompressSync === undefined || zstdDecompressSync === undefined) return null;
+  return {
+    compress: (b) => zstdCompressSync(b),
+    decompress: (b, bound) => zstdDecompressSync(b, { maxOutputLength: Math.max(1, bound) }),
+    stops: true,
+  };
+});
+
+/** Null if the package is not installed for this platform. */
+export const nativeZstd = lazy((): Zstd | null => {
+  try {
+    const { Encoder, Decoder } = require("@toondepauw/node-zstd") as {
+      Encoder: new (level: number) => { encodeSync(b: Buffer): Buffer };
+      Decoder: new () => { decodeSync(b: Buffer): Buffer };
+    };
+    return {
+      compress: (b) => new Encoder(LEVEL).encodeSync(b),
+      decompress: (b) => new Decoder().decodeSync(b),
+      stops: false,
+    };
+  } catch {
+    return null;
+  }
+});
+
+type Wasm = {
+  init(): Promise<void>;
+  compress(b: Uint8Array, level: number): Uint8Array;
+  decompress(b: Uint8Array, o: { defaultHeapSize: number }): Uint8Array;
+};
+
+/** Works anywhere, once `initZstd` or its own `init` has settled. Allocates a frame's content size, or `bound` without one. */
+export const wasmZstd = lazy((): Zstd & { init(): Promise<void> } => {
+  const wasm = require("@bokuweb/zstd-wasm") as Wasm;
+  return {
+    init: () => wasm.init(),
+    compress: (b) => wasm.compress(b, LEVEL),
+    decompress: (b, bound) => wasm.decompress(b, { defaultHeapSize: Math.max(1, bound) }),
+    stops: false,
+  };
+});
+
+const best = lazy((): Zstd => nodeZstd() ?? nativeZstd() ?? wasmZstd());
+
+const initWasm = lazy(() => wasmZstd().init());
+
+/** Jest passes it to every module. */
+declare const jest: unknown;
+
+/** Prepares the codec: WebAssembly is compiled asynchronously, but compression is synchronous. Resolves at once if it is not needed. */
+export async function initZstd(): Promise<void> {
+  if (nodeZstd() !== null) return;
+  // Jest 29 reports the native package as an open handle. There it is loaded only for a batch that needs it, and the fallback is prepared in any case.
+  if (typeof jest !== "undefined" || nativeZstd() === null) await initWasm();
+}
+
+export function zstdDecompress(bytes: Uint8Array, maxBytes: number, zstd: Zstd = best()): Uint8Array {
+  const frames = zstdFrames(bytes);
+  const least = frames.reduce((sum, frame) => sum + (frame.claimed ?? 0), 0);
+  const most = frames.reduce((sum, frame) => sum + (frame.claimed ?? frame.most), 0);
+  if (least > maxBytes || (most > maxBytes + BLOCK_MAX_BYTES && !zstd.stops)) throw tooLarge(maxBytes); // a last block need not be full
+  const out: Uint8Array[] = [];
+  let total = 0;
+  for (const frame of frames) {
+    const plain = decodeFrame(asBuffer(bytes).subarray(frame.at, frame.end), frame, maxBytes - total, zstd);
+    total += plain.length;
+    if (total > maxBytes) throw tooLarge(maxBytes);
+    out.push(plain);
+  }
+  return out.length === 1 && out[0] !== undefined ? out[0] : Buffer.concat(out, total);
+}
+
+function decodeFrame(bytes: Buffer, frame: ZstdFrame, left: number, zstd: Zstd): Uint8Array {
+  const bound = zstd.stops ? Math.min(left, frame.claimed ?? left) : (frame.claimed ?? frame.most);
+  try {
+    const plain = zstd.decompress(bytes, bound);
+    if (frame.claimed !== null && plain.length !== frame.claimed)
+      throw new Error("the frame has another size than its header claims");
+    return plain;
+  } catch (error) {
+    if (isErrorNamed(error, "RangeError") && frame.claimed === null) throw tooLarge(bound, error);
+    throw new CodecError("corrupt", "corrupt zstd stream", { cause: error });
+  }
+}
+
+export function zstdCompress(bytes: Uint8Array, zstd: Zstd = best()): Uint8Array {
+  return zstd.compress(asBuffer(bytes));
+}
+
+function tooLarge(maxBytes: number, cause?: unknown): CodecError {
+  return new CodecError("too-large", `more than the ${maxBytes} bytes that are allowed when decompressed`, { cause });
+}

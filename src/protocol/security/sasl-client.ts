@@ -1,0 +1,106 @@
+/** The client's side of the SASL mechanisms, over plain bytes: client/connection/sasl-login.ts carries them in Kafka's messages. */
+import { timingSafeEqual } from "node:crypto";
+import {
+  clientProof,
+  escapeName,
+  ITERATIONS,
+  saltPassword,
+  type ScramMechanism,
+  serverKeyOf,
+  serverSignature,
+} from "./scram.js";
+
+export type SaslLogin = PasswordLogin | TokenLogin;
+
+export interface PasswordLogin {
+  readonly mechanism: "PLAIN" | ScramMechanism;
+  readonly user: string;
+  readonly password: string;
+}
+
+export interface TokenLogin {
+  readonly mechanism: "OAUTHBEARER";
+  /** Called for each login, since tokens are renewed. */
+  token(): string;
+  /** Awaited before that, where a token has to be fetched. */
+  prepare?(): Promise<void>;
+  readonly extensions: ReadonlyMap<string, string>;
+}
+
+/** The next message to send, or that the login is complete on this side. */
+export type SaslStep = { readonly say: Uint8Array } | "done";
+
+export interface SaslExchange {
+  readonly first: Uint8Array;
+  /** @throws SaslClientError if the server violates the mechanism, or does not prove that it knows the password */
+  next(answer: Uint8Array): SaslStep;
+}
+
+export class SaslClientError extends Error {
+  override readonly name = "SaslClientError";
+}
+
+/** @param nonce unique for this login: letters and digits */
+export function beginSasl(login: SaslLogin, nonce: string): SaslExchange {
+  if (login.mechanism === "OAUTHBEARER") return bearer(login.token(), login.extensions);
+  const { mechanism, user, password } = login;
+  if (mechanism !== "PLAIN") return scram(mechanism, user, password, nonce);
+  return { first: bytes(`\0${user}\0${password}`), next: () => "done" };
+}
+
+// ---- RFC 5802
+
+/** More than any real server asks for, and less than a second of work. Without a limit, an impostor could keep a client busy for hours. */
+const ITERATIONS_MOST = 1_000_000;
+
+function scram(mechanism: ScramMechanism, user: string, password: string, nonce: string): SaslExchange {
+  const firstBare = `n=${escapeName(user)},r=${nonce}`;
+  let expected: Uint8Array | null = null;
+  return {
+    first: bytes(`n,,${firstBare}`),
+    next(answer) {
+      const text = Buffer.from(answer).toString("utf8");
+      const fields = attributes(text);
+      if (expected !== null) return finish(fields, expected);
+      const [whole = "", salt = "", iterations] = [fields.get("r"), fields.get("s"), Number(fields.get("i"))];
+      if (!whole.startsWith(nonce) || whole.length === nonce.length)
+        throw new SaslClientError("the server's answer belongs to another login");
+      if (!(iterations >= ITERATIONS.min && iterations <= ITERATIONS_MOST))
+        throw new SaslClientError(`iteration count ${fields.get("i") ?? "missing"} is not safe`);
+      const salted = saltPassword(mechanism, password, { salt: Buffer.from(salt, "base64"), iterations });
+      const withoutProof = `c=biws,r=${whole}`;
+      const messages = `${firstBare},${text},${withoutProof}`;
+      expected = serverSignature(mechanism, { serverKey: serverKeyOf(mechanism, salted) }, messages);
+      return { say: bytes(`${withoutProof},p=${clientProof(mechanism, salted, messages).toString("base64")}`) };
+    },
+  };
+}
+
+/** `r=...,s=...,i=...`; what follows the first `=` is the value. */
+function attributes(text: string): ReadonlyMap<string, string> {
+  return new Map(text.split(",").map((part) => [part.slice(0, 1), part.slice(2)]));
+}
+
+function finish(fields: ReadonlyMap<string, string>, expected: Uint8Array): SaslStep {
+  const signature = Buffer.from(fields.get("v") ?? "", "base64");
+  if (signature.length !== expected.length || !timingSafeEqual(signature, expected))
+    throw new SaslClientError("the server does not know this user's password: it may be an impostor");
+  return "done";
+}
+
+// ---- RFC 7628
+
+const SEPARATOR = "\u0001";
+
+function bearer(token: string, extensions: ReadonlyMap<string, string>): SaslExchange {
+  const pairs = [["auth", `Bearer ${token}`], ...extensions].map(([name, value]) => `${name}=${value}${SEPARATOR}`);
+  return {
+    first: bytes(`n,,${SEPARATOR}${pairs.join("")}${SEPARATOR}`),
+    // A rejected token is answered with a reason, which has to be acknowledged before the server fails the login.
+    next: (answer) => (answer.length === 0 ? "done" : { say: bytes(SEPARATOR) }),
+  };
+}
+
+function bytes(text: string): Uint8Array {
+  return Buffer.from(text, "utf8");
+}

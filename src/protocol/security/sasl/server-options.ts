@@ -1,0 +1,43 @@
+/** A listener's SASL settings. Holds secrets: never logged, never in an error. */
+import type { TlsClientOptions } from "../../../platform/world/tls.js";
+import type { Mechanism } from "./mechanisms.js";
+
+export interface SaslServerOptions {
+  /** Enabled mechanisms, in the order in which they are offered to clients. */
+  readonly mechanisms: readonly Mechanism[];
+  /** The largest request of a client that has not authenticated: `sasl.server.max.receive.size`. */
+  readonly receiveMaxBytes: number;
+  /** Delay before a failed login is answered: `connection.failed.authentication.delay.ms`. */
+  readonly failureDelayMs: number;
+  /** Clients must reauthenticate after this time, `connections.max.reauth.ms`; 0: only when their token expires. */
+  maxReauthMs(mechanism: Mechanism): number;
+  /** `user_NAME="password"` of PLAIN's `sasl.jaas.config`; null if there is none. */
+  readonly plainUsers: ReadonlyMap<string, string> | null;
+  /** `kontiki.admin.user`: valid as long as the metadata has no user of that name. */
+  readonly administrator: { readonly name: string; readonly password: string } | null;
+  /** Null if OAUTHBEARER is not enabled. */
+  readonly tokens: TokenRules | null;
+  /** Warnings about these settings, logged once at startup. */
+  readonly notes: readonly string[];
+}
+
+/** Where the public keys for tokens come from. */
+export interface TokenRules extends ClaimRules {
+  /** `file:`, `https:`, or `http:` if that is allowed. */
+  readonly keysUrl: string;
+  /** Trusted authorities for `https:`. */
+  readonly tls: Omit<TlsClientOptions, "name">;
+  readonly refreshMs: number;
+  readonly retryMs: number;
+  readonly retryMaxMs: number;
+}
+
+/** Required claims. */
+export interface ClaimRules {
+  /** The token must have one of these; empty: any. */
+  readonly audience: readonly string[];
+  readonly issuer: string | null;
+  readonly clockSkewMs: number;
+  readonly scopeClaim: string;
+  readonly subjectClaim: string;
+}

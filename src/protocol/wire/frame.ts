@@ -1,0 +1,212 @@
+/** Frames and headers: `int32 size`, then a header, then the body. */
+import type { BufferPool } from "../../platform/base/buffer-pool.js";
+import type { Encoded, Message } from "./schema.js";
+import { ProtocolError, Reader } from "./reader.js";
+import { APIS } from "./apis.js";
+import { readTags } from "./codec-read.js";
+import { Writer } from "./writer.js";
+
+export { ProtocolError } from "./reader.js";
+
+const API_VERSIONS = 18;
+/** A frame's buffer grows with the bytes received, so that a large size field alone allocates nothing. */
+const GROW_FIRST_BYTES = 64 * 1024;
+/** Pooling smaller frames costs more than it saves. */
+const POOLED_MIN_BYTES = 16 * 1024;
+
+export interface RequestHeader {
+  readonly apiKey: number;
+  readonly apiVersion: number;
+  readonly correlationId: number;
+  readonly clientId: string | null;
+  /** Size of the header, where the body begins. */
+  readonly bytes: number;
+}
+
+const flexibleSince: ReadonlyMap<number, number> = new Map(
+  APIS.map(({ request }) => [request.key, request.declaration.flexibleSince ?? Infinity]),
+);
+
+/** Flexible versions have request header 2 and response header 1, except that responses of ApiVersions always have header 0 (KIP-511). */
+export function isFlexible(apiKey: number, version: number): boolean {
+  return version >= (flexibleSince.get(apiKey) ?? Infinity);
+}
+
+/** @param frame  without its length. @throws ProtocolError */
+export function decodeRequestHeader(frame: Uint8Array): RequestHeader {
+  const reader = new Reader(frame);
+  const apiKey = reader.int16();
+  const apiVersion = reader.int16();
+  const correlationId = reader.int32();
+  const length = reader.int16();
+  const clientId = length < 0 ? null : reader.string(length);
+  // Unknown newer versions count as flexible, since ApiVersions must answer all of them (KIP-511).
+  if (isFlexible(apiKey, apiVersion)) skipTags(reader);
+  return { apiKey, apiVersion, correlationId, clientId, bytes: reader.position };
+}
+
+const isKnown = () => false;
+
+/** No header tags are defined yet. A count of 2^32 - 1 is an error here; Kafka reads it as none. */
+function skipTags(reader: Reader): void {
+  readTags(reader, reader.uvarint(), isKnown);
+}
+
+/** Length, header and body of a response, ready to be written. */
+export function encodeResponseFrame(
+  apiKey: number,
+  version: number,
+  correlationId: number,
+  body: Encoded,
+): readonly Uint8Array[] {
+  const tags = isFlexible(apiKey, version) && apiKey !== API_VERSIONS;
+  const head = Buffer.allocUnsafe(tags ? 9 : 8);
+  head.writeInt32BE(head.length - 4 + body.bytes, 0);
+  head.writeInt32BE(correlationId, 4);
+  if (tags) head[8] = 0;
+  return [head, ...body.parts];
+}
+
+/** The same in one go: a small response has a single part. @throws UnsupportedError for a value that this version cannot carry */
+export function encodeResponse<T, In>(
+  message: Message<T, In>,
+  version: number,
+  correlationId: number,
+  value: In,
+): readonly Uint8Array[] {
+  const writer = Writer.ofFrame();
+  writer.int32(correlationId);
+  if (message.isFlexible(version) && message.key !== API_VERSIONS) writer.uvarint(0);
+  message.write(writer, value, version);
+  return writer.finishFrame();
+}
+
+/** Length, header and body of a request. @throws UnsupportedError for a value that this version cannot carry */
+export function encodeRequestFrame<T, In>(
+  message: Message<T, In>,
+  version: number,
+  options: { readonly correlationId: number; readonly clientId: string | null },
+  value: In,
+): readonly Uint8Array[] {
+  const writer = new Writer();
+  writer.int16(message.key);
+  writer.int16(version);
+  writer.int32(options.correlationId);
+  if (options.clientId === null) writer.int16(-1);
+  else writer.string(options.clientId); // not compact, even in header 2
+  if (message.isFlexible(version)) writer.uvarint(0);
+  message.write(writer, value, version);
+  const encoded = writer.finish();
+  const head = Buffer.allocUnsafe(4);
+  head.writeInt32BE(encoded.bytes, 0);
+  return [head, ...encoded.parts];
+}
+
+/** @param frame  without its length. @throws ProtocolError */
+export function decodeResponse<T, In>(
+  message: Message<T, In>,
+  version: number,
+  frame: Uint8Array,
+): { readonly correlationId: number; readonly body: T } {
+  const reader = new Reader(frame, Infinity); // a broker is trusted, and responses of large clusters are large
+  const correlationId = reader.int32();
+  if (message.isFlexible(version) && message.key !== API_VERSIONS) skipTags(reader);
+  return { correlationId, body: message.read(reader, version) };
+}
+
+/**
+ * Splits a byte stream into frames. Every frame has its own buffer, which does not change afterwards. With a pool, a frame that is no longer used
+ * may be passed to `recycle`; otherwise it is garbage collected.
+ * The length is checked first, and memory is allocated as bytes arrive: beyond 64 KiB, at most four times what was received.
+ */
+export class FrameSplitter {
+  #headBytes = 0;
+  #body: Buffer | null = null;
+  #size = 0;
+  #filled = 0;
+
+  #maxBytes: number;
+  #setting = "socket.request.max.bytes";
+
+  constructor(
+    maxBytes: number,
+    readonly pool: BufferPool | null = null,
+  ) {
+    this.#maxBytes = maxBytes;
+  }
+
+  /** Limits the next frames. @param setting  the name of the limit, for errors */
+  limit(maxBytes: number, setting: string): void {
+    this.#maxBytes = maxBytes;
+    this.#setting = setting;
+  }
+
+  /**
+   * Yields the frames that this chunk completes, without their length. Must be run to its end before the next chunk.
+   * @throws ProtocolError for a frame that is too long, after the frames before it
+   */
+  *push(chunk: Uint8Array): Generator<Uint8Array, void, undefined> {
+    let at = 0;
+    while (at < chunk.length) {
+      if (this.#body === null) {
+        for (; this.#headBytes < 4 && at < chunk.length; this.#headBytes++)
+          this.#size = (this.#size << 8) | (chunk[at++] as number); // within the chunk
+        if (this.#headBytes < 4) return;
+        this.#begin(this.#size, chunk.length - at);
+      }
+      const count = Math.min(this.#size - this.#filled, chunk.length - at);
+      this.#add(chunk.subarray(at, at + count));
+      at += count;
+      const frame = this.#finished();
+      if (frame !== null) yield frame;
+    }
+  }
+
+  /** Part of a frame was received. */
+  get isWithinFrame(): boolean {
+    return this.#headBytes > 0;
+  }
+
+  /** Returns a frame that is no longer used to the pool. */
+  recycle(frame: Uint8Array): void {
+    if (this.pool?.lent(frame) === true) this.pool.give(frame);
+  }
+
+  #begin(size: number, known: number): void {
+    if (size <= 0 || size > this.#maxBytes)
+      throw new ProtocolError(
+        `a frame of ${size} bytes; from 1 to ${this.#maxBytes} are allowed, see ${this.#setting}`,
+      );
+    this.#body = this.#poolFor(size)?.takeKept(size) ?? this.#make(Math.min(size, Math.max(GROW_FIRST_BYTES, known)));
+    this.#filled = 0;
+  }
+
+  #add(bytes: Uint8Array): void {
+    if (this.#body === null) return;
+    const needed = this.#filled + bytes.length;
+    if (needed > this.#body.length) {
+      const next = this.#make(Math.min(this.#size, Math.max(needed, this.#body.length * 4)));
+      this.#body.copy(next, 0, 0, this.#filled);
+      this.recycle(this.#body);
+      this.#body = next;
+    }
+    this.#body.set(bytes, this.#filled);
+    this.#filled = needed;
+  }
+
+  #make(bytes: number): Buffer {
+    return this.#poolFor(bytes)?.take(bytes) ?? Buffer.allocUnsafe(bytes); // small buffers share Node's slabs, which is cheaper
+  }
+
+  #poolFor(bytes: number): BufferPool | null {
+    return this.pool !== null && bytes >= POOLED_MIN_BYTES && this.pool.takes(bytes) ? this.pool : null;
+  }
+
+  #finished(): Uint8Array | null {
+    const body = this.#body;
+    if (body === null || this.#filled < this.#size) return null;
+    this.#body = null;
+    this.#headBytes = 0;
+    return body.length === this.#size ? body : body.subarray(0, this.#size);
+  }
+}

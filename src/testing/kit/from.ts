@@ -1,0 +1,93 @@
+/** `startTestCluster({ from })`. The cluster is new, so all that the file names is created, by the controller and past any login. */
+import { groupBy } from "../../platform/base/group-by.js";
+import { errorMessage } from "../../platform/base/realm.js";
+import { keptEntry } from "../../broker/server/quotas/kept-quotas.js";
+import { type ClusterFile, forDevelopment, problemsText } from "../../tools/cluster-file/cluster-file.js";
+import { loadClusterFile, type LoadedFile } from "../../tools/cluster-file/load.js";
+import { changeableName } from "../../tools/cluster-file/settings.js";
+import type { AdminCommand } from "../../controller/coordination/admin.js";
+import { entryText, resourceText } from "../../protocol/security/acl/acl.js";
+import { readOwner } from "../../protocol/security/quotas/alteration.js";
+import { isSettled } from "./health.js";
+import { protocolOf } from "./node-settings.js";
+import type { Nodes } from "./nodes.js";
+import type { TestClusterOptions } from "./types.js";
+
+const AUTHORIZER = { "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer" };
+
+export interface FromFile {
+  /** With the users of the file, and an authorizer for its ACLs. */
+  readonly options: TestClusterOptions;
+  /** Once the nodes run. */
+  apply(nodes: Nodes): Promise<void>;
+}
+
+/** What the options name takes precedence over the file. @throws Error with file and line */
+export function readFrom(path: string, options: TestClusterOptions): FromFile {
+  const protocol = protocolOf(options);
+  const select = (all: ClusterFile): ClusterFile => {
+    const file = forDevelopment(all, { nodes: options.nodes ?? 1, hasLogins: protocol !== "PLAINTEXT" });
+    const settings = Object.keys(options.settings ?? {}).map(changeableName);
+    return {
+      ...file,
+      topics: file.topics.filter(({ name }) => !Object.hasOwn(options.topics ?? {}, name)),
+      users: file.users.filter(({ name }) => protocol.startsWith("SASL_") && !Object.hasOwn(options.users ?? {}, name)),
+      settings: file.settings.filter(({ name }) => !settings.includes(name)),
+    };
+  };
+  const loaded = loadClusterFile(path, { select });
+  const { file, passwords } = loaded;
+  const problems = [
+    ...loaded.problems,
+    ...file.users
+      .filter(({ password }) => password === null)
+      .map(({ line, name }) => ({ line, message: `user ${name} has no password: give it one with the option users` })),
+  ];
+  if (problems.length > 0) throw new Error(`from: ${problemsText(path, problems)}`);
+  return {
+    options: {
+      ...options,
+      ...(passwords.size > 0 && { users: { ...Object.fromEntries(passwords), ...options.users } }),
+      ...(file.acls.length > 0 && { settings: { ...AUTHORIZER, ...options.settings } }),
+    },
+    apply: (nodes) => apply(nodes, loaded),
+  };
+}
+
+async function apply(nodes: Nodes, { path, file }: LoadedFile): Promise<void> {
+  for (const [line, subject, command] of commandsOf(file))
+    await nodes.admin(subject, command).catch((error: unknown) => {
+      throw new Error(`from: ${problemsText(path, [{ line, message: errorMessage(error) }])}`);
+    });
+  await nodes.expect("from", () => isSettled(nodes));
+}
+
+function* commandsOf(file: ClusterFile): Generator<readonly [line: number, subject: string, AdminCommand], void, void> {
+  for (const { line, name, value } of file.settings) {
+    if (value === null) continue;
+    const resources = [{ type: "broker", name: "", operations: [{ name, op: "set", value }] }] as const;
+    yield [line, "settings", { kind: "incremental-alter-configs", validateOnly: false, resources }];
+  }
+  for (const { line, name, partitions, replicas, config } of file.topics) {
+    const configs = config.flatMap(({ name, value }) => (value === null ? [] : [{ name, value }]));
+    const topic = { name, partitions: partitions ?? -1, replicationFactor: replicas ?? -1, assignments: [], configs };
+    yield [line, `topic ${name}`, { kind: "create-topics", validateOnly: false, topics: [topic] }];
+  }
+  for (const { line, name, config } of file.groups) {
+    const operations = config.flatMap(({ name, value }) =>
+      value === null ? [] : [{ name, op: "set", value } as const],
+    );
+    const resources = [{ type: "group", name, operations }] as const;
+    yield [line, `group ${name}`, { kind: "incremental-alter-configs", validateOnly: false, resources }];
+  }
+  for (const [name, rules] of groupBy(file.acls, ({ acl }) => resourceText(acl))) {
+    const changes = rules.map(({ acl }) => ({ name: entryText(acl), value: "" }));
+    yield [rules[0]?.line ?? 1, "acls", { kind: "alter-security", alterations: [{ type: "acl", name, changes }] }];
+  }
+  for (const { line, entity, values } of file.quotas) {
+    const owner = readOwner(Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName })));
+    const changes = [...values].flatMap(([name, value]) => (value === null ? [] : [{ name, value: String(value) }]));
+    if (owner.ok && changes.length > 0)
+      yield [line, "quotas", { kind: "alter-security", alterations: [{ ...keptEntry(owner.value), changes }] }];
+  }
+}

@@ -1,0 +1,51 @@
+/** What settings and `advance` allow to be gone. */
+import type { Uuid } from "../../../platform/base/ids.js";
+import type { Allowances } from "../../simulator/oracle/rule.js";
+import type { Evidence } from "../exchange.js";
+import { callsOf } from "./calls.js";
+import type { Sent } from "./sent.js";
+import type { Topics } from "./topics.js";
+
+const UNCLEAN = 1;
+
+export function allowancesOf(evidence: Evidence, topics: Topics, sent: readonly Sent[]): Allowances {
+  const { advances, exchanges, nowMs, producerExpirationMs, offsetsRetentionMs } = evidence;
+  const wasUnclean = callsOf(evidence, "ElectLeaders").some(({ request }) => request.electionType === UNCLEAN);
+  const mayExpire = expiringTopics(evidence, sent);
+  // Each offset expires by its own last commit, whatever else its group does. So any may be gone once the history is that old.
+  const offsetsExpireMs = passedMs(advances, exchanges[0]?.sentMs ?? nowMs, offsetsRetentionMs);
+  const offsetFetches = callsOf(evidence, "OffsetFetch").filter(({ response }) => response !== null);
+  return {
+    mayLose: ({ topicId }) => wasUnclean || topics.facts(topicId)?.mayLose !== false,
+    hasRetention: ({ topicId }) => mayExpire.has(topicId),
+    isCompacted: ({ topicId }) => topics.isCompacted(topicId),
+    producerExpiresMs: (sinceMs) => passedMs(advances, sinceMs, producerExpirationMs),
+    offsetsExpireMs: () => offsetsExpireMs,
+    offsetFetchMaxMs: offsetFetches.reduce((most, { sentMs, endedMs }) => Math.max(most, endedMs - sentMs), 0) + 1,
+  };
+}
+
+/** Topics whose logs may begin later than DeleteRecords has asked. Nearly all have a retention, but few tests are long enough for it. */
+function expiringTopics(evidence: Evidence, sent: readonly Sent[]): Set<Uuid> {
+  const isAltered = callsOf(evidence, "AlterConfigs").length + callsOf(evidence, "IncrementalAlterConfigs").length > 0;
+  const retained = new Map(isAltered ? [] : evidence.retained.map(({ topicId, sinceMs }) => [topicId, sinceMs]));
+  for (const { partition, batch } of sent) {
+    const sinceMs = retained.get(partition.topicId) ?? -Infinity;
+    if (batch.records.some(({ timestamp }) => timestamp <= sinceMs)) retained.delete(partition.topicId);
+  }
+  return new Set([
+    ...evidence.topics.filter(({ id, hasRetention }) => hasRetention && !retained.has(id)).map(({ id }) => id),
+    ...evidence.before.filter(({ start }) => start > 0).map(({ topicId }) => topicId),
+  ]);
+}
+
+/** The earliest time of the exchanges at which the brokers' clock may be `spanMs` further than at `sinceMs`. */
+function passedMs(advances: Evidence["advances"], sinceMs: number, spanMs: number): number {
+  let dueMs = sinceMs + spanMs;
+  for (const { atMs, untilMs, byMs } of advances) {
+    if (untilMs < sinceMs) continue;
+    if (atMs >= dueMs) break;
+    dueMs = Math.max(dueMs - byMs, atMs, sinceMs);
+  }
+  return dueMs;
+}

@@ -1,0 +1,82 @@
+/** Decodes exchanges, and says what their responses prove. */
+import { messagesOf, type ApiName, type Messages } from "../../../protocol/wire/apis.js";
+import { errorName } from "../../../protocol/wire/errors.js";
+import { decodeRequestHeader, decodeResponse } from "../../../protocol/wire/frame.js";
+import type { Infer } from "../../../protocol/wire/schema.js";
+import type { Outcome } from "../../simulator/oracle/history.js";
+import { outcomeOf, type Subject } from "../../simulator/oracle/outcomes.js";
+import type { Evidence } from "../exchange.js";
+
+export interface Call {
+  readonly client: string;
+  /** With the number of its start. */
+  readonly broker: string;
+  readonly version: number;
+  readonly sentMs: number;
+  /** Infinity if it had not ended when the logs were read. */
+  readonly endedMs: number;
+  readonly isForwarded: boolean;
+  readonly isInjected: boolean;
+}
+
+export interface CallOf<Name extends ApiName> extends Call {
+  readonly request: Infer<Messages<Name>["request"]>;
+  readonly response: Infer<Messages<Name>["response"]> | null;
+}
+
+export interface Result {
+  readonly outcome: Outcome;
+  readonly why: string;
+}
+
+/** In the order of their requests. What cannot be decoded is left out: the broker has closed that connection. */
+export function callsOf<Name extends ApiName>({ exchanges, nowMs }: Evidence, name: Name): CallOf<Name>[] {
+  const messages = messagesOf(name);
+  const calls: CallOf<Name>[] = [];
+  for (const { request: frame, response: answer, broker, sentMs, endedMs, isForwarded, isInjected } of exchanges) {
+    if (frame[0] !== 0 || frame[1] !== messages.request.key) continue;
+    const header = decoded(() => decodeRequestHeader(frame));
+    if (header === null || !messages.request.speaks(header.apiVersion)) continue;
+    const version = header.apiVersion;
+    const request = decoded(() => messages.request.decode(frame.subarray(header.bytes), version));
+    if (request === null) continue;
+    const hasEnded = endedMs <= nowMs; // the logs need not have what was acknowledged later
+    const response =
+      hasEnded && answer !== null ? decoded(() => decodeResponse(messages.response, version, answer).body) : null;
+    calls.push({
+      client: header.clientId === null || header.clientId === "" ? "(no client id)" : header.clientId,
+      broker: `broker ${broker.id} (start ${broker.start})`,
+      version,
+      sentMs,
+      endedMs: hasEnded ? endedMs : Infinity,
+      isForwarded,
+      isInjected,
+      request,
+      response,
+    } as CallOf<Name>); // the messages are those of this name
+  }
+  return calls;
+}
+
+/** The response, if all of it is the broker's. */
+export function brokersResponse<Response>(call: Call & { readonly response: Response | null }): Response | null {
+  return call.isInjected ? null : call.response;
+}
+
+/** What became of one attempt. @param errorCode of its item in the response; undefined without one */
+export function resultOf(subject: Subject, call: Call, errorCode: number | undefined): Result {
+  const error = errorCode === undefined ? "no response" : errorName(errorCode);
+  if (!call.isForwarded && call.endedMs < Infinity) return { outcome: "fail", why: `${error}, by a fault` };
+  if (errorCode === undefined) return { outcome: "info", why: error };
+  if (errorCode === 0) return { outcome: "ok", why: "" };
+  if (call.isInjected) return { outcome: "info", why: `${error}, by a fault` };
+  return { outcome: outcomeOf(subject, errorCode), why: error };
+}
+
+export function decoded<T>(decode: () => T): T | null {
+  try {
+    return decode();
+  } catch {
+    return null;
+  }
+}

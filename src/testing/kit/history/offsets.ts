@@ -1,0 +1,111 @@
+/** Offsets that groups committed, by themselves or in transactions, and what OffsetFetch returned. */
+import type { Uuid } from "../../../platform/base/ids.js";
+import type { Commit, Partition } from "../../simulator/oracle/history.js";
+import { brokersResponse, type Call, type CallOf, callsOf, type Result, resultOf } from "./calls.js";
+import type { Groups } from "./groups.js";
+import type { Source } from "./source.js";
+import { OPEN, shownUnless } from "./timeline.js";
+import { itemKey } from "./topics.js";
+import { type Course, type Courses, fateOf, isWithin } from "./transactions.js";
+
+/** Of a commit that no later generation rules out. In the history it is null. */
+const ANY_GENERATION = Infinity;
+
+/** What is known of one group's offset in one partition. */
+interface Register {
+  /** Before the first acknowledged commit, it may have any offset from before the history. */
+  knownMs: number;
+  /** From then on an offset may wait for its marker, and only requests for stable offsets must get it. */
+  transactionalMs: number;
+}
+
+type CommitCall = CallOf<"OffsetCommit"> | CallOf<"TxnOffsetCommit">;
+type Ending = Result & { readonly atMs: number };
+
+export function addOffsets(source: Source, groups: Groups, courses: Courses): void {
+  const { evidence, topics, timeline } = source;
+  const registers = new Map<string, Register>();
+  const registerOf = (group: string, { number }: Partition): Register => {
+    const key = `${number} ${group}`;
+    const register = registers.get(key) ?? { knownMs: Infinity, transactionalMs: Infinity };
+    registers.set(key, register);
+    return register;
+  };
+  // Offsets are deleted with their topic, some time later.
+  const isJudged = (group: string, { topic }: Partition, atMs: number) =>
+    groups.isJudged(group, atMs) && !topics.wasDeleted(topic);
+
+  function add(call: CommitCall, generation: number, course: Course | null): void {
+    const { request, sentMs: invokedMs } = call;
+    const member = { group: request.groupId, name: call.client };
+    for (const { partition, offset, result } of itemsOf(source, call)) {
+      const commit: Commit = { member, generation, partition, offset, invokedMs, ...OPEN };
+      const only = (atMs: number) => shownUnless(isJudged(member.group, partition, atMs));
+      timeline.add({ f: "commit", type: "invoke", atMs: invokedMs, commit }, only(invokedMs));
+      const register = registerOf(member.group, partition);
+      if (course !== null) register.transactionalMs = Math.min(register.transactionalMs, invokedMs);
+      const end = course === null ? { ...result, atMs: call.endedMs } : endWith(course, call, result);
+      if (end === null) continue;
+      if (end.outcome === "ok") register.knownMs = Math.min(register.knownMs, end.atMs);
+      timeline.end(commit, end.why, { f: "commit", type: end.outcome, atMs: end.atMs, commit }, only(end.atMs));
+    }
+  }
+
+  for (const call of callsOf(evidence, "OffsetCommit")) {
+    const generation = call.request.generationIdOrMemberEpoch;
+    add(call, generation < 0 ? ANY_GENERATION : generation, null);
+  }
+  for (const { call, course } of courses.ofOffsets) add(call, ANY_GENERATION, course);
+
+  for (const call of callsOf(evidence, "OffsetFetch"))
+    for (const { group, partition, offset } of offsetsIn(source, call)) {
+      const { sentMs: invokedMs, endedMs: atMs } = call;
+      const { knownMs, transactionalMs } = registerOf(group, partition);
+      const isKnown = knownMs < invokedMs && (call.request.requireStable || atMs < transactionalMs);
+      const shown = { member: { group, name: call.client }, partition, invokedMs, offset };
+      timeline.add({ f: "committed", atMs, shown }, shownUnless(isKnown && isJudged(group, partition, atMs)));
+    }
+}
+
+/** An offset in a transaction has the outcome of that. Null while it is open. */
+function endWith(course: Course, call: Call, result: Result): Ending | null {
+  if (result.outcome === "fail") return { ...result, atMs: call.endedMs };
+  const fate = fateOf(course);
+  if (fate === null) return null;
+  const atMs = Math.max(fate.atMs, call.endedMs);
+  if (fate.outcome === "info" || !isWithin(course, result.outcome === "ok" ? call : undefined))
+    return { outcome: "info", why: result.why || "its transaction may be committed", atMs };
+  return fate.isCommitted ? { ...result, atMs } : { outcome: "fail", why: "its transaction is not committed", atMs };
+}
+
+interface TopicOf<Item> {
+  readonly name: string;
+  readonly topicId?: Uuid;
+  readonly partitions: readonly (Item & { readonly partitionIndex: number })[];
+}
+
+function* itemsOf({ topics }: Source, call: CommitCall) {
+  const asked: readonly TopicOf<{ readonly committedOffset: bigint }>[] = call.request.topics;
+  const answered: readonly TopicOf<{ readonly errorCode: number }>[] = call.response?.topics ?? [];
+  const errors = new Map(
+    answered.flatMap((topic) => topic.partitions.map((one) => [itemKey(topic, one.partitionIndex), one.errorCode])),
+  );
+  for (const topic of asked)
+    for (const { partitionIndex, committedOffset } of topic.partitions) {
+      const result = resultOf("commit", call, errors.get(itemKey(topic, partitionIndex)));
+      const partition = topics.partition(topic, partitionIndex, call);
+      if (partition !== null) yield { partition, offset: Number(committedOffset), result };
+    }
+}
+
+function* offsetsIn({ topics }: Source, call: CallOf<"OffsetFetch">) {
+  const response = brokersResponse(call);
+  if (response === null) return;
+  for (const group of [{ ...response, groupId: call.request.groupId }, ...response.groups])
+    for (const topic of group.errorCode === 0 ? group.topics : [])
+      for (const { partitionIndex, committedOffset, errorCode } of topic.partitions) {
+        const partition = topics.partition(topic, partitionIndex, call);
+        if (partition !== null && errorCode === 0)
+          yield { group: group.groupId, partition, offset: Number(committedOffset) };
+      }
+}

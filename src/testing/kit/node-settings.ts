@@ -1,0 +1,82 @@
+/** The settings of a test cluster's nodes. Clients come by real ports; the nodes reach each other as "n1", "n2", … on the simulated network. */
+import { nodeConfig, type NodeConfig } from "../../node/config.js";
+import { nodeSettings } from "../../node/dev-settings.js";
+import { isSettingName, nearestSetting, readSettings, SettingsError } from "../../node/settings.js";
+import { addressText } from "../../platform/world/address.js";
+import type { TestClusterOptions } from "./types.js";
+
+const HOST = "127.0.0.1";
+export const DATA = "/data";
+export const CONTROLLER_PORT = 2;
+const BROKER_PORT = 1;
+
+/** What makes the nodes a cluster on simulated machines. */
+export const FIXED =
+  /^(node\.id|broker\.id|process\.roles|(advertised\.)?listeners|listener\.security\.protocol\.map|inter\.broker\.listener\.name|security\.inter\.broker\.protocol|controller\.(quorum\.(voters|bootstrap\.servers)|listener\.names)|(metadata\.)?log\.dirs?|kontiki\.(coordination|log\.journal\.bytes|http\.listener|quorum\.(size|address|found)|controller\.accepts)|zookeeper\..*)$/;
+
+export const machineName = (id: number): string => `n${id}`;
+
+export function protocolOf({ protocol, users }: TestClusterOptions): string {
+  return protocol ?? (users === undefined ? "PLAINTEXT" : "SASL_PLAINTEXT");
+}
+
+/** The first listener of each is that of clients. @throws SettingsError */
+export function nodeConfigs(options: TestClusterOptions): readonly NodeConfig[] {
+  const ids = Array.from({ length: options.nodes ?? 1 }, (_, i) => i + 1);
+  const own = Object.entries(options.settings ?? {}).map(([name, value]) => [checked(name), String(value)] as const);
+  const protocol = protocolOf(options);
+  return ids.map((id) => {
+    const name = machineName(id);
+    const port = options.port === undefined ? 0 : options.port + id - 1;
+    const { host = HOST } = options;
+    const advertised = options.advertised?.[id - 1] ?? addressText({ host: /^[0.:]+$/.test(host) ? HOST : host, port });
+    const settings = new Map([
+      ...nodeSettings({ index: id - 1, count: ids.length, ports: [], controllerPorts: [], data: "" }),
+      ["log.dirs", DATA],
+      ["kontiki.log.journal.bytes", "0"], // a snapshot is taken of the segments
+      ["controller.quorum.voters", ids.map((one) => `${one}@${machineName(one)}:${CONTROLLER_PORT}`).join(",")],
+      [
+        "listeners",
+        `${protocol}://${addressText({ host, port })},INTERNAL://${name}:${BROKER_PORT},CONTROLLER://${name}:${CONTROLLER_PORT}`,
+      ],
+      ["advertised.listeners", `${protocol}://${advertised}`],
+      ["listener.security.protocol.map", `${protocol}:${protocol},INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT`],
+      ["inter.broker.listener.name", "INTERNAL"],
+      ["kontiki.controller.accepts", "PLAINTEXT"], // no client can reach it
+      ...defaults(options),
+      ...own,
+    ]);
+    return nodeConfig(readSettings(settings).settings);
+  });
+}
+
+/** As clients reach a broker. @param bound the port that it listens on */
+export function clientAddress({ listeners: [first] }: NodeConfig, bound: number): string {
+  return addressText({ host: first?.advertised.host ?? HOST, port: first?.advertised.port || bound });
+}
+
+/** Where a test wants another default than a server. */
+function* defaults(options: TestClusterOptions): Generator<readonly [string, string], void, void> {
+  yield ["offsets.topic.num.partitions", "1"];
+  yield ["transaction.state.log.num.partitions", "1"];
+  yield ["share.coordinator.state.topic.num.partitions", "1"];
+  yield ["kontiki.fetch.idle.max.ms", "100"];
+  for (const kind of ["consumer", "share", "streams"]) yield [`group.${kind}.assignment.interval.ms`, "0"];
+  yield ["group.streams.initial.rebalance.delay.ms", "0"];
+  if (protocolOf(options).startsWith("SASL_")) yield ["sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"];
+  // Clients stamp records by a clock that goes on.
+  if (options.clock === "manual") yield ["log.message.timestamp.after.max.ms", String(Number.MAX_SAFE_INTEGER)];
+}
+
+/** A node only logs a name that it does not know, and a test shows no log. */
+function checked(name: string): string {
+  if (FIXED.test(name))
+    throw new SettingsError(
+      `settings: a test cluster sets ${name} by itself: see the options nodes, port and protocol, or use startCluster from "kontiki"`,
+    );
+  if (isSettingName(name) || name.startsWith("listener.name.")) return name;
+  const nearest = nearestSetting(name, "raft");
+  throw new SettingsError(
+    `settings: brokers have no setting ${name}${nearest === null ? "" : `; did you mean ${nearest}?`}`,
+  );
+}

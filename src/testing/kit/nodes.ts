@@ -1,0 +1,237 @@
+/** The nodes of a test cluster with all that they run on, and ways to wait for them. */
+import type { BrokerRole } from "../../node/broker-role.js";
+import type { ListenerConfig, NodeConfig } from "../../node/config.js";
+import type { AdminCommand } from "../../controller/coordination/admin.js";
+import { HostClock } from "../../platform/host/clock.js";
+import { Life } from "../../platform/host/process/life.js";
+import { HostNetwork } from "../../platform/host/network/network.js";
+import { SYSTEM_RANDOM } from "../../platform/host/random.js";
+import { reservePort } from "../../platform/host/network/reserved-port.js";
+import { ClusterImage } from "../../controller/metadata/cluster-image.js";
+import type { Replica } from "../../broker/replication/replica.js";
+import { Fabric } from "../sim-host/fabric.js";
+import { fieldsText, type LogSink } from "../sim-host/logger.js";
+import { Machine, type MachineHalt } from "../sim-host/machine.js";
+import { SeededRandom } from "../sim-host/seeded-random.js";
+import { BrokersClock } from "./brokers-clock.js";
+import { ClientPort } from "./client-port.js";
+import { TestNode } from "./node.js";
+import { machineName } from "./node-settings.js";
+import { Runner } from "./runner.js";
+import { SeenMetadata } from "./seen-metadata.js";
+import type { TestClusterOptions } from "./types.js";
+import { Wire } from "./wire/wire.js";
+
+/** Of the machines' time: longer than any election and failover take. */
+export const PATIENCE_MS = 30_000;
+/** Of the event loop: a socket closes, its peer reads the end, and closes too. */
+const NOTICE_TURNS = 4;
+/** Until brokers know that they have lost their controller. */
+const LEASE_MS = 5_000;
+const DISK_BYTES = 2 ** 30;
+/** Factor on simulated latencies: a test gains nothing from waiting for them. */
+const AT_ONCE = { slowness: 0.001 };
+
+const nothing = () => undefined;
+
+export class Nodes {
+  readonly all: readonly TestNode[];
+  readonly runner: Runner;
+  readonly clock: BrokersClock;
+  readonly wire: Wire;
+  readonly seen: SeenMetadata;
+  /** The first thing that went wrong by itself: a bug, or a full disk. */
+  failure: Error | null = null;
+  /** Where each log ended at the last restore, by the key of its replicas. */
+  restoredEnds: ReadonlyMap<string, number> = new Map();
+  readonly #real = new Life(({ reason, cause }) => this.#fail("the test cluster", reason, cause));
+  readonly #fabric: Fabric;
+  readonly #cut = new Set<TestNode>();
+  /** Ends the wait for the runner, if that has ended. */
+  #abandon: (isDone: boolean) => void = nothing;
+
+  constructor(configs: readonly NodeConfig[], options: TestClusterOptions) {
+    const real = new HostClock(this.#real, { unref: true });
+    const seeded = SeededRandom.from(Buffer.from(SYSTEM_RANDOM.bytes(16)).toString("hex"));
+    this.runner = new Runner(real);
+    this.clock = new BrokersClock(this.runner, options.clock === "manual");
+    this.seen = new SeenMetadata(real);
+    this.wire = new Wire({ clock: real, brokers: configs.length, topicName: (id) => this.seen.topicName(id) });
+    const { scheduler } = this.runner;
+    this.#fabric = new Fabric(scheduler, seeded.fork("network"), nothing);
+    const onHalt = ({ machine, reason, cause }: MachineHalt) => {
+      scheduler.replan((event) => (event.thread?.ended === true ? null : event)); // a timer for tomorrow would keep the whole node in memory
+      this.#fail(`node ${machine.slice(1)}`, reason, cause);
+    };
+    const around = { scheduler, fabric: this.#fabric, onEffect: nothing, onHalt };
+    const hardware = {
+      disk: { names: "journal", capacityBytes: DISK_BYTES, syncMs: 1 },
+      wall: this.clock.wallMs,
+      knobs: { instantJobs: true },
+    } as const;
+    const ports = {
+      runner: this.runner,
+      wire: this.wire,
+      network: new HostNetwork(this.#real, nothing, { unref: true }),
+      reserve: (host: string) => reservePort(this.#real, host),
+    };
+    this.all = configs.map((config) => {
+      const name = machineName(config.nodeId);
+      const machine = new Machine(name, around, seeded.fork(name), hardware, this.#logTo(options.log, config));
+      machine.disk.fault(AT_ONCE);
+      const port = new ClientPort(ports, config.listeners[0] as ListenerConfig); // a broker has one
+      return new TestNode(config, machine, port, this.clock, this.seen);
+    });
+    for (const from of this.all)
+      for (const to of this.all) this.#fabric.link(from.machine.name, to.machine.name).fault(AT_ONCE);
+  }
+
+  /** @throws NetworkFault "address-in-use" */
+  async openPorts(): Promise<void> {
+    for (const { port } of this.all) await port.open();
+  }
+
+  /** Ends every node, and frees ports and memory. */
+  async close(): Promise<void> {
+    for (const { machine } of this.all) {
+      machine.crash();
+      machine.disk.wipe();
+    }
+    this.#real.halt("closed");
+    this.wire.forget();
+    await new HostClock(new Life(nothing)).yield(); // the ports are free after this turn
+  }
+
+  // ---- links
+
+  cut(node: TestNode, others: readonly TestNode[]): void {
+    if (others.length > 0) this.#cut.add(node);
+    node.machine.links(names(others), { state: "black-hole" });
+  }
+
+  reconnect(node: TestNode): void {
+    node.machine.links(names(this.all), { state: "up" });
+    for (const one of this.#cut)
+      if (this.all.every((other) => this.#fabric.link(one.machine.name, other.machine.name).faults.state === "up"))
+        this.#cut.delete(one);
+  }
+
+  // ---- what the nodes are doing
+
+  get running(): readonly TestNode[] {
+    return this.all.filter((node) => node.state === "running");
+  }
+
+  get hasMajority(): boolean {
+    return 2 * this.running.length > this.all.length;
+  }
+
+  get isCut(): boolean {
+    return this.#cut.size > 0;
+  }
+
+  /** Of the nodes that run, and have a session with the active controller. */
+  get ready(): readonly BrokerRole[] {
+    return this.running.flatMap(({ broker }) => (broker?.isReady() === true ? [broker] : []));
+  }
+
+  /** The newest metadata that any node has. */
+  get image(): ClusterImage {
+    return this.all.reduce(
+      (newest, { metadata }) =>
+        metadata === null || metadata.image.position < newest.position ? newest : metadata.image,
+      ClusterImage.empty,
+    );
+  }
+
+  get replicas(): readonly Replica[] {
+    return this.all.flatMap(({ broker }) => [...(broker?.services.replicas.held ?? [])]);
+  }
+
+  /** Producers may be ahead of the logs that were restored. Again after a broker has started, which reads their sequences from its disk. */
+  forgetSequences(): void {
+    for (const { key, log } of this.replicas) log.forgetSequences(this.restoredEnds.get(key) ?? 0);
+  }
+
+  // ---- waiting
+
+  /** Lets the machines' time run ahead until `isDone`. @returns false if that is not within `withinMs`. @throws the failure of a node */
+  async until(isDone: () => boolean, withinMs = PATIENCE_MS): Promise<boolean> {
+    this.check();
+    const done = await new Promise<boolean>((resolve) => {
+      this.#abandon = resolve;
+      void this.runner.until(isDone, withinMs).then(resolve);
+    });
+    this.check();
+    return done;
+  }
+
+  async run(ms: number): Promise<void> {
+    await this.until(() => false, ms);
+  }
+
+  /** The same, where it is an error that it is not done. */
+  async expect(what: string, isDone: () => boolean): Promise<void> {
+    if (!(await this.until(isDone))) throw new Error(`${what}: ${this.trouble()}`);
+  }
+
+  /** The value of a promise that a node has to settle. */
+  async await<T>(what: string, promise: Promise<T>): Promise<T> {
+    let isSettled = false;
+    const settled = () => void (isSettled = true);
+    promise.then(settled, settled);
+    await this.expect(what, () => isSettled);
+    return promise;
+  }
+
+  /** @throws the first refusal of the controller that is not `harmless` */
+  async admin(what: string, command: AdminCommand, harmless = "NONE"): Promise<void> {
+    if (this.isCut || this.all.some(({ state }) => state === "frozen")) await this.run(LEASE_MS);
+    await this.expect(what, () => this.ready.length > 0);
+    const asked = this.ready.slice(0, 1).map(({ coordination }) => coordination.admin(command, PATIENCE_MS / 2));
+    const replies = await this.await(what, Promise.all(asked));
+    for (const { error, message } of replies.flatMap((reply) => [reply, ...reply.results])) {
+      if (error === null || error === "NONE" || error === harmless) continue;
+      const isUnanswered = error === "NOT_CONTROLLER" || error === "REQUEST_TIMED_OUT";
+      throw new Error(`${what}: ${isUnanswered ? this.trouble() : (message ?? error)}`);
+    }
+  }
+
+  /** Clients in this process see that their connections have closed, so that they do not send their next request into one. */
+  async letClientsNotice(): Promise<void> {
+    for (let turn = 0; turn < NOTICE_TURNS; turn++) await this.runner.real.yield();
+  }
+
+  /** Why the cluster may not do what it is asked. */
+  trouble(): string {
+    const found = this.all.flatMap((node) => {
+      if (node.state !== "running") return [`broker ${node.id} is ${node.state}`];
+      if (this.#cut.has(node)) return [`broker ${node.id} is cut off from others`];
+      return node.broker?.isReady() === true ? [] : [`broker ${node.id} is not ready (${node.broker?.awaits()})`];
+    });
+    return found.length === 0 ? `not done within ${PATIENCE_MS / 1_000} s of the nodes' time` : found.join(", ");
+  }
+
+  /** @throws the failure of a node */
+  check(): void {
+    if (this.failure !== null) throw this.failure;
+  }
+
+  #fail(who: string, reason: string, cause: unknown): void {
+    if (cause === undefined) return;
+    const isFull = /\bfull: /.test(String(cause));
+    const limit = isFull ? `; the disk of a test broker holds ${DISK_BYTES / 2 ** 30} GiB` : "";
+    this.failure ??= new Error(`${who} has stopped: ${reason}: ${String(cause)}${limit}`, { cause });
+    this.#abandon(false);
+  }
+
+  #logTo(log: TestClusterOptions["log"], { nodeId }: NodeConfig): LogSink {
+    if (log === undefined) return null;
+    return (level, fields, msg) => {
+      if (level === "debug") return;
+      log(fieldsText({ level, time: new Date(this.clock.wallMs()).toISOString(), ...fields, node: nodeId, msg }));
+    };
+  }
+}
+
+const names = (nodes: readonly TestNode[]): readonly string[] => nodes.map(({ machine }) => machine.name);

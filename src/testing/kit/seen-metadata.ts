@@ -1,0 +1,70 @@
+/** What clients may have learned of the metadata at any time, which outlasts deleted topics and restores. */
+import type { NodeConfig } from "../../node/config.js";
+import type { Uuid } from "../../platform/base/ids.js";
+import type { ClusterImage } from "../../controller/metadata/cluster-image.js";
+import type { ImageChanges, MetadataImage, TopicImage } from "../../controller/metadata/image.js";
+import { isInternalTopic } from "../../controller/metadata/topic-name.js";
+import { effectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
+import type { Clock } from "../../platform/world/clock.js";
+import type { TopicFacts } from "./exchange.js";
+
+export class SeenMetadata {
+  /** Of any partition. */
+  leaderEpoch = 0;
+  nextProducerId = 0n;
+  readonly #topics = new Map<Uuid, TopicFacts>();
+  readonly #names = new Map<Uuid, string>();
+
+  constructor(private readonly real: Clock) {}
+
+  /** Since `begin`, without the internal ones. */
+  get topics(): readonly TopicFacts[] {
+    return [...this.#topics.values()];
+  }
+
+  topicName(id: Uuid): string | null {
+    return this.#names.get(id) ?? null;
+  }
+
+  /** A broker has applied metadata. Each applies all of it, and again after each start. */
+  note(image: ClusterImage, changes: ImageChanges, config: NodeConfig): void {
+    if (image.nextProducerId > this.nextProducerId) this.nextProducerId = image.nextProducerId;
+    for (const [id, indexes] of changes.partitions)
+      for (const index of indexes)
+        this.leaderEpoch = Math.max(this.leaderEpoch, image.topicById(id)?.partition(index)?.leaderEpoch ?? 0);
+    const nowMs = this.real.nowMs();
+    for (const id of changes.topicsDeleted.keys()) {
+      const known = this.#topics.get(id);
+      if (known !== undefined) this.#topics.set(id, { ...known, deletedMs: nowMs }); // until the last broker learns of it
+    }
+    if (changes.topicsCreated.size === 0 && changes.configs.size === 0) return;
+    for (const topic of image.topics()) this.#noteTopic(image, topic, config, nowMs);
+  }
+
+  /** A history begins with this image. */
+  begin(image: MetadataImage, config: NodeConfig): void {
+    this.#topics.clear();
+    this.#names.clear();
+    for (const topic of image.topics()) this.#noteTopic(image, topic, config, -Infinity);
+  }
+
+  #noteTopic(image: MetadataImage, { id, name }: TopicImage, { nodeId, settings }: NodeConfig, atMs: number): void {
+    this.#names.set(id, name);
+    if (isInternalTopic(name)) return;
+    const given = (setting: string) => (settings.has(setting) ? settings.text(setting) : null);
+    const effective = effectiveTopicSettings(image, name, { brokerId: nodeId, given });
+    const policy = effective.list("cleanup.policy");
+    const isLimited = effective.number("retention.ms") >= 0 || effective.number("retention.bytes") >= 0;
+    const isUnsafe = effective.flag("unclean.leader.election.enable") || !effective.flag("kontiki.acks.durable");
+    const known = this.#topics.get(id);
+    this.#topics.set(id, {
+      name,
+      id,
+      createdMs: known?.createdMs ?? atMs,
+      deletedMs: known?.deletedMs ?? Infinity,
+      isCompacted: known?.isCompacted === true || policy.includes("compact"),
+      hasRetention: known?.hasRetention === true || (policy.includes("delete") && isLimited),
+      mayLose: known?.mayLose === true || isUnsafe,
+    });
+  }
+}

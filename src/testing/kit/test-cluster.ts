@@ -1,0 +1,218 @@
+/**
+ * A cluster inside a test: production nodes on simulated machines, which real clients reach by real ports. This file has the calls of types.ts.
+ *
+ *     client ─▶ client-port ─▶ wire/ (faults, exchanges) ─▶ node ◀─ simulated disks and links ◀─ runner ◀─ brokers-clock
+ *                                      └─▶ history/
+ */
+import { OFFSETS_TOPIC } from "../../broker/groups/offsets-topic.js";
+import { isInternalTopic } from "../../controller/metadata/topic-name.js";
+import { effectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
+import { coordinatorPartition } from "../../protocol/wire/hashes.js";
+import { TRANSACTIONS_TOPIC } from "../../broker/transactions/transactions-topic.js";
+import { advance } from "./advance.js";
+import { readPartitions, topicNamed } from "./content.js";
+import { durationMs } from "./duration.js";
+import { Recording } from "./evidence.js";
+import { partitionsOf, settle } from "./health.js";
+import { moveLeader } from "./moves.js";
+import type { TestNode } from "./node.js";
+import { clientAddress, nodeConfigs } from "./node-settings.js";
+import { Nodes } from "./nodes.js";
+import { checkNames, checkOneOf, checkOptions, checkTopics, checkWhole } from "./options.js";
+import { readGroups } from "./read-groups.js";
+import { recordsOf } from "./read-records.js";
+import { createTopics, setUp } from "./setup.js";
+import { type ClusterCopy, copyCluster, restoreCluster } from "./snapshot.js";
+import { testBroker } from "./test-broker.js";
+import type { Snapshot, TestCluster, TestClusterOptions } from "./types.js";
+
+export async function startTestCluster(given: TestClusterOptions): Promise<TestCluster> {
+  checkOptions(given);
+  const from = given.from === undefined ? null : (await import("./from.js")).readFrom(given.from, given);
+  const options = from?.options ?? given;
+  const nodes = new Nodes(nodeConfigs(options), options);
+  try {
+    await setUp(nodes, options);
+    await from?.apply(nodes);
+    return testCluster(nodes, await copyCluster(nodes));
+  } catch (error) {
+    await nodes.close();
+    throw error;
+  }
+}
+
+/** Opaque to the test, and freed with its last reference. */
+class TakenSnapshot implements Snapshot {
+  readonly bytes: number;
+  readonly #of: Nodes;
+  readonly #copy: ClusterCopy;
+
+  constructor(of: Nodes, copy: ClusterCopy) {
+    this.#of = of;
+    this.#copy = copy;
+    this.bytes = copy.nodes.flatMap(({ disk }) => disk.files).reduce((sum, file) => sum + file.bytes.length, 0);
+  }
+
+  static copyIn(given: Snapshot, nodes: Nodes): ClusterCopy {
+    if (given instanceof TakenSnapshot && given.#of === nodes) return given.#copy;
+    throw new TypeError("restore: takes what `await snapshot()` of the same cluster has returned");
+  }
+}
+
+/** Functions that need no `this`, so that `afterAll(kafka.close)` works. */
+function testCluster(nodes: Nodes, first: ClusterCopy): TestCluster {
+  const bootstrap = nodes.all.map(({ config, port }) => clientAddress(config, port.port));
+  const unstruck: string[] = [];
+  let recording = new Recording(nodes, first.logs);
+  let last: Promise<unknown> = Promise.resolve();
+  let closed: Promise<void> | null = null;
+
+  const checkOpen = (what: string) => {
+    if (closed !== null) throw new Error(`${what}: the test cluster is closed`);
+    nodes.check();
+  };
+  /** Calls run one after the other, also if the test does not await them. */
+  const inTurn = async <T>(what: string, call: (what: string) => T | Promise<T>): Promise<T> => {
+    checkOpen(what);
+    const result = last.then(() => call(what));
+    last = result.catch(() => undefined);
+    return result;
+  };
+  const nodeOf = (what: string, id: number): TestNode => {
+    checkWhole(what === "broker" ? what : `${what}: broker`, id, 1, nodes.all.length);
+    return nodes.all[id - 1] as TestNode; // checked above
+  };
+  const partitionsIn = (what: string, topic: string, index?: number) => {
+    const { partitionCount } = topicNamed(nodes, what, topic);
+    if (index !== undefined) checkWhole(`${what}: partition`, index, 0, partitionCount - 1);
+    return [...partitionsOf(nodes.image)].flatMap(({ name, partition }) =>
+      name === topic && (index ?? partition.index) === partition.index ? [partition] : [],
+    );
+  };
+  /** @param to default: the next broker that runs */
+  const move = async (what: string, topic: string, index: number, to?: number) => {
+    if (index === undefined) throw new TypeError(`${what}: takes a topic and a partition, as in ("orders", 0)`);
+    for (const partition of partitionsIn(what, topic, index)) {
+      const others = nodes.running.filter(({ id }) => id !== partition.leader);
+      const next = to ?? (others.find(({ id }) => id > (partition.leader ?? 0)) ?? others[0])?.id;
+      if (next === undefined) throw new Error(`${what}: no other broker runs: start the cluster with { nodes: 3 }`);
+      await moveLeader(nodes, what, { topic, partition }, nodeOf(what, next));
+    }
+  };
+  const restore = async (copy: ClusterCopy) => {
+    unstruck.push(...nodes.wire.clearFaults());
+    await restoreCluster(nodes, copy);
+    recording = new Recording(nodes, copy.logs);
+  };
+  const close = async () => {
+    await last;
+    unstruck.push(...nodes.wire.clearFaults());
+    await nodes.close();
+    nodes.check();
+    if (unstruck.length > 0) throw new Error(neverStruck(unstruck));
+  };
+
+  const cluster: TestCluster = {
+    bootstrap,
+    bootstrapServers: bootstrap.join(","),
+
+    fail: (fault) => (checkOpen("fail"), nodes.wire.fail(fault, callerOf(cluster.fail))),
+    broker: (id) => testBroker(nodes, nodeOf("broker", id), { inTurn, nodeOf }),
+    moveLeader: (topic, partition, to) => inTurn("moveLeader", (what) => move(what, topic, partition, to)),
+    moveCoordinator: (of, to) =>
+      inTurn("moveCoordinator", (what) => {
+        const [topic, key] = typeof of === "string" ? [OFFSETS_TOPIC, of] : [TRANSACTIONS_TOPIC, of?.transactionalId];
+        if (typeof key !== "string") throw new TypeError(`${what}: takes the id of a group, or { transactionalId }`);
+        return move(what, topic, coordinatorPartition(key, topicNamed(nodes, what, topic).partitionCount), to);
+      }),
+    heal: () =>
+      inTurn("heal", async () => {
+        unstruck.push(...nodes.wire.clearFaults());
+        for (const node of nodes.all) {
+          nodes.reconnect(node);
+          node.freeze(false);
+          await node.start();
+        }
+        await settle(nodes);
+      }),
+
+    now: () => (checkOpen("now"), nodes.clock.wallMs()),
+    advance: (duration) =>
+      inTurn("advance", (what) => {
+        const ms = durationMs(duration, what);
+        recording.noteAdvance(ms);
+        return advance(nodes, ms);
+      }),
+
+    snapshot: () => inTurn("snapshot", async () => new TakenSnapshot(nodes, await copyCluster(nodes))),
+    restore: (snapshot) => inTurn("restore", () => restore(TakenSnapshot.copyIn(snapshot, nodes))),
+    reset: () => inTurn("reset", () => restore(first)),
+    createTopics: (topics) =>
+      inTurn("createTopics", async () => {
+        checkTopics(topics, nodes.all.length);
+        await createTopics(nodes, topics);
+        await settle(nodes);
+      }),
+
+    records: (topic, options = {}) =>
+      inTurn("records", async (what) => {
+        checkNames(what, options, ["partition", "isolation", "encoding"]);
+        checkOneOf(`${what}: isolation`, options.isolation, ["read_committed", "read_uncommitted"]);
+        checkOneOf(`${what}: encoding`, options.encoding, ["utf8", "base64", "hex"]);
+        const read = await readPartitions(nodes, `records of ${topic}`, partitionsIn(what, topic, options.partition));
+        return read.flatMap((content) => recordsOf(content, options));
+      }),
+    topics: () =>
+      inTurn("topics", () =>
+        [...nodes.image.topics()].map(({ name }) => name).filter((name) => !isInternalTopic(name)),
+      ),
+    partitions: (topic) =>
+      inTurn("partitions", (what) =>
+        partitionsIn(what, topic).map(({ index, leader, replicas, isr }) => ({
+          partition: index,
+          leader,
+          replicas: [...replicas],
+          isr: [...isr],
+        })),
+      ),
+    groups: () => inTurn("groups", () => readGroups(nodes)),
+    settings: (topic) => inTurn("settings", (what) => settingsOf(nodes, what, topic)),
+
+    history: () =>
+      inTurn("history", async () => (await import("./history/history.js")).historyOf(await recording.evidence())),
+    verify: () =>
+      inTurn("verify", async () => (await import("./history/history.js")).verifyHistory(await recording.evidence())),
+
+    close: () => (closed === null ? (closed = close()) : closed.catch(() => undefined)),
+  };
+  return cluster;
+}
+
+/** In force, of a topic or of the first broker that runs. Passwords are left out. */
+function settingsOf(nodes: Nodes, what: string, topic: string | undefined): { [name: string]: string } {
+  const settings = nodes.running.find(({ broker }) => broker !== null)?.broker?.services.settings;
+  if (settings === undefined) throw new Error(`${what}: ${nodes.trouble()}`);
+  if (topic !== undefined)
+    return Object.fromEntries(
+      effectiveTopicSettings(nodes.image, topicNamed(nodes, what, topic).name, settings.defaults).values,
+    );
+  return Object.fromEntries(
+    settings.names().flatMap((name) => {
+      const value = settings.text(name);
+      return value === null || settings.definition(name)?.type === "password" ? [] : [[name, value]];
+    }),
+  );
+}
+
+/** File and line from which a test has called; null for the control API, and where stacks do not say. */
+function callerOf(called: (...given: never[]) => unknown): string | null {
+  const trace = { stack: "" };
+  Error.captureStackTrace(trace, called);
+  const site = /^\s*at (?:.*\()?(.+:\d+):\d+\)?$/m.exec(String(trace.stack))?.[1];
+  return site === undefined || /testing[\\/]control[\\/]/.test(site) ? null : site;
+}
+
+function neverStruck(faults: readonly string[]): string {
+  const some = faults.length === 1 ? "a fault never struck" : `${faults.length} faults never struck`;
+  return `${some}, so the test did not try what it says:\n${faults.map((one) => `  ${one}`).join("\n")}`;
+}

@@ -1,0 +1,58 @@
+/** Settings of the nodes of one cluster: those of `kontiki dev`, with one lease for all, and with addresses that may lead through relays. */
+import { nodeSettings } from "../../../node/dev-settings.js";
+import type { Remote } from "../../../platform/world/network.js";
+import type { Contender } from "./contender.js";
+import { leaseSettings, type Profile } from "./profile.js";
+
+/** Where a node listens, and what it advertises. */
+export interface NodePorts {
+  readonly client: Port;
+  /** For the other nodes: the listener of its controller, or with ZooKeeper the one where controllers reach the broker. */
+  readonly control: Port;
+}
+
+interface Port {
+  readonly port: number;
+  /** Of a relay in front of it, or the same. */
+  readonly advertised: number;
+}
+
+export interface ClusterPlan {
+  readonly contender: Contender;
+  readonly profile: Profile;
+  readonly nodes: readonly NodePorts[];
+  /** Empty where the nodes are their own quorum. */
+  readonly zookeeper: readonly Remote[];
+  /** Also the chroot, so that clusters can share an ensemble. */
+  readonly name: string;
+  readonly folder: string;
+}
+
+const HOST = "127.0.0.1";
+
+export function clusterSettings(plan: ClusterPlan, index: number): ReadonlyMap<string, string> {
+  const { contender, profile, nodes, zookeeper, name, folder } = plan;
+  const connect = `${zookeeper.map(({ host, port }) => `${host}:${port}`).join(",")}/${name}`;
+  const own = nodes[index];
+  if (own === undefined) throw new Error(`there is no node ${index + 1}`);
+  const control = zookeeper.length === 0 ? "CONTROLLER" : "CONTROL";
+  const listeners = (of: (port: Port) => number) =>
+    `PLAINTEXT://${HOST}:${of(own.client)},${control}://${HOST}:${of(own.control)}`;
+  const node = {
+    index,
+    count: nodes.length,
+    ports: nodes.map((one) => one.client.advertised),
+    controllerPorts: nodes.map((one) => one.control.advertised),
+    data: folder,
+    zookeeper: zookeeper.length === 0 ? null : connect,
+  };
+  return new Map([
+    ...nodeSettings(node),
+    ["listeners", listeners((one) => one.port)],
+    ["advertised.listeners", listeners((one) => one.advertised)],
+    ["listener.security.protocol.map", `PLAINTEXT:PLAINTEXT,${control}:PLAINTEXT`],
+    ...(zookeeper.length === 0 ? [] : [["control.plane.listener.name", control] as const]),
+    ...leaseSettings(contender.arm, profile),
+    ...contender.switches,
+  ]);
+}

@@ -1,0 +1,184 @@
+/**
+ * Measures the same brokers under several coordinators, in turn, on one machine. The results are plain data (results.ts), for the table and the page.
+ *
+ *     turns A B C, B C A, ... ──▶ the arm's coordination service (service.ts)
+ *                                    └─▶ each experiment: a cluster of its own, work, a fault ──▶ measurements
+ */
+import type { HostWorld } from "../../../platform/host/world.js";
+import { machineConditions, probeDisk, watchOthers } from "./conditions.js";
+import { nameOf } from "./contender.js";
+import { reasonOf, type Experiment, type Found, type Lab, type Trial } from "./lab.js";
+import { planned, type PlannedTurn, type Wanted } from "./plan.js";
+import { Processes } from "./processes.js";
+import { PROFILES, type ProfileName } from "./profile.js";
+import type { Arm, Conditions, Results } from "./results.js";
+import { timeLeftMs } from "./schedule.js";
+import type { CoordinationService } from "./service.js";
+import { unsteady } from "./steady.js";
+import { startService, unavailableReason } from "./services.js";
+
+const NOTE_MAX_CHARACTERS = 1_000;
+
+export interface CompareOptions extends Wanted {
+  /** After these an experiment is repeated until its medians are steady, `rounds` times at most. */
+  readonly leastRounds: number;
+  readonly profile: ProfileName;
+  /** Of this program. */
+  readonly version: string;
+}
+
+export interface Observer {
+  /** At the start of each experiment. */
+  onProgress(at: {
+    readonly what: string;
+    readonly done: number;
+    readonly steps: number;
+    readonly leftMs: number;
+  }): void;
+  /** After each turn, with all results so far. */
+  onFound(results: Results): void;
+  /** For readers of the results. Notes are in the conditions, too. */
+  onNote(text: string): void;
+}
+
+export class Comparison {
+  readonly #processes: Processes;
+  readonly #notes: string[] = [];
+  readonly #leases = new Map<Arm, Conditions["leases"][number]>();
+  readonly #versions = new Map<string, string>();
+  readonly #found: (Found & { readonly experiment: string })[] = [];
+  /** Conditions that are known from the start. */
+  #begun: (Pick<Conditions, "startedAt" | "disk"> & { readonly othersCores: () => number }) | null = null;
+  #service: CoordinationService | null = null;
+  #isStopped = false;
+
+  /** @param folder for temporary files. The caller removes it. */
+  constructor(
+    readonly world: HostWorld,
+    readonly folder: string,
+    readonly options: CompareOptions,
+    readonly observer: Observer,
+  ) {
+    this.#processes = new Processes(world.clock);
+  }
+
+  /** Failed experiments are noted, and the others go on. @throws Error if fewer than two arms can be measured */
+  async run(): Promise<void> {
+    const { world, folder, options } = this;
+    const { clock } = world;
+    const startedAt = new Date(clock.wallMs()).toISOString();
+    const arms = await this.#available();
+    const disk = await probeDisk(world, `${folder}/disk-probe`);
+    this.#begun = { startedAt, disk, othersCores: watchOthers(clock) };
+    const profile = PROFILES[options.profile];
+    const lab: Lab = { world, folder, processes: this.#processes, profile };
+    await this.#runAll(lab, planned({ ...options, arms }, profile));
+  }
+
+  /** The results so far; null before the first. */
+  get results(): Results | null {
+    const [found, begun] = [this.#found, this.#begun];
+    if (begun === null || found.length === 0) return null;
+    const { othersCores, ...known } = begun;
+    return {
+      version: 1,
+      conditions: {
+        ...known,
+        profile: this.options.profile,
+        rounds: Math.max(1, ...found.flatMap((one) => one.measurements.map(({ round }) => round))),
+        ...machineConditions(this.options.version, this.#versions),
+        othersCores: othersCores(),
+        leases: [...this.#leases.values()],
+        notes: [...this.#notes],
+      },
+      measurements: found.flatMap((one) => one.measurements),
+      faults: found.flatMap((one) => one.faults ?? []),
+      timelines: found.flatMap((one) => one.timelines ?? []),
+    };
+  }
+
+  /** Ends all processes; `run` may fail then. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all([this.#processes.end(), this.#service?.kill()]);
+  }
+
+  async #available(): Promise<readonly Arm[]> {
+    const missing = new Map<Arm, string>();
+    for (const arm of new Set(this.options.arms)) {
+      const why = await unavailableReason(this.world, arm);
+      if (why !== null) missing.set(arm, why);
+    }
+    const arms = this.options.arms.filter((arm) => !missing.has(arm));
+    if (arms.length < 2) throw new Error([...missing.values()].join("; "));
+    for (const [arm, why] of missing) this.#note(`${arm} is left out: ${why}`);
+    return arms;
+  }
+
+  async #runAll(lab: Lab, plan: readonly PlannedTurn[]): Promise<void> {
+    const { clock } = lab.world;
+    const plannedMs = plan.flatMap((turn) => turn.experiments.map((one) => one.seconds * 1000));
+    const beganMs = clock.nowMs();
+    let done = 0;
+    for (const turn of plan) {
+      if (this.#isStopped) return;
+      const repeated = unsteady(turn, this.#found, this.options.leastRounds);
+      const service = repeated.length === 0 ? null : await this.#start(lab, turn, `service-${done}`);
+      this.#service = service;
+      for (const experiment of turn.experiments) {
+        if (this.#isStopped) return;
+        const leftMs = timeLeftMs(plannedMs, done, clock.nowMs() - beganMs);
+        const what = `${nameOf(turn.arm)}: ${experiment.title}`;
+        const trial = { lab, contender: turn.arm, round: turn.round, name: `run-${done++}` };
+        if (!repeated.includes(experiment)) {
+          plannedMs[done - 1] = 0;
+          continue;
+        }
+        this.observer.onProgress({ what, done: done - 1, steps: plannedMs.length, leftMs });
+        if (service !== null)
+          this.#found.push({
+            experiment: experiment.title,
+            ...(await this.#try(experiment, { ...trial, service })),
+          });
+      }
+      await service?.kill();
+      const { results } = this;
+      if (results !== null && !this.#isStopped) this.observer.onFound(results);
+    }
+  }
+
+  async #start(lab: Lab, { arm: { arm }, round }: PlannedTurn, name: string): Promise<CoordinationService | null> {
+    try {
+      const service = await startService(lab, arm, name);
+      for (const [what, version] of Object.entries(service.versions)) this.#versions.set(what, version);
+      const askedMs = lab.profile.leaseMs(arm);
+      if (!this.#leases.has(arm))
+        this.#leases.set(arm, { arm, askedMs, negotiatedMs: await service.negotiatedMs(askedMs) });
+      return service;
+    } catch (error) {
+      this.#failed(`${arm}, round ${round}: its coordination service did not start`, error);
+      return null;
+    }
+  }
+
+  async #try(experiment: Experiment, trial: Trial): Promise<Found> {
+    try {
+      const found = await experiment.run(trial);
+      for (const note of found.notes ?? []) this.#note(`${nameOf(trial.contender)}, round ${trial.round}: ${note}`);
+      return found;
+    } catch (error) {
+      this.#failed(`${nameOf(trial.contender)}, round ${trial.round}: ${experiment.title} failed`, error);
+      return { measurements: [] };
+    }
+  }
+
+  #failed(what: string, error: unknown): void {
+    if (this.#isStopped) return; // its processes were killed
+    this.#note(`${what}: ${reasonOf(error)}`);
+  }
+
+  #note(text: string): void {
+    this.#notes.push(text.slice(0, NOTE_MAX_CHARACTERS));
+    this.observer.onNote(text);
+  }
+}

@@ -1,0 +1,64 @@
+/** Who leads a partition, as the newest of all brokers knows it. */
+import { NO_UUID, type Uuid } from "../../../../platform/base/ids.js";
+import { ClusterMetadata, type PartitionLeader } from "../../../../client/connection/cluster-metadata.js";
+import { MetadataRequest, MetadataResponse } from "../../../../protocol/wire/messages/03-metadata.js";
+import type { Remote } from "../../../../platform/world/network.js";
+import type { World } from "../../../../platform/world/world.js";
+import { BrokerLink } from "./broker-link.js";
+
+const ANSWER_MS = 250;
+const AGAIN_MS = 10;
+
+export interface Leader extends PartitionLeader {
+  readonly topicId: Uuid;
+}
+
+export class Brokers {
+  readonly #links: ReadonlyMap<number, BrokerLink>;
+
+  /** @param addresses by node id */
+  constructor(
+    readonly world: Pick<World, "network" | "clock">,
+    addresses: ReadonlyMap<number, Remote>,
+  ) {
+    this.#links = new Map([...addresses].map(([id, address]) => [id, new BrokerLink(world, address)]));
+  }
+
+  link(id: number): BrokerLink {
+    const link = this.#links.get(id);
+    if (link === undefined) throw new Error(`there is no broker ${id}`);
+    return link;
+  }
+
+  /** As it is known now; null while there is no leader. */
+  async leader(topic: string, partition: number): Promise<Leader | null> {
+    const answers = await Promise.all(
+      [...this.#links.values()].map((link) =>
+        link.ask(
+          MetadataRequest,
+          MetadataResponse,
+          { topics: [{ name: topic }], allowAutoTopicCreation: false },
+          ANSWER_MS,
+        ),
+      ),
+    );
+    const metadata = new ClusterMetadata();
+    for (const answer of answers) if (answer !== null) metadata.update(answer);
+    const found = metadata.leader(topic, partition);
+    return found === null ? null : { ...found, topicId: metadata.topic(topic)?.id ?? NO_UUID };
+  }
+
+  /** Asks until there is a leader after that epoch. @returns null once `goesOn` says no */
+  async nextLeader(topic: string, partition: number, after: number, goesOn: () => boolean): Promise<Leader | null> {
+    while (goesOn()) {
+      const leader = await this.leader(topic, partition);
+      if (leader !== null && leader.epoch > after) return leader;
+      await this.world.clock.sleep(AGAIN_MS);
+    }
+    return null;
+  }
+
+  close(): void {
+    for (const link of this.#links.values()) link.close();
+  }
+}

@@ -1,0 +1,87 @@
+/**
+ * Writes one record after the other to one partition, and notes when each is acknowledged. It goes to a new leader as soon as any broker knows of one, so that its gaps are those
+ * of the cluster and not of a client's timeouts.
+ */
+import { machineMs } from "../../../../platform/host/machine-clock.js";
+import { ProduceRequest, ProduceResponse } from "../../../../protocol/wire/messages/00-produce.js";
+import { buildBatch } from "../../../../protocol/records/builder.js";
+import type { World } from "../../../../platform/world/world.js";
+import type { Acknowledged } from "./audit.js";
+import type { Brokers, Leader } from "./leader-search.js";
+
+/** A client's, for an answer; a leader that is gone is found out about long before. */
+const ANSWER_MS = 30_000;
+/** After a wait of this length it looks for another leader. */
+const DOUBT_MS = 50;
+
+export interface Stream {
+  readonly topic: string;
+  readonly partition: number;
+  /** -1: all in sync; 1: the leader alone. */
+  readonly acks: -1 | 1;
+  readonly everyMs: number;
+}
+
+export class ProbeWriter {
+  readonly acknowledged: Acknowledged[] = [];
+  #leader: Leader | null = null;
+  #isStopped = false;
+  #ended: Promise<void> = Promise.resolve();
+
+  constructor(
+    readonly world: Pick<World, "clock">,
+    readonly brokers: Brokers,
+    readonly stream: Stream,
+  ) {}
+
+  start(): void {
+    this.#ended = this.#run();
+  }
+
+  /** What is under way then may or may not be written. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#ended;
+  }
+
+  async #run(): Promise<void> {
+    for (let sequence = 0; !this.#isStopped; sequence++) {
+      while (!this.#isStopped && !(await this.#write(sequence)));
+      await this.world.clock.sleep(this.stream.everyMs);
+    }
+  }
+
+  async #write(sequence: number): Promise<boolean> {
+    const { topic, partition } = this.stream;
+    const goesOn = () => !this.#isStopped;
+    const leader = (this.#leader ??= await this.brokers.nextLeader(topic, partition, -1, goesOn));
+    if (leader === null) return false;
+    let isOpen = true;
+    const successor = this.world.clock
+      .sleep(DOUBT_MS)
+      .then(() => this.brokers.nextLeader(topic, partition, leader.epoch, () => isOpen && goesOn()));
+    const taken = await Promise.race([this.#produce(leader, sequence), successor.then(() => false)]);
+    isOpen = false;
+    if (taken) this.acknowledged.push({ sequence, atMs: machineMs(), by: leader.id });
+    else this.#leader = null;
+    return taken;
+  }
+
+  async #produce({ id, topicId }: Leader, sequence: number): Promise<boolean> {
+    const { topic, partition, acks } = this.stream;
+    const records = buildBatch([
+      { key: null, value: Buffer.from(String(sequence)), timestamp: this.world.clock.wallMs() },
+    ]);
+    const answer = await this.brokers.link(id).ask(
+      ProduceRequest,
+      ProduceResponse,
+      {
+        acks,
+        timeoutMs: ANSWER_MS,
+        topicData: [{ name: topic, topicId, partitionData: [{ index: partition, records }] }],
+      },
+      ANSWER_MS,
+    );
+    return answer?.responses[0]?.partitionResponses[0]?.errorCode === 0;
+  }
+}

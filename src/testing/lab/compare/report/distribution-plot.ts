@@ -1,0 +1,54 @@
+/** Cumulative distribution: the share of rounds with an acknowledged record after a time. Each step is a round. */
+import { linear, type Scale } from "../../../../console/drawings/scale.js";
+import { line, type Point, text, textWidth } from "../../../../console/drawings/svg.js";
+import type { Figures, Row } from "../summary.js";
+import { ARM_NAMES, caseText, durationText, percentText } from "../summary/words.js";
+import { drawing, path, sign } from "./drawing.js";
+import { type Markup, markup } from "./markup.js";
+
+const WIDTH = 760;
+const LEFT = 62;
+const RIGHT = 730;
+const NAME_STEP = 16;
+const HEIGHT = 130;
+
+export function distributionPlot(row: Row): Markup {
+  const slowestFirst = [...row.figures].sort((a, b) => b.most - a.most);
+  const longest = slowestFirst[0]?.most ?? 0;
+  const top = 22 + row.figures.length * NAME_STEP;
+  const bottom = top + HEIGHT;
+  const x = linear(longest, { from: LEFT, to: RIGHT });
+  const share: Scale = { at: (part) => bottom - part * HEIGHT, ticks: [0, 0.5, 1] };
+  return drawing({ width: WIDTH, height: bottom + 26 }, `${row.metric.title}, ${caseText(row)}: share of the rounds`, [
+    text({ x: 0, y: 12 }, "group", caseText(row) || row.metric.title),
+    share.ticks.map((tick) => [
+      line({ x: LEFT, y: share.at(tick) }, { x: RIGHT, y: share.at(tick) }, "grid"),
+      text({ x: LEFT - 8, y: share.at(tick) + 4 }, "tick end", percentText(tick)),
+    ]),
+    x.ticks.map((tick) =>
+      text({ x: x.at(tick), y: bottom + 18 }, "tick middle", tick === 0 ? "0" : durationText(tick)),
+    ),
+    slowestFirst.map((one, i) => name(one, { x: x.at(one.most), y: 30 + i * NAME_STEP }, top)),
+    row.figures.map((one) => steps(one, x, share)),
+  ]);
+}
+
+/** Above the last round of its line, with the slowest arm on top, so that names and leader lines do not cross. */
+function name({ arm, most }: Figures, at: Point, top: number): Markup {
+  const label = `${ARM_NAMES[arm]}, at most ${durationText(most)}`;
+  const hasRoom = at.x - textWidth(label) > 0;
+  const place = { x: at.x + (hasRoom ? -6 : 6), y: at.y + 3 };
+  return markup`${line({ x: at.x, y: at.y - 6 }, { x: at.x, y: top }, "leader")}${text(place, hasRoom ? "name end" : "name", label)}`;
+}
+
+function steps({ arm, samples }: Figures, x: Scale, share: Scale): Markup {
+  const inOrder = [...samples].sort((a, b) => a.value - b.value || a.round - b.round);
+  const part = (count: number) => share.at(count / inOrder.length);
+  const corners = inOrder.flatMap(({ value }, i) => [
+    { x: x.at(value), y: part(i) },
+    { x: x.at(value), y: part(i + 1) },
+  ]);
+  return markup`${path(corners, arm)}${inOrder.map(({ round, value }, i) =>
+    sign(arm, { x: x.at(value), y: part(i + 1) }, `${ARM_NAMES[arm]}, round ${round}: ${durationText(value)}`),
+  )}`;
+}

@@ -1,0 +1,61 @@
+/** Controller failover over the number of partitions, both logarithmic. */
+import { logarithmic, type Scale } from "../../../../console/drawings/scale.js";
+import { line, type Point, text } from "../../../../console/drawings/svg.js";
+import { thousands } from "../../../../platform/base/counted.js";
+import type { Arm } from "../results.js";
+import type { Figures, Row } from "../summary.js";
+import { ARM_NAMES, valueText } from "../summary/words.js";
+import { apart, drawing, path, sign } from "./drawing.js";
+import { type Markup, markup } from "./markup.js";
+
+const SIZE = { width: 760, height: 360 };
+const PLOT = { left: 62, right: 590, top: 14, bottom: 304 };
+/** Horizontal offsets, so that the signs of different arms do not overlap. */
+const BESIDE: { readonly [arm in Arm]: number } = { raft: -7, zookeeper: 0, "zookeeper-design": 7 };
+
+/** @param rows  of one metric and case, at least two sizes */
+export function failoverPlot(rows: readonly Row[]): Markup {
+  const sizes = rows.map(({ partitions }) => partitions ?? 0);
+  const samples = rows.flatMap(({ figures }) => figures.flatMap((one) => one.samples.map(({ value }) => value)));
+  const x = logarithmic(sizes, { from: PLOT.left + 24, to: PLOT.right - 16 });
+  const y = logarithmic(samples, { from: PLOT.bottom, to: PLOT.top });
+  const arms = [...new Set(rows.flatMap(({ figures }) => figures.map(({ arm }) => arm)))];
+  const lines = arms.map((arm) => ({ arm, points: medians(rows, arm, x, y) }));
+  const places = apart(
+    lines.map(({ points }) => points[points.length - 1]?.y ?? 0),
+    16,
+  );
+  return drawing(SIZE, "Controller failover against the number of partitions, both logarithmic", [
+    y.ticks.map((tick) => level(y.at(tick), valueText(tick, "ms"))),
+    sizes.map((size) => text({ x: x.at(size), y: PLOT.bottom + 20 }, "tick middle", thousands(size))),
+    text({ x: (PLOT.left + PLOT.right) / 2, y: PLOT.bottom + 42 }, "axis middle", "partitions in the metadata"),
+    lines.map(({ arm, points }) => path(points, arm)),
+    rows.map((row) => row.figures.map((one) => rounds(row, one, x, y))),
+    lines.map(({ arm }, i) => {
+      const at = { x: PLOT.right + 14, y: places[i] ?? 0 };
+      return markup`${sign(arm, at, ARM_NAMES[arm])}${text({ x: at.x + 10, y: at.y + 4 }, "name", ARM_NAMES[arm])}`;
+    }),
+  ]);
+}
+
+function level(y: number, label: string): Markup {
+  return markup`${line({ x: PLOT.left, y }, { x: PLOT.right, y }, "grid")}${text({ x: PLOT.left - 8, y: y + 4 }, "tick end", label)}`;
+}
+
+function medians(rows: readonly Row[], arm: Arm, x: Scale, y: Scale): readonly Point[] {
+  return rows.flatMap(({ partitions, figures }) =>
+    figures
+      .filter((one) => one.arm === arm)
+      .map(({ median }) => ({ x: x.at(partitions ?? 0) + BESIDE[arm], y: y.at(median) })),
+  );
+}
+
+function rounds(row: Row, { arm, samples }: Figures, x: Scale, y: Scale): readonly Markup[] {
+  return samples.map(({ round, value }) =>
+    sign(
+      arm,
+      { x: x.at(row.partitions ?? 0) + BESIDE[arm], y: y.at(value) },
+      `${ARM_NAMES[arm]}, ${thousands(row.partitions ?? 0)} partitions, round ${round}: ${valueText(value, row.metric.unit)}`,
+    ),
+  );
+}

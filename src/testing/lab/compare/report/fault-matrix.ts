@@ -1,0 +1,39 @@
+/** The effect of each fault in each arm. Colour only highlights bugs. */
+import { counted, thousands } from "../../../../platform/base/counted.js";
+import type { FaultOutcome } from "../results.js";
+import type { Summary } from "../summary.js";
+import { ARM_NAMES, durationText } from "../summary/words.js";
+import { worstOutcome } from "../summary/worst-outcome.js";
+import { type Markup, markup } from "./markup.js";
+
+export function faultMatrix(faults: readonly FaultOutcome[], { arms }: Summary): Markup {
+  const names = [...new Set(faults.map(({ fault }) => fault))];
+  return markup`<div class="scroll"><table>
+<thead><tr><th scope="col">Fault</th>${arms.map((arm) => markup`<th scope="col">${ARM_NAMES[arm]}</th>`)}</tr></thead>
+<tbody>
+${names.map(
+  (name) =>
+    markup`<tr><th scope="row">${name}</th>${arms.map((arm) => cell(worstOutcome(faults, name, arm)))}</tr>
+`,
+)}</tbody></table></div>
+`;
+}
+
+function cell(one: FaultOutcome | undefined): Markup {
+  if (one === undefined) return markup`<td>-</td>`;
+  const lost = one.lostAcknowledged;
+  return markup`<td>${mark(one.produce)} writing ${one.produce}<br>${mark(one.administration)} administration ${one.administration}<small>longest gap ${durationText(one.gapMs)}; ${
+    one.believers > 1 ? `${thousands(one.believers)} active controllers at a time` : "never two controllers"
+  }; ${one.healsByItself ? "recovers by itself" : "does not recover by itself"}</small>${
+    lost > 0 ? markup`<span class="bad">${counted(lost, "acknowledged record")} lost</span>` : ""
+  }${
+    one.lostAcknowledgedByLeader > 0
+      ? markup`<small>${counted(one.lostAcknowledgedByLeader, "record")} lost that only the leader had acknowledged (acks=1)</small>`
+      : ""
+  }</td>`;
+}
+
+/** Full, half, empty. */
+function mark(outcome: FaultOutcome["produce"]): string {
+  return { "goes on": "\u25cf", "comes back": "\u25d0", stops: "\u25cb" }[outcome];
+}

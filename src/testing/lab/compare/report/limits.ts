@@ -1,0 +1,28 @@
+/** The limits of the comparison. */
+import { thousands } from "../../../../platform/base/counted.js";
+import type { Results } from "../results.js";
+import type { Summary } from "../summary.js";
+
+import { type Markup, markup } from "./markup.js";
+
+export function limits({ measurements }: Results, { arms }: Summary): Markup {
+  const most = Math.max(0, ...new Set(measurements.map(({ partitions }) => partitions ?? 0)));
+  const items = [
+    "It does not measure Apache Kafka. Brokers and controller are Kontiki\u2019s in all arms: what differs is where the controller keeps its state, how it is elected, and how it updates brokers.",
+    "There is no network between machines. All processes share the cores and the disk of one machine, which is a disadvantage for a design with more processes.",
+    ...(most > 0 ? [`Beyond ${thousands(most)} partitions nothing was measured.`] : []),
+    ...(arms.includes("zookeeper")
+      ? [
+          "Java was not tuned: ZooKeeper ran with a plain heap, and with its defaults where they do not affect the comparison.",
+        ]
+      : []),
+    ...(arms.includes("zookeeper") && !arms.includes("zookeeper-design")
+      ? [
+          "Differences may come from the design, or from Java and Node: the arm that separates them, zookeeper-design, was not measured.",
+        ]
+      : []),
+    ...(arms.includes("zookeeper") ? [] : ["Apache ZooKeeper was not measured."]),
+    "All processes were new: logs, snapshots and heaps were small.",
+  ];
+  return markup`<ul>${items.map((one) => markup`<li>${one}</li>`)}</ul>`;
+}

@@ -1,0 +1,43 @@
+/** Groups comparable measurements: of one metric, case and size. Arm, round and the property that was turned off differ within a group. */
+import { groupBy } from "../../../../platform/base/group-by.js";
+import { type Arm, type Measurement, METRICS } from "../results.js";
+
+export type Metric = (typeof METRICS)[number];
+
+export interface Group {
+  readonly metric: Metric;
+  readonly case: string;
+  readonly partitions: number | null;
+  readonly measurements: readonly Measurement[];
+}
+
+/** An arm with "nothing" turned off is compared with itself. */
+export const NOTHING = "nothing";
+
+/** In the order of the metrics, then by case and size. */
+export function grouped(measurements: readonly Measurement[]): readonly Group[] {
+  const groups = groupBy(measurements, (one) => JSON.stringify([one.metric, one.case, one.partitions]));
+  const inOrder = [...groups.values()].flatMap((group): Group[] => {
+    const [one] = group;
+    const metric = METRICS.find(({ id }) => id === one?.metric);
+    if (one === undefined || metric === undefined) return [];
+    return [{ metric, case: one.case, partitions: one.partitions, measurements: group }];
+  });
+  return inOrder.sort(
+    (a, b) =>
+      METRICS.indexOf(a.metric) - METRICS.indexOf(b.metric) ||
+      compareCases(a.case, b.case) ||
+      (a.partitions ?? 0) - (b.partitions ?? 0),
+  );
+}
+
+/** "8 in flight" comes before "64 in flight". */
+function compareCases(a: string, b: string): number {
+  const [first, second] = [a, b].map((name) => Number.parseInt(name, 10) || 0);
+  return (first ?? 0) - (second ?? 0) || (a < b ? -1 : a > b ? 1 : 0);
+}
+
+/** @param without  what was turned off; null for the arm as shipped */
+export function measured(group: Group, arm: Arm, without: string | null): readonly Measurement[] {
+  return group.measurements.filter((one) => one.arm === arm && one.without === without);
+}

@@ -1,0 +1,68 @@
+/** Formats figures and names, for the table and the page. */
+import { thousands } from "../../../../platform/base/counted.js";
+import type { Arm } from "../results.js";
+import type { Figures, Row, Versus } from "../summary.js";
+import type { Metric } from "./groups.js";
+
+export const ARM_NAMES: { readonly [arm in Arm]: string } = {
+  raft: "Raft",
+  zookeeper: "ZooKeeper",
+  "zookeeper-design": "ZooKeeper\u2019s design",
+};
+
+export function valueText(value: number, unit: Metric["unit"]): string {
+  return unit === "ms" ? durationText(value) : `${digits(value)}${suffix(unit)}`;
+}
+
+/** "2.9-3.3 s", in the unit of the median; empty where all rounds gave the same. */
+export function rangeText(
+  { least, median, most }: Pick<Figures, "least" | "median" | "most">,
+  unit: Metric["unit"],
+): string {
+  const isInSeconds = unit === "ms" && median >= 1_000;
+  const [from, to] = [least, most].map((value) => digits(isInSeconds ? value / 1_000 : value));
+  return from === to ? "" : `${from}-${to}${isInSeconds ? " s" : suffix(unit)}`;
+}
+
+function suffix(unit: Metric["unit"]): string {
+  return unit === "1/s" ? "/s" : unit === "" ? "" : ` ${unit}`;
+}
+
+export function durationText(ms: number): string {
+  return ms < 1_000 ? `${digits(ms)} ms` : `${digits(ms / 1_000)} s`;
+}
+
+/** Three significant digits: few rounds are not more precise. */
+export function digits(n: number): string {
+  if (n >= 100) return thousands(Math.round(n));
+  return n.toFixed(n >= 10 ? 1 : n >= 1 ? 2 : 3).replace(/\.?0+$/, "");
+}
+
+export function percentText(part: number): string {
+  return `${thousands(Math.round(part * 100))} %`;
+}
+
+/** "13x worse", "tie"; "1.3x, 2 rounds" where these are too few to decide. */
+export function versusText({ ratio, rounds, verdict }: Versus): string {
+  if (verdict === "tie") return "tie";
+  if (verdict !== "open") return ratio === null ? verdict : `${factorText(ratio)} ${verdict}`;
+  const few = rounds === 1 ? "once" : `${rounds} rounds`;
+  return ratio === null ? few : `${digits(ratio)}x, ${few}`;
+}
+
+/** Always above 1. */
+export function factorText(ratio: number): string {
+  const factor = ratio < 1 ? 1 / ratio : ratio;
+  return `${factor >= 10 ? thousands(Math.round(factor)) : factor.toFixed(factor < 1.1 ? 2 : 1)}x`;
+}
+
+/** "2026-12-21 14:30 UTC"; other text is returned unchanged. */
+export function momentText(iso: string): string {
+  return iso.replace(/^(\d{4}-\d\d-\d\d)T(\d\d:\d\d)(:[\d.]+)?Z$/, "$1 $2 UTC");
+}
+
+/** "frozen, 1,000 partitions"; empty if the metric has one row only. */
+export function caseText(row: Pick<Row, "case" | "partitions">): string {
+  const partitions = row.partitions === null ? "" : `${thousands(row.partitions)} partitions`;
+  return [row.case, partitions].filter((one) => one !== "").join(", ");
+}

@@ -1,0 +1,254 @@
+/**
+ * A node that takes part in coordination and holds no logs, so that 50,000 partitions cost it their metadata alone. It registers as a broker would, and then does what the comparison
+ * requests.
+ *
+ *     comparison ──requests──▶ metadata-process.ts ──▶ MetadataNode ──▶ Coordination (any) ──▶ quorum or ZooKeeper
+ *                ◀──times, counts──┘                        └── seen.ts: what was applied here, and when
+ *
+ * Each method takes and returns plain data, since it is called from another process. Times are of `machineMs`, which all processes of a machine share.
+ */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { AdminCommand, AdminReply } from "../../../controller/coordination/admin.js";
+import type { Coordination } from "../../../controller/coordination/coordination.js";
+import { brokerReport, type ReportScope } from "../../../controller/coordination/report.js";
+import type { World } from "../../../platform/world/world.js";
+import { aliveReplicas, isrChange, ledBy, shrinkAndGrow } from "./isr-load.js";
+import { Seen } from "./seen.js";
+
+/** For one answer of the controller. */
+const ANSWER_MS = 10_000;
+/** Between two attempts, while there is no active controller. */
+const RETRY_MS = 5;
+const GIVE_UP_MS = 120_000;
+/** Partitions whose ISR is filled by one request. */
+const FILL_TOGETHER = 500;
+const FILL_IN_FLIGHT = 4;
+/** A timer that is so late shows that the process was frozen. */
+const WATCH_MS = 10;
+const FROZEN_MS = 500;
+
+export interface Span {
+  readonly beganMs: number;
+  readonly endedMs: number;
+}
+
+export interface MetadataNodeParts {
+  readonly nodeId: NodeId;
+  readonly coordination: Coordination;
+  /** The clock that all processes of this machine share. */
+  readonly machineMs: () => number;
+  readonly counters: () => Promise<{ readonly [name: string]: number }>;
+}
+
+export class MetadataNode {
+  readonly #seen: Seen;
+  #accepted: readonly string[] | null = null;
+
+  /** @param parts with a coordination that has not started yet */
+  constructor(
+    private readonly world: World,
+    private readonly parts: MetadataNodeParts,
+  ) {
+    this.#seen = new Seen(world, parts.machineMs);
+    parts.coordination.onImage((image, _, changes) => this.#seen.note(image, changes));
+  }
+
+  /** `leased`: registered, unfenced, with a lease; `awaits`: what keeps it from that, in a sentence. */
+  async standing() {
+    const { leased, awaits, controller, image } = this.parts.coordination;
+    return {
+      leased,
+      awaits,
+      controller,
+      topics: image.topicCount,
+      brokersUp: image.brokers().filter((one) => !one.fenced).length,
+    };
+  }
+
+  /** What it can find out about its coordinator. */
+  report(scope: ReportScope) {
+    return brokerReport(this.parts.nodeId, this.parts.coordination, scope);
+  }
+
+  /** Resolves when the last one is created. `together`: topics in one request. */
+  async createTopics({
+    prefix,
+    count,
+    partitions,
+    replicas,
+    together,
+    inFlight,
+  }: {
+    readonly prefix: string;
+    readonly count: number;
+    readonly partitions: number;
+    readonly replicas: number;
+    readonly together: number;
+    readonly inFlight: number;
+  }): Promise<Span> {
+    const beganMs = this.parts.machineMs();
+    let next = 0;
+    const lane = async (): Promise<void> => {
+      while (next < count) {
+        const first = next;
+        next += together;
+        const topics = Array.from({ length: Math.min(together, count - first) }, (_, i) =>
+          newTopic(`${prefix}${String(first + i).padStart(6, "0")}`, partitions, replicas),
+        );
+        const done = await this.#untilDone({ kind: "create-topics", topics, validateOnly: false }, GIVE_UP_MS);
+        if (!done) throw new Error(`topics were not created: ${this.parts.coordination.awaits ?? "no answer"}`);
+      }
+    };
+    await Promise.all(Array.from({ length: inFlight }, lane));
+    return { beganMs, endedMs: this.parts.machineMs() };
+  }
+
+  /** Creates one topic of one partition and one replica, requested without pause until a controller decides. @returns null if none did */
+  async probe({ name, withinMs }: { readonly name: string; readonly withinMs: number }): Promise<Span | null> {
+    const beganMs = this.parts.machineMs();
+    const topics = [newTopic(name, 1, 1)];
+    const done = await this.#untilDone({ kind: "create-topics", topics, validateOnly: false }, withinMs);
+    return done ? { beganMs, endedMs: this.parts.machineMs() } : null;
+  }
+
+  /** When this topic was applied here. Its name begins with PROBE. @returns null if it was not within that time */
+  topicSeen({ name, withinMs }: { readonly name: string; readonly withinMs: number }): Promise<number | null> {
+    return this.#seen.topic(name, withinMs);
+  }
+
+  /** When so many topics were here for the first time. */
+  countSeen({ topics, withinMs }: { readonly topics: number; readonly withinMs: number }): Promise<number | null> {
+    return this.#seen.count(topics, withinMs);
+  }
+
+  /** Returns every replica that is alive to the ISR of what this node leads. @returns how many partitions it was missing from */
+  async fillIsrs(): Promise<number> {
+    const { coordination, nodeId } = this.parts;
+    const { image } = coordination;
+    const missing = ledBy(image, nodeId, (one) => aliveReplicas(image, one).some((id) => !one.isr.includes(id)));
+    let next = 0;
+    const lane = async (): Promise<void> => {
+      while (next < missing.length) {
+        const some = missing.slice(next, (next += FILL_TOGETHER));
+        await coordination.alterIsr(some.map((one) => isrChange(image, one, aliveReplicas(image, one))));
+      }
+    };
+    await Promise.all(Array.from({ length: FILL_IN_FLIGHT }, lane));
+    return missing.length;
+  }
+
+  /** Shrinks and grows the ISRs of what this node leads. `together`: partitions in one request, as a leader sends them that has several followers. */
+  async changeIsrs({
+    forMs,
+    together,
+    inFlight,
+  }: {
+    readonly forMs: number;
+    readonly together: number;
+    readonly inFlight: number;
+  }) {
+    const { coordination, nodeId, machineMs } = this.parts;
+    const { image } = coordination;
+    const wanted = together * inFlight;
+    const led = ledBy(image, nodeId, (one) => one.isr.length > 1 && one.isr.length === one.replicas.length, wanted);
+    if (led.length < wanted) throw new Error(`this node leads ${led.length} whole partitions, ${wanted} are wanted`);
+    const beganMs = machineMs();
+    const goesOn = () => machineMs() - beganMs < forMs;
+    const lanes = await Promise.all(
+      Array.from({ length: inFlight }, (_, i) =>
+        shrinkAndGrow(coordination, led.slice(i * together, (i + 1) * together), goesOn),
+      ),
+    );
+    const sum = (of: "taken" | "refused") => lanes.reduce((all, one) => all + one[of], 0);
+    return { beganMs, endedMs: machineMs(), taken: sum("taken"), refused: sum("refused") };
+  }
+
+  /** Removes a follower from the ISR of this topic's first partition, or returns all to it. @returns null where another node leads it, or the change was refused */
+  async alterProbe({ name, isWhole }: { readonly name: string; readonly isWhole: boolean }) {
+    const { coordination, nodeId, machineMs } = this.parts;
+    const { image } = coordination;
+    const partition = image.topic(name)?.partition(0) ?? null;
+    if (partition === null || partition.leader !== nodeId) return null;
+    const alive = aliveReplicas(image, partition);
+    const leaver = isWhole ? undefined : alive.find((id) => id !== nodeId);
+    const beganMs = machineMs();
+    const isr = alive.filter((id) => id !== leaver);
+    const [outcome] = await coordination.alterIsr([isrChange(image, partition, isr)]);
+    return outcome?.ok === true ? { beganMs, endedMs: machineMs(), partitionEpoch: outcome.partitionEpoch } : null;
+  }
+
+  /** When that partition had this epoch here, or a newer one. */
+  partitionSeen({
+    name,
+    partitionEpoch,
+    withinMs,
+  }: {
+    readonly name: string;
+    readonly partitionEpoch: number;
+    readonly withinMs: number;
+  }): Promise<number | null> {
+    return this.#seen.partition(name, partitionEpoch, withinMs);
+  }
+
+  async electPreferred(): Promise<void> {
+    await this.parts.coordination.admin({ kind: "elect-leaders", type: "preferred", partitions: null }, ANSWER_MS);
+  }
+
+  /** Once this process finds that it was frozen, it asks the controller that it knew for these topics. */
+  async commandWhenWoken({ names }: { readonly names: readonly string[] }): Promise<void> {
+    this.#accepted = null;
+    this.world.own(this.#command(names), "commands of a node that was frozen");
+  }
+
+  /** Which of them that controller reported as created; null before. */
+  async acceptedWhenWoken(): Promise<readonly string[] | null> {
+    return this.#accepted;
+  }
+
+  /** Its own metrics, summed over their labels, by name. */
+  counters(): Promise<{ readonly [name: string]: number }> {
+    return this.parts.counters();
+  }
+
+  async #command(names: readonly string[]): Promise<void> {
+    const { machineMs } = this.parts;
+    let beforeMs = machineMs();
+    for (;;) {
+      await this.world.clock.sleep(WATCH_MS);
+      if (machineMs() - beforeMs > FROZEN_MS) break;
+      beforeMs = machineMs();
+    }
+    const accepted = await Promise.all(names.map((name) => this.#isAccepted(name)));
+    this.#accepted = names.filter((_, i) => accepted[i]);
+  }
+
+  /** Asked once: a second attempt would reach the successor. */
+  async #isAccepted(name: string): Promise<boolean> {
+    const command: AdminCommand = { kind: "create-topics", topics: [newTopic(name, 1, 1)], validateOnly: false };
+    const reply = await this.parts.coordination.admin(command, ANSWER_MS);
+    return reply.error === null && reply.results.every((one) => one.error === "NONE");
+  }
+
+  /** Retries until everything has happened. */
+  async #untilDone(command: AdminCommand, withinMs: number): Promise<boolean> {
+    const { clock } = this.world;
+    const untilMs = clock.nowMs() + withinMs;
+    for (;;) {
+      const leftMs = untilMs - clock.nowMs();
+      if (leftMs <= 0) return false;
+      if (isDone(await this.parts.coordination.admin(command, Math.min(leftMs, ANSWER_MS)))) return true;
+      await clock.sleep(RETRY_MS);
+    }
+  }
+}
+
+/** An attempt whose answer was lost may have been the one that did it. */
+const HAPPENED: ReadonlySet<string> = new Set(["NONE", "TOPIC_ALREADY_EXISTS"]);
+
+function isDone({ error, results }: AdminReply): boolean {
+  return error === null && results.every((one) => HAPPENED.has(one.error));
+}
+
+function newTopic(name: string, partitions: number, replicationFactor: number) {
+  return { name, partitions, replicationFactor, assignments: [], configs: [] };
+}

@@ -1,0 +1,171 @@
+/**
+ * A metadata node as a process of its own: what it logs goes to standard output, as any node's; requests and responses go through the channel to the process that started it.
+ * It ends when that channel does.
+ */
+import "../../../platform/host/process/launch.js";
+import { machineMs } from "../../../platform/host/machine-clock.js";
+import type { MetricSnapshot } from "../../../platform/host/metrics/meter.js";
+import { onParentMessage, sendToParent } from "../../../platform/host/process/parent-channel.js";
+import {
+  commandLine,
+  exit,
+  onParentGone,
+  onStopSignal,
+  onUncaughtError,
+  pathBeside,
+} from "../../../platform/host/process/process.js";
+import { openLog, type LogSink } from "../../../platform/host/logging/logger.js";
+import type { Carrier } from "../../../platform/world/rpc-carrier.js";
+import { RpcHub } from "../../../platform/host/rpc/hub.js";
+import { PortCarrier } from "../../../platform/host/rpc/port.js";
+import { startThread } from "../../../platform/host/threads/thread.js";
+import { makeWorld, type HostWorld } from "../../../platform/host/world.js";
+import { uuid } from "../../../platform/base/ids.js";
+import { override } from "../../../platform/base/override.js";
+import { brokerCoordination } from "../../../node/coordination.js";
+import type { BrokerConfig, NodeConfig } from "../../../node/config.js";
+import { processConfig, type ZooKeeperNodeConfig } from "../../../node/process-config.js";
+import { readSettings } from "../../../node/settings.js";
+import { errorMessage } from "../../../platform/base/realm.js";
+import type { Coordination } from "../../../controller/coordination/coordination.js";
+import type { World } from "../../../platform/world/world.js";
+import { FullFeeds } from "./full-feeds.js";
+import { MetadataNode } from "./metadata-node.js";
+
+export interface Question {
+  readonly id: number;
+  readonly what: keyof MetadataNode;
+  readonly argument: unknown;
+}
+
+export type AnswerFact =
+  { readonly id: number; readonly value: unknown } | { readonly id: number; readonly wrong: string };
+
+interface Running {
+  readonly world: HostWorld;
+  readonly coordination: Coordination;
+  metrics(): Promise<readonly MetricSnapshot[]>;
+}
+
+async function run(): Promise<void> {
+  const given = JSON.parse(commandLine()[0] ?? "") as readonly (readonly [string, string])[]; // what metadata-cluster.ts passes: as in a node's file, and switches of the lab
+  const log = openLog({ level: "info" });
+  onUncaughtError((error) => fail(log, error));
+  onParentGone(() => exit(0, log));
+  onStopSignal(() => exit(0, log));
+  const isSwitch = ([name]: readonly [string, string]): boolean => name.startsWith("kontiki.lab."); // of the comparison: no setting of a node
+  const switches = new Map(given.filter(isSwitch));
+  const { settings } = readSettings(new Map(given.filter((one) => !isSwitch(one))));
+  const config = processConfig(settings);
+  const { world, coordination, metrics } = await (config.coordinator === "raft"
+    ? startInQuorum(config, log, switches)
+    : startOnZooKeeper(config, log));
+  const node = new MetadataNode(world, {
+    nodeId: config.nodeId,
+    coordination,
+    machineMs,
+    counters: async () => summed(await metrics()),
+  });
+  const port = await refusesOnlyWhenDead(world);
+  const place = { host: "127.0.0.1", port };
+  coordination.start({
+    clusterId: "",
+    nodeId: config.nodeId,
+    incarnation: world.random.uuid(),
+    directories: [uuid(`${"D".repeat(20)}${config.nodeId}A`)], // of a disk that it does not have: the same after a restart
+    listeners: [{ name: "PLAINTEXT", ...place, protocol: "PLAINTEXT" }],
+    nodePort: place,
+    rack: null,
+    previousBrokerEpoch: -1n,
+    cleanShutdown: false,
+  });
+  onParentMessage((fact) => void answer(node, fact as Question));
+  sendToParent({ listening: true });
+}
+
+async function answer(node: MetadataNode, { id, what, argument }: Question): Promise<void> {
+  try {
+    const method = node[what] as (this: MetadataNode, argument: unknown) => Promise<unknown>; // the question's type has paired them
+    sendToParent({ id, value: (await method.call(node, argument)) ?? null });
+  } catch (error) {
+    sendToParent({ id, wrong: errorMessage(error) });
+  }
+}
+
+/** The controller has a thread of its own, as in `kontiki node`. */
+async function startInQuorum(
+  config: NodeConfig,
+  log: LogSink,
+  switches: ReadonlyMap<string, string>,
+): Promise<Running> {
+  const thread = startThread({
+    module: switches.has("kontiki.lab.cold.standby")
+      ? pathBeside(__dirname, "cold-standby.js")
+      : pathBeside(__dirname, "../../../node/controller-thread.js"),
+    name: "controller",
+    data: { given: config.settings.given(), level: "info" },
+  });
+  thread.onMessage((fact) => fail(log, fact));
+  thread.onExit((cause) => fail(log, cause));
+  await thread.started;
+  const world = worldOf(config, new PortCarrier(thread.rpcPort), log);
+  const feeds = switches.has("kontiki.lab.full.push") ? new FullFeeds(world.rpc) : null;
+  const coordination = await brokerCoordination(
+    feeds === null ? world : override<World>(world, { rpc: feeds }),
+    config,
+    null,
+  );
+  if (feeds !== null)
+    coordination.onSession(
+      (state) => void ((state === "active" || state === "fenced") && feeds.takeWhole(coordination.image.clusterId)),
+    );
+  return {
+    world,
+    coordination,
+    metrics: async () => [...(await world.metrics()), ...((await thread.ask("metrics")) as readonly MetricSnapshot[])],
+  };
+}
+
+/** Any broker may be the controller, so that all of it is in one thread. */
+async function startOnZooKeeper(config: ZooKeeperNodeConfig, log: LogSink): Promise<Running> {
+  const hub = await RpcHub.start({ listen: config.rpc.listen, self: config.rpc.advertised });
+  const world = worldOf(config, hub, log);
+  const coordination = await brokerCoordination(world, config, hub.self);
+  return { world, coordination, metrics: () => world.metrics() };
+}
+
+function worldOf({ dataDirectory, nodeId }: BrokerConfig, rpc: Carrier, log: LogSink): HostWorld {
+  return makeWorld({
+    root: dataDirectory,
+    syncClass: "data",
+    rpc,
+    log,
+    logFields: { node: nodeId, role: "broker" },
+    onHalt: ({ reason, cause }) => fail(log, cause ?? reason),
+  });
+}
+
+/** A controller takes a port that refuses for the proof of a death. */
+async function refusesOnlyWhenDead(world: World): Promise<number> {
+  const listener = await world.network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
+    connection.onData(() => undefined);
+    connection.onDrain(() => undefined);
+    connection.onFinish(() => connection.destroy());
+    connection.onEnd(() => undefined);
+  });
+  return listener.port;
+}
+
+/** Over labels, and over the broker and the controller. */
+function summed(metrics: readonly MetricSnapshot[]): { readonly [name: string]: number } {
+  const sums: { [name: string]: number } = {};
+  for (const { name, values } of metrics) for (const value of values) sums[name] = (sums[name] ?? 0) + value;
+  return sums;
+}
+
+function fail(log: LogSink, cause: unknown): never {
+  log.logger({}, null).error({ cause }, "the metadata node has failed");
+  return exit(1, log);
+}
+
+void run();

@@ -1,0 +1,132 @@
+/** `kontiki lab old-consumer`: a group without a coordinator and one with it go through the same events, one after the other, on servers in this process. */
+import { startCluster } from "../../../node/cluster.js";
+import { startOwnZooKeeper } from "../../../node/own-zookeeper.js";
+import { openLog } from "../../../platform/host/logging/logger.js";
+import { makeTemporaryFolder, removeFolder } from "../../../platform/host/disk/temporary.js";
+import type { Remote } from "../../../platform/world/network.js";
+import type { World } from "../../../platform/world/world.js";
+import { connectZooKeeper, type ZooKeeper } from "../../../controller/zookeeper/client/client.js";
+import { readConnectString } from "../../../controller/zookeeper/client/connect-string.js";
+import type { ZooKeeperConfig } from "../../../controller/zookeeper/client/session.js";
+import { checkSession } from "../check-zookeeper.js";
+import { CoordinatedGroup } from "./coordinated-group.js";
+import { type Cost, EVENTS, type Group, measure } from "./measure.js";
+import { createNodes, ZooKeeperGroup } from "./zookeeper-group.js";
+
+export interface GroupsOptions {
+  readonly members: number;
+  readonly partitions: number;
+  readonly sessionMs: number;
+  /** As in `zookeeper.connect`; null: one is started. */
+  readonly zookeeper: string | null;
+}
+
+export interface Costs {
+  /** Of both groups: the ZooKeeper servers may grant another one than was asked for. */
+  readonly sessionMs: number;
+  readonly oldConsumer: readonly Cost[];
+  readonly groupCoordinator: readonly Cost[];
+}
+
+export interface Surroundings {
+  readonly world: World;
+  /** Halted before the servers close. */
+  readonly members: World;
+  readonly note: (progress: string) => void;
+  /** Rejects when the user stops the command. */
+  readonly stopped: Promise<never>;
+}
+
+const IN_FLIGHT_MAX = 1_000;
+/** ZooKeeper grants sessions of 2 to 20 ticks. */
+const TICKS_PER_SESSION = 4;
+/** As the old consumer was shipped: 2 s between attempts, with sessions of 6 s. */
+const BACKOFFS_PER_SESSION = 3;
+/** Longer than a crash and all attempts after it take. */
+const TIMEOUT_SESSIONS = 5;
+
+type Cleanups = (() => Promise<void>)[];
+
+/** Leaves nothing behind, also when it is stopped. @returns what is wrong with the given ZooKeeper, if anything is */
+export async function compareGroups(
+  options: GroupsOptions,
+  around: Surroundings,
+): Promise<Costs | { readonly wrong: string }> {
+  const cleanups: Cleanups = [];
+  try {
+    return await Promise.race([run(options, around, cleanups), around.stopped]);
+  } finally {
+    around.members.halt("done");
+    for (const cleanup of cleanups.reverse()) await cleanup();
+  }
+}
+
+async function run(
+  { members: count, partitions, ...options }: GroupsOptions,
+  { world, members, note }: Surroundings,
+  cleanups: Cleanups,
+): Promise<Costs | { readonly wrong: string }> {
+  const given = options.zookeeper === null ? null : readConnectString(options.zookeeper);
+  if (given !== null && "wrong" in given) return given;
+
+  note(`starting ${given === null ? "a broker and a ZooKeeper server" : "a broker"}`);
+  const folder = await makeTemporaryFolder("kontiki-lab-");
+  cleanups.push(() => removeFolder(folder));
+  const settings = { "group.min.session.timeout.ms": 1, "offsets.topic.num.partitions": 1 };
+  const cluster = await startCluster({ data: folder, settings });
+  cleanups.push(() => cluster.close());
+  const [host = "", port] = cluster.bootstrapServers.split(":");
+  const target = given ?? { servers: [await startZooKeeper(folder, options.sessionMs, cleanups)], chroot: "" };
+  const created = await createChroot(world, { ...target, ...options, inFlightMax: IN_FLIGHT_MAX }, cleanups);
+  if ("wrong" in created) return created;
+
+  const { config, sessionMs } = created;
+  const run = (name: string, group: Group): Promise<readonly Cost[]> =>
+    measure(members.clock, group, { members: count, partitions, timeoutMs: TIMEOUT_SESSIONS * sessionMs }, (event) =>
+      note(`${name}, ${EVENTS.indexOf(event) + 1} of ${EVENTS.length}: ${event}`),
+    );
+  const session = connectZooKeeper(members, config);
+  await createNodes(session, partitions);
+  await session.close();
+  const connect = (): ZooKeeper => connectZooKeeper(members, config);
+  const oldConsumer = await run("old consumer", new ZooKeeperGroup(members, connect, sessionMs / BACKOFFS_PER_SESSION));
+  const coordinated = await CoordinatedGroup.prepare(members, { host, port: Number(port) }, partitions, sessionMs);
+  return { sessionMs, oldConsumer, groupCoordinator: await run("group coordinator", coordinated) };
+}
+
+async function startZooKeeper(root: string, sessionMs: number, cleanups: Cleanups): Promise<Remote> {
+  const server = await startOwnZooKeeper({
+    root,
+    log: openLog({ level: "silent", write: () => undefined }),
+    onFault: () => undefined, // the command reports that its members cannot reach it
+    tickMs: sessionMs / TICKS_PER_SESSION,
+  });
+  cleanups.push(() => server.close());
+  return server;
+}
+
+/** A chroot for this run alone: the ensemble may serve a cluster. It is removed with all that is in it. */
+async function createChroot(
+  world: World,
+  config: ZooKeeperConfig,
+  cleanups: Cleanups,
+): Promise<{ readonly config: ZooKeeperConfig; readonly sessionMs: number } | { readonly wrong: string }> {
+  const name = `/kontiki-lab-${Buffer.from(world.random.bytes(4)).toString("hex")}`;
+  const session = connectZooKeeper(world, config);
+  cleanups.push(() => session.close());
+  const wrong = await checkSession(world.clock, session);
+  if (wrong !== null) return { wrong };
+  const created = await session.create(name, new Uint8Array(0));
+  if (!created.ok)
+    return created.error === "no-node"
+      ? { wrong: `there is no ${config.chroot} in it: create that, or leave the path out` }
+      : { wrong: `${config.chroot}${name} cannot be created: ${created.error}` };
+  cleanups.push(() => removeTree(session, name));
+  return { config: { ...config, chroot: `${config.chroot}${name}` }, sessionMs: session.negotiatedMs };
+}
+
+async function removeTree(session: ZooKeeper, path: string): Promise<void> {
+  const listed = await session.children(path);
+  for (const name of listed.ok ? listed.value.names : []) await removeTree(session, `${path}/${name}`);
+  await session.delete(path);
+}

@@ -1,0 +1,85 @@
+/** Which member reads which partition, and from when to when: the two groups are compared by it. */
+import type { Clock } from "../../../platform/world/clock.js";
+
+export interface Ownership {
+  readonly member: string;
+  readonly partition: number;
+  readonly sinceMs: number;
+  /** Infinity while it lasts. */
+  untilMs: number;
+  readonly startOffset: number;
+}
+
+/** Partition to offset of the next record. */
+export type Positions = ReadonlyMap<number, number>;
+
+export class Ownerships {
+  readonly all: Ownership[] = [];
+  readonly #current = new Map<string, readonly Ownership[]>();
+
+  constructor(readonly clock: Pick<Clock, "nowMs">) {}
+
+  current(member?: string): readonly Ownership[] {
+    return member === undefined ? [...this.#current.values()].flat() : (this.#current.get(member) ?? []);
+  }
+
+  begin(member: string, from: Positions): void {
+    const sinceMs = this.clock.nowMs();
+    const begun = [...from].map(([partition, startOffset]) => ({
+      ...{ member, partition, sinceMs, untilMs: Infinity, startOffset },
+    }));
+    this.#current.set(member, begun);
+    this.all.push(...begun);
+  }
+
+  /** Each partition is read at one record a millisecond: who reads it is compared, not how records travel. */
+  positions(member: string): Positions {
+    const nowMs = this.clock.nowMs();
+    return new Map(
+      this.current(member).map((one) => [one.partition, one.startOffset + Math.floor(nowMs - one.sinceMs)]),
+    );
+  }
+
+  /** @returns its last positions */
+  end(member: string): Positions {
+    const positions = this.positions(member);
+    for (const one of this.current(member)) one.untilMs = this.clock.nowMs();
+    this.#current.delete(member);
+    return positions;
+  }
+}
+
+export interface Coverage {
+  /** From the start of the span until each partition has exactly one reader for the rest of it; null if that was not reached. */
+  readonly wholeAfterMs: number | null;
+  /** The longest time that one partition had no reader. */
+  readonly longestUnreadMs: number;
+  /** Summed over all partitions: without a reader, and with more than one. */
+  readonly unreadMs: number;
+  readonly doubledMs: number;
+}
+
+export function coverage(
+  ownerships: readonly Ownership[],
+  partitions: number,
+  { fromMs, toMs }: { readonly fromMs: number; readonly toMs: number },
+): Coverage {
+  let [wholeSinceMs, longestUnreadMs, unreadMs, doubledMs] = [fromMs, 0, 0, 0];
+  const byPartition = Array.from({ length: partitions }, (): Ownership[] => []);
+  for (const one of ownerships) if (one.untilMs > fromMs) byPartition[one.partition]?.push(one);
+  for (const own of byPartition) {
+    const changes = own.flatMap(({ sinceMs, untilMs }) => [sinceMs, untilMs]).filter((ms) => ms > fromMs && ms < toMs);
+    let [atMs, gapMs] = [fromMs, 0];
+    for (const nextMs of [...changes, toMs].sort((a, b) => a - b)) {
+      const readers = own.filter(({ sinceMs, untilMs }) => sinceMs <= atMs && untilMs > atMs).length;
+      gapMs = readers === 0 ? gapMs + nextMs - atMs : 0;
+      longestUnreadMs = Math.max(longestUnreadMs, gapMs);
+      if (readers === 0) unreadMs += nextMs - atMs;
+      if (readers > 1) doubledMs += nextMs - atMs;
+      if (readers !== 1) wholeSinceMs = Math.max(wholeSinceMs, nextMs);
+      atMs = nextMs;
+    }
+  }
+  const wholeAfterMs = wholeSinceMs === toMs ? null : wholeSinceMs - fromMs;
+  return { wholeAfterMs, longestUnreadMs, unreadMs, doubledMs };
+}

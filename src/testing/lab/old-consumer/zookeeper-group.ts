@@ -1,0 +1,223 @@
+/**
+ * A group of Kafka's first high-level consumers, 0.8 to 1.1, which had no coordinator. Whenever the members or the topic change, each member rebalances by itself:
+ *
+ *     stop reading ─▶ commit ─▶ release partitions ─▶ read members and partitions ─▶ claim its own ─▶ read from the committed offsets
+ *          ▲                                                                               │
+ *          └── back off, 4 attempts at most ── release what was claimed ── another member still owns one
+ *
+ * An owner's node ends with its session, so members in touch with ZooKeeper never read the same partition. The protocol leaves two gaps:
+ *
+ *   late expiry  a member that is cut off reads on until it learns that its session has expired, when other members have its partitions
+ *   giving up    a member that has failed 4 times reads nothing until the next change, and its share stays unread
+ *
+ * Unlike the original, a member reads offsets after it has claimed a partition: read earlier, they could miss the last commit.
+ */
+import type { World } from "../../../platform/world/world.js";
+import type { Answer, ZooKeeper } from "../../../controller/zookeeper/client/client.js";
+import type { Counts, Group, Member } from "./measure.js";
+import { Ownerships } from "./ownership.js";
+import { rangesOf } from "./ranges.js";
+
+const GROUP = "/consumers/readers";
+/** An ephemeral node for each member, and one for each partition that is owned. */
+const MEMBERS = `${GROUP}/ids`;
+const ownerPath = (partition: number): string => `${GROUP}/owners/orders/${partition}`;
+const offsetPath = (partition: number): string => `${GROUP}/offsets/orders/${partition}`;
+export const TOPIC = "/brokers/topics/orders";
+
+export const ATTEMPTS_MAX = 4;
+const RETRY_MS = 100;
+
+const encode = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value));
+
+/** Creates what brokers and earlier members would have left: a topic, and the parents of the nodes above. */
+export async function createNodes(zookeeper: ZooKeeper, partitions: number): Promise<void> {
+  const ids = Array.from({ length: partitions }, (_, partition) => partition);
+  const parents = [
+    ...["/consumers", GROUP, MEMBERS, `${GROUP}/owners`, `${GROUP}/owners/orders`],
+    ...[`${GROUP}/offsets`, `${GROUP}/offsets/orders`, "/brokers", "/brokers/topics"],
+  ];
+  for (const path of parents) await zookeeper.create(path, encode(null));
+  for (const partition of ids) await zookeeper.create(offsetPath(partition), encode(0));
+  await zookeeper.create(TOPIC, encode({ version: 1, partitions: Object.fromEntries(ids.map((id) => [id, [1]])) }));
+}
+
+export class ZooKeeperGroup implements Group {
+  readonly ownerships: Ownerships;
+  readonly assignedFor: string[] = [];
+  readonly sessions: ZooKeeper[] = [];
+  readonly tally = { rebalances: 0, failed: 0, gaveUp: 0 };
+
+  constructor(
+    readonly world: World,
+    readonly connect: () => ZooKeeper,
+    readonly backoffMs: number,
+  ) {
+    this.ownerships = new Ownerships(world.clock);
+  }
+
+  join(): Promise<Member> {
+    return Promise.resolve(new ZooKeeperMember(this.world, this.connect, this));
+  }
+
+  counts(): Promise<Counts> {
+    const sum = (of: (counters: ZooKeeper["counters"]) => number): number =>
+      this.sessions.reduce((total, { counters }) => total + of(counters), 0);
+    return Promise.resolve({
+      ...this.tally,
+      requests: sum(({ requests, pings }) => requests + pings),
+      sentBytes: sum(({ sentBytes }) => sentBytes),
+      receivedBytes: sum(({ receivedBytes }) => receivedBytes),
+      writes: sum(({ writes }) => writes),
+      reads: sum(({ requests, writes }) => requests - writes),
+      watchEvents: sum(({ events }) => events),
+    });
+  }
+}
+
+class SessionExpired extends Error {}
+
+export class ZooKeeperMember implements Member {
+  readonly name: string;
+  #session: ZooKeeper;
+  #owned: number[] = [];
+  /** The group has changed since the last rebalance began. */
+  #isStale = false;
+  #isGone = false;
+  #lane: Promise<void> = Promise.resolve();
+
+  constructor(
+    readonly world: World,
+    readonly connect: () => ZooKeeper,
+    readonly group: ZooKeeperGroup,
+  ) {
+    this.name = `readers_lab-${world.clock.wallMs()}-${Buffer.from(world.random.bytes(4)).toString("hex")}`;
+    this.#session = this.#open();
+    void this.#enqueue(() => this.#enter());
+  }
+
+  commit(): Promise<void> {
+    return this.#enqueue(() => this.#commit(this.group.ownerships.positions(this.name)));
+  }
+
+  async leave(): Promise<void> {
+    this.#isGone = true;
+    await this.#enqueue(() => this.#commit(this.group.ownerships.end(this.name)));
+    await this.#session.close(); // releases what it owns
+  }
+
+  crash(): void {
+    this.#isGone = true;
+    this.group.ownerships.end(this.name);
+    this.#session.abandon();
+  }
+
+  #open(): ZooKeeper {
+    const session = this.connect();
+    this.group.sessions.push(session);
+    session.onEvent(() => this.#onChange());
+    session.onState((state) => {
+      if (state === "connected") this.#onChange(); // changes during a disconnect raise no event
+      if (state !== "expired" || this.#isGone) return;
+      this.group.ownerships.end(this.name); // not committed: the next owners start from the last commit
+      void this.#enqueue(async () => {
+        if (this.#isGone) return;
+        this.#session = this.#open();
+        await this.#enter();
+      });
+    });
+    return session;
+  }
+
+  async #enter(): Promise<void> {
+    this.#owned = [];
+    const registration = { version: 1, subscription: { orders: 1 }, pattern: "static" };
+    await this.#ask((zk) => zk.create(`${MEMBERS}/${this.name}`, encode(registration), { ephemeral: true }));
+    for (const path of [MEMBERS, TOPIC]) await this.#ask((zk) => zk.watch(path, "persistent"));
+    await this.#rebalance();
+  }
+
+  /** Runs one task at a time. A task that an expiry interrupts is dropped: the next session begins with a rebalance. */
+  #enqueue(task: () => Promise<void>): Promise<void> {
+    this.#lane = this.#lane.then(task).catch((error: unknown) => {
+      if (!(error instanceof SessionExpired)) throw error;
+    });
+    this.world.own(this.#lane, "a member without a coordinator");
+    return this.#lane;
+  }
+
+  #onChange(): void {
+    if (this.#isStale) return;
+    this.#isStale = true;
+    void this.#enqueue(async () => {
+      if (this.#isStale) await this.#rebalance();
+    });
+  }
+
+  async #rebalance(): Promise<void> {
+    this.#isStale = false;
+    this.group.tally.rebalances++;
+    for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts++) {
+      if (this.#isGone || (await this.#claimShare())) return;
+      this.group.tally.failed++;
+      await this.world.clock.sleep(this.group.backoffMs);
+    }
+    this.group.tally.gaveUp++;
+  }
+
+  /** @returns false if a member left meanwhile, or still owns a partition of this one's share */
+  async #claimShare(): Promise<boolean> {
+    const { ownerships, assignedFor } = this.group;
+    await this.#commit(ownerships.end(this.name)); // before the release: the next owner may start at once
+    await this.#release();
+    const members = [...((await this.#ask((zk) => zk.children(MEMBERS)))?.names ?? [])].sort();
+    for (const name of members) if ((await this.#ask((zk) => zk.get(`${MEMBERS}/${name}`))) === null) return false;
+    assignedFor.push(members.join(" "));
+    const topic = (await this.#read(TOPIC)) as { readonly partitions: object };
+    const partitions = Object.keys(topic.partitions).map(Number);
+
+    const share = rangesOf(partitions, members.length)[members.indexOf(this.name)] ?? [];
+    for (const partition of share) if (await this.#claim(partition)) this.#owned.push(partition);
+    if (this.#owned.length < share.length) {
+      await this.#release();
+      return false;
+    }
+    const offsets = new Map<number, number>();
+    for (const partition of share) offsets.set(partition, Number(await this.#read(offsetPath(partition))));
+    if (!this.#isGone && this.#session.state !== "expired") ownerships.begin(this.name, offsets);
+    return true;
+  }
+
+  async #claim(partition: number): Promise<boolean> {
+    const path = ownerPath(partition);
+    if ((await this.#ask((zk) => zk.create(path, encode(this.name), { ephemeral: true }))) !== null) return true;
+    const owner = await this.#ask((zk) => zk.get(path)); // this member, where the response to its first try was lost
+    return owner?.stat.ephemeralOwner === this.#session.sessionId;
+  }
+
+  async #release(): Promise<void> {
+    for (const partition of this.#owned.splice(0)) await this.#ask((zk) => zk.delete(ownerPath(partition)));
+  }
+
+  async #commit(positions: ReadonlyMap<number, number>): Promise<void> {
+    for (const [partition, offset] of positions) await this.#ask((zk) => zk.set(offsetPath(partition), encode(offset)));
+  }
+
+  async #read(path: string): Promise<unknown> {
+    const node = await this.#ask((zk) => zk.get(path));
+    return JSON.parse(Buffer.from(node?.data ?? "null").toString());
+  }
+
+  /** Repeats a request whose response was lost. @returns null where the node is missing, or exists already. @throws SessionExpired */
+  async #ask<T>(request: (zookeeper: ZooKeeper) => Promise<Answer<T>>): Promise<T | null> {
+    const session = this.#session;
+    for (;;) {
+      const answer = await request(session);
+      if (answer.ok) return answer.value;
+      if (answer.error === "no-node" || answer.error === "node-exists") return null;
+      if (answer.error === "session-expired") throw new SessionExpired();
+      if (answer.error !== "connection-loss") throw new Error(`ZooKeeper refused a request: ${answer.error}`);
+      await this.world.clock.sleep(RETRY_MS);
+    }
+  }
+}

@@ -1,0 +1,144 @@
+/** Simulated clocks. Each machine has one that can drift and jump; its Worlds read it and set timers on it. */
+import type { Clock, Timer } from "../../platform/world/clock.js";
+import type { Life } from "./life.js";
+import { type Scheduler, SimEvent } from "./scheduler.js";
+
+export const ERA_MS = Date.UTC(2026, 0, 1); // when every simulation begins
+const YIELD_MS = 0.01; // the least that a turn takes, so that a loop that yields advances time
+const LEAST_MS = 0.0001; // of a timer: a loop that waits for a rounding error must still advance time
+const NANOSECOND_MS = 1e-6;
+
+/** How a wall clock runs from a true time on: it shows `ERA_MS + trueMs * rate + aheadMs`. */
+export interface ClockSegment {
+  readonly sinceMs: number;
+  readonly rate: number;
+  readonly aheadMs: number;
+}
+
+/** The oscillator and the wall clock of one machine. */
+export class MachineClock {
+  /** History of its wall clock: one segment for each change. */
+  readonly segments: ClockSegment[] = [];
+  #rate = 1;
+  #sinceMs: number; // true time at which the rate last changed
+  #baseMs: number; // monotonic time then
+  #wallAheadMs = 0;
+  #jumpedMs = 0;
+  readonly #wall: (() => number) | undefined;
+
+  constructor(
+    private readonly scheduler: Scheduler,
+    options: { readonly baseMs: number; readonly wallAheadMs: number; readonly wall?: (() => number) | undefined },
+  ) {
+    this.#sinceMs = scheduler.nowMs;
+    this.#baseMs = options.baseMs;
+    this.#wallAheadMs = options.wallAheadMs;
+    this.#wall = options.wall;
+    this.#noteSegment();
+  }
+
+  /** Monotonic time at a true time. */
+  monotonicMs(trueMs: number): number {
+    return this.#baseMs + (trueMs - this.#sinceMs) * this.#rate;
+  }
+
+  wallMs(trueMs: number): number {
+    return this.#wall?.() ?? Math.floor(ERA_MS + this.#baseWallMs(trueMs));
+  }
+
+  /** The first true time at which the monotonic clock shows at least `monotonicMs`. */
+  trueMs(monotonicMs: number): number {
+    let at = this.#sinceMs + (monotonicMs - this.#baseMs) / this.#rate;
+    while (this.monotonicMs(at) < monotonicMs) at += NANOSECOND_MS; // rounding must not make a timer early
+    return at;
+  }
+
+  /** Runs faster or slower than true time from now on. Pending timers move with it. */
+  drift(rate: number, owns: (event: SimEvent) => boolean): void {
+    const nowMs = this.scheduler.nowMs;
+    this.#wallAheadMs += nowMs * (this.#rate - rate);
+    this.#baseMs = this.monotonicMs(nowMs);
+    this.#sinceMs = nowMs;
+    this.#rate = rate;
+    this.#noteSegment();
+    this.scheduler.replan((event) => {
+      if (event.deadlineMs !== null && owns(event)) event.atMs = Math.max(nowMs, this.trueMs(event.deadlineMs));
+      return event;
+    });
+  }
+
+  /** Wall time jumps; monotonic time does not. */
+  jump(byMs: number): void {
+    this.#wallAheadMs += byMs;
+    this.#jumpedMs += byMs;
+    this.#noteSegment();
+  }
+
+  /** Corrects the wall clock, as NTP does. */
+  setRight(): void {
+    this.jump(-this.#jumpedMs);
+  }
+
+  #noteSegment(): void {
+    this.segments.push({ sinceMs: this.scheduler.nowMs, rate: this.#rate, aheadMs: this.#wallAheadMs });
+  }
+
+  #baseWallMs(trueMs: number): number {
+    return trueMs * this.#rate + this.#wallAheadMs;
+  }
+}
+
+export class SimClock implements Clock {
+  /** Timers set and neither fired nor cancelled. */
+  open = 0;
+
+  constructor(
+    private readonly life: Life,
+    private readonly machine: MachineClock,
+  ) {}
+
+  nowMs(): number {
+    this.life.alive();
+    return this.machine.monotonicMs(this.life.thread.nowMs);
+  }
+
+  wallMs(): number {
+    this.life.alive();
+    return this.machine.wallMs(this.life.thread.nowMs);
+  }
+
+  after(delayMs: number, fn: () => void): Timer {
+    this.life.check();
+    return this.#after(delayMs, fn);
+  }
+
+  sleep(delayMs: number): Promise<void> {
+    return this.life.awaited<void>((resolve) => void this.#after(delayMs, resolve));
+  }
+
+  soon(fn: () => void): void {
+    this.life.check();
+    this.life.after(0, fn);
+  }
+
+  yield(): Promise<void> {
+    return this.life.awaited<void>((resolve) => void this.life.after(YIELD_MS, resolve));
+  }
+
+  #after(delayMs: number, fn: () => void): Timer {
+    const { thread } = this.life;
+    const deadlineMs = this.machine.monotonicMs(thread.nowMs) + Math.max(LEAST_MS, delayMs);
+    const fire = () => {
+      this.open--;
+      this.life.run(fn);
+    };
+    const event = thread.scheduler.at(this.machine.trueMs(deadlineMs), thread, fire, deadlineMs);
+    this.open++;
+    return {
+      cancel: () => {
+        if (event.fn !== null) this.open--;
+        thread.scheduler.cancel(event);
+      },
+    };
+  }
+}

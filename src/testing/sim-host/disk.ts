@@ -1,0 +1,339 @@
+/** A World's view of its machine's disk. */
+import { DiskFault, type Disk, type DiskEntry, type DiskFile, type DiskLock } from "../../platform/world/disk.js";
+import { bytesTotal } from "../../platform/base/bytes.js";
+import type { FileContent } from "./file-content.js";
+import { never } from "../../platform/world/lifetime.js";
+import type { Life } from "./life.js";
+import type { MachineDisk } from "./machine-disk.js";
+
+/** Fills a buffer while an asynchronous read into it is pending. */
+const PENDING_READ = 0xb3;
+
+export class SimDisk implements Disk {
+  readonly #open = new Set<SimFile>();
+  readonly #root: string;
+
+  /** @param root absolute; relative paths are below it */
+  constructor(
+    private readonly life: Life,
+    private readonly machine: MachineDisk,
+    root: string,
+  ) {
+    this.#root = root === "/" ? "" : root;
+  }
+
+  get openFiles(): number {
+    return this.#open.size;
+  }
+
+  /** Superfluous handles: those on deleted files, and all but one on each other file. */
+  get spareHandles(): number {
+    return (
+      this.#open.size - new Set([...this.#open].map((file) => file.content).filter((content) => content.links > 0)).size
+    );
+  }
+
+  get ballastBytes(): number {
+    return this.machine.ballastBytes;
+  }
+
+  get silentMs(): number {
+    return this.life.disk.ms;
+  }
+
+  open(name: string, options: { readonly create?: boolean; readonly readOnly?: boolean } = {}): DiskFile {
+    this.life.check();
+    const path = this.#at(name);
+    const { tree } = this.machine;
+    const volume = tree.volumeAt(path);
+    let content = tree.findFile(path);
+    if (content === null) {
+      if (options.create !== true) throw new DiskFault("missing", path, "no such file");
+      this.machine.admitWrite(this.life, volume, path);
+      this.machine.admitGrowth(volume, path, 1);
+      content = tree.createFile(path);
+      content.modifiedMs = this.machine.wallMs();
+      this.machine.named(path);
+    }
+    const file: SimFile = new SimFile(this.life, this.machine, path, content, options.readOnly === true, () =>
+      this.#open.delete(file),
+    );
+    this.#open.add(file);
+    return file;
+  }
+
+  readFile(name: string): Promise<Uint8Array | null> {
+    return this.machine.later(this.life, "read", () => {
+      const path = this.#at(name);
+      this.machine.admitRead(this.machine.volume(path), path);
+      return this.machine.tree.findFile(path)?.bytes() ?? null;
+    });
+  }
+
+  exists(name: string): Promise<boolean> {
+    return this.machine.later(this.life, "read", () => this.machine.tree.find(this.#at(name)) !== null);
+  }
+
+  list(name: string, isWanted: (name: string) => boolean = () => true): Promise<readonly DiskEntry[]> {
+    return this.machine.later(this.life, "read", () => {
+      const folder = this.machine.tree.find(this.#at(name));
+      if (folder?.kind !== "directory") return [];
+      return [...folder.entries]
+        .filter(([entry]) => isWanted(entry))
+        .map(([entry, node]): DiskEntry =>
+          node.kind === "file"
+            ? { name: entry, kind: node.kind, bytes: node.size, modifiedMs: node.modifiedMs }
+            : { name: entry, kind: node.kind, bytes: 0, modifiedMs: 0 },
+        )
+        .sort((a, b) => (a.name < b.name ? -1 : 1));
+    });
+  }
+
+  makeDirectory(name: string): Promise<void> {
+    return this.#change(name, (path) => {
+      const { machine } = this;
+      if (machine.tree.find(path) === null) machine.admitGrowth(machine.volume(path), path, 1);
+      machine.tree.makeDirectory(path);
+    });
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return this.#change(from, (path) => {
+      this.machine.tree.rename(path, this.#at(to));
+      this.machine.named(this.#at(to));
+    });
+  }
+
+  unlink(name: string): Promise<void> {
+    return this.#change(name, (path) => this.machine.tree.unlink(path));
+  }
+
+  removeTree(name: string): Promise<void> {
+    return this.#change(name, (path) => this.machine.tree.removeTree(path));
+  }
+
+  syncDirectory(name: string): Promise<void> {
+    const machine = this.machine;
+    const path = resolvePath(this.#root, name);
+    const folder = machine.tree.find(path ?? "/");
+    const covered = folder?.kind === "directory" ? machine.tree.beginSync(folder) : [];
+    return machine.later(this.life, "sync", () => {
+      if (path === null || folder?.kind !== "directory") throw new DiskFault("missing", name, "no such folder");
+      const outcome = machine.syncOutcome(folder.volume);
+      if (outcome === "fail") {
+        machine.syncFailed(this.life, folder.volume, path);
+        throw new DiskFault("failed", path, "input/output error");
+      }
+      if (outcome === "ok") {
+        machine.tree.completeSync(covered);
+        machine.observer?.namesSynced(machine);
+      }
+    });
+  }
+
+  lock(name: string): Promise<DiskLock | null> {
+    return this.machine.later(this.life, "read", () => this.machine.lock(this.life, this.#at(name)));
+  }
+
+  freeBytes(name: string): Promise<number> {
+    return this.machine.later(this.life, "read", () => this.#space(name).freeBytes);
+  }
+
+  space(name: string): Promise<{ readonly freeBytes: number; readonly totalBytes: number }> {
+    return this.machine.later(this.life, "read", () => this.#space(name));
+  }
+
+  bootId(): Promise<string> {
+    return this.machine.later(this.life, "read", () => this.machine.bootId);
+  }
+
+  #space(name: string): { readonly freeBytes: number; readonly totalBytes: number } {
+    const volume = this.machine.volume(this.#at(name));
+    return { freeBytes: this.machine.freeBytes(volume), totalBytes: volume.capacityBytes };
+  }
+
+  #change(name: string, act: (path: string) => void): Promise<void> {
+    return this.machine.later(this.life, "names", () => {
+      const path = this.#at(name);
+      this.machine.admitWrite(this.life, this.machine.volume(path), path);
+      act(path);
+      this.machine.named(path);
+    });
+  }
+
+  /** @throws DiskFault also if the path's volume has failed */
+  #at(name: string): string {
+    const path = resolvePath(this.#root, name);
+    if (path === null) throw new DiskFault("failed", name, "the path leads out of the data directory");
+    this.machine.admit(this.machine.volume(path), path);
+    return path;
+  }
+}
+
+/** Null if a relative path leaves the root. */
+function resolvePath(root: string, name: string): string | null {
+  const absolute = name.startsWith("/");
+  const parts: string[] = [];
+  for (const part of `${absolute ? "" : root}/${name}`.split("/")) {
+    if (part === "..") parts.pop();
+    else if (part !== "." && part !== "") parts.push(part);
+  }
+  const path = `/${parts.join("/")}`;
+  return absolute || root === "" || path === root || path.startsWith(`${root}/`) ? path : null;
+}
+
+class SimFile implements DiskFile {
+  #open = true;
+  #underWay = 0;
+  #hasAnnounced = false;
+  readonly #forget: () => void;
+
+  constructor(
+    readonly life: Life,
+    readonly machine: MachineDisk,
+    readonly path: string,
+    readonly content: FileContent,
+    readonly readOnly: boolean,
+    readonly closed: () => void,
+  ) {
+    content.handles++;
+    content.open++;
+    this.#forget = life.keep(() => this.#close());
+  }
+
+  size(): number {
+    this.#check();
+    return this.content.size;
+  }
+
+  writeAt(position: number, parts: readonly Uint8Array[]): void {
+    const crashes = this.#open && this.life.dueAtThisCall();
+    if (!crashes) this.#check();
+    this.#mayWrite();
+    const { volume, size } = this.content;
+    this.machine.admitWrite(this.life, volume, this.path);
+    const more = position + bytesTotal(parts) - size;
+    const fits = size + this.machine.freeBytes(volume) - position;
+    if (fits > 0 && fits < bytesTotal(parts)) this.#write(position, [Buffer.concat(parts, fits)]); // as far as there is room
+    this.machine.admitGrowth(volume, this.path, more);
+    if (crashes) {
+      const joined = Buffer.concat(parts); // killed during the call: any prefix may be written
+      this.#write(position, [joined.subarray(0, this.machine.drawBelow(joined.length + 1))]);
+      this.life.strike();
+      this.life.alive();
+    }
+    this.#write(position, parts);
+  }
+
+  announce(position: number, parts: readonly Uint8Array[]): void {
+    this.life.alive();
+    this.#hasAnnounced = true;
+    this.content.announce(position, parts);
+    this.machine.observer?.written(this.machine, this.path, this.content, position);
+  }
+
+  readAt(position: number, into: Uint8Array): number {
+    this.#check();
+    this.machine.occupy(this.life);
+    this.machine.admitRead(this.content.volume, this.path);
+    return this.content.read(position, into);
+  }
+
+  read(position: number, into: Uint8Array): Promise<number> {
+    if (this.life.halted) return never();
+    if (!this.#open) return Promise.reject(this.#closedFault());
+    into.fill(PENDING_READ);
+    return this.#awaited("read", () => {
+      this.machine.admitRead(this.content.volume, this.path);
+      return this.content.read(position, into);
+    });
+  }
+
+  sync(): Promise<void> {
+    if (this.life.halted) return never();
+    if (!this.#open) return Promise.reject(this.#closedFault());
+    const snapshot = this.content.beginSync();
+    const covered = this.machine.tree.beginSyncOf(this.content);
+    return this.#awaited("sync", () => {
+      const outcome = this.machine.syncOutcome(this.content.volume);
+      if (outcome === "ok") {
+        this.content.completeSync(snapshot);
+        this.machine.tree.completeSync(covered);
+        const { observer } = this.machine;
+        observer?.synced(this.machine, this.path, this.content, snapshot);
+        if (covered.length > 0) observer?.namesSynced(this.machine);
+        return;
+      }
+      this.content.failSync(snapshot);
+      if (outcome !== "fail") return;
+      this.machine.syncFailed(this.life, this.content.volume, this.path);
+      throw new DiskFault("failed", this.path, "input/output error");
+    });
+  }
+
+  truncate(bytes: number): void {
+    this.#check();
+    this.#mayWrite();
+    const more = bytes - this.content.size;
+    this.machine.admitWrite(this.life, this.content.volume, this.path);
+    this.machine.admitGrowth(this.content.volume, this.path, more);
+    this.content.truncate(bytes);
+    this.content.modifiedMs = this.machine.wallMs();
+    this.content.volume.usedBytes += more;
+    this.machine.observer?.truncated(this.machine, this.path, this.content);
+  }
+
+  close(): void {
+    this.life.check();
+    this.#close();
+  }
+
+  #write(position: number, parts: readonly Uint8Array[]): void {
+    const before = this.content.size;
+    const isKnown = this.content.isAnnounced(position, parts);
+    this.content.write(position, parts);
+    this.content.modifiedMs = this.machine.wallMs();
+    this.content.volume.usedBytes += this.content.size - before;
+    if (!isKnown) this.machine.observer?.written(this.machine, this.path, this.content, position);
+  }
+
+  #awaited<T>(work: "read" | "sync", act: () => T): Promise<T> {
+    this.#underWay++;
+    return this.machine.later(this.life, work, () => {
+      this.#underWay--;
+      if (!this.#open) this.#release();
+      return act();
+    });
+  }
+
+  #close(): void {
+    if (!this.#open) return;
+    this.#open = false;
+    this.content.open--;
+    if (this.#hasAnnounced && this.content.dropAnnounced()) this.machine.observer?.dropped(this.machine, this.content);
+    this.#forget();
+    this.closed();
+    if (this.life.halted) this.#underWay = 0;
+    this.#release();
+  }
+
+  #release(): void {
+    if (this.#underWay > 0) return;
+    this.content.handles--;
+    this.machine.tree.free(this.content);
+  }
+
+  #check(): void {
+    this.life.check();
+    if (!this.#open) throw this.#closedFault();
+  }
+
+  #mayWrite(): void {
+    if (!this.#open) throw this.#closedFault();
+    if (this.readOnly) throw new DiskFault("failed", this.path, "opened for reading only");
+  }
+
+  #closedFault(): DiskFault {
+    return new DiskFault("closed", this.path, "the file is closed");
+  }
+}

@@ -1,0 +1,284 @@
+/** The network of a simulation: machines by name, their ports, the links between them, and how connections are opened. */
+import { addressText } from "../../platform/world/address.js";
+import { NetworkFault, type NetworkFaultCode, NoSuchName, type Remote } from "../../platform/world/network.js";
+import type { KnownNames } from "../../platform/world/known-names.js";
+import type { Life } from "./life.js";
+import { Link, type LinkFaults, type NetworkFaultEffect, NO_LINK_FAULTS, type Station } from "./links.js";
+import { NameServers } from "./name-servers.js";
+import type { Scheduler } from "./scheduler.js";
+import type { SeededRandom } from "./seeded-random.js";
+import { type Keepalive, Socket, type Watch } from "./socket.js";
+
+const FIRST_FREE_PORT = 32_768;
+const LAST_FREE_PORT = 60_999;
+const NAME_MAX_MS = 2_500; // as in src/platform/host
+const RETRY_FIRST_MS = 1_000; // of an unanswered SYN; doubles with each retry
+const LOOPBACK: ReadonlySet<string> = new Set(["", "localhost", "127.0.0.1", "0.0.0.0", "::1", "::"]);
+
+/** What listens on a port. */
+export interface Bound {
+  readonly kind: "bytes" | "rpc";
+  /** The World that serves what was asked for (an rpc's method); null if none does. */
+  ownerFor(hello: string): Life | null;
+  /** A connection was opened; called on that World's thread. */
+  accept(socket: Socket, local: Remote, remote: Remote, hello: string): void;
+}
+
+export interface Dial {
+  readonly from: Station;
+  readonly owner: Life;
+  readonly to: Remote;
+  /** Name cache of the dialling process. A cached name needs no lookup, unless `anew` is set. */
+  readonly names: KnownNames<string>;
+  readonly anew?: boolean;
+  /** The kernel accepts byte connections; an rpc stream opens once the serving process has accepted it. */
+  readonly kind: Bound["kind"];
+  readonly hello: string;
+  readonly keepalive: Keepalive;
+  readonly timeoutMs: number;
+  /** Exactly one of these is called, once, on the dialler's thread. */
+  readonly onOpen: (socket: Socket, local: Remote) => void;
+  readonly onFault: (fault: NetworkFault) => void;
+}
+
+export class Fabric {
+  readonly #stations = new Map<string, Station>();
+  readonly #ports = new Map<Station, Map<number, Bound>>();
+  readonly #nextFree = new Map<Station, number>();
+  readonly #links = new Map<string, Link>();
+  /** All open sockets, for injected resets. */
+  readonly #pairs = new Set<readonly [Socket, Socket, Station, Station]>();
+  readonly #windowBytes: number;
+  readonly names = new NameServers();
+  #sweepAt = 64;
+  #streams = 0;
+  /** Sees every message and may delay it; null if unused. */
+  watch: Watch | null = null;
+
+  constructor(
+    private readonly scheduler: Scheduler,
+    private readonly seeded: SeededRandom,
+    private readonly onEffect: (effect: NetworkFaultEffect, from: string, to: string) => void,
+  ) {
+    this.#windowBytes = seeded.fork("window").pick([32, 128, 256]) * 1024;
+  }
+
+  /** @param host another name for it, for instance the address of a machine that it replaces */
+  alias(host: string, station: Station): void {
+    this.#stations.set(host, station);
+  }
+
+  add(station: Station): void {
+    this.#stations.set(station.name, station);
+    this.#ports.set(station, new Map());
+  }
+
+  /** One direction. */
+  link(from: string, to: string): Link {
+    const key = `${from}>${to}`;
+    let link = this.#links.get(key);
+    if (link === undefined) {
+      link = new Link(this.scheduler, this.seeded.fork(key), this.#station(from), this.#station(to));
+      this.#links.set(key, link);
+    }
+    return link;
+  }
+
+  /** Changes the links between two groups of machines, in both directions by default. */
+  fault(
+    some: readonly string[],
+    others: readonly string[],
+    change: Partial<LinkFaults>,
+    ways: "both" | "there" = "both",
+  ): void {
+    for (const from of some) {
+      for (const to of others) {
+        if (from === to) continue;
+        this.link(from, to).fault(change);
+        if (ways === "both") this.link(to, from).fault(change);
+      }
+    }
+  }
+
+  /** Sets the distance between machines, as a round-trip time. */
+  spread(machines: readonly string[], roundTripMs: number): void {
+    for (const from of machines)
+      for (const to of machines) if (from !== to) this.link(from, to).distanceMs = roundTripMs / 2;
+  }
+
+  /** Ends all link faults. */
+  heal(): void {
+    for (const link of this.#links.values()) link.fault(NO_LINK_FAULTS);
+  }
+
+  /** Breaks the connections between two machines. "reset": both sides see it; "half-open": only the first one does. @returns how many */
+  breakConnections(between: readonly [string, string], how: "reset" | "half-open"): number {
+    const [a, b] = between;
+    let count = 0;
+    for (const [near, far, from, to] of [...this.#pairs]) {
+      const straight = from.name === a && to.name === b;
+      if (!straight && !(from.name === b && to.name === a)) continue;
+      const [first, second] = straight ? [near, far] : [far, near];
+      if (!first.isOpen || !second.isOpen) continue;
+      count++;
+      if (how === "half-open") this.#onThread(first, () => first.halfOpen());
+      else for (const one of [first, second]) this.#onThread(one, () => one.reset());
+    }
+    return count;
+  }
+
+  /** The machine stopped or resumed answering: notifies the streams over its links. */
+  notifyLinks(station: Station): void {
+    for (const link of this.#links.values()) if (link.from === station || link.to === station) link.notifyUsers();
+  }
+
+  /** The machine lost power: its streams are gone without FIN or RST. */
+  vanish(station: Station): void {
+    for (const [near, far, from, to] of [...this.#pairs]) {
+      if (from === station) near.vanish();
+      if (to === station) far.vanish();
+    }
+    this.#ports.set(station, new Map());
+  }
+
+  /** A process is frozen: keepalive probes of its peers get no answer. */
+  suspect(station: Station): void {
+    for (const link of this.#links.values())
+      if (link.from === station || link.to === station) for (const user of [...link.users]) user.linkDown();
+  }
+
+  /** @param port 0 for any; @returns the port, or null if it is taken */
+  bind(station: Station, port: number, bound: Bound): number | null {
+    const ports = this.#ports.get(station) ?? new Map<number, Bound>();
+    const chosen = port === 0 ? this.#freePort(station) : port;
+    if (ports.has(chosen)) return null;
+    ports.set(chosen, bound);
+    return chosen;
+  }
+
+  unbind(station: Station, port: number, bound: Bound): void {
+    const ports = this.#ports.get(station);
+    if (ports?.get(port) === bound) ports.delete(port);
+  }
+
+  dial(dial: Dial): void {
+    const { from, owner, to } = dial;
+    const target = LOOPBACK.has(to.host) ? from : (this.#stations.get(to.host) ?? null);
+    let settled = false;
+    let timeout: (() => void) | null = null;
+    const settle = (atMs: number, act: () => void) =>
+      this.scheduler.at(atMs, owner.thread, () => {
+        if (settled || owner.halted) return;
+        settled = true;
+        timeout?.();
+        act();
+      });
+    const fail = (afterMs: number, code: NetworkFaultCode, detail: string) =>
+      settle(this.scheduler.nowMs + afterMs, () =>
+        dial.onFault(new NetworkFault(code, `${addressText(to)}: ${detail}`)),
+      );
+    if (target === null)
+      return void settle(this.scheduler.nowMs + 1, () =>
+        dial.onFault(new NoSuchName(`${addressText(to)}: no such host`)),
+      );
+    const [there, back] = [this.link(from.name, target.name), this.link(target.name, from.name)];
+    const late = fail(dial.timeoutMs, "timed-out", `no connection within ${dial.timeoutMs} ms`);
+    timeout = () => this.scheduler.cancel(late);
+
+    const attempt = (retryMs: number) => {
+      if (settled || owner.halted) return;
+      if (!there.passesPacket() || !back.passesPacket()) {
+        this.onEffect("dial-unanswered", from.name, target.name);
+        return void this.scheduler.at(this.scheduler.nowMs + retryMs, null, () => attempt(retryMs * 2));
+      }
+      const bound = this.#ports.get(target)?.get(to.port);
+      const answerMs = back.latencyMs();
+      if (there.faults.refuses) this.onEffect("dial-refused", from.name, target.name);
+      if (bound === undefined || bound.kind !== dial.kind || there.faults.refuses)
+        return void fail(answerMs, "refused", "connection refused");
+      const server = bound.ownerFor(dial.hello);
+      if (server === null) return void fail(answerMs, "unreachable", `${dial.hello} is not served there`);
+      const local = { host: target === from ? "127.0.0.1" : from.name, port: this.#freePort(from) };
+      const [near, far] = this.#pair(dial, server, [there, back], target);
+      const forgetNear = owner.keep(() => near.close("reset")); // until the socket is handed over
+      const forgetFar = server.keep(() => far.close("reset"));
+      const open = () => {
+        const openMs = this.scheduler.nowMs + answerMs;
+        far.notBefore(openMs);
+        this.scheduler.at(openMs, owner.thread, () => {
+          forgetNear();
+          if (settled || owner.halted) return near.close("reset");
+          settled = true;
+          timeout?.();
+          dial.onOpen(near, local);
+        });
+      };
+      if (dial.kind === "bytes") open();
+      this.scheduler.at(this.scheduler.nowMs, server.thread, () => {
+        forgetFar();
+        if (dial.kind === "rpc") open();
+        bound.accept(far, to, local, dial.hello);
+      });
+      this.scheduler.trace.note("connect", owner.thread.id, this.scheduler.nowMs, to.port);
+    };
+    const begin = () =>
+      this.scheduler.at(Math.max(owner.thread.nowMs, this.scheduler.nowMs) + there.latencyMs(), null, () =>
+        attempt(RETRY_FIRST_MS),
+      );
+    const isKnown = target === from || (dial.anew !== true && dial.names.of(to.host).length > 0);
+    const found = () => {
+      dial.names.note(to.host, [target.name]);
+      if (!isKnown) begin();
+    };
+    if (!this.names.ask(from.name, found) && !isKnown) {
+      this.onEffect("name-unanswered", from.name, target.name);
+      if (dial.timeoutMs > NAME_MAX_MS) fail(NAME_MAX_MS, "unresolved", "no name server answers");
+    }
+    if (isKnown) begin();
+  }
+
+  #pair(dial: Dial, server: Life, [link, back]: readonly [Link, Link], target: Station): readonly [Socket, Socket] {
+    const describe = {
+      stream: ++this.#streams,
+      kind: dial.kind,
+      dialler: dial.from.name,
+      port: dial.to.port,
+      hello: dial.hello,
+    };
+    const wires = {
+      describe,
+      watch: () => this.watch,
+      scheduler: this.scheduler,
+      link,
+      back,
+      windowBytes: this.#windowBytes,
+      keepalive: dial.keepalive,
+      onEffect: (effect: NetworkFaultEffect) => this.onEffect(effect, dial.from.name, target.name),
+    };
+    const pair = Socket.pair(dial.owner, server, wires);
+    this.#pairs.add([...pair, dial.from, target]);
+    if (this.#pairs.size > this.#sweepAt) {
+      for (const one of this.#pairs) if (!one[0].isOpen && !one[1].isOpen) this.#pairs.delete(one);
+      this.#sweepAt = Math.max(64, this.#pairs.size * 2);
+    }
+    return pair;
+  }
+
+  #onThread(socket: Socket, act: () => void): void {
+    this.scheduler.at(this.scheduler.nowMs, socket.owner.thread, act);
+  }
+
+  #freePort(station: Station): number {
+    const ports = this.#ports.get(station);
+    let next = this.#nextFree.get(station) ?? FIRST_FREE_PORT;
+    while (ports?.has(next) === true) next = next === LAST_FREE_PORT ? FIRST_FREE_PORT : next + 1;
+    this.#nextFree.set(station, next === LAST_FREE_PORT ? FIRST_FREE_PORT : next + 1);
+    return next;
+  }
+
+  #station(name: string): Station {
+    const station = this.#stations.get(name);
+    if (station === undefined) throw new Error(`no machine is called ${name}`);
+    return station;
+  }
+}

@@ -1,0 +1,274 @@
+/**
+ * The directory tree, as processes see it and as it would be after a power loss. Each creation, rename and removal is pending until its
+ * directory is synced. On power loss either a prefix of the pending ones survives (a journal, as in ext4) or any subset (all that POSIX
+ * guarantees); a rename is atomic. Renames that Windows refuses are refused here. Each volume has a journal of its own.
+ */
+import { DiskFault } from "../../platform/world/disk.js";
+import { FileContent } from "./file-content.js";
+import type { SeededRandom } from "./seeded-random.js";
+import { Volume } from "./volume.js";
+
+export type TreeNode = Folder | FileContent;
+
+export class Folder {
+  readonly kind = "directory";
+  readonly entries = new Map<string, TreeNode>();
+  readonly durable = new Map<string, TreeNode>();
+  /** Increase with each change of the entries and of the durable ones, so that readers can cache them. */
+  entriesVersion = 0;
+  durableVersion = 0;
+
+  constructor(readonly volume: Volume) {}
+}
+
+/** How names become durable: "journal" in order, "any" independently of each other. */
+export type NameOrder = "journal" | "any";
+
+interface NameChange {
+  readonly folder: Folder;
+  readonly name: string;
+  readonly node: TreeNode | null;
+}
+
+export type NameOperation = readonly NameChange[];
+
+export class FileTree {
+  readonly root: Folder;
+  /** Besides the root's; inner ones first. */
+  #mounted: readonly Volume[] = [];
+  #pending: NameOperation[] = [];
+
+  constructor(
+    readonly order: NameOrder,
+    capacityBytes: number,
+  ) {
+    this.root = new Folder(new Volume("", capacityBytes));
+  }
+
+  get mounted(): readonly Volume[] {
+    return this.#mounted;
+  }
+
+  volumeAt(path: string): Volume {
+    return this.#mounted.find((volume) => volume.holds(path)) ?? this.root.volume;
+  }
+
+  /** Mounts an empty volume, in place of whatever is at the path. */
+  mount(path: string, capacityBytes: number): Volume {
+    const volume = new Volume(path, capacityBytes);
+    this.makeDirectory(path.slice(0, path.lastIndexOf("/")));
+    const place = this.#place(path);
+    this.#change([{ ...place, node: new Folder(volume) }]);
+    this.completeSync(this.#pendingOn(place.folder.volume));
+    this.#mounted = [volume, ...this.#mounted.filter((other) => !volume.holds(other.path))];
+    return volume;
+  }
+
+  /** @param path absolute, without . and .. */
+  find(path: string): TreeNode | null {
+    let node: TreeNode | undefined = this.root;
+    for (const name of partsOf(path)) {
+      if (node?.kind !== "directory") return null;
+      node = node.entries.get(name);
+    }
+    return node ?? null;
+  }
+
+  findFile(path: string): FileContent | null {
+    const node = this.find(path);
+    if (node?.kind === "directory") throw new DiskFault("failed", path, "not a file");
+    return node;
+  }
+
+  createFile(path: string): FileContent {
+    const { folder, name } = this.#place(path);
+    const file = new FileContent(folder.volume);
+    this.#change([{ folder, name, node: file }]);
+    return file;
+  }
+
+  makeDirectory(path: string): void {
+    let folder = this.root;
+    for (const name of partsOf(path)) {
+      let next = folder.entries.get(name);
+      if (next?.kind === "file") throw new DiskFault("failed", path, "not a directory");
+      if (next === undefined) {
+        next = new Folder(folder.volume);
+        this.#change([{ folder, name, node: next }]);
+      }
+      folder = next;
+    }
+  }
+
+  rename(from: string, to: string): void {
+    const node = this.find(from);
+    if (node === null) throw new DiskFault("missing", from, "no such file");
+    const [source, target] = [this.#place(from), this.#place(to)];
+    if (source.folder === target.folder && source.name === target.name) return;
+    if (node.volume !== target.folder.volume) throw new DiskFault("failed", to, "it is on another file system");
+    const replaced = target.folder.entries.get(target.name);
+    if (replaced !== undefined && replaced.kind !== node.kind)
+      throw new DiskFault("failed", to, "a file cannot replace a directory, nor a directory a file");
+    if (replaced?.kind === "directory" && replaced.entries.size > 0)
+      throw new DiskFault("failed", to, "the folder is not empty");
+    if (replaced?.kind === "file" && replaced.open > 0)
+      throw new DiskFault("failed", to, "Windows does not replace an open file");
+    if (node.kind === "directory" && hasOpenFile(node))
+      throw new DiskFault("failed", from, "Windows does not move a folder with open files");
+    this.#change([
+      { ...source, node: null },
+      { ...target, node },
+    ]);
+  }
+
+  unlink(path: string): void {
+    const node = this.find(path);
+    if (node === null) return;
+    if (node.kind === "directory") throw new DiskFault("failed", path, "is a directory");
+    this.#change([{ ...this.#place(path), node: null }]);
+  }
+
+  removeTree(path: string): void {
+    const node = this.find(path);
+    if (node === null) return;
+    if (node.kind === "directory") for (const name of [...node.entries.keys()]) this.removeTree(`${path}/${name}`);
+    this.#change([{ ...this.#place(path), node: null }]);
+  }
+
+  /** The operations that a sync of this folder covers, including earlier ones on the same names. */
+  beginSync(folder: Folder): readonly NameOperation[] {
+    if (this.order === "journal") return this.#pendingOn(folder.volume);
+    const covered: NameOperation[] = [];
+    const names = new Map<Folder, Set<string>>();
+    for (let i = this.#pending.length - 1; i >= 0; i--) {
+      const operation = this.#pending[i] ?? [];
+      if (!operation.some((change) => change.folder === folder || names.get(change.folder)?.has(change.name) === true))
+        continue;
+      for (const change of operation)
+        names.set(change.folder, (names.get(change.folder) ?? new Set()).add(change.name));
+      covered.unshift(operation);
+    }
+    return covered;
+  }
+
+  /** The operations that a sync of this file covers: it flushes the journal too. */
+  beginSyncOf(file: FileContent): readonly NameOperation[] {
+    return this.order === "journal" ? this.#pendingOn(file.volume) : [];
+  }
+
+  completeSync(covered: readonly NameOperation[]): void {
+    if (covered.length === 0) return;
+    const due = new Set(covered);
+    this.#pending = this.#pending.filter((operation) => {
+      if (!due.has(operation)) return true;
+      keep(operation);
+      return false;
+    });
+  }
+
+  /** Makes all names durable, as for a mount point. */
+  makeDurable(): void {
+    for (const operation of this.#pending) keep(operation);
+    this.#pending = [];
+  }
+
+  /** @returns how many operations are lost */
+  losePower(seeded: SeededRandom, survives: "none" | "all" | "mixed", volume: Volume): number {
+    const pending = this.#pendingOn(volume);
+    this.#pending = this.#pending.filter((operation) => operation[0]?.folder.volume !== volume);
+    const prefix = survives === "none" ? 0 : survives === "all" ? pending.length : seeded.below(pending.length + 1);
+    const kept = pending.filter((_, i) =>
+      this.order === "journal" || survives !== "mixed" ? i < prefix : seeded.chance(0.5),
+    );
+    for (const operation of kept) keep(operation);
+    volume.usedBytes = 0;
+    const root = this.find(volume.path);
+    if (root?.kind === "directory") this.#reread(root, new Set());
+    return pending.length - kept.length;
+  }
+
+  /** All reachable files, by path. */
+  files(view: "entries" | "durable" = "entries"): readonly { readonly path: string; readonly file: FileContent }[] {
+    const found: { path: string; file: FileContent }[] = [];
+    const visit = (folder: Folder, path: string) => {
+      for (const name of [...folder[view].keys()].sort()) {
+        const node = folder[view].get(name);
+        if (node?.kind === "file") found.push({ path: `${path}/${name}`, file: node });
+        else if (node !== undefined) visit(node, `${path}/${name}`);
+      }
+    };
+    visit(this.root, "");
+    return found;
+  }
+
+  durableFile(path: string): FileContent | null {
+    let node: TreeNode | undefined = this.root;
+    for (const name of partsOf(path)) node = node?.kind === "directory" ? node.durable.get(name) : undefined;
+    return node?.kind === "file" ? node : null;
+  }
+
+  /** Frees the space of a file without names and handles. */
+  free(file: FileContent): void {
+    if (file.links === 0 && file.handles === 0) file.volume.usedBytes -= file.size;
+  }
+
+  #pendingOn(volume: Volume): readonly NameOperation[] {
+    return this.#pending.filter((operation) => operation[0]?.folder.volume === volume);
+  }
+
+  #change(operation: NameOperation): void {
+    for (const { folder, name, node } of operation) {
+      const before = folder.entries.get(name);
+      if (node === null) folder.entries.delete(name);
+      else folder.entries.set(name, node);
+      folder.entriesVersion++;
+      if (node?.kind === "file") node.links++;
+      if (before?.kind === "file") {
+        before.links--;
+        if (node !== before && !operation.some((other) => other.node === before)) this.free(before);
+      }
+    }
+    this.#pending.push(operation);
+  }
+
+  #reread(folder: Folder, seen: Set<TreeNode>): void {
+    folder.entries.clear();
+    folder.entriesVersion++;
+    for (const [name, node] of folder.durable) {
+      folder.entries.set(name, node);
+      if (node.kind === "file") {
+        if (!seen.has(node)) node.links = 0;
+        node.links++;
+      }
+      if (seen.has(node)) continue;
+      seen.add(node);
+      if (node.kind === "directory" && node.volume === folder.volume) this.#reread(node, seen);
+    }
+  }
+
+  #place(path: string): { readonly folder: Folder; readonly name: string } {
+    const slash = path.lastIndexOf("/");
+    const name = path.slice(slash + 1);
+    const folder = this.find(path.slice(0, slash));
+    if (name === "") throw new DiskFault("failed", path, "the root has no name");
+    if (folder?.kind !== "directory") throw new DiskFault("missing", path, "no such folder");
+    return { folder, name };
+  }
+}
+
+function hasOpenFile(folder: Folder): boolean {
+  return [...folder.entries.values()].some((node) => (node.kind === "file" ? node.open > 0 : hasOpenFile(node)));
+}
+
+function keep(operation: NameOperation): void {
+  for (const { folder, name, node } of operation) {
+    if (node === null) folder.durable.delete(name);
+    else folder.durable.set(name, node);
+    folder.durableVersion++;
+  }
+}
+
+function partsOf(path: string): readonly string[] {
+  const parts = path.split("/");
+  return parts.includes("") ? parts.filter((part) => part !== "") : parts;
+}

@@ -1,0 +1,44 @@
+/** Log lines, kept as text in the trace if that is enabled. */
+import { isError } from "../../platform/base/realm.js";
+import type { LogFields, Logger } from "../../platform/world/logger.js";
+import type { Life } from "./life.js";
+
+export type LogLevel = "debug" | "info" | "warn" | "error";
+
+/** Null if logging is disabled. */
+export type LogSink = ((level: LogLevel, fields: LogFields, message: string) => void) | null;
+
+export function simLogger(life: Life, sink: LogSink, own: LogFields): Logger {
+  const at = (level: LogLevel) => (fields: LogFields, message: string) => {
+    life.alive();
+    sink?.(level, { ...own, ...fields }, message);
+  };
+  return {
+    debug: at("debug"),
+    info: at("info"),
+    warn: at("warn"),
+    error: at("error"),
+    with(fields) {
+      life.alive();
+      return simLogger(life, sink, { ...own, ...fields });
+    },
+  };
+}
+
+/** JSON, with errors as their fields and causes, and bigints as text. */
+export function fieldsText(fields: LogFields): string {
+  const given = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return `{${given.map(([name, value]) => `${JSON.stringify(name)}:${valueText(value)}`).join(",")}}`;
+}
+
+function valueText(given: unknown): string {
+  try {
+    return JSON.stringify(given, (_, value: unknown) => {
+      if (typeof value === "bigint") return value.toString();
+      if (!isError(value)) return value;
+      return { ...value, name: value.name, message: value.message, cause: value.cause };
+    });
+  } catch (error) {
+    return JSON.stringify(String(error)); // circular: logging must not change the run
+  }
+}

@@ -1,0 +1,341 @@
+/**
+ * The disk of one machine, which outlives its processes: its files, faults and latencies, and what is left after a crash. A killed process leaves
+ * the page cache intact; a power loss leaves what was synced and a random part of the rest.
+ */
+import { createHash } from "node:crypto";
+import { assert } from "../../platform/base/assert.js";
+import type { DiskLock } from "../../platform/world/disk.js";
+import { DiskFault } from "../../platform/world/disk.js";
+import { type DiskFaultEffect, type DiskFaults, NO_DISK_FAULTS } from "./disk-faults.js";
+import { type DiskImage, imageOf, restore } from "./disk-image.js";
+import type { Survival } from "./file-content.js";
+import { FileTree, type NameOrder } from "./file-tree.js";
+import type { Life } from "./life.js";
+import type { Observer } from "./observer.js";
+import type { Scheduler } from "./scheduler.js";
+import type { SeededRandom } from "./seeded-random.js";
+import type { Volume } from "./volume.js";
+
+export interface DiskOptions {
+  /** How names survive a power loss; random if left out. */
+  readonly names?: NameOrder;
+  /** 64 GiB if left out. */
+  readonly capacityBytes?: number;
+  /** Folders that are file systems of their own, with their capacities in bytes. */
+  readonly volumes?: { readonly [path: string]: number };
+  /** See `Disk.ballastBytes`; 0 if left out. */
+  readonly ballastBytes?: number;
+  /** Typical duration of a sync; random from 0.2 to 3 ms if left out. */
+  readonly syncMs?: number;
+}
+
+export type DiskWork = "sync" | "read" | "names";
+
+export const DISK_BYTES = 64 * 2 ** 30;
+/** Slower than this is a stalled disk, which is another fault. */
+const SLOWEST_MS = 10_000;
+const USUAL_MS: { readonly [work in Exclude<DiskWork, "sync">]: number } = { read: 0.08, names: 0.12 };
+
+export class MachineDisk {
+  tree: FileTree;
+  readonly ballastBytes: number;
+  /** Called after a process has created, replaced or removed a name, for faults that wait for a moment. */
+  readonly onNamed = new Set<(path: string) => void>();
+  readonly #syncMs: number;
+  #faults: DiskFaults = NO_DISK_FAULTS;
+  #boots = 0;
+  #held: (() => void)[] = [];
+  readonly #locks = new Map<string, Life>();
+  /** Increases with each change of the durable content, so that checks can skip unchanged disks. */
+  durableVersion = 0;
+
+  constructor(
+    private readonly scheduler: Scheduler,
+    private readonly seeded: SeededRandom,
+    options: DiskOptions,
+    readonly wallMs: () => number,
+    private readonly onEffect: (effect: DiskFaultEffect) => void,
+  ) {
+    this.ballastBytes = options.ballastBytes ?? 0;
+    this.#syncMs = options.syncMs ?? seeded.fork("speed").between(0.2, 3);
+    const order = options.names ?? (seeded.fork("names").chance(0.5) ? "journal" : "any");
+    this.tree = new FileTree(order, options.capacityBytes ?? DISK_BYTES);
+    for (const [path, bytes] of Object.entries(options.volumes ?? {})) this.tree.mount(path, bytes);
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ called by Worlds
+
+  get observer(): Observer | null {
+    return this.scheduler.observer;
+  }
+
+  get bootId(): string {
+    return `boot-${this.#boots}`;
+  }
+
+  /** The volume that holds a path. */
+  volume(path: string): Volume {
+    return this.tree.volumeAt(path);
+  }
+
+  freeBytes(volume: Volume): number {
+    return this.#faults.full ? 0 : volume.freeBytes;
+  }
+
+  /**
+   * An asynchronous call. A change of names takes effect at its start or at its end, at random, so that a crash in between finds either state.
+   * @param act its exceptions reject the promise
+   */
+  later<T>(life: Life, work: DiskWork, act: () => T): Promise<T> {
+    return life.awaited<T>((resolve, reject) => {
+      let outcome: (() => void) | null = null;
+      const carryOut = () => {
+        try {
+          const value = act();
+          outcome = () => resolve(value);
+        } catch (error) {
+          outcome = () => reject(error);
+        }
+      };
+      if (work === "names" && this.seeded.chance(0.5)) carryOut();
+      life.disk.asked();
+      this.#wait(life, work, () => {
+        life.disk.answered();
+        if (outcome === null) carryOut();
+        life.run(outcome ?? (() => undefined));
+      });
+    });
+  }
+
+  /** Called before any call that touches a volume. @throws DiskFault */
+  admit(volume: Volume, path: string): void {
+    if (!volume.failed) return;
+    this.onEffect("volume-failed");
+    throw new DiskFault("failed", path, "input/output error");
+  }
+
+  /** @throws DiskFault */
+  admitWrite(life: Life, volume: Volume, path: string): void {
+    this.occupy(life);
+    this.admit(volume, path);
+    if (this.#faults.writes === "fail") {
+      this.onEffect("write-failed");
+      throw new DiskFault("failed", path, "input/output error");
+    }
+  }
+
+  /** @throws DiskFault */
+  admitGrowth(volume: Volume, path: string, moreBytes: number): void {
+    if (moreBytes <= this.freeBytes(volume)) return;
+    this.onEffect("disk-full");
+    throw new DiskFault("full", path, "no space left");
+  }
+
+  /** @throws DiskFault */
+  admitRead(volume: Volume, path: string): void {
+    this.admit(volume, path);
+    if (this.#faults.reads === "ok") return;
+    this.onEffect("read-failed");
+    throw new DiskFault("failed", path, "input/output error");
+  }
+
+  /** Blocks the thread for the duration of a synchronous call. */
+  occupy(life: Life): void {
+    if (this.#faults.callMs === 0) return;
+    this.onEffect("call-slow");
+    life.thread.spend(this.seeded.around(this.#faults.callMs));
+  }
+
+  /** Outcome of a sync that ends now. */
+  syncOutcome(volume = this.tree.root.volume): "ok" | "fail" | "lie" {
+    if (volume.failed) {
+      this.onEffect("volume-failed");
+      return "fail";
+    }
+    const { syncs } = this.#faults;
+    if (syncs !== "lie") this.durableVersion++;
+    if (syncs === "ok") return "ok";
+    this.onEffect(syncs === "lie" ? "sync-lied" : "sync-failed");
+    if (syncs === "fail-once") this.#faults = { ...this.#faults, syncs: "ok" };
+    return syncs === "lie" ? "lie" : "fail";
+  }
+
+  /** A sync that outlives its volume says nothing about the one in its place. */
+  syncFailed(life: Life, volume: Volume, path: string): void {
+    if (this.volume(path) === volume) this.observer?.syncFailed(this, path, life);
+  }
+
+  named(path: string): void {
+    this.observer?.named(this, path);
+    for (const listener of this.onNamed) listener(path);
+  }
+
+  drawBelow(end: number): number {
+    return this.seeded.below(end);
+  }
+
+  lock(life: Life, path: string): DiskLock | null {
+    if (this.#locks.has(path)) return null;
+    this.#locks.set(path, life);
+    const free = () => void (this.#locks.get(path) === life && this.#locks.delete(path));
+    const forget = life.keep(free);
+    return {
+      release: () =>
+        this.later(life, "names", () => {
+          forget();
+          free();
+        }),
+    };
+  }
+
+  #wait(life: Life, work: DiskWork, done: () => void): void {
+    if (this.#faults.stalled) {
+      this.onEffect("disk-stalled");
+      this.#held.push(() => this.#wait(life, work, done));
+      return;
+    }
+    if (this.#faults.slowness > 1) this.onEffect("disk-slow");
+    const usualMs = (work === "sync" ? this.#syncMs : USUAL_MS[work]) * this.#faults.slowness;
+    this.scheduler.at(
+      life.thread.nowMs + this.seeded.around(usualMs, Math.min(usualMs * 20, SLOWEST_MS)),
+      life.thread,
+      done,
+    );
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ called by the simulation
+
+  get faults(): DiskFaults {
+    return this.#faults;
+  }
+
+  /** Changes some of the faults; the others stay. */
+  fault(change: Partial<DiskFaults>): void {
+    this.#faults = { ...this.#faults, ...change };
+    if (this.#faults.stalled) return;
+    const held = this.#held;
+    this.#held = [];
+    for (const resume of held) resume();
+  }
+
+  /** No process may run. @param survives how much of the unsynced data; random if left out. @returns what was lost */
+  losePower(survives?: Survival): { readonly pages: number; readonly names: number } {
+    this.#boots++;
+    this.durableVersion++;
+    this.#held = [];
+    this.#locks.clear();
+    const lost = this.#loseUnsynced(survives ?? this.#drawSurvival(), [this.tree.root.volume, ...this.tree.mounted]);
+    this.observer?.invalidated(this);
+    return lost;
+  }
+
+  /** One volume loses what it has not synced, and the boot id stays. No process may run. */
+  remount(path: string): void {
+    this.durableVersion++;
+    this.#loseUnsynced(this.#drawSurvival(), [this.volume(path)]);
+    this.observer?.remounted(this, path, "same");
+  }
+
+  #loseUnsynced(survival: Survival, volumes: readonly Volume[]): { readonly pages: number; readonly names: number } {
+    let names = 0;
+    for (const volume of volumes) names += this.tree.losePower(this.seeded, survival, volume);
+    let pages = 0;
+    for (const file of new Set(this.tree.files().map((one) => one.file))) {
+      if (!volumes.includes(file.volume)) continue;
+      pages += file.losePower(this.seeded, survival);
+      file.volume.usedBytes += file.size;
+    }
+    if (pages > 0) this.onEffect("page-lost");
+    if (names > 0) this.onEffect("name-lost");
+    return { pages, names };
+  }
+
+  #drawSurvival(): Survival {
+    const draw = this.seeded.below(20);
+    return draw < 4 ? "none" : draw === 4 ? "all" : "mixed";
+  }
+
+  /** Replaces the disk by an empty one. No process may run. */
+  wipe(): void {
+    const { order, root, mounted } = this.tree;
+    this.tree = new FileTree(order, root.volume.capacityBytes);
+    for (const { path, capacityBytes } of mounted.toReversed()) this.tree.mount(path, capacityBytes);
+    this.durableVersion++;
+    this.#locks.clear();
+    this.#held = [];
+    this.onEffect("disk-wiped");
+    this.observer?.invalidated(this);
+  }
+
+  /** Replaces one mounted volume by an empty one that works, also while processes run. Their handles on the old one fail. */
+  replaceVolume(path: string): void {
+    const old = this.volume(path);
+    assert(old.path === path, `a volume is mounted at ${path}`);
+    old.failed = true;
+    this.tree.mount(path, old.capacityBytes);
+    for (const locked of [...this.#locks.keys()]) if (old.holds(locked)) this.#locks.delete(locked);
+    this.durableVersion++;
+    this.onEffect("volume-replaced");
+    this.observer?.remounted(this, path, "empty");
+  }
+
+  image(): DiskImage {
+    return imageOf(this.tree, this.#boots);
+  }
+
+  /** Replaces the disk by a copy. No process may run. */
+  load(image: DiskImage): void {
+    this.wipe();
+    this.#boots = image.boots;
+    restore(this.tree, image);
+  }
+
+  /** Writes a file durably while no process runs. */
+  replaceFile(path: string, bytes: Uint8Array): void {
+    this.tree.makeDirectory(path.slice(0, path.lastIndexOf("/")));
+    const file = this.tree.findFile(path) ?? this.tree.createFile(path);
+    file.volume.usedBytes += bytes.length - file.size;
+    file.truncate(0);
+    file.write(0, [bytes]);
+    file.completeSync(file.beginSync());
+    this.tree.makeDurable();
+    this.durableVersion++;
+    this.observer?.invalidated(this);
+  }
+
+  /** @returns false if there is no such byte on disk */
+  flipBit(path: string, position: number, bit: number): boolean {
+    const flipped = this.tree.durableFile(path)?.flip(position, bit) ?? false;
+    if (flipped) this.durableVersion++;
+    if (flipped) this.onEffect("bit-flipped");
+    if (flipped) this.observer?.invalidated(this);
+    return flipped;
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ called by checks
+
+  /** Paths of all durable files. */
+  durablePaths(): readonly string[] {
+    return this.tree.files("durable").map((one) => one.path);
+  }
+
+  /** Durable content of a file; null if its name is not durable. */
+  durable(path: string): Uint8Array | null {
+    const file = this.tree.durableFile(path);
+    return file === null ? null : new Uint8Array(file.peekDurable());
+  }
+
+  /** Content of a file as processes see it; null if there is none. */
+  cached(path: string): Uint8Array | null {
+    const node = this.tree.find(path);
+    return node?.kind === "file" ? node.bytes() : null;
+  }
+
+  /** Paths and bytes of all durable files. */
+  hash(): string {
+    const hash = createHash("sha256");
+    for (const { path, file } of this.tree.files("durable"))
+      hash.update(`${path}\0${file.durableSize}\0`).update(file.peekDurable());
+    return hash.digest("hex").slice(0, 32);
+  }
+}

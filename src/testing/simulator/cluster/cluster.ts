@@ -1,0 +1,105 @@
+/**
+ * Nodes 1 to n on machines "n1" to "nn", with default settings and those of a plan, and the ZooKeeper ensemble if there is one. A process that ends is
+ * restarted after a while, as by an init system.
+ */
+import type { MachineHalt } from "../../sim-host/machine.js";
+import type { SeededRandom } from "../../sim-host/seeded-random.js";
+import type { Simulation } from "../../sim-host/simulation.js";
+import type { Plan } from "../plan/plan.js";
+import { CONNECT, EnsembleMember, memberName, MEMBERS } from "./ensemble-member.js";
+import type { Host } from "./host.js";
+import { BROKER_PORT, CONTROLLER_PORT, DATA, SimNode } from "./node.js";
+
+/** Default for plans, as long as the session timeout with a quorum. */
+const SESSION_MS = "3000";
+const RESTART_MS = 800; // default for plans
+
+export class SimCluster {
+  readonly nodes: readonly SimNode[];
+  /** Empty if the nodes are a Raft quorum. */
+  readonly ensemble: readonly EnsembleMember[];
+  /** Processes that ended by an error, not killed by the plan. Only an injected disk fault explains one. */
+  readonly failures: MachineHalt[] = [];
+  readonly #seeded: SeededRandom;
+  /** Hosts with a scheduled restart. */
+  readonly #returning = new Set<Host>();
+  readonly #restartMs: readonly number[] | null;
+
+  constructor(
+    readonly sim: Simulation,
+    plan: Pick<Plan, "nodes" | "settings" | "racks" | "restartMs" | "coordination">,
+  ) {
+    this.#seeded = sim.seeded.fork("restarts");
+    this.#restartMs = plan.restartMs ?? null;
+    const ids = Array.from({ length: plan.nodes }, (_, i) => i + 1);
+    const onZooKeeper = plan.coordination === "zookeeper";
+    const voters = ids.map((id) => `${id}@n${id}:${CONTROLLER_PORT}`).join(",");
+    this.nodes = ids.map((id) => {
+      const replicas = String(Math.min(3, plan.nodes));
+      const coordination = onZooKeeper
+        ? {
+            "kontiki.coordination": "zookeeper",
+            "zookeeper.connect": CONNECT,
+            "zookeeper.session.timeout.ms": SESSION_MS,
+            listeners: `PLAINTEXT://n${id}:${BROKER_PORT}`,
+          }
+        : {
+            "process.roles": "broker,controller",
+            "controller.quorum.voters": voters,
+            "controller.listener.names": "CONTROLLER",
+            listeners: `PLAINTEXT://n${id}:${BROKER_PORT},CONTROLLER://n${id}:${CONTROLLER_PORT}`,
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+          };
+      const rack = plan.racks?.[id - 1];
+      const settings = {
+        "node.id": String(id),
+        ...coordination,
+        ...(rack === undefined ? {} : { "broker.rack": rack }),
+        "log.dirs": DATA,
+        "default.replication.factor": replicas,
+        "min.insync.replicas": plan.nodes >= 3 ? "2" : "1",
+        "offsets.topic.replication.factor": replicas,
+        ...plan.settings,
+      };
+      return new SimNode(id, sim.machine(`n${id}`), new Map(Object.entries(settings)));
+    });
+    this.ensemble = onZooKeeper ? MEMBERS.map((id) => new EnsembleMember(id, sim.machine(memberName(id)))) : [];
+    sim.onHalt = (halt) => this.#ended(halt);
+  }
+
+  node(id: number): SimNode {
+    const node = this.nodes[id - 1];
+    if (node === undefined) throw new Error(`unknown node ${id}`);
+    return node;
+  }
+
+  get bootstrap(): readonly { readonly host: string; readonly port: number }[] {
+    return this.nodes.map((node) => ({ host: node.machine.name, port: BROKER_PORT }));
+  }
+
+  member(id: number): EnsembleMember {
+    const member = this.ensemble[id - 1];
+    if (member === undefined) throw new Error(`unknown ensemble member ${id}`);
+    return member;
+  }
+
+  start(): void {
+    for (const host of [...this.ensemble, ...this.nodes]) host.start();
+  }
+
+  #ended(halt: MachineHalt): void {
+    const host = [...this.nodes, ...this.ensemble].find((one) => one.machine.name === halt.machine);
+    if (host === undefined) return;
+    if (halt.cause !== undefined) this.failures.push(halt);
+    if (this.#returning.has(host)) return; // called for each of its Worlds
+    this.#returning.add(host);
+    const delayMs = this.#seeded.around(
+      this.#restartMs === null ? RESTART_MS : this.#seeded.pick(this.#restartMs),
+      10_000,
+    );
+    this.sim.at(this.sim.nowMs + delayMs, () => {
+      this.#returning.delete(host);
+      if (host.wanted && host.machine.powered && !host.isUp) host.start();
+    });
+  }
+}

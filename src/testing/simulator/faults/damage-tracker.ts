@@ -1,0 +1,292 @@
+/**
+ * Tracks damaged disks, to prevent more damage than the cluster is built to survive. A disk may be wiped, or bits of it flipped, only while
+ * every committed entry of the quorum stays intact on a majority of voters without it, and every acknowledged record on another member of ISR or
+ * ELR. A node counts as damaged until it is repaired: no flipped bit is left on its disk, the quorum's leader knows that it has all committed
+ * entries, and it has registered again and is in the ISR of each of its partitions. Both are determined from the running nodes; while that is
+ * not possible, no disk may be damaged and none counts as repaired. With ZooKeeper, brokers' disks hold no quorum log.
+ */
+import { InvariantError } from "../../../platform/base/assert.js";
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { MetadataImage } from "../../../controller/metadata/image.js";
+import type { QuorumInspection } from "../../../controller/raft/quorum.js";
+import { isFull } from "../../../platform/world/disk.js";
+import type { SimCluster } from "../cluster/cluster.js";
+import type { SimNode } from "../cluster/node.js";
+import {
+  activeController,
+  controllerAmong,
+  type ControllerView,
+  controllerViews,
+  electedControllers,
+  partitionsOf,
+} from "../controllers.js";
+import type { FileContent } from "../../sim-host/file-content.js";
+import type { FileTree } from "../../sim-host/file-tree.js";
+import type { Removals } from "../run.js";
+import type { Simulation } from "../../sim-host/simulation.js";
+
+interface Flip {
+  readonly file: FileContent;
+  readonly position: number;
+  readonly bit: number;
+  readonly before: number;
+}
+
+interface Damage {
+  /** Broker epoch at the time of the damage; a repaired node has a newer one. Null if one volume was replaced while the broker ran. */
+  brokerEpoch: bigint | null;
+  readonly flips: Flip[];
+  /** Since when its node has not run for RUNS_AFTER_MS; null while it does. */
+  downSinceMs: number | null;
+  /** The latest process of the node, and when it was first seen. */
+  seen: { readonly incarnation: object | null; readonly sinceMs: number };
+}
+
+/** How long after a disk fault a process may still fail because of it: a stalled disk reports errors late. */
+const AFTERMATH_MS = 30_000;
+/** Errors that are bugs, whatever the state of the disk. */
+const BUGS = [InvariantError, TypeError, RangeError, ReferenceError] as const;
+/** A node that does not start with its damaged disk for so long gets an empty one, as an operator would do. */
+const REPLACE_AFTER_MS = 15_000;
+/** A node has accepted its disk once its broker has run for so long: it learns only from its controllers whether the cluster id matches. */
+const RUNS_AFTER_MS = 3_000;
+
+export class DamageTracker {
+  readonly #damaged = new Map<number, Damage>();
+  /** Voters that clients have removed from the quorum or are removing. */
+  readonly #removed = new Set<number>();
+  /** Node → until when its disk fails calls; Infinity during the fault. */
+  readonly #failing = new Map<number, { untilMs: number; holds: number }>();
+
+  constructor(
+    readonly sim: Simulation,
+    readonly cluster: SimCluster,
+  ) {}
+
+  // ------------------------------------------------------------------------------------------------------------ excuses
+
+  isDamaged(node: number): boolean {
+    return this.#damaged.has(node);
+  }
+
+  /** Whether an injected fault explains that a process has just failed: a failed sync or write, detected corruption. A bug is never excused, and neither is a full disk. */
+  explainsFailure(node: number, cause: unknown): boolean {
+    if (BUGS.some((bug) => cause instanceof bug) || isFull(cause)) return false;
+    const failing = this.#failing.get(node);
+    return this.#damaged.has(node) || (failing !== undefined && failing.untilMs + AFTERMATH_MS >= this.sim.nowMs);
+  }
+
+  readonly removals: Removals = {
+    begin: (node) => {
+      const allowed = this.#quorumWithout(node) !== null;
+      if (allowed) this.#removed.add(node);
+      return allowed;
+    },
+    end: (node) => void this.#removed.delete(node),
+  };
+
+  get removedNodes(): readonly number[] {
+    return [...this.#removed].sort((a, b) => a - b);
+  }
+
+  get damagedNodes(): readonly number[] {
+    return [...this.#damaged.keys()].sort((a, b) => a - b);
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ called by fault injectors
+
+  /** Notes that calls of its disk fail until the result is called. */
+  beginFailing(node: number): () => void {
+    const failing = this.#failing.get(node) ?? { untilMs: 0, holds: 0 };
+    this.#failing.set(node, failing);
+    failing.holds++;
+    failing.untilMs = Infinity;
+    return () => {
+      if (--failing.holds === 0) failing.untilMs = this.sim.nowMs;
+    };
+  }
+
+  /** Whether this node's disk may be wiped or damaged now. */
+  mayDamage(id: number): boolean {
+    const image = this.#committedWithout(id);
+    if (image === null) return false;
+    for (const [{ replicas, isr, elr }] of partitionsOf(image)) {
+      const isKept = [...isr, ...elr].some((one) => one !== id && !this.#damaged.has(one));
+      if (replicas.includes(id as NodeId) && !isKept) return false;
+    }
+    return true;
+  }
+
+  wipe(id: number): void {
+    this.#declare(id);
+    this.cluster.node(id).machine.disk.wipe();
+  }
+
+  replaceVolume(id: number, path: string): void {
+    const node = this.cluster.node(id);
+    const wasDamaged = (this.#damaged.get(id)?.brokerEpoch ?? null) !== null;
+    const damage = this.#declare(id);
+    if (node.isUp && !wasDamaged) damage.brokerEpoch = null;
+    node.machine.disk.replaceVolume(path);
+  }
+
+  /** @returns false if there is no such byte on disk */
+  flip(id: number, path: string, position: number, bit: number): boolean {
+    const { disk } = this.cluster.node(id).machine;
+    const file = disk.tree.durableFile(path);
+    const before = file?.peekDurable()[position];
+    if (file === null || before === undefined) return false;
+    this.#declare(id).flips.push({ file, position, bit, before }); // declared before observers see the change
+    return disk.flipBit(path, position, bit);
+  }
+
+  /** Checks for completed repairs. Called periodically. */
+  checkRepairs(): void {
+    for (const id of this.damagedNodes) {
+      this.#replaceIfRefused(id);
+      if (this.lacks(id) === null) this.#damaged.delete(id);
+    }
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ judging
+
+  #declare(id: number): Damage {
+    let damage = this.#damaged.get(id);
+    const image = this.#newest()?.image ?? controllerAmong(this.cluster)?.image;
+    const epoch = image?.broker(id as NodeId)?.epoch ?? -1n; // ids of the plan are node ids
+    if (damage === undefined) {
+      damage = {
+        brokerEpoch: epoch,
+        flips: [],
+        downSinceMs: null,
+        seen: { incarnation: null, sinceMs: this.sim.nowMs },
+      };
+      this.#damaged.set(id, damage);
+    }
+    damage.brokerEpoch ??= epoch;
+    return damage;
+  }
+
+  /** Replaces the disk of a node that keeps failing to start with it, as an operator would do. That loses no more than the damage did. */
+  #replaceIfRefused(id: number): void {
+    const damage = this.#damaged.get(id);
+    const node = this.cluster.node(id);
+    if (damage === undefined || !node.wanted) return;
+    const { nowMs } = this.sim;
+    if (damage.seen.incarnation !== node.current) damage.seen = { incarnation: node.current, sinceMs: nowMs };
+    const rejected = isRejected(node);
+    const started = node.isUp && node.current !== null && node.current.broker !== null && !rejected;
+    const runs = started && nowMs - damage.seen.sinceMs >= RUNS_AFTER_MS;
+    damage.downSinceMs = runs ? null : (damage.downSinceMs ?? nowMs);
+    if (
+      (node.isUp && !rejected) ||
+      damage.downSinceMs === null ||
+      nowMs - damage.downSinceMs < REPLACE_AFTER_MS ||
+      !node.machine.powered
+    )
+      return;
+    damage.downSinceMs = null;
+    this.sim.say(node.machine.name, () => "damaged disk replaced: the node does not start with it");
+    node.machine.crash();
+    node.machine.disk.wipe();
+  }
+
+  /** @returns the commit index, if a majority of the voters has all committed entries without this node; otherwise null */
+  #quorumWithout(id: number): number | null {
+    const size = this.cluster.nodes.length;
+    const minority = Math.floor((size - 1) / 2);
+    const lost = new Set([...this.#damaged.keys(), ...this.#removed, id]);
+    if (lost.size > minority) return null;
+    const quorums = this.#quorums();
+    const committed = Math.max(0, ...quorums.map((one) => one.commitIndex));
+    const whole = quorums.filter(
+      (one) => !lost.has(one.nodeId) && one.standing === "voter" && !one.repairing && one.durableIndex >= committed,
+    );
+    return whole.length < size - minority ? null : committed;
+  }
+
+  /** @returns the committed metadata, if the cluster has it without this node; null if that is not certain */
+  #committedWithout(id: number): MetadataImage | null {
+    if (this.cluster.ensemble.length > 0) {
+      const [elected, second] = electedControllers(this.cluster);
+      return elected !== undefined && second === undefined && elected.open === 0 ? elected.image : null;
+    }
+    const committed = this.#quorumWithout(id);
+    const newest = committed === null ? undefined : this.#newest();
+    return newest !== undefined && newest.quorum.appliedIndex >= (committed ?? 0) ? newest.image : null;
+  }
+
+  /** @returns why a node does not count as repaired; null if it does, or was never damaged */
+  lacks(id: number, { flips = true }: { readonly flips?: boolean } = {}): string | null {
+    const damage = this.#damaged.get(id);
+    if (damage === undefined) return null;
+    const { machine } = this.cluster.node(id);
+    const [flip] = damage.flips.flatMap((one) => remaining(machine.disk.tree, one) ?? []);
+    if (flips && flip !== undefined) return `${flip} of node ${id} is still flipped`;
+    const lacking = this.cluster.ensemble.length > 0 ? null : this.#lacksOfQuorum(id);
+    if (lacking !== null) return lacking;
+    const image = controllerAmong(this.cluster)?.image ?? null;
+    const broker = image?.broker(id as NodeId) ?? null;
+    if (image === null || broker === null || broker.fenced || broker.epoch <= (damage.brokerEpoch ?? -1n))
+      return `broker ${id} has not registered again`;
+    for (const [{ replicas, isr, index }, topic] of partitionsOf(image))
+      if (replicas.includes(id as NodeId) && !isr.includes(id as NodeId))
+        return `broker ${id} is not in the ISR of ${topic}-${index}`;
+    return this.cluster.node(id).folders.length > 1 ? lacksOfFolders(this.cluster, id, image) : null;
+  }
+
+  #lacksOfQuorum(id: number): string | null {
+    const quorums = this.#quorums();
+    const own = quorums.find((one) => one.nodeId === id);
+    if (own === undefined) return `node ${id} does not run`;
+    if (own.standing !== "voter" || own.repairing)
+      return `node ${id} is ${own.repairing ? "repairing its log" : `a ${own.standing}`}`;
+    const leader = activeController(controllerViews(this.cluster))?.quorum;
+    if (leader === undefined) return "the quorum has no leader";
+    const seen = leader.voters.find((one) => one.id === id);
+    if (seen === undefined || seen.directoryId !== own.directoryId)
+      return `the quorum's leader does not know node ${id} as a voter`;
+    if (seen.matchIndex < leader.commitIndex || own.durableIndex < leader.commitIndex)
+      return `node ${id} holds entries up to ${seen.matchIndex} of ${leader.commitIndex}`;
+    return null;
+  }
+
+  #quorums(): readonly QuorumInspection[] {
+    return controllerViews(this.cluster).map(({ quorum }) => quorum);
+  }
+
+  /** The controller with the newest applied metadata. */
+  #newest(): ControllerView | undefined {
+    return controllerViews(this.cluster).toSorted((a, b) => b.quorum.appliedIndex - a.quorum.appliedIndex)[0];
+  }
+}
+
+/** A broker gives up a folder without registering again, and the controller may not know of it yet. */
+function lacksOfFolders(cluster: SimCluster, id: number, image: MetadataImage): string | null {
+  const [offline] = cluster.node(id).offlineFolders;
+  if (offline !== undefined) return `${offline} of node ${id} is offline`;
+  for (const [{ replicas, leader, index }, topic] of partitionsOf(image)) {
+    if (!replicas.includes(id as NodeId)) continue;
+    const [own, led] = [id, leader ?? id].map((one) => {
+      const { isUp, current } = cluster.node(one);
+      const rows = isUp ? current?.broker?.inspectReplicas().partitions : undefined;
+      return rows?.find((row) => row.topic === topic && row.partition === index);
+    });
+    if (own === undefined || led === undefined || own.end < led.highWatermark)
+      return `broker ${id} has not all of ${topic}-${index}`;
+  }
+  return null;
+}
+
+/** @returns where a flipped bit still is on disk, even if its file was renamed since; null if it is gone */
+function remaining(tree: FileTree, { file, position, before }: Flip): string | null {
+  const at = file.durableSize > position && file.peekDurable()[position] !== before;
+  const found = at ? tree.files("durable").find((one) => one.file === file) : undefined;
+  return found === undefined ? null : `byte ${position} of ${found.path}`;
+}
+
+/** It runs and reaches ZooKeeper but does not join: its disk has another cluster id or node id. */
+function isRejected({ isUp, current }: SimNode): boolean {
+  const seen = isUp ? current?.zookeeper?.inspect() : undefined;
+  return seen?.epoch === null && seen.zookeeper?.state === "connected";
+}

@@ -1,0 +1,52 @@
+/** Defines invariants, and attaches them to a run. */
+import { type Probes, ProbeObserver } from "../probes/probes.js";
+import type { Plan } from "../plan/plan.js";
+import { type Phase, type Run, textOf } from "../run.js";
+import { watchCoverage } from "../coverage/watch.js";
+import type { Listeners } from "../probes/listeners.js";
+
+export interface Invariant {
+  /** The file's name. */
+  readonly name: string;
+  /** Origin of the property: a KIP, a KAFKA issue, a paper, or a rule of Kafka. */
+  readonly source: string;
+  /** The property in a sentence or two, for docs/invariants.md. */
+  readonly says: string;
+  /** Set if it applies only with this coordinator. */
+  readonly only?: Plan["coordination"];
+  /** @param violate reports a violation; does not throw */
+  watch(run: Run, probes: Probes, violate: (text: string) => void): Checker | void;
+}
+
+/** Periodic checks of an invariant, where events of the probes are not enough. */
+export interface Checker {
+  /** Called after each event, once its promises have settled. Must be cheap. */
+  onEvent?(): void;
+  /** Called once a second, for expensive checks. */
+  scan?(): void;
+  /** Called at the end of a phase, before its faults end. */
+  atEnd?(phase: Phase): void;
+}
+
+/** Checks what was emitted during an event after it, when the probes have read the state of the nodes. */
+export function checkAfterEvent<T>(event: Listeners<T>, check: (what: T) => void): Checker {
+  const due: T[] = [];
+  event.on((what) => void due.push(what));
+  return {
+    onEvent() {
+      if (due.length > 0) due.splice(0).forEach(check);
+    },
+  };
+}
+
+/** Attaches invariants and coverage to a run. Call it before the nodes start. */
+export function watchAll(run: Run, invariants: readonly Invariant[]): readonly Checker[] {
+  const watching = new ProbeObserver(run, (error) => run.violate("evidence", textOf(error)));
+  watchCoverage(run, watching.probes);
+  const { coordination = "raft" } = run.plan;
+  const checkers = invariants
+    .filter(({ only }) => only === undefined || only === coordination)
+    .flatMap((one) => one.watch(run, watching.probes, (text) => run.violate(one.name, text)) ?? []);
+  const looking: Checker = { onEvent: () => watching.afterEvent(), scan: () => watching.lookAtAll() };
+  return [looking, ...checkers];
+}

@@ -1,0 +1,82 @@
+/** Finds leaks: after a run, once the clients are gone, each node must have no more open timers, connections and streams than an idle one. */
+import { parseFolderName } from "../../broker/log/files/file-names.js";
+import { isFuture, MOVING_IN, MOVING_OUT } from "../../broker/log/move/move-names.js";
+import type { SimCluster } from "./cluster/cluster.js";
+import type { SimNode } from "./cluster/node.js";
+import type { WorldCounts } from "../sim-host/world.js";
+
+type Counted = Exclude<keyof WorldCounts, "calls" | "files">;
+
+/** Limits for one World of an idle node, by the number of nodes and of partitions. */
+const AT_REST: { readonly [what in Counted]: (nodes: number, partitions: number, role: string) => number } = {
+  timers: (nodes, partitions, role) => (role === "controller" ? 10 : 30 + 6 * nodes + 4 * partitions),
+  connections: (nodes) => 4 * nodes + 4,
+  sharedConnections: (nodes) => 2 * (nodes - 1), // each broker fetches from each other one over a single connection
+  listeners: () => 2,
+  // A broker has its session and its metadata feed; a controller one to and one from each other voter, and at most the sessions and feeds of all brokers.
+  streams: (nodes, _, role) => (role === "broker" ? 2 : 4 * nodes - 2),
+  spareHandles: () => 0, // the number of open files is limited by their cache
+  queuedBytes: () => 64 * 1024,
+  pending: () => 8,
+  waiting: () => 4,
+};
+
+/** Any broker may be the controller, which has a stream to each broker. */
+const MORE_ON_ZOOKEEPER: { readonly [what in Counted]?: (nodes: number) => number } = {
+  timers: () => 10,
+  connections: () => 1,
+  sharedConnections: () => 1,
+  streams: (nodes) => nodes,
+};
+
+/**
+ * @param of "others" leaves out connections and the timers of delayed removals, which both take longer to go; "removals" counts those timers too
+ * @returns the first count above its limit
+ */
+export function leakIn({ nodes, ensemble }: SimCluster, of: "others" | "removals" | "connections"): string | null {
+  for (const node of nodes) {
+    const { id, isUp, current, machine } = node;
+    const left = leftOfMove(node);
+    if (left !== null) return `node ${id} has ${left}, though nothing moves between its folders`;
+    if (!isUp || current === null) return `node ${id} is down`;
+    const image = current.controller?.inspect().image ?? current.zookeeper?.image;
+    const partitions =
+      image === undefined ? 0 : [...image.topics()].reduce((sum, topic) => sum + topic.partitionCount, 0);
+    for (const [world, counts] of Object.entries(machine.inspect())) {
+      for (const [what, bound] of Object.entries(AT_REST) as [Counted, (typeof AT_REST)[Counted]][]) {
+        // its own keys
+        if ((what === "connections") !== (of === "connections")) continue;
+        const role = world.slice(world.lastIndexOf("/") + 1);
+        const most =
+          bound(nodes.length, partitions, role) +
+          (of === "others" && what === "timers" && role === "broker" ? waitingRemovals(node) : 0) +
+          (ensemble.length > 0 ? (MORE_ON_ZOOKEEPER[what]?.(nodes.length) ?? 0) : 0);
+        if (counts[what] > most) return `${world} has ${counts[what]} ${what}, an idle one has at most ${most}`;
+      }
+    }
+  }
+  return null;
+}
+
+/** Each has a timer until `file.delete.delay.ms` is over, and compaction may have left many just now. */
+function waitingRemovals({ current }: SimNode): number {
+  const directories = current?.broker?.services.replicas.directories.online ?? [];
+  return directories.reduce((sum, one) => sum + one.inspect().waitingRemovals, 0);
+}
+
+/** A copy, a marker, or a second folder of one partition. An empty `-future` folder only notes a move for the next start. */
+function leftOfMove({ folders, machine }: SimNode): string | null {
+  const seen = new Set<string>();
+  for (const path of folders) {
+    const root = machine.disk.tree.find(path);
+    for (const [name, node] of root?.kind === "directory" ? root.entries : []) {
+      const isCopy = isFuture(name) && node.kind === "directory" && node.entries.size > 0;
+      if (isCopy || seen.has(name)) return `${path}/${name}`;
+      if (node.kind !== "directory" || parseFolderName(name) === null) continue;
+      seen.add(name);
+      const marker = [MOVING_IN, MOVING_OUT].find((one) => node.entries.has(one));
+      if (marker !== undefined) return `${path}/${name}/${marker}`;
+    }
+  }
+  return null;
+}

@@ -1,0 +1,321 @@
+/**
+ * What clients did and saw, by time: each operation as `invoke`, then `ok`, `fail` or `info` (it may have happened, or may still happen), and the
+ * responses of brokers. The rules check each entry as it is added.
+ */
+import type { Uuid } from "../../../platform/base/ids.js";
+import type { ShareEntry } from "./share-history.js";
+
+/** One partition of a topic, identified by the topic's id. */
+export interface Partition {
+  readonly number: number;
+  readonly topic: string;
+  readonly topicId: Uuid;
+  readonly index: number;
+  readonly text: string;
+}
+
+/** One session of a producer: its values are numbered consecutively, and it has one producer id if it is idempotent. */
+export interface Writer {
+  readonly number: number;
+  readonly client: string;
+  readonly idempotent: boolean;
+  readonly perBatch: number;
+  readonly writes: Write[];
+}
+
+export type Outcome = "ok" | "fail" | "info";
+/** Start or outcome of an operation. */
+type Step = "invoke" | Outcome;
+
+/** What became of an operation. */
+export interface Operation {
+  outcome: "open" | Outcome;
+  endedMs: number;
+  why: string;
+}
+
+/** One epoch of a transactional producer. */
+export interface Identity {
+  readonly transactionalId: string;
+  readonly producerId: bigint;
+  readonly epoch: number;
+  /** Times of the request that assigned the epoch (InitProducerId or EndTxn) and of its response. */
+  readonly invokedMs: number;
+  readonly givenMs: number;
+}
+
+/** Outcomes: `ok`: ended as requested; `fail`: will not be committed; `info`: may be committed. */
+export interface Transaction extends Operation {
+  readonly number: number;
+  readonly client: string;
+  readonly identity: Identity;
+  readonly writes: Write[];
+  /** The requested end. */
+  asked: "nothing" | "commit" | "abort";
+  /** Time of the first request to end it, and number of requests. */
+  askedMs: number;
+  attempts: number;
+}
+
+/** The original of a copied record. */
+export interface Source {
+  readonly partition: Partition;
+  readonly offset: number;
+}
+
+/** One batch. Its values consist of `writer.number` and consecutive counters from `index * perBatch` on. */
+export interface Write extends Operation {
+  readonly writer: Writer;
+  readonly index: number;
+  readonly partition: Partition;
+  readonly count: number;
+  readonly acks: 0 | 1 | -1;
+  readonly invokedMs: number;
+  /** The writer's previous batch in the same partition. */
+  readonly before: Write | null;
+  /** Number of attempts, and of those that may have been appended according to their response. */
+  attempts: number;
+  unknowns: number;
+  /** Leader epoch that the client knew at its last attempt. */
+  epoch: number;
+  /** Time of the first attempt; Infinity before it. */
+  sentMs: number;
+  /** Base offset according to the acknowledgement; -1 without one. */
+  offset: number;
+  /** Base offsets at which readers saw it; several if it was appended more than once. */
+  places: number[];
+  /** When each of these was first seen. */
+  seenMs: number[];
+  readonly transaction?: Transaction;
+  /** Amount transferred by all its records; the amounts of a transaction add up to 0. */
+  readonly amount?: number;
+  /** Its transaction writes to every partition of the topic, and so marks a consistent point in all of them. */
+  readonly closes?: boolean;
+  /** Originals of its records, if they are copies. */
+  readonly sources?: readonly Source[];
+  /** Keys of its records; a tombstone has no value. */
+  readonly keys?: readonly { readonly key: string; readonly tombstone: boolean }[];
+}
+
+/** One partition in a Fetch response. */
+export interface Poll extends Shown {
+  /** The requested offset. */
+  readonly position: number;
+  /** Offsets of the records, without those before `position`. */
+  readonly offsets: readonly number[];
+  /** FOREIGN for records that are not from the simulator's clients, or corrupt. */
+  readonly values: readonly number[];
+  readonly times: readonly number[];
+  /** Leader epochs of their batches. */
+  readonly epochs?: readonly number[];
+  /** Last offset of the last batch; below `position` if there was none. */
+  readonly last: number;
+  /** Last offset of the last batch that is entirely before `position`, -1 if there is none. */
+  readonly early: number;
+  /** Largest partition leader epoch of the batches, -1 if there were none. */
+  readonly batchEpoch: number;
+  readonly highWatermark: number;
+  /** -1 if the response has none. */
+  readonly logStart: number;
+  /** Description of corrupt data; null if there is none. */
+  readonly damage: string | null;
+  /** For read_committed consumers. */
+  readonly committed?: {
+    /** Offsets of aborted transactions, which the consumer skips. */
+    readonly hidden: readonly number[];
+    readonly lastStable: number;
+  };
+}
+
+/** Common fields of responses about one partition. */
+interface Shown {
+  readonly reader: string;
+  readonly partition: Partition;
+  readonly epoch: number;
+  readonly invokedMs: number;
+  /** The broker that was asked, if the reader took it for a follower (KIP-392). */
+  readonly follower?: number;
+}
+
+/** The end offset in a response of ListOffsets, or of Fetch if `fetched`. */
+export interface EndShown extends Shown {
+  readonly end: number;
+  readonly fetched: boolean;
+}
+
+export interface StartShown extends Shown {
+  readonly start: number;
+}
+
+/** Response of ListOffsets for a timestamp. */
+export interface TimeFound extends Shown {
+  readonly sinceMs: number;
+  /** -1 if there is no such record. */
+  readonly offset: number;
+}
+
+/** OFFSET_OUT_OF_RANGE for the next offset of a reader. */
+export interface OutOfRange extends Shown {
+  readonly position: number;
+  /** Log start offset, requested afterwards. */
+  readonly start: number;
+}
+
+export interface Member {
+  readonly group: string;
+  /** Name of the client, with a number for each restart. */
+  readonly name: string;
+}
+
+/** A member got its assignment. */
+export interface Assigned {
+  readonly member: Member;
+  readonly memberId: string;
+  /** group.instance.id of a static member. */
+  readonly instance: string | null;
+  readonly generation: number;
+  /** Times of its JoinGroup and SyncGroup requests. */
+  readonly joinedMs: number;
+  readonly invokedMs: number;
+  readonly partitions: readonly Partition[];
+}
+
+/** Partitions of a member (KIP-848), from the response to a heartbeat sent at `heardMs`; 0 if it has released everything by itself. */
+export interface Held {
+  readonly member: Member;
+  readonly partitions: readonly Partition[];
+  readonly heardMs: number;
+}
+
+export interface Commit extends Operation {
+  readonly member: Member;
+  readonly generation: number;
+  readonly partition: Partition;
+  readonly offset: number;
+  readonly invokedMs: number;
+}
+
+export interface CommittedShown {
+  readonly member: Member;
+  readonly partition: Partition;
+  readonly invokedMs: number;
+  /** -1 if there is none. */
+  readonly offset: number;
+}
+
+export type AdminWork =
+  | { readonly kind: "create"; readonly topic: string; topicId: string; readonly partitions: number }
+  /** With `byName`, it deletes the topic that has the name when the request is processed. */
+  | { readonly kind: "delete"; readonly topic: string; readonly topicId: string; readonly byName?: boolean }
+  | { readonly kind: "grow"; readonly topic: string; readonly topicId: string; readonly partitions: number }
+  | {
+      readonly kind: "alter";
+      readonly topic: string;
+      readonly topicId: string;
+      readonly setting: string;
+      readonly value: string;
+    }
+  | { readonly kind: "trim"; readonly partition: Partition; readonly offset: number; lowWatermark: number }
+  | { readonly kind: "elect"; readonly topic: string }
+  | { readonly kind: "reassign"; readonly topic: string; readonly replicas: string };
+
+export interface AdminOp extends Operation {
+  readonly client: string;
+  readonly work: AdminWork;
+  readonly invokedMs: number;
+}
+
+/** Topics in a Metadata response. */
+export interface MetadataShown {
+  readonly client: string;
+  /** The broker, with a number for each restart: a restarted broker may have older metadata. */
+  readonly broker: string;
+  readonly invokedMs: number;
+  readonly topics: readonly {
+    readonly name: string;
+    readonly id: string;
+    readonly partitions: readonly { readonly index: number; readonly leader: number; readonly epoch: number }[];
+  }[];
+  /** Requested names that the broker does not know. */
+  readonly unknown: readonly string[];
+  /** At the end of the run, when every broker must have the current metadata. */
+  readonly final: boolean;
+}
+
+/** The log of one partition at the end of the run. */
+export interface FinalLog {
+  readonly partition: Partition;
+  readonly epoch: number;
+  readonly start: number;
+  readonly end: number;
+  /** By offset - start. */
+  readonly values: readonly number[];
+  readonly times: readonly number[];
+  /** Leader epochs of their batches. */
+  readonly epochs?: readonly number[];
+  /** Last stable offset, and offsets of aborted transactions below it. */
+  readonly committed?: { readonly lastStable: number; readonly hidden: ReadonlySet<number> };
+}
+
+/** Next offset of a reader at the end of the run. */
+export interface FinalPosition {
+  readonly reader: string;
+  readonly partition: Partition;
+  readonly position: number;
+}
+
+export type Entry =
+  | { readonly f: "write"; readonly type: Step; readonly atMs: number; readonly write: Write }
+  | { readonly f: "poll"; readonly atMs: number; readonly poll: Poll }
+  | { readonly f: "end"; readonly atMs: number; readonly shown: EndShown }
+  | { readonly f: "start"; readonly atMs: number; readonly shown: StartShown }
+  | { readonly f: "time"; readonly atMs: number; readonly shown: TimeFound }
+  | { readonly f: "out-of-range"; readonly atMs: number; readonly refused: OutOfRange }
+  /** An idempotent producer got OUT_OF_ORDER_SEQUENCE_NUMBER although the previous batch was acknowledged. */
+  | { readonly f: "sequence-broken"; readonly atMs: number; readonly write: Write }
+  | { readonly f: "identity"; readonly atMs: number; readonly identity: Identity }
+  | { readonly f: "transaction"; readonly type: Step; readonly atMs: number; readonly transaction: Transaction }
+  | { readonly f: "held"; readonly atMs: number; readonly held: Held }
+  | { readonly f: "assigned"; readonly atMs: number; readonly assigned: Assigned }
+  | { readonly f: "commit"; readonly type: Step; readonly atMs: number; readonly commit: Commit }
+  | { readonly f: "committed"; readonly atMs: number; readonly shown: CommittedShown }
+  | { readonly f: "admin"; readonly type: Step; readonly atMs: number; readonly op: AdminOp }
+  | { readonly f: "metadata"; readonly atMs: number; readonly shown: MetadataShown }
+  | { readonly f: "final-log"; readonly atMs: number; readonly log: FinalLog }
+  | { readonly f: "final-position"; readonly atMs: number; readonly at: FinalPosition }
+  | ShareEntry
+  /** The last entry. */
+  | { readonly f: "over"; readonly atMs: number };
+
+/** Not a value of the simulator's clients. */
+export const FOREIGN = -1;
+export const MARKER = -2;
+
+const COUNTERS = 2 ** 32;
+
+/** Combines the writer's number and a counter in one number. */
+export function valueOf(writer: number, counter: number): number {
+  return writer * COUNTERS + counter;
+}
+
+export function writerOf(value: number): number {
+  return Math.floor(value / COUNTERS);
+}
+
+export function counterOf(value: number): number {
+  return value % COUNTERS;
+}
+
+export function valueText(value: number | undefined): string {
+  if (value === undefined) return "nothing";
+  if (value === FOREIGN) return "foreign bytes";
+  return value === MARKER ? "a transaction marker" : `${writerOf(value)}.${counterOf(value)}`;
+}
+
+export function writeText(write: Write): string {
+  return `batch ${write.writer.number}.${write.index * write.writer.perBatch} (${write.count} records of ${write.writer.client}, acks ${write.acks}, ${write.outcome}${write.why === "" ? "" : ` ${write.why}`}${write.offset < 0 ? "" : ` at ${write.offset}`}, sent ${write.attempts} times, ${Math.round(write.invokedMs)}-${Math.round(write.endedMs)} ms)`;
+}
+
+export function transactionText({ number, client, identity, asked, outcome, why }: Transaction): string {
+  return `transaction ${number} of ${client} (${identity.transactionalId}, producer ${identity.producerId} epoch ${identity.epoch}, requested ${asked}: ${outcome}${why === "" ? "" : ` ${why}`})`;
+}

@@ -1,0 +1,80 @@
+/** Draws what concerns volumes, apart from the rest of a plan: a seed that gets none of it keeps its plan. */
+import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
+import type { SeededRandom } from "../../sim-host/seeded-random.js";
+import { DATA } from "../cluster/node.js";
+import { logUniform } from "../faults/fault-injector.js";
+import { FOLDER_KINDS, ROOM_KINDS } from "../faults/fault-injectors.js";
+import type { ClientPlan, Plan, TopicPlan } from "./plan.js";
+
+export interface DrawnDisks {
+  /** Of faults. */
+  readonly kinds: readonly string[];
+  /** There are no other faults, so that the time until writes return can be judged. */
+  readonly isAlone: boolean;
+  readonly settings: Plan["settings"];
+  readonly topics: readonly TopicPlan[];
+  readonly ballastBytes: number;
+  /** @param topics all of the plan */
+  clients(topics: readonly TopicPlan[]): readonly ClientPlan[];
+}
+
+/** Shares of the seeds of a swarm. */
+const FILLED = 0.1;
+const SEVERAL_FOLDERS = 0.15;
+const ALONE = 0.3;
+const BALLAST_BYTES = 32 * 1024;
+const LAYOUTS: readonly string[] = [`${DATA},/disk2`, "/disk1,/disk2", `${DATA},/disk2,/disk3`];
+
+/** @param wanted kinds of faults that were asked for by name */
+export function drawDisks(
+  seeded: SeededRandom,
+  plan: { readonly nodes: number; readonly hasQuorum: boolean; readonly topics: readonly TopicPlan[] },
+  wanted: readonly string[] | "swarm",
+): DrawnDisks {
+  const some = (kinds: readonly string[], probability: number) => {
+    if (wanted !== "swarm") return kinds.filter((kind) => wanted.includes(kind));
+    const draws = seeded.fork(kinds.join());
+    return draws.chance(probability) ? draws.shuffled(kinds).slice(draws.below(kinds.length)) : [];
+  };
+  const ofRoom = some(ROOM_KINDS, FILLED);
+  const ofFolders = some(FOLDER_KINDS, plan.nodes >= 3 ? SEVERAL_FOLDERS : 0);
+  const kinds = [...ofRoom, ...ofFolders];
+  const pressure = ofRoom.length > 0 ? drawPressure(seeded.fork("pressure"), plan.topics) : plan.topics;
+  const folders = {
+    "log.dirs": seeded.fork("layout").pick(LAYOUTS),
+    ...(plan.hasQuorum && { "metadata.log.dir": DATA }),
+  };
+  return {
+    kinds: wanted === "swarm" ? kinds : [],
+    isAlone: kinds.length > 0 && seeded.fork("alone").chance(ALONE),
+    settings: ofFolders.length > 0 ? folders : {},
+    topics: ofFolders.includes("folder-lost") ? pressure.map(durable) : pressure,
+    ballastBytes: ofRoom.length > 0 && seeded.fork("ballast").chance(0.6) ? BALLAST_BYTES : 0,
+    clients: (topics) =>
+      ofFolders.includes("kill-while-moving") || (ofFolders.length > 0 && seeded.fork("moves").chance(0.4))
+        ? [drawMover(seeded.fork("mover"), topics, folders["log.dirs"].split(","))]
+        : [],
+  };
+}
+
+function drawMover(seeded: SeededRandom, topics: readonly TopicPlan[], folders: readonly string[]): ClientPlan {
+  const names = [...topics.map(({ name }) => name), "__consumer_offsets"];
+  return { kind: "disk-mover", name: "d1", everyMs: logUniform(seeded, 300, 4_000), topics: names, folders };
+}
+
+/**
+ * Otherwise a power loss of the other replicas leaves the last complete copy on the lost disk. The broker then rightly refuses to replace it until somebody runs
+ * `kontiki topics give-up`, which the simulated operator never does. test/testing/simulator/kept-plans.test.ts plays both cases.
+ */
+function durable(topic: TopicPlan): TopicPlan {
+  return { ...topic, configs: { ...topic.configs, "kontiki.acks.durable": "true" } };
+}
+
+/** The first topic, and some others, say nothing: by default a cluster has to keep all their records. */
+function drawPressure(seeded: SeededRandom, topics: readonly TopicPlan[]): readonly TopicPlan[] {
+  return topics.map((topic, i) =>
+    i === 0 || seeded.chance(0.25)
+      ? topic
+      : { ...topic, configs: { "internal.segment.bytes": "16384", ...topic.configs, [UNDER_PRESSURE]: "delete" } },
+  );
+}

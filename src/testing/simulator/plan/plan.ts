@@ -1,0 +1,267 @@
+/**
+ * What happens in a run, as data: drawn from a seed (plan/draw.ts), saved as JSON, read (plan/read.ts), replayed and shrunk. Everything else is random with a separate
+ * generator for each link, disk, client and node, so that removing one thing does not affect the others.
+ */
+import { topicSetting } from "../../../controller/metadata/topic-settings.js";
+import { invalidReason } from "../../../controller/metadata/setting-value.js";
+import { ENSEMBLE_SIZE } from "../cluster/ensemble-member.js";
+import { FAULT_INJECTORS, ZOOKEEPER_KINDS } from "../faults/fault-injectors.js";
+import {
+  type Field,
+  flag,
+  ids,
+  list,
+  MANY,
+  ms,
+  object,
+  type Of,
+  oneOf,
+  optional,
+  record,
+  refuse,
+  text,
+  topic,
+  whole,
+  within,
+} from "./fields.js";
+
+export const NODES_MAX = 9;
+const share = within(0, 1);
+const members = whole(1, 100);
+/** Number of different keys, and share of tombstones. */
+const table = { keys: whole(1), deleted: share };
+const isolation = oneOf("read-uncommitted", "read-committed");
+/** client.rack: the consumer reads from a replica in this rack, if the leader names one. */
+const rack = optional(text);
+
+const CLIENTS = {
+  producer: {
+    topic,
+    acks: oneOf(-1, 0, 1),
+    idempotent: flag,
+    codec: oneOf("none", "gzip", "snappy", "lz4"),
+    recordsPerBatch: whole(1),
+    recordBytes: whole(1),
+    /** Between batches of one partition. */
+    everyMs: ms(1),
+    inFlight: whole(1),
+    requestTimeoutMs: ms(1),
+    /** Interval of metadata refreshes, like metadata.max.age.ms; left out: only after errors. */
+    looksEveryMs: optional(ms(1)),
+    table: optional(object(table)),
+  },
+  /** Reads all partitions of a topic from the beginning, and continues. */
+  reader: { topic, maxWaitMs: ms(0), isolation, rack },
+  /** Members of one classic group; each may crash, pause and return at random. */
+  group: {
+    group: text,
+    topics: list(topic),
+    members,
+    static: flag,
+    sessionMs: ms(1),
+    commitEveryMs: ms(1),
+    churn: share,
+    /** All members leave the group for this time, so that its offsets may expire. */
+    away: optional(object({ fromMs: ms(0), untilMs: ms(0) })),
+    rack,
+  },
+  /** Members of one group with the consumer protocol (KIP-848). */
+  consumers: { group: text, topics: list(topic), members, commitEveryMs: ms(1), churn: share, rack },
+  /** Members of one share group (KIP-932), which begins at the start of each log. The group's settings are set before the topics are created. */
+  "share-group": {
+    group: text,
+    topics: list(topic),
+    members,
+    isolation,
+    lockMs: whole(1_000, 60_000),
+    deliveryLimit: whole(2, 10),
+    /** Of each partition. */
+    locksMax: whole(100, 4_000),
+    deadLetters: optional(object({ topic, copies: flag })),
+    acquire: oneOf("batch-optimized", "record-limit"),
+    maxRecords: whole(1),
+    /** Typical time for the records of one response. */
+    workMs: ms(0),
+    /** Shares of the records that are released, rejected, never acknowledged, or released at every delivery. The others are accepted. */
+    records: object({ released: share, rejected: share, abandoned: share, poisoned: share }),
+    /** Share of the responses whose records take longer than their lock, with or without a renewal. */
+    slow: share,
+    churn: share,
+  },
+  /** Transfers money between the partitions of a topic, in transactions; members share one transactional id. */
+  bank: {
+    topic,
+    members,
+    everyMs: ms(1),
+    /** Timeout of transactions. */
+    timeoutMs: ms(1),
+    requestTimeoutMs: ms(1),
+    /** A compacted topic that each transfer also writes to. */
+    table: optional(object({ topic, ...table })),
+  },
+  /** Copies a topic in transactions; the members share its partitions. */
+  copy: {
+    from: topic,
+    to: topic,
+    group: text,
+    members,
+    everyMs: ms(1),
+    timeoutMs: ms(1),
+    requestTimeoutMs: ms(1),
+    rack,
+  },
+  /** Reads a group's committed offsets of these topics. */
+  onlooker: { group: text, topics: list(topic), everyMs: ms(1) },
+  /** Reassigns partitions of these topics, each to a number of replicas within these bounds. */
+  reassigner: {
+    everyMs: ms(1),
+    topics: list(
+      object({
+        name: (value, at, around) =>
+          oneOf(
+            ...around.topics,
+            "__consumer_offsets",
+            "__transaction_state",
+            "__share_group_state",
+          )(value, at, around),
+        least: whole(1, NODES_MAX),
+        most: whole(1, NODES_MAX),
+      }),
+    ),
+  },
+  /** Moves replicas of these topics between these folders of their brokers. */
+  "disk-mover": { everyMs: ms(1), topics: list(text), folders: list(text) },
+  /** Creates, alters and deletes topics of its own, grows partitions, deletes records, elects preferred leaders. */
+  admin: { everyMs: ms(1) },
+  /** Removes voters from the quorum and adds them again, one at a time. */
+  "voter-admin": { everyMs: ms(1) },
+} as const;
+
+type Kind = keyof typeof CLIENTS;
+/** Of one kind, or of any. */
+export type ClientPlan<Kinds extends Kind = Kind> = {
+  [K in Kinds]: { readonly kind: K; readonly name: string } & Of<(typeof CLIENTS)[K]>;
+}[Kinds];
+
+const client: Field<ClientPlan> = (value, at, around) => {
+  const kinds = Object.keys(CLIENTS) as Kind[];
+  const { kind } = object({ kind: oneOf(...kinds), name: text })(value, at, around);
+  object(CLIENTS[kind])(value, at, around);
+  return value as ClientPlan; // validated above
+};
+
+/** Parameters of all kinds of faults. An interval of 0 would stop time. */
+const WITH: { readonly [name: string]: Field<number | string | boolean> } = {
+  afterMs: ms(0),
+  answers: flag,
+  apartMs: ms(0),
+  api: within(-1, 1_000),
+  back: flag,
+  brokers: flag,
+  byMs: within(-86_400_000, 86_400_000),
+  bytes: within(0, 2 ** 40),
+  call: within(1, MANY),
+  callMs: ms(0),
+  clients: flag,
+  /** The fault strikes the node of the active controller, where there is one, in place of its own nodes. */
+  controller: flag,
+  downMs: ms(1),
+  everyMs: ms(1),
+  flips: within(1, MANY),
+  folder: whole(0),
+  from: oneOf("all", "one"),
+  how: oneOf("kill", "power"),
+  lateMs: ms(0),
+  leaderFalls: flag,
+  ms: ms(1),
+  rate: within(0.5, 2),
+  remounted: flag,
+  reserves: within(0, 100),
+  reset: flag,
+  restart: oneOf("none", "kill", "power", "stop"),
+  role: oneOf("controller", "broker", "both"),
+  share,
+  slowness: within(1, MANY),
+  state: oneOf("stalled", "black-hole"),
+  to: oneOf("all", "one"),
+  transactions: flag,
+  upMs: ms(1),
+  way: oneOf("in", "out"),
+  ways: oneOf("both", "out", "in"),
+  what: oneOf("process", "machine"),
+};
+
+const FAULT = object({
+  /** One of faults/fault-injectors.ts. */
+  kind: text,
+  atMs: ms(0),
+  /** Duration. */
+  forMs: ms(0),
+  /** Ids of nodes, or of members of the ensemble for faults of ZooKeeper. */
+  nodes: ids,
+  with: record(
+    (name) =>
+      (Object.hasOwn(WITH, name) ? WITH[name] : undefined) ??
+      ((value, at) => refuse(value, at, `no fault has this parameter; known are ${Object.keys(WITH).join(", ")}`)),
+  ),
+});
+export type FaultPlan = ReturnType<typeof FAULT>;
+
+const fault: Field<FaultPlan> = (value, at, around) => {
+  const { kind } = object({ kind: oneOf(...FAULT_INJECTORS.keys()) })(value, at, around);
+  if (around.coordination === "raft" && ZOOKEEPER_KINDS.includes(kind))
+    refuse(
+      kind,
+      `${at}.kind`,
+      'is for clusters that ZooKeeper coordinates: add "coordination": "zookeeper" to the plan',
+    );
+  const isOfEnsemble = FAULT_INJECTORS.get(kind)?.of === "ensemble";
+  return FAULT(value, at, isOfEnsemble ? { ...around, nodes: ENSEMBLE_SIZE } : around);
+};
+
+const setting: Field<string> = (value, at) =>
+  typeof value === "string" ? value : refuse(value, at, 'must be text, as "100"');
+
+const TOPIC = object({
+  name: (value, at) =>
+    typeof value === "string" && /^(?!\.{1,2}$)[a-zA-Z0-9._-]{1,249}$/.test(value)
+      ? value
+      : refuse(value, at, "must be letters, digits, dots, - and _"),
+  partitions: whole(1, 1_000),
+  replicas: (value, at, around) => whole(1, around.nodes)(value, at, around),
+  configs: record((name) => (value, at, around) => {
+    const known = topicSetting(name);
+    const wrong = known === null ? "unknown topic setting" : invalidReason(known, setting(value, at, around));
+    return wrong === null ? String(value) : refuse(value, at, wrong);
+  }),
+});
+export type TopicPlan = ReturnType<typeof TOPIC>;
+
+const version: Field<1> = (value, at) =>
+  value === 1 ? 1 : refuse(value, at, "must be 1, the only version that this build supports");
+
+export const PLAN = {
+  version,
+  seed: text,
+  /** With ids 1 to n on machines "n1" to "nn": brokers that are controllers too, where a quorum coordinates them. */
+  nodes: whole(1, NODES_MAX),
+  /** A Raft quorum of the nodes if left out. With ZooKeeper, its ensemble runs on machines "z1" to "z3". */
+  coordination: optional(oneOf("raft", "zookeeper")),
+  /** Virtual time with any faults; then a healthy core must work without the rest; then all faults end. */
+  phases: object({ faultsMs: ms(0), coreMs: ms(0), healedMs: ms(0) }),
+  /** Nodes that must work alone in the second phase: a majority of the voters. */
+  core: ids,
+  /** Settings of every node, by Kafka's names. */
+  settings: record(() => setting),
+  /** broker.rack of the nodes, in the order of their ids; none if left out. */
+  racks: optional(list(text)),
+  /** Typical delays before a process is restarted; one is picked at random each time. */
+  restartMs: optional(list(ms(0))),
+  /** Size of the files that nodes delete when a disk is full; none if left out. */
+  ballastBytes: optional(whole(0, 2 ** 24)),
+  topics: list(TOPIC),
+  clients: list(client),
+  /** By time. */
+  faults: list(fault),
+};
+export type Plan = Of<typeof PLAN>;

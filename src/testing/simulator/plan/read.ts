@@ -1,0 +1,42 @@
+/** Reads and validates a saved plan. Errors name the place in the file. An invalid plan is refused before the run, where its failure would look like a bug of the product. */
+import { type Plan, PLAN } from "./plan.js";
+import { isObject, list, object, PlanFault, text } from "./fields.js";
+import { placeOfFault } from "./json.js";
+
+export { PlanFault };
+
+/** Read first, since the validity of other fields depends on them. */
+const HEAD = object({
+  version: PLAN.version,
+  nodes: PLAN.nodes,
+  coordination: PLAN.coordination,
+  topics: list(object({ name: text })),
+});
+
+/** @param json a plan, or the output of `kontiki simulate --json` for one run. @throws PlanFault */
+export function readPlan(json: string): Plan {
+  const given = parse(json);
+  const isOutput = isObject(given) && !("version" in given) && isObject(given["plan"]);
+  const plan = isOutput ? given["plan"] : given;
+  const at = isOutput ? "plan" : "";
+  if (isObject(plan) && !("version" in plan) && "seed" in plan && ("traceHash" in plan || "result" in plan))
+    throw new PlanFault(`this is the result of a run, not its plan: replay it with --seed ${String(plan["seed"])}`);
+  const { nodes, coordination = "raft", topics } = HEAD(plan, at, { nodes: 0, coordination: "raft", topics: [] });
+  return object(PLAN)(plan, at, { nodes, coordination, topics: topics.map(({ name }) => name) });
+}
+
+function parse(json: string): unknown {
+  try {
+    return JSON.parse(json);
+  } catch {
+    if (json.trim() === "") throw new PlanFault("it is empty");
+    if (/^\{.*\}\r?\n\{/.test(json))
+      throw new PlanFault(
+        "it holds the results of many runs, one per line: keep one line that has a plan, or replay a seed with --seed",
+      );
+    const { line, column, isCut } = placeOfFault(json);
+    throw new PlanFault(
+      isCut ? `truncated at line ${line}, column ${column}` : `invalid JSON at line ${line}, column ${column}`,
+    );
+  }
+}

@@ -1,0 +1,198 @@
+/** All partition logs on all disks, and their committed batches: those below a leader's high watermark, as its log had them. */
+import { JOURNAL_HALVES } from "../../../broker/log/files/file-names.js";
+import type { Uuid } from "../../../platform/base/ids.js";
+import { MOVING_IN, MOVING_OUT } from "../../../broker/log/move/move-names.js";
+import { getOrInsert } from "../maps.js";
+import type { FileContent } from "../../sim-host/file-content.js";
+import type { MachineDisk } from "../../sim-host/machine-disk.js";
+import { isJournal, JournalProbe } from "./journal-probe.js";
+import { LogEvents, LogReplica } from "./log-replica.js";
+import { type BatchFact, PartitionFacts } from "./partition-facts.js";
+import { Listeners } from "./listeners.js";
+
+const PARTITION_METADATA = "/partition.metadata";
+
+interface NodeLogs {
+  readonly disk: MachineDisk;
+  readonly roots: readonly string[];
+  /** The roots that its running broker has given up. */
+  readonly offline: () => readonly string[];
+  /** By folder. */
+  readonly replicas: Map<string, LogReplica>;
+  readonly journals: JournalProbe;
+}
+
+export class LogProbe extends LogEvents {
+  /** By topic id and partition. */
+  readonly partitions = new Map<string, PartitionFacts>();
+  readonly #nodes = new Map<number, NodeLogs>();
+  readonly tracked = new Map<FileContent, LogReplica>();
+
+  readonly onCommitted = new Listeners<{ readonly partition: PartitionFacts; readonly fact: BatchFact }>();
+  /** A leader's high watermark is beyond the end of its log. */
+  readonly onMissing = new Listeners<{ readonly replica: LogReplica; readonly highWatermark: number }>();
+  /** After a power loss, a segment lacks bytes that a journal has. */
+  readonly onOnlyInJournal = new Listeners<FileContent>();
+  /** The volume of a replica was replaced by an empty one. */
+  readonly onLost = new Listeners<LogReplica>();
+
+  /**
+   * @param isCompacted whether a topic is compacted; called when its first replica is found
+   * @param topicIdOf   by the committed metadata
+   */
+  constructor(
+    readonly isCompacted: (topic: string) => boolean = () => false,
+    readonly topicIdOf: (topic: string) => Uuid | undefined = () => undefined,
+  ) {
+    super();
+  }
+
+  addNode(id: number, disk: MachineDisk, roots: readonly string[], offline: NodeLogs["offline"]): void {
+    const fileOf = (segment: FileContent) => this.tracked.get(segment)?.fileOf(segment);
+    const journals = new JournalProbe(disk, {
+      journaled: (segment, redo) => {
+        if (segment.peek().length < redo.position + redo.bytes.length) this.onOnlyInJournal.emit(segment);
+        fileOf(segment)?.journaled(redo);
+      },
+      unjournaled: (segment) => fileOf(segment)?.unjournaled(),
+    });
+    this.#nodes.set(id, { disk, roots, offline, replicas: new Map(), journals });
+  }
+
+  journalsOf(node: number): JournalProbe | undefined {
+    return this.#nodes.get(node)?.journals;
+  }
+
+  replicasOf(node: number): IterableIterator<LogReplica> {
+    return (this.#nodes.get(node)?.replicas ?? new Map<string, LogReplica>()).values();
+  }
+
+  /** There may be two, during a move between folders or if one was left on a failed disk: this is the one that counts. */
+  replica(node: number, topic: string, partition: number): LogReplica | null {
+    const of = this.#nodes.get(node);
+    let best: LogReplica | null = null;
+    for (const root of of?.roots ?? []) {
+      const found = of?.replicas.get(`${root}/${topic}-${partition}`);
+      if (of !== undefined && found !== undefined && (best === null || this.#outranks(of, found, best))) best = found;
+    }
+    return best;
+  }
+
+  /** Null also if the disk has another topic with the same name. */
+  replicaOf(node: number, facts: PartitionFacts): LogReplica | null {
+    const found = this.replica(node, facts.topic, facts.partition);
+    return found !== null && found.facts === facts ? found : null;
+  }
+
+  partition(topicId: string, topic: string, partition: number): PartitionFacts {
+    return getOrInsert(
+      this.partitions,
+      `${topicId}/${partition}`,
+      () => new PartitionFacts(topicId as Uuid, topic, partition, this.isCompacted(topic)), // from metadata, or partition.metadata
+    );
+  }
+
+  /** A name below a node's data directories has changed. */
+  named(node: number, path: string): void {
+    const of = this.#nodes.get(node);
+    const root = of?.roots.find((one) => path.startsWith(`${one}/`));
+    if (of === undefined || root === undefined) return;
+    if (isJournal(path)) return of.journals.drop(path);
+    const rest = path.slice(root.length + 1);
+    const slash = rest.indexOf("/");
+    const folder = `${root}/${slash < 0 ? rest : rest.slice(0, slash)}`;
+    const known = of.replicas.get(folder);
+    if (known === undefined) return this.#find(node, folder);
+    if (slash >= 0 && !/\.log(\.|$)/.test(path) && !path.endsWith(PARTITION_METADATA)) return; // other files are not read
+    if (
+      of.disk.tree.find(folder)?.kind === "directory" &&
+      (slash >= 0 || this.#topicIdIn(of.disk, folder) === known.facts.topicId)
+    )
+      return known.named();
+    this.#forget(known);
+    of.replicas.delete(folder);
+    this.#find(node, folder);
+  }
+
+  namesSynced(node: number): void {
+    for (const replica of this.replicasOf(node)) replica.namesSynced();
+  }
+
+  /** @param volume left out: all */
+  reread(node: number, volume = ""): void {
+    const of = this.#nodes.get(node);
+    if (of === undefined) return;
+    const before = this.#on(node, volume);
+    for (const replica of before) {
+      this.#forget(replica);
+      of.replicas.delete(replica.folder);
+    }
+    for (const path of of.roots.filter((one) => `${one}/`.startsWith(`${volume}/`))) {
+      for (const name of JOURNAL_HALVES) of.journals.drop(`${path}/${name}`);
+      for (const name of JOURNAL_HALVES) of.journals.read(`${path}/${name}`);
+      const root = of.disk.tree.find(path);
+      if (root?.kind !== "directory") continue;
+      for (const name of [...root.entries.keys()].sort()) this.#find(node, `${path}/${name}`);
+    }
+    for (const { folder, facts, durableEnd, unsyncedFrom } of before) {
+      const now = of.replicas.get(folder);
+      if (now?.facts === facts) now.unsyncedFrom = Math.min(durableEnd, unsyncedFrom);
+    }
+  }
+
+  /** An empty volume has taken the place of this one. */
+  lose(node: number, volume: string): void {
+    for (const replica of this.#on(node, volume)) this.onLost.emit(replica);
+  }
+
+  #on(node: number, volume: string): readonly LogReplica[] {
+    return [...this.replicasOf(node)].filter(({ folder }) => folder.startsWith(`${volume}/`));
+  }
+
+  /** Notes a leader's high watermark. */
+  marked(replica: LogReplica, highWatermark: number): void {
+    const { facts } = replica;
+    if (highWatermark <= facts.committedEnd) return;
+    if (replica.end < highWatermark) return this.onMissing.emit({ replica, highWatermark });
+    const from = facts.committedEnd;
+    facts.committedEnd = highWatermark;
+    for (const fact of replica.from(from, highWatermark)) {
+      facts.committed.push(fact);
+      this.onCommitted.emit({ partition: facts, fact });
+    }
+  }
+
+  /** Of two copies that a broker can use, it keeps the newer one. */
+  #outranks(of: NodeLogs, one: LogReplica, other: LogReplica): boolean {
+    const epochOf = ({ lastWritten }: LogReplica) => lastWritten?.epoch ?? -1;
+    return (this.#rank(of, other) - this.#rank(of, one) || epochOf(one) - epochOf(other) || one.end - other.end) > 0;
+  }
+
+  /** The lowest counts. A folder that was given up stays so until the next start, even if its disk works again. */
+  #rank({ disk, offline }: NodeLogs, { folder, facts }: LogReplica): number {
+    const marker = [MOVING_OUT, MOVING_IN].findIndex((name) => disk.tree.find(`${folder}/${name}`) !== null);
+    const isOut = disk.volume(folder).failed || offline().some((root) => folder.startsWith(`${root}/`));
+    return (facts.topicId === this.topicIdOf(facts.topic) ? 0 : 8) + 2 * marker + Number(isOut);
+  }
+
+  #find(node: number, folder: string): void {
+    const of = this.#nodes.get(node);
+    if (of === undefined) return;
+    const named = /^(.+)-(\d+)$/.exec(folder.slice(folder.lastIndexOf("/") + 1));
+    const topicId = named === null ? null : this.#topicIdIn(of.disk, folder);
+    if (named === null || topicId === null) return;
+    const facts = this.partition(topicId, named[1] ?? "", Number(named[2]));
+    of.replicas.set(folder, new LogReplica(node, folder, facts, of.disk, this.tracked, this, of.journals));
+  }
+
+  #topicIdIn(disk: MachineDisk, folder: string): string | null {
+    const node = disk.tree.find(folder);
+    const file = node?.kind === "directory" ? node.entries.get("partition.metadata") : undefined;
+    if (file?.kind !== "file") return null;
+    return /^topic_id: (\S+)$/m.exec(file.peek().toString("latin1"))?.[1] ?? null;
+  }
+
+  #forget(replica: LogReplica): void {
+    for (const [file, owner] of this.tracked) if (owner === replica) this.tracked.delete(file);
+  }
+}

@@ -1,0 +1,355 @@
+/** One replica on one node's disk: its written and its durable batches, read from the segment files. */
+import { HEADER_BYTES, isIntact, MAGIC, readBatchHeader } from "../../../protocol/records/batch.js";
+import { readControlRecord } from "../../../protocol/records/control.js";
+import { eachRecord } from "../../../protocol/records/record.js";
+import type { FileContent } from "../../sim-host/file-content.js";
+import type { TreeNode } from "../../sim-host/file-tree.js";
+import type { MachineDisk } from "../../sim-host/machine-disk.js";
+import { DirectoryView, numbered } from "./directory-view.js";
+import type { JournalProbe } from "./journal-probe.js";
+import { Listeners } from "./listeners.js";
+import type { BatchFact, PartitionFacts } from "./partition-facts.js";
+import { type Placed, RecordFile, type RecordFileEvents, recordsOf } from "./record-file.js";
+import { RecordFolder, type View } from "./record-folder.js";
+
+/** Changes on disk of any replica. */
+export class LogEvents {
+  /** A new batch, written by the first replica. */
+  readonly onFirstWritten = new Listeners<{ readonly replica: LogReplica; readonly fact: BatchFact }>();
+  /** `before` is the previous batch; null for the first one. */
+  readonly onAdded = new Listeners<{
+    readonly replica: LogReplica;
+    readonly fact: BatchFact;
+    readonly before: BatchFact | null;
+  }>();
+  /** The node truncated its log; newest last. */
+  readonly onCut = new Listeners<{ readonly replica: LogReplica; readonly facts: readonly BatchFact[] }>();
+  /** Compaction replaced segments by a new one. */
+  readonly onCompacted = new Listeners<{
+    readonly replica: LogReplica;
+    readonly old: readonly SegmentBytes[];
+    readonly fresh: SegmentBytes;
+  }>();
+  readonly onConflict = new Listeners<{
+    readonly replica: LogReplica;
+    readonly known: BatchFact;
+    readonly text: string;
+  }>();
+}
+
+export interface SegmentBytes {
+  readonly base: number;
+  readonly bytes: Buffer;
+}
+
+/** More than any run reaches: a larger epoch is corrupt. */
+const EPOCHS_MAX = 65_536;
+
+export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEvents<BatchFact> {
+  /** Files written by compaction. */
+  readonly #swapped = new WeakSet<FileContent>();
+  readonly #names: {
+    readonly written: DirectoryView<readonly RecordFile<BatchFact>[]>;
+    readonly durable: DirectoryView<readonly RecordFile<BatchFact>[]>;
+  };
+  /** Batches from here on outlived a power loss without a sync. Infinity once the log has grown again. */
+  unsyncedFrom = Infinity;
+  #quiet = true;
+  /** Some changes of names are not durable yet. */
+  #unsettled = true;
+  #tail: BatchFact | null = null;
+
+  /** @param tracked maps each segment file to its replica */
+  constructor(
+    readonly node: number,
+    readonly folder: string,
+    readonly facts: PartitionFacts,
+    disk: MachineDisk,
+    private readonly tracked: Map<FileContent, LogReplica>,
+    private readonly events: LogEvents,
+    private readonly journals: Pick<JournalProbe, "redosOf">,
+  ) {
+    super();
+    const segments = (names: ReadonlyMap<string, TreeNode>) => this.#segments(names);
+    this.#names = {
+      written: new DirectoryView(disk, folder, "entries", segments),
+      durable: new DirectoryView(disk, folder, "durable", segments),
+    };
+    this.named();
+    this.namesSynced();
+    this.#tail = this.lastWritten; // not of a removed segment whose removal is not durable
+    this.#quiet = false;
+  }
+
+  get name(): string {
+    return this.facts.name;
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ what the disk does
+
+  named(): void {
+    this.#unsettled = true;
+    const files = this.#names.written.read();
+    if (files === this.written) return;
+    const kept = new Set(files);
+    const before = this.written;
+    const gone = before.filter((file) => !kept.has(file));
+    this.written = files;
+    const first = files[0]?.base ?? Infinity;
+    const fresh = files.find((file) => this.#swapped.has(file.content) && !before.includes(file));
+    const replaced = gone.filter(
+      (file) => fresh !== undefined && file.base >= fresh.base && lastOf(file) <= lastOf(fresh),
+    );
+    if (fresh !== undefined && replaced.length > 0)
+      this.events.onCompacted.emit({ replica: this, old: replaced.map(bytesOf), fresh: bytesOf(fresh) });
+    for (const file of gone) {
+      this.tracked.delete(file.content);
+      if (replaced.includes(file)) continue;
+      // Retention removes segments from the front; if none is left, the log was reset.
+      if ((files.length === 0 || file.base > first) && file.written.length > 0) this.cut(file, recordsOf(file.written));
+    }
+    if (gone.length > 0) this.#tail = this.lastWritten;
+  }
+
+  /** What only the process had of this file is gone. */
+  dropped(file: FileContent): void {
+    this.fileOf(file)?.dropped();
+    this.#tail = this.lastWritten;
+  }
+
+  /** Changes of names may have become durable. */
+  namesSynced(): void {
+    if (!this.#unsettled) return;
+    const files = this.#names.durable.read();
+    this.#unsettled = files.length !== this.written.length || files.some((file, i) => file !== this.written[i]);
+    if (files === this.durable) return;
+    this.durable = files;
+    const kept = new Set([...files, ...this.written].map((file) => file.content));
+    for (const content of [...this.files.keys()]) if (!kept.has(content)) this.files.delete(content);
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ what it holds
+
+  /** End offset of the written log. */
+  get end(): number {
+    return endOf(this.written, "written", this.facts.start);
+  }
+
+  /** The same for the durable log. */
+  get durableEnd(): number {
+    return endOf(this.durable, "durable", this.facts.start);
+  }
+
+  /** The same without what only the process has. */
+  get keptEnd(): number {
+    const newest = this.written.at(-1);
+    const first = newest?.written[newest.written.findLastIndex(({ end }) => end <= newest.content.size) + 1];
+    return first === undefined ? this.end : Math.max(first.record.base, this.durableEnd);
+  }
+
+  /** First offset of the written log. */
+  get start(): number {
+    return this.written[0]?.base ?? 0;
+  }
+
+  /** The same for the durable log. */
+  get durableStart(): number {
+    return this.durable[0]?.base ?? 0;
+  }
+
+  /** Whether it has that batch, or had it before compaction. */
+  holds(fact: BatchFact, view: View = "written"): boolean {
+    const found = this.batchAt(fact.base, view);
+    return found === fact || (found === null && this.facts.compacted && this.#hasPassed(fact, view));
+  }
+
+  /** The log continues after it, and has no other batch at its offsets. */
+  #hasPassed(fact: BatchFact, view: View): boolean {
+    if (fact.last >= (view === "written" ? this.end : this.durableEnd)) return false;
+    const list = this.#segmentFor(fact.base, view)?.[view] ?? [];
+    const before = list[lowerBound(list, fact.base) - 1]?.record;
+    const after = list[lowerBound(list, fact.base)]?.record;
+    return (before?.last ?? -1) < fact.base && (after?.base ?? Infinity) > fact.last;
+  }
+
+  batchAt(base: number, view: View = "written"): BatchFact | null {
+    const list = this.#segmentFor(base, view)?.[view] ?? [];
+    const at = lowerBound(list, base);
+    const found = list[at]?.record;
+    return found?.base === base ? found : null;
+  }
+
+  get segments(): readonly SegmentBytes[] {
+    return this.written.map(bytesOf);
+  }
+
+  bytesOf({ base }: BatchFact): Buffer | null {
+    const file = this.#segmentFor(base, "written");
+    const placed = file?.written[lowerBound(file.written, base)];
+    return file === undefined || placed?.record.base !== base
+      ? null
+      : file.content.peek().subarray(placed.at, placed.end);
+  }
+
+  /** Batches with base offsets from `offset` to below `end`. */
+  *from(offset: number, end: number): IterableIterator<BatchFact> {
+    for (const segment of this.written) {
+      const list = segment.written;
+      if ((list.at(-1)?.record.base ?? -1) < offset) continue;
+      for (let i = lowerBound(list, offset); i < list.length; i++) {
+        const fact = list[i]?.record;
+        if (fact === undefined || fact.base >= end) return;
+        yield fact;
+      }
+    }
+  }
+
+  #segmentFor(base: number, view: View): RecordFile<BatchFact> | undefined {
+    return this[view].findLast((file) => file.base <= base);
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ from the files
+
+  added(_file: RecordFile<BatchFact>, fact: BatchFact): void {
+    const before = this.#tail;
+    this.#tail = fact;
+    if (!this.#quiet) this.unsyncedFrom = Infinity;
+    if (!this.#quiet) this.events.onAdded.emit({ replica: this, fact, before });
+  }
+
+  cut(_file: RecordFile<BatchFact>, facts: readonly BatchFact[]): void {
+    this.#tail = this.lastWritten;
+    if (!this.#quiet) this.events.onCut.emit({ replica: this, facts });
+  }
+
+  becameDurable(): void {
+    // not needed
+  }
+
+  readonly #read = (bytes: Buffer, at: number, before: BatchFact | null): Placed<BatchFact> | null => {
+    if (bytes.length - at < HEADER_BYTES) return null;
+    const header = readBatchHeader(bytes, at);
+    const { bytes: size, baseOffset: base, leaderEpoch: stated, crc, control } = header; // the checksum does not cover offset and epoch
+    const end = at + size;
+    if (size < HEADER_BYTES || end > bytes.length || header.magic !== MAGIC) return null;
+    if (!isIntact(bytes, at, size)) return null; // torn or incomplete
+    const epoch = stated >>> 0 < EPOCHS_MAX ? stated : (this.facts.at(base).at(-1)?.epoch ?? stated); // compaction copies flipped bits
+    const known = this.facts.of(base, epoch);
+    if (known !== null && known.crc === crc && known.bytes === size) return { record: known, at, end };
+    // A batch with flipped bits in its offset is recognized by its position and checksum. The damage tracker knows of the damage.
+    const meant = before === null || base === before.last + 1 ? null : this.facts.of(before.last + 1, epoch);
+    if (meant !== null && meant.crc === crc && meant.bytes === size) return { record: meant, at, end };
+    const fact: BatchFact = {
+      base,
+      last: header.lastOffset,
+      epoch,
+      crc,
+      bytes: size,
+      producerId: Number(header.producerId),
+      producerEpoch: header.producerEpoch,
+      sequence: header.baseSequence,
+      control,
+      transactional: header.transactional,
+      end: control ? endIn(bytes.subarray(at, end)) : null,
+      timestampMs: header.maxTimestamp,
+      stamped: header.logAppendTime,
+      node: this.node,
+    };
+    if (known !== null && this.facts.compacted && isLeftOf(fact, known)) return { record: known, at, end };
+    if (known !== null) this.#differs(known, `${known.bytes} bytes with checksum ${known.crc} and ${size} with ${crc}`);
+    else {
+      const shares = this.facts.add(fact);
+      if (shares !== null)
+        this.#differs(
+          shares,
+          `offsets ${shares.base} to ${shares.last} are one batch and ${base} to ${fact.last} another`,
+        );
+      this.events.onFirstWritten.emit({ replica: this, fact });
+    }
+    return { record: fact, at, end };
+  };
+
+  #differs(known: BatchFact, text: string): void {
+    this.events.onConflict.emit({ replica: this, known, text });
+  }
+
+  /** A compacted segment counts as soon as it has its .swap name, while the segments that it replaces may still exist. */
+  #segments(names: ReadonlyMap<string, TreeNode>): readonly RecordFile<BatchFact>[] {
+    const fresh = (this.facts.compacted ? numbered(names, ".log.swap") : []).map(({ number, content }) => {
+      this.#swapped.add(content);
+      return this.#file(number, content);
+    });
+    const isReplaced = (base: number) => fresh.some((file) => base >= file.base && base <= lastOf(file));
+    const plain = numbered(names, ".log")
+      .filter(({ number }) => !isReplaced(number))
+      .map(({ number, content }) => this.#file(number, content));
+    return fresh.length === 0 ? plain : [...plain, ...fresh].sort((a, b) => a.base - b.base);
+  }
+
+  #file(base: number, content: FileContent): RecordFile<BatchFact> {
+    let file = this.files.get(content);
+    if (file === undefined) {
+      file = new RecordFile(content, base, 0, this.#read, this, () => this.journals.redosOf(content));
+      this.files.set(content, file);
+      const wasQuiet = this.#quiet;
+      this.#quiet ||= this.#swapped.has(content); // its batches are known, and were written under another name
+      const tail = this.#tail;
+      file.reread();
+      if (this.#swapped.has(content)) this.#tail = tail;
+      this.#quiet = wasQuiet;
+    }
+    this.tracked.set(content, this);
+    return file;
+  }
+}
+
+/** The same batch after compaction: with fewer records or none, and then perhaps without its producer id. */
+function isLeftOf(fact: BatchFact, known: BatchFact): boolean {
+  return (
+    fact.last === known.last &&
+    (fact.producerId === -1 ||
+      (fact.producerId === known.producerId &&
+        fact.producerEpoch === known.producerEpoch &&
+        fact.sequence === known.sequence))
+  );
+}
+
+function endIn(batch: Buffer): BatchFact["end"] {
+  for (const record of eachRecord(batch)) {
+    const { type } = readControlRecord(record);
+    return type === "commit" || type === "abort" ? type : null;
+  }
+  return null;
+}
+
+function lastOf({ written, base }: RecordFile<BatchFact>): number {
+  return written.at(-1)?.record.last ?? base - 1;
+}
+
+function bytesOf({ base, content }: RecordFile<BatchFact>): SegmentBytes {
+  return { base, bytes: content.peek() };
+}
+
+/**
+ * End of the newest segment that continues the one before it. A log that was reset at its leader's start offset begins there, even while the removal of older
+ * segments is not durable.
+ */
+function endOf(files: readonly RecordFile<BatchFact>[], view: View, leaderStart: number): number {
+  const end = (file: RecordFile<BatchFact>) => (file[view].at(-1)?.record.last ?? file.base - 1) + 1;
+  const newest = files.findLast((file, i) => {
+    const before = files[i - 1];
+    return before === undefined || file.base <= leaderStart || end(before) >= file.base;
+  });
+  return newest === undefined ? 0 : end(newest);
+}
+
+/** Index of the first batch at or after an offset. */
+function lowerBound(list: readonly Placed<BatchFact>[], offset: number): number {
+  let [low, high] = [0, list.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((list[middle]?.record.base ?? 0) < offset) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

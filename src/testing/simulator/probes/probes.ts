@@ -1,0 +1,273 @@
+/**
+ * Decodes what reaches disks and wires during a run. One observer passes it on to the probes:
+ *
+ *     disks ──▶ raft (entries, votes, snapshots) ──▶ committed ──▶ metadata (records, images)
+ *           └─▶ logs (batches of each replica) ◀── high watermarks ── brokers (inspect)
+ *     wires ──▶ raft (votes, leaders, commit), controllers (ISR changes, feed), clients (acknowledgements, fetched batches)
+ *
+ * With ZooKeeper, the committed metadata comes from the controllers (decision-probe.ts).
+ */
+import { METHOD as RAFT } from "../../../controller/raft/wire.js";
+import type { SimNode } from "../cluster/node.js";
+import { absolute, BROKER_PORT, DATA } from "../cluster/node.js";
+import type { SimConnection } from "../../sim-host/connection.js";
+import type { FileContent, SyncSnapshot } from "../../sim-host/file-content.js";
+import type { Life } from "../../sim-host/life.js";
+import type { MachineDisk } from "../../sim-host/machine-disk.js";
+import type { Observer } from "../../sim-host/observer.js";
+import { count } from "../maps.js";
+import type { Run } from "../run.js";
+import { BrokerProbe } from "./broker-probe.js";
+import { ClientProbe } from "./client-probe.js";
+import { ControllerProbe } from "./controller-probe.js";
+import { DecisionProbe } from "./decision-probe.js";
+import { type FailedSync, FailedSyncs } from "./failed-syncs.js";
+import { LogProbe } from "./log-probe.js";
+import { MetadataProbe } from "./metadata-probe.js";
+import { isHello } from "./raft-message.js";
+import { RaftProbe } from "./raft-probe.js";
+import { RaftNode } from "./raft-node.js";
+import { RoomProbe } from "./room-probe.js";
+import { isJournal } from "./journal-probe.js";
+import { Listeners } from "./listeners.js";
+import { ShareProbe } from "./share-probe.js";
+import { TransactionProbe } from "./transaction-probe.js";
+import type { Uncommitted } from "./uncommitted.js";
+
+interface Watched {
+  readonly node: SimNode;
+  readonly raft: RaftNode;
+  readonly quorumFolder: string;
+}
+
+export type Probes = ReturnType<typeof bareProbes> & { readonly room: RoomProbe };
+
+/** Probes without an observer, for tests that feed them directly. */
+export function bareProbes(coordination: "raft" | "zookeeper" = "raft") {
+  const metadata = new MetadataProbe();
+  const logs = new LogProbe(
+    (topic) =>
+      metadata.image.config("topic", topic).get("cleanup.policy")?.includes("compact") ?? topic.startsWith("__"),
+    (topic) => metadata.image.topic(topic)?.id,
+  );
+  const raft = new RaftProbe();
+  /** Unused with a Raft quorum. */
+  const decisions = new DecisionProbe(metadata);
+  const uncommitted: Uncommitted = coordination === "raft" ? raft : decisions;
+  const controllers = new ControllerProbe();
+  const shares = new ShareProbe(logs);
+  const onSyncFailed = new Listeners<FailedSync>();
+  raft.onCommitted.on((fact) => metadata.committed(fact));
+  return {
+    raft,
+    metadata,
+    decisions,
+    uncommitted,
+    logs,
+    controllers,
+    onSyncFailed,
+    brokers: new BrokerProbe(logs),
+    transactions: new TransactionProbe(logs),
+    shares,
+    clients: new ClientProbe(shares),
+    failedSyncs: new FailedSyncs(onSyncFailed, controllers, metadata),
+    /** Recovery removed a torn tail from a log. */
+    onTailCut: new Listeners<"quorum" | "partition">(),
+    /** Any message between roles, after the other probes have seen it. */
+    onSent: new Listeners<{ readonly node: number; readonly life: Life }>(),
+    /** Node → how often it lost power, or its disk was damaged or replaced. */
+    invalidations: new Map<number, number>(),
+    /** Whether a topic does not wait for fsync. */
+    isNonDurable: (topic: string) => metadata.image.config("topic", topic).get("kontiki.acks.durable") === "false",
+  };
+}
+
+/** Feeds the probes of a run. Create it before the nodes start. */
+export class ProbeObserver implements Observer {
+  readonly probes: Probes;
+  readonly #byDisk = new Map<MachineDisk, Watched>();
+  readonly #byName = new Map<string, Watched>();
+  /** Nodes whose brokers have sent a response since the last event. */
+  readonly #touched = new Set<SimNode>();
+
+  /** @param onError receives exceptions of probes and checkers, which must not reach the node whose call is observed */
+  constructor(
+    private readonly run: Run,
+    private readonly onError: (error: unknown) => void,
+  ) {
+    const bare = bareProbes(run.plan.coordination);
+    this.probes = { ...bare, room: new RoomProbe(run, bare.raft) };
+    const { raft, logs, metadata, controllers } = this.probes;
+    for (const node of run.cluster.nodes) {
+      const { disk, name } = node.machine;
+      const quorumFolder = `${absolute(node.config.coordinator === "raft" ? node.config.metadataDirectory : DATA)}/quorum`;
+      const raftNode = new RaftNode(node.id, quorumFolder, disk, raft.facts, raft);
+      raft.addNode(raftNode);
+      logs.addNode(node.id, disk, node.folders, () => node.offlineFolders);
+      const watched: Watched = { node, raft: raftNode, quorumFolder };
+      this.#byDisk.set(disk, watched);
+      this.#byName.set(name, watched);
+    }
+    controllers.onFed.on(({ by, position }) => {
+      const node = raft.nodes.get(by);
+      if (node !== undefined) raft.fedUpTo(node, position);
+    });
+    metadata.onRow.on(({ topic, before, change, members }) => {
+      // A reassignment removed the only undamaged replicas, because the disks of the others were damaged after their last fetch: the controller cannot know that.
+      const isLeft = (id: number) => run.isDamaged(id);
+      const leftToDamage =
+        members.replicas.length < before.replicas.length &&
+        [...change.isr, ...change.elr].every(isLeft) &&
+        ![...before.isr, ...before.elr].every(isLeft);
+      if (!change.unclean && !leftToDamage) return;
+      logs.partition(before.topicId, topic, before.index).unclean = true;
+      run.uncleanlyLed.add(`${topic}-${before.index}`);
+    });
+    logs.onFirstWritten.on(({ replica }) => {
+      if (this.probes.isNonDurable(replica.facts.topic)) replica.facts.nonDurable = true;
+    });
+    run.sim.scheduler.observer = this;
+  }
+
+  /** Called after each event: reads the state of controllers on ZooKeeper, and of brokers that have sent something. */
+  afterEvent(): void {
+    const { cluster } = this.run;
+    this.probes.room.look();
+    if (cluster.ensemble.length > 0) this.probes.decisions.look(cluster.nodes);
+    if (this.#touched.size === 0) return;
+    for (const node of this.#touched) {
+      if (node.isUp) this.probes.brokers.look(node);
+      else this.probes.brokers.missed(node);
+    }
+    this.#touched.clear();
+  }
+
+  lookAtAll(): void {
+    for (const node of this.run.cluster.nodes) this.probes.brokers.look(node);
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ disks
+
+  written(disk: MachineDisk, path: string, file: FileContent, position: number): void {
+    this.#at(disk, ({ raft, node }) => {
+      if (!isJournal(path)) (this.probes.logs.tracked.get(file) ?? raft).wrote(file, position);
+      else if (position === 0) this.probes.logs.journalsOf(node.id)?.drop(path);
+    });
+  }
+
+  dropped(disk: MachineDisk, file: FileContent): void {
+    this.#at(disk, () => this.probes.logs.tracked.get(file)?.dropped(file));
+  }
+
+  truncated(disk: MachineDisk, _path: string, file: FileContent): void {
+    this.#at(disk, ({ raft }) => {
+      const replica = this.probes.logs.tracked.get(file);
+      if ((replica ?? raft).truncated(file)) this.probes.onTailCut.emit(replica === undefined ? "quorum" : "partition");
+    });
+  }
+
+  synced(disk: MachineDisk, path: string, file: FileContent, snapshot: SyncSnapshot): void {
+    this.#at(disk, ({ raft, node }) => {
+      if (!isJournal(path)) (this.probes.logs.tracked.get(file) ?? raft).synced(file, snapshot);
+      else this.probes.logs.journalsOf(node.id)?.read(path);
+    });
+  }
+
+  syncFailed(disk: MachineDisk, path: string, life: Life): void {
+    this.#at(disk, ({ node }) => this.probes.onSyncFailed.emit({ node: node.id, life, path }));
+  }
+
+  named(disk: MachineDisk, path: string): void {
+    this.#at(disk, ({ raft, node, quorumFolder }) => {
+      if (path.startsWith(quorumFolder)) raft.named();
+      else this.probes.logs.named(node.id, path);
+    });
+  }
+
+  namesSynced(disk: MachineDisk): void {
+    this.#at(disk, ({ raft, node }) => {
+      raft.namesSynced();
+      this.probes.logs.namesSynced(node.id);
+    });
+  }
+
+  invalidated(disk: MachineDisk): void {
+    this.#at(disk, ({ raft, node: { id } }) => {
+      count(this.probes.invalidations, id);
+      raft.reread();
+      this.probes.logs.reread(id);
+      this.probes.raft.onDiskInvalidated.emit(raft);
+    });
+  }
+
+  remounted(disk: MachineDisk, path: string, volume: "same" | "empty"): void {
+    this.#at(disk, ({ node: { id } }) => {
+      count(this.probes.invalidations, id);
+      if (volume === "empty") {
+        this.probes.logs.lose(id, path);
+        this.probes.failedSyncs.replaced(id, path);
+      }
+      this.probes.logs.reread(id, path);
+    });
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ wires
+
+  sent(life: Life, from: string, to: string, method: string, message: Uint8Array): void {
+    this.#guarded(() => {
+      const sender = this.#byName.get(from);
+      const receiver = to === "127.0.0.1" ? sender : this.#byName.get(to);
+      if (sender === undefined || receiver === undefined) return;
+      if (method === RAFT) this.probes.raft.sent(sender.raft, receiver.node.id, message);
+      else this.probes.controllers.sent(sender.node.id, receiver.node.id, method, message);
+      this.probes.onSent.emit({ node: sender.node.id, life });
+    });
+  }
+
+  arrived(from: string, to: string, method: string, message: Uint8Array): void {
+    if (method !== RAFT || isHello(message)) return;
+    const sender = this.#byName.get(from);
+    const receiver = this.#byName.get(to);
+    if (sender !== undefined && receiver !== undefined)
+      this.#guarded(() => this.probes.raft.onArrived.emit({ from: sender.node.id, to: receiver.node.id }));
+  }
+
+  wrote(connection: SimConnection, bytes: Uint8Array): void {
+    this.#guarded(() => {
+      const watched = this.#served(connection);
+      if (watched === null) return;
+      this.#touched.add(watched.node);
+      if (!this.#isBroker(connection)) this.probes.clients.wrote(watched.node.id, connection, bytes);
+    });
+  }
+
+  delivered(connection: SimConnection, bytes: Uint8Array): void {
+    this.#guarded(() => {
+      const watched = this.#served(connection);
+      if (watched !== null && !this.#isBroker(connection))
+        this.probes.clients.delivered(watched.node.id, connection, bytes);
+    });
+  }
+
+  /** The broker of this end of a connection; null for the client's end. */
+  #served(connection: SimConnection): Watched | null {
+    return connection.local.port === BROKER_PORT ? (this.#byName.get(connection.local.host) ?? null) : null;
+  }
+
+  #isBroker(connection: SimConnection): boolean {
+    return connection.remote.host === "127.0.0.1" || this.#byName.has(connection.remote.host);
+  }
+
+  #at(disk: MachineDisk, act: (watched: Watched) => void): void {
+    const watched = this.#byDisk.get(disk);
+    if (watched !== undefined) this.#guarded(() => act(watched));
+  }
+
+  #guarded(act: () => void): void {
+    try {
+      act();
+    } catch (error) {
+      this.onError(error);
+    }
+  }
+}

@@ -1,0 +1,388 @@
+/**
+ * One run of a plan, in three phases:
+ *
+ *     faults   faults as planned; invariants are checked after each event
+ *     core     faults of a core of nodes end, those of the others become permanent; the core must work alone
+ *     healed   all faults end, then the clients stop; the cluster must recover in time, and the logs must match what the clients saw
+ *
+ * The same plan always gives the same trace, with or without text.
+ */
+import { initCodecs } from "../../protocol/records/codecs.js";
+import { SimCluster } from "./cluster/cluster.js";
+import { memberName, MEMBERS } from "./cluster/ensemble-member.js";
+import { DamageTracker } from "./faults/damage-tracker.js";
+import { type FaultListener, FaultSchedule } from "./faults/fault-schedule.js";
+import { ActiveFaults } from "./faults/active-faults.js";
+import { NAMES_SILENT } from "./faults/fault-injectors.js";
+import { Operator } from "./faults/operator.js";
+import {
+  coreUnhealthyReason,
+  describeNode,
+  notReadyReason,
+  partitionsOfCore,
+  takesWrites,
+  unhealthyReason,
+} from "./health.js";
+import { realMs } from "../sim-host/real-world.js";
+import type { Checker } from "./invariants/invariant.js";
+import { failOutsideCore } from "./permanent-faults.js";
+import { count } from "./maps.js";
+import type { Plan } from "./plan/plan.js";
+import { machineOptions } from "./plan/draw.js";
+import { leakIn } from "./leak-check.js";
+import { type Counts, type Phase, type Run, type RunResult, textOf, type Violation } from "./run.js";
+import { Simulation } from "../sim-host/simulation.js";
+import type { TraceLine } from "../sim-host/trace.js";
+import type { Workload } from "./workload/workload.js";
+
+export interface Parts {
+  readonly workload: (run: Run) => Workload;
+  readonly invariants: (run: Run) => readonly Checker[];
+}
+
+export interface RunOptions {
+  /** Keeps text lines. */
+  readonly text?: boolean;
+  readonly maxEvents?: number;
+  readonly maxRealMs?: number;
+  /** Called now and then between events. */
+  readonly onProgress?: (progress: Progress) => void;
+  readonly watcher?: Watcher | undefined;
+}
+
+/** Looks at a run, and must not change it. */
+export interface Watcher {
+  afterEvent(cluster: SimCluster, faults: ActiveFaults): void;
+  /** @returns what is called at the fault's end */
+  onFault(kind: string, machines: readonly string[], fromMs: number): (untilMs: number) => void;
+}
+
+export interface Progress {
+  readonly phase: Phase;
+  readonly virtualMs: number;
+  readonly endMs: number;
+  readonly events: number;
+  readonly bites: ReadonlyMap<string, number>;
+  readonly acknowledged: number;
+  readonly violations: readonly Violation[];
+}
+
+const LOOK_EVERY_MS = 250; // interval at which an awaited condition is checked
+const SCAN_EVERY_MS = 1_000;
+const ATLAS_EVERY_MS = 500;
+const REPAIR_MAX_MS = 90_000; // for repairs once all faults have ended
+const CALM_MS = 3_000; // clients continue for so long after the last fault
+const QUIET_MAX_MS = 90_000;
+const CORE_DWELL_MS = 5_000; // the core has to stay healthy for so long
+const SERVERS_SETTLE_MS = 5_000; // until brokers have closed what the clients left
+const REST_MAX_MS = 60_000;
+const REMOVALS_MAX_MS = 61_000; // file.delete.delay.ms at its longest
+const CONNECTIONS_MAX_MS = 610_000; // one whose peer vanished without FIN stays open for connections.max.idle.ms, until the next check for idle ones
+const MAX_EVENTS = 20_000_000;
+const MAX_REAL_MS = 600_000;
+const LINES_MAX = 60; // of each node, in the timeline of a violation
+const NO_COUNTS: Counts = { requests: { ok: 0, failed: 0, unknown: 0 }, acknowledged: { none: 0, leader: 0, all: 0 } };
+
+export async function runPlan(plan: Plan, parts: Parts, options: RunOptions = {}): Promise<RunResult> {
+  await initCodecs(); // before the real world's globals throw
+  return new Running(plan, parts, options).run();
+}
+
+class Running {
+  readonly #sim: Simulation;
+  readonly #cluster: SimCluster;
+  readonly #damage: DamageTracker;
+  readonly #operator: Operator;
+  readonly #activeFaults: ActiveFaults;
+  readonly #faults: FaultSchedule;
+  readonly #run: Run;
+  readonly #violations: Violation[] = [];
+  readonly #sometimes = new Map<string, number>();
+  readonly #begunMs = realMs();
+  #checkers: readonly Checker[] = [];
+  /** Those that check after each event. */
+  #onEvent: readonly (() => void)[] = [];
+  #workload: Workload | null = null;
+  #phase: Phase = "faults";
+  #endMs: number;
+  #failures = 0;
+  #scanAtMs = SCAN_EVERY_MS;
+  #lookAtMs = ATLAS_EVERY_MS;
+  readonly #onFault: FaultListener = (kind, machines) => {
+    const onEnd = this.options.watcher?.onFault(kind, machines, this.#sim.nowMs);
+    return () => onEnd?.(this.#sim.nowMs);
+  };
+
+  constructor(
+    readonly plan: Plan,
+    readonly parts: Parts,
+    readonly options: RunOptions,
+  ) {
+    const sim = new Simulation({ seed: plan.seed, text: options.text ?? false });
+    this.#sim = sim;
+    for (let id = 1; id <= plan.nodes; id++) sim.machine(`n${id}`, machineOptions(plan, id));
+    if (plan.coordination === "zookeeper")
+      for (const name of MEMBERS.map(memberName)) sim.machine(name, machineOptions(plan, name));
+    this.#cluster = new SimCluster(sim, plan);
+    this.#damage = new DamageTracker(sim, this.#cluster);
+    this.#operator = new Operator(this.#cluster);
+    this.#activeFaults = new ActiveFaults(sim, this.#cluster);
+    this.#run = {
+      sim,
+      cluster: this.#cluster,
+      plan,
+      isDamaged: (node) => this.#damage.isDamaged(node),
+      removals: this.#damage.removals,
+      uncleanlyLed: new Set(),
+      violate: (rule, text) => this.#violate(rule, text),
+      cover: (point) => void count(this.#sometimes, point),
+    };
+    this.#faults = new FaultSchedule(this.#run, this.#activeFaults, this.#damage, this.#onFault);
+    this.#endMs = plan.phases.faultsMs + plan.phases.coreMs + plan.phases.healedMs;
+  }
+
+  async run(): Promise<RunResult> {
+    try {
+      this.#sim.at(0, () => this.#begin());
+      this.#sim.afterEvent = () => this.#afterEvent();
+      await this.#runUntil(this.plan.phases.faultsMs);
+      this.#endPhase();
+      await this.#coreAlone();
+      await this.#healed();
+      this.#phase = "over";
+      this.#endPhase();
+    } catch (error) {
+      this.#violate("simulation", textOf(error));
+    }
+    this.#sim.afterEvent = null;
+    const result = this.#result();
+    this.#sim.end();
+    return result;
+  }
+
+  #begin(): void {
+    this.#checkers = this.parts.invariants(this.#run);
+    this.#onEvent = this.#checkers.flatMap((checker) =>
+      checker.onEvent === undefined ? [] : [() => checker.onEvent?.()],
+    );
+    this.#cluster.start();
+    this.#workload = this.parts.workload(this.#run);
+    this.#faults.begin(0);
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ phases
+
+  /** Ends the core's faults, lets it recover, and then takes the other nodes away. */
+  async #coreAlone(): Promise<void> {
+    if (this.#isOver()) return;
+    this.#phase = "core";
+    const { core, phases } = this.plan;
+    if (core.length === this.plan.nodes || phases.coreMs === 0) return;
+    const inCore = (id: number) => core.includes(id);
+    this.#faults.close();
+    this.#faults.endAt(inCore);
+    this.#setClocks(inCore);
+    const removed = () => this.#damage.removedNodes.find(inCore);
+    if (this.#damage.damagedNodes.some(inCore) || removed() !== undefined) {
+      this.#faults.end(() => true); // to repair a disk or become a voter, a node needs the others
+      await this.#until(
+        "repair",
+        REPAIR_MAX_MS,
+        () =>
+          this.#unrepaired(inCore) ??
+          (removed() === undefined ? null : `node ${removed()} was removed from the quorum and is not back`),
+      );
+      if (this.#isOver()) return;
+    }
+    if (this.plan.faults.some(({ kind }) => kind === NAMES_SILENT)) {
+      await this.#until("core-liveness", phases.coreMs, () => notReadyReason(this.#cluster, core)); // a starting node may need DNS
+      if (this.#isOver()) return;
+    }
+    const could = partitionsOfCore(this.#cluster, core);
+    const soften = failOutsideCore(this.#run, this.#activeFaults, this.#onFault);
+    const acknowledged = () => this.#counts.acknowledged.all;
+    const before = acknowledged();
+    const written = new Set(
+      this.plan.clients.flatMap((client) => (client.kind === "producer" && client.acks === -1 ? [client.topic] : [])),
+    );
+    const lacks = () =>
+      coreUnhealthyReason(this.#cluster, core, could) ??
+      (acknowledged() <= before && takesWrites(this.#cluster, core, written)
+        ? "no record was acknowledged with acks=all"
+        : null);
+    await this.#until("core-liveness", phases.coreMs, lacks);
+    await this.#runUntil(this.#sim.nowMs + CORE_DWELL_MS);
+    this.#endPhase();
+    soften();
+  }
+
+  async #healed(): Promise<void> {
+    if (this.#isOver()) return;
+    this.#phase = "healed";
+    this.#faults.close();
+    this.#faults.end(() => true);
+    this.#setClocks(() => true);
+    await this.#runUntil(this.#sim.nowMs + CALM_MS);
+    const boundMs = this.plan.phases.healedMs;
+    await this.#until("healed-liveness", boundMs, () => unhealthyReason(this.#cluster));
+    await this.#until("repair", REPAIR_MAX_MS, () => this.#unrepaired(() => true));
+    const workload = this.#workload;
+    if (this.#isOver() || workload === null) return;
+    workload.stop();
+    await this.#until("clients-quiet", QUIET_MAX_MS, () => workload.pending);
+    if (this.#isOver()) return;
+    this.#sim.at(this.#sim.nowMs, () => workload.finalRead());
+    await this.#runUntil(this.#sim.nowMs + 1);
+    await this.#until("final-read", QUIET_MAX_MS, () => workload.pending);
+    if (this.#isOver()) return;
+    this.#sim.at(this.#sim.nowMs, () => workload.close());
+    await this.#runUntil(this.#sim.nowMs + SERVERS_SETTLE_MS);
+    if (this.#isOver()) return;
+    await this.#until("back-at-rest", REST_MAX_MS, () => leakIn(this.#cluster, "others"));
+    await this.#until("back-at-rest", REMOVALS_MAX_MS, () => leakIn(this.#cluster, "removals"));
+    await this.#until("back-at-rest", CONNECTIONS_MAX_MS, () => leakIn(this.#cluster, "connections"));
+    this.#endPhase();
+  }
+
+  /** A broker whose clock is an hour behind refuses current records; operators have to correct it. */
+  #setClocks(which: (id: number) => boolean): void {
+    for (const { id, machine } of this.#cluster.nodes) if (which(id)) machine.clock.setRight();
+  }
+
+  /** Flipped bits that were never read may remain; everything else must be repaired. */
+  #unrepaired(which: (id: number) => boolean): string | null {
+    return (
+      this.#damage.damagedNodes
+        .filter((id) => which(id))
+        .flatMap((id) => this.#damage.lacks(id, { flips: false }) ?? [])
+        .join("; ") || null
+    );
+  }
+
+  /** Called before the faults of the phase end. */
+  #endPhase(): void {
+    if (this.#isOver()) return;
+    for (const checker of this.#checkers) checker.scan?.();
+    for (const checker of this.#checkers) checker.atEnd?.(this.#phase);
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ the loop
+
+  /** Runs until `lacks` returns null. It is a violation if that takes too long. */
+  async #until(rule: string, withinMs: number, lacks: () => string | null): Promise<void> {
+    const sinceMs = this.#sim.nowMs;
+    const look = (): number | null => {
+      const lacking = this.#isOver() ? null : lacks();
+      if (lacking === null) return null;
+      const { nowMs } = this.#sim;
+      if (nowMs - sinceMs < withinMs) return Math.min(nowMs + LOOK_EVERY_MS, sinceMs + withinMs);
+      this.#violate(rule, `${lacking}, ${Math.round(nowMs - sinceMs)} ms after the last obstacle was gone`);
+      return null;
+    };
+    const firstMs = look();
+    if (firstMs !== null) await this.#runUntil(firstMs, look);
+  }
+
+  async #runUntil(untilMs: number, onwards: () => number | null = () => null): Promise<void> {
+    if (this.#isOver() || this.#sim.nowMs >= untilMs) return;
+    await this.#sim.run(untilMs, { stopWhen: () => this.#isOver(), onwards, onPause: () => this.#pause() });
+  }
+
+  #pause(): void {
+    const spentMs = realMs() - this.#begunMs;
+    if (spentMs > (this.options.maxRealMs ?? MAX_REAL_MS))
+      this.#violate("cap", `${Math.round(spentMs)} ms of real time`);
+    this.options.onProgress?.(this.#progress());
+  }
+
+  #afterEvent(): void {
+    this.options.watcher?.afterEvent(this.#cluster, this.#activeFaults);
+    if (this.#isOver()) return;
+    for (const look of this.#onEvent) look();
+    const { nowMs, scheduler } = this.#sim;
+    if (scheduler.count > (this.options.maxEvents ?? MAX_EVENTS)) this.#violate("cap", `${scheduler.count} events`);
+    if (nowMs >= this.#lookAtMs) {
+      this.#lookAtMs = nowMs + ATLAS_EVERY_MS;
+      this.#damage.checkRepairs();
+      this.#operator.look();
+    }
+    if (nowMs >= this.#scanAtMs) {
+      this.#scanAtMs = nowMs + SCAN_EVERY_MS;
+      for (const checker of this.#checkers) checker.scan?.();
+    }
+    if (this.#cluster.failures.length > this.#failures) this.#checkFailures();
+  }
+
+  #checkFailures(): void {
+    for (const { machine, role, reason, cause } of this.#cluster.failures.slice(this.#failures)) {
+      const node = this.#cluster.nodes.find((one) => one.machine.name === machine);
+      if (node !== undefined && this.#damage.explainsFailure(node.id, cause)) continue;
+      this.#violate("unexplained-fall", `${machine} ${role}: ${reason}: ${textOf(cause)}`);
+    }
+    this.#failures = this.#cluster.failures.length;
+  }
+
+  #violate(rule: string, text: string): void {
+    if (this.#violations.length > 0) return; // only the first one is reported
+    this.#violations.push({ rule, atMs: this.#sim.nowMs, text });
+    for (const node of this.#cluster.nodes) this.#sim.say(node.machine.name, () => describeNode(node));
+    this.#sim.say("violation", () => `${rule}: ${text}`);
+  }
+
+  #isOver(): boolean {
+    return this.#violations.length > 0;
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ results
+
+  get #counts(): Counts {
+    return this.#workload?.counts ?? NO_COUNTS;
+  }
+
+  #progress(): Progress {
+    const { none, leader, all } = this.#counts.acknowledged;
+    return {
+      phase: this.#phase,
+      virtualMs: this.#sim.nowMs,
+      endMs: this.#endMs,
+      events: this.#sim.scheduler.count,
+      bites: this.#faults.effects,
+      acknowledged: none + leader + all,
+      violations: this.#violations,
+    };
+  }
+
+  #result(): RunResult {
+    const { requests, acknowledged } = this.#counts;
+    const { trace } = this.#sim;
+    return {
+      seed: this.plan.seed,
+      violations: this.#violations,
+      faultsMs: this.plan.phases.faultsMs,
+      virtualMs: this.#sim.nowMs,
+      realMs: realMs() - this.#begunMs,
+      events: this.#sim.scheduler.count,
+      traceHash: trace.hash(),
+      diskHash: this.#sim.diskHash(),
+      bites: sorted(this.#faults.effects),
+      overlapped: this.#faults.overlapped,
+      sometimes: sorted(this.#sometimes),
+      requests: { ...requests },
+      acknowledged: { ...acknowledged },
+      lines: timeline(trace.lines()),
+    };
+  }
+}
+
+/** The newest lines of each place, by time. */
+function timeline(all: readonly TraceLine[]): readonly string[] {
+  const counts = new Map<string, number>();
+  const newest = [...all].reverse().filter(({ where }) => count(counts, where) <= LINES_MAX);
+  return newest
+    .reverse()
+    .map(({ atMs, where, text }) => `${(atMs / 1000).toFixed(3).padStart(9)} s  ${where.padEnd(4)} ${text}`);
+}
+
+function sorted(counts: ReadonlyMap<string, number>): { readonly [name: string]: number } {
+  return Object.fromEntries([...counts].sort(([a], [b]) => (a < b ? -1 : 1)));
+}

@@ -1,0 +1,60 @@
+/** The run that `kontiki simulate --watch` plays if none is chosen: short, and with the two failovers that explain most. */
+import { controllerAmong } from "../controllers.js";
+import type { Plan } from "../plan/plan.js";
+import type { Run } from "../run.js";
+
+const KILL_MS = 2_500;
+const PAUSE_MS = 3_000;
+/** The request of a controller that is cut off fails before the cut ends, and is not repeated. */
+const REQUEST_MS = 500;
+
+export const LESSON_TITLE = "The active controller's node is killed, and later its successor is cut off.";
+
+export function lessonPlan(coordination: Plan["coordination"], nodes = 3): Plan {
+  const isRaft = coordination !== "zookeeper";
+  const forMs = isRaft ? 4_500 : 6_000; // longer than a broker's session
+  const ofController = { forMs, nodes: [1], with: { controller: true } };
+  return {
+    version: 1,
+    seed: "lesson",
+    nodes,
+    ...(isRaft ? {} : { coordination }),
+    phases: { faultsMs: KILL_MS + 2 * forMs + PAUSE_MS + 500, coreMs: 0, healedMs: 60_000 },
+    core: Array.from({ length: nodes }, (_, i) => i + 1),
+    settings: {},
+    topics: [],
+    clients: [],
+    faults: [
+      { kind: "kill", atMs: KILL_MS, ...ofController },
+      { kind: "isolate", atMs: KILL_MS + forMs + PAUSE_MS, ...ofController },
+    ],
+  };
+}
+
+/**
+ * Has the active controller create a topic before the faults, during each of them, and just after it was cut off: that one cannot be committed. Clients of a plan choose their
+ * times and brokers at random, and would seldom meet that moment.
+ */
+export function requestTopics({ sim, cluster, plan }: Run): void {
+  const [kill, cut] = plan.faults;
+  if (kill === undefined || cut === undefined) return;
+  const times = [kill.atMs - 1_000, kill.atMs + kill.forMs - 1_000, cut.atMs + 200, cut.atMs + cut.forMs - 2_000];
+  for (const [i, atMs] of times.entries())
+    sim.at(atMs, () => {
+      const id = controllerAmong(cluster)?.id;
+      const process = id === undefined ? null : cluster.node(id).current;
+      if (process?.broker == null) return;
+      const [world, { coordination }] = [process.worlds.broker, process.broker];
+      const topics = [
+        {
+          name: `topic-${i + 1}`,
+          partitions: 1,
+          replicationFactor: Math.min(2, plan.nodes),
+          assignments: [],
+          configs: [],
+        },
+      ];
+      const create = () => coordination.admin({ kind: "create-topics", topics, validateOnly: false }, REQUEST_MS);
+      world.clock.soon(() => world.own(create(), "creating a topic"));
+    });
+}

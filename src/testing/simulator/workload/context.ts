@@ -1,0 +1,213 @@
+/** What all clients of a run share. */
+import type {
+  AdminOp,
+  Commit,
+  Entry,
+  Identity,
+  Operation,
+  Outcome,
+  Partition,
+  Transaction,
+  Write,
+  Writer,
+} from "../oracle/history.js";
+import type { Oracle } from "../oracle/oracle.js";
+import type { Acknowledgement } from "../oracle/share-history.js";
+import type { SeededRandom } from "../../sim-host/seeded-random.js";
+import type { CoveragePoint } from "../coverage/points.js";
+import type { Counts } from "../run.js";
+import type { World } from "../../../platform/world/world.js";
+import type { Versions } from "./versions.js";
+
+/** Where clients are: a simulated cluster, or one of real processes (test/chaos). */
+export interface Site {
+  /** Bootstrap servers: every node, by id - 1. */
+  readonly bootstrap: readonly { readonly host: string; readonly port: number }[];
+  /** One clock for the whole history. */
+  nowMs(): number;
+  readonly inFaults: boolean;
+  /** Something that should happen sometimes did. */
+  cover(point: CoveragePoint): void;
+  /** How often the node at this address was started, so that histories distinguish its incarnations. */
+  starts(host: string): number;
+}
+
+type Undated<E = Entry> = E extends Entry ? Omit<E, "atMs"> : never;
+
+export class Context {
+  readonly counts: Counts = {
+    requests: { ok: 0, failed: 0, unknown: 0 },
+    acknowledged: { none: 0, leader: 0, all: 0 },
+  };
+  /** Nothing new is begun. */
+  stopping = false;
+  #writers = 0;
+  #transactions = 0;
+
+  constructor(
+    readonly site: Site,
+    readonly oracle: Oracle,
+  ) {}
+
+  nowMs(): number {
+    return this.site.nowMs();
+  }
+
+  get nodes(): readonly number[] {
+    return this.site.bootstrap.map((_, i) => i + 1);
+  }
+
+  /** Clients do by themselves what upsets others only while faults are injected. */
+  get mayDisrupt(): boolean {
+    return !this.stopping && this.site.inFaults;
+  }
+
+  /** Something that happens now. */
+  add(entry: Undated): void {
+    this.oracle.add({ ...entry, atMs: this.nowMs() } as Entry);
+  }
+
+  tally(outcome: Outcome): void {
+    if (outcome === "ok") this.counts.requests.ok++;
+    else if (outcome === "fail") this.counts.requests.failed++;
+    else this.counts.requests.unknown++;
+  }
+
+  writer(client: string, options: { readonly idempotent: boolean; readonly perBatch: number }): Writer {
+    return { number: ++this.#writers, client, ...options, writes: [] };
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ operations
+
+  invokeWrite(
+    writer: Writer,
+    partition: Partition,
+    options: Pick<Write, "count" | "acks" | "before" | "transaction" | "amount" | "closes" | "sources" | "keys">,
+  ): Write {
+    const atMs = this.nowMs();
+    const write: Write = {
+      writer,
+      index: writer.writes.length,
+      partition,
+      ...options,
+      invokedMs: atMs,
+      attempts: 0,
+      unknowns: 0,
+      epoch: -1,
+      sentMs: Infinity,
+      outcome: "open",
+      endedMs: atMs,
+      why: "",
+      offset: -1,
+      places: [],
+      seenMs: [],
+    };
+    writer.writes.push(write);
+    write.transaction?.writes.push(write);
+    this.add({ f: "write", type: "invoke", write });
+    return write;
+  }
+
+  endWrite(write: Write, outcome: Outcome, why: string, offset = -1): void {
+    if (!this.#end(write, outcome, why)) return;
+    write.offset = offset;
+    const { acknowledged } = this.counts;
+    if (write.acks === 0) {
+      if (write.attempts > 0) acknowledged.none += write.count;
+    } else if (outcome === "ok") {
+      if (write.acks === 1) acknowledged.leader += write.count;
+      else acknowledged.all += write.count;
+    }
+    this.add({ f: "write", type: outcome, write });
+  }
+
+  /** @returns false if it has ended before */
+  #end(operation: Operation, outcome: Outcome, why: string): boolean {
+    if (operation.outcome !== "open") return false;
+    operation.outcome = outcome;
+    operation.endedMs = this.nowMs();
+    operation.why = why;
+    return true;
+  }
+
+  transaction(client: string, identity: Identity): Transaction {
+    return {
+      number: ++this.#transactions,
+      client,
+      identity,
+      writes: [],
+      asked: "nothing",
+      askedMs: Infinity,
+      attempts: 0,
+      outcome: "open",
+      endedMs: Infinity,
+      why: "",
+    };
+  }
+
+  askEnd(transaction: Transaction, asked: "commit" | "abort"): void {
+    transaction.asked = asked;
+    transaction.askedMs = this.nowMs();
+    this.add({ f: "transaction", type: "invoke", transaction });
+  }
+
+  endTransaction(transaction: Transaction, outcome: Outcome, why: string): void {
+    if (this.#end(transaction, outcome, why)) this.add({ f: "transaction", type: outcome, transaction });
+  }
+
+  invokeCommit(fields: Pick<Commit, "member" | "generation" | "partition" | "offset">): Commit {
+    const atMs = this.nowMs();
+    const commit: Commit = { ...fields, invokedMs: atMs, outcome: "open", endedMs: atMs, why: "" };
+    this.add({ f: "commit", type: "invoke", commit });
+    return commit;
+  }
+
+  endCommit(commit: Commit, outcome: Outcome, why: string): void {
+    if (this.#end(commit, outcome, why)) this.add({ f: "commit", type: outcome, commit });
+  }
+
+  invokeAcknowledgement(fields: Omit<Acknowledgement, keyof Operation>): Acknowledgement {
+    const acknowledgement: Acknowledgement = { ...fields, outcome: "open", endedMs: this.nowMs(), why: "" };
+    this.add({ f: "acknowledge", type: "invoke", acknowledgement });
+    return acknowledgement;
+  }
+
+  endAcknowledgement(acknowledgement: Acknowledgement, outcome: Outcome, why: string): void {
+    if (this.#end(acknowledgement, outcome, why)) this.add({ f: "acknowledge", type: outcome, acknowledgement });
+  }
+
+  invokeAdmin(client: string, work: AdminOp["work"]): AdminOp {
+    const atMs = this.nowMs();
+    const op: AdminOp = { client, work, invokedMs: atMs, outcome: "open", endedMs: atMs, why: "" };
+    this.add({ f: "admin", type: "invoke", op });
+    return op;
+  }
+
+  endAdmin(op: AdminOp, outcome: Outcome, why: string): void {
+    if (!this.#end(op, outcome, why)) return;
+    this.tally(outcome);
+    this.add({ f: "admin", type: outcome, op });
+  }
+}
+
+/** One incarnation of one client: what it runs on. */
+export interface ClientProcess {
+  readonly context: Context;
+  readonly world: World;
+  /** Client and incarnation, for histories. */
+  readonly name: string;
+  /** The client's own name. */
+  readonly client: string;
+  readonly draws: SeededRandom;
+  readonly versions: Versions;
+  /** Ends the process as by kill -9; a new one follows. */
+  crash(): void;
+}
+
+export interface Actor {
+  run(): Promise<void>;
+  /** The process is gone; what was under way stays unknown. */
+  died?(): void;
+  /** What it has begun and the oracle waits for; null if there is nothing, left out if there never is. */
+  readonly pending?: string | null;
+}

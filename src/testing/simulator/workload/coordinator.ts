@@ -1,0 +1,210 @@
+/** Where the coordinator of a group or of a transactional id is, and the requests that go there. */
+import { remedyFor } from "../../../client/connection/retriable.js";
+import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
+import { OffsetCommitRequest, OffsetCommitResponse } from "../../../protocol/wire/messages/08-offset-commit.js";
+import { OffsetFetchRequest, OffsetFetchResponse } from "../../../protocol/wire/messages/09-offset-fetch.js";
+import {
+  FindCoordinatorRequest,
+  FindCoordinatorResponse,
+} from "../../../protocol/wire/messages/10-find-coordinator.js";
+import type { Message } from "../../../protocol/wire/schema.js";
+import type { Commit, Member, Partition } from "../oracle/history.js";
+import { indexesByTopic, offsetsByTopic } from "./by-topic.js";
+import type { ClusterView } from "./cluster-view.js";
+import type { ClientProcess } from "./context.js";
+import type { Fetcher } from "./fetcher.js";
+import { type Answer, outcomeIn } from "./link.js";
+import { listOffset } from "./list-offset.js";
+
+const ASK_MS = 5_000;
+const RETRY_MS = 150;
+/** Requests about transactions have a connection of their own. */
+const PURPOSE = { group: "coordinator", transaction: "transactions" } as const;
+
+/** What a commit says of the group's member. */
+interface CommitsAs {
+  readonly memberId: string;
+  readonly groupInstanceId?: string | null;
+  /** Its generation, or its epoch. */
+  readonly generation: number;
+}
+
+export class Coordinator {
+  /** This client, where it is the coordinator of a group. */
+  readonly member: Member;
+  #node: number | null = null;
+  /** Commits under way. */
+  #commits: readonly Commit[] = [];
+  /** The broker that sent the last response, also if it was an error. */
+  answeredBy: number | null = null;
+  /** Requests that were sent and never answered: they may still arrive. */
+  unanswered = 0;
+
+  constructor(
+    readonly body: ClientProcess,
+    readonly view: ClusterView,
+    readonly key: string,
+    readonly of: "group" | "transaction" = "group",
+  ) {
+    this.member = { group: key, name: body.name };
+  }
+
+  /** Null: it cannot be reached now. */
+  async ask<Q, QIn, R, RIn>(
+    request: Message<Q, QIn>,
+    response: Message<R, RIn>,
+    version: number,
+    value: QIn,
+    timeoutMs = ASK_MS,
+  ): Promise<Answer<R>> {
+    const node = this.#node ?? (await this.#find());
+    const link = node === null ? null : await this.view.live(node, PURPOSE[this.of]);
+    if (link === null) {
+      this.#node = null;
+      await this.body.world.clock.sleep(this.body.draws.between(RETRY_MS / 2, RETRY_MS));
+      return { ok: false, sent: false, why: "no coordinator" };
+    }
+    const answer = await link.ask(request, response, version, value, timeoutMs);
+    if (answer.ok) this.answeredBy = node;
+    else this.#node = null;
+    if (!answer.ok && answer.sent) this.unanswered++;
+    return answer;
+  }
+
+  /** Handles the error code of a response: after some errors it looks for the coordinator again. Waits before a retry. */
+  async judge(code: number): Promise<ErrorName> {
+    const error = errorName(code);
+    const hasMoved = remedyFor(error) === "find-coordinator";
+    if (hasMoved) this.#node = null;
+    if (hasMoved || error === "COORDINATOR_LOAD_IN_PROGRESS")
+      await this.body.world.clock.sleep(this.body.draws.between(RETRY_MS / 2, RETRY_MS));
+    return error;
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ offsets of a group
+
+  /** The committed offset of each partition; null if not all of them could be learned. */
+  async committed(partitions: readonly Partition[]): Promise<ReadonlyMap<Partition, number> | null> {
+    const { context, versions } = this.body;
+    const { member } = this;
+    const invokedMs = context.nowMs();
+    const topics = indexesByTopic(partitions).map(({ partitions: partitionIndexes, ...topic }) => ({
+      ...topic,
+      partitionIndexes,
+    }));
+    const version = versions.offsetFetch;
+    const answer = await this.ask(
+      OffsetFetchRequest,
+      OffsetFetchResponse,
+      version,
+      version >= 8 ? { groups: [{ groupId: this.key, topics }], requireStable: true } : { groupId: this.key, topics },
+    );
+    if (!answer.ok) return null;
+    const { body } = answer;
+    const group = version >= 8 ? body.groups[0] : body;
+    if (group === undefined) return null;
+    if (group.errorCode !== 0) {
+      await this.judge(group.errorCode);
+      return null;
+    }
+    const offsets = new Map<Partition, number>();
+    for (const topic of group.topics) {
+      for (const found of topic.partitions) {
+        const partition = partitions.find(
+          (one) =>
+            one.index === found.partitionIndex &&
+            ("topicId" in topic && version >= 10 ? one.topicId === topic.topicId : one.topic === topic.name),
+        );
+        if (partition === undefined || found.errorCode !== 0) continue;
+        offsets.set(partition, Number(found.committedOffset));
+        context.add({ f: "committed", shown: { member, partition, invokedMs, offset: Number(found.committedOffset) } });
+      }
+    }
+    return offsets.size === partitions.length ? offsets : null;
+  }
+
+  /** Has partitions read from what is committed, or from where their logs begin. @returns false if that is not known of each */
+  async resume(fetcher: Fetcher, partitions: readonly Partition[]): Promise<boolean> {
+    const committed = await this.committed(partitions);
+    if (committed === null) return false;
+    let areKnown = true;
+    for (const partition of partitions) {
+      if (fetcher.positions.has(partition)) continue;
+      const offset = committed.get(partition) ?? -1;
+      const start = offset >= 0 ? offset : await listOffset(this.body, this.view, partition, "earliest");
+      if (start === null) areKnown = false;
+      else fetcher.add(partition, start);
+    }
+    return areKnown;
+  }
+
+  /** @returns the commits that were refused or may have been, and the last error code; 0 if there is none */
+  async commit(
+    offsets: ReadonlyMap<Partition, number>,
+    { generation, ...as }: CommitsAs,
+  ): Promise<{ readonly failed: readonly Commit[]; readonly lastError: number }> {
+    const { context, versions } = this.body;
+    const { member } = this;
+    const commits = [...offsets].map(([partition, offset]) =>
+      context.invokeCommit({ member, generation, partition, offset }),
+    );
+    this.#commits = commits;
+    const answer = await this.ask(OffsetCommitRequest, OffsetCommitResponse, versions.commit, {
+      groupId: this.key,
+      generationIdOrMemberEpoch: generation,
+      ...as,
+      topics: offsetsByTopic(offsets),
+    });
+    this.#commits = [];
+    const failed: Commit[] = [];
+    let lastError = 0;
+    for (const commit of commits) {
+      const { topic: name, topicId, index } = commit.partition;
+      const code = answer.ok
+        ? answer.body.topics
+            .find((topic) => (versions.commit >= 10 ? topic.topicId === topicId : topic.name === name))
+            ?.partitions.find((one) => one.partitionIndex === index)?.errorCode
+        : undefined;
+      const { outcome, why } = outcomeIn(answer, "commit", code);
+      context.tally(outcome);
+      context.endCommit(commit, outcome, why);
+      if (outcome !== "ok") failed.push(commit);
+      if (code !== undefined && code !== 0) lastError = code;
+    }
+    return { failed, lastError };
+  }
+
+  /** The client's process is gone. */
+  died(): void {
+    for (const commit of this.#commits) this.body.context.endCommit(commit, "info", "the member died");
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ transactions
+
+  /** Which protocol of transactions the cluster has agreed on, as its coordinator greeted; 0 if that is not known. */
+  async transactionVersion(): Promise<number> {
+    const node = this.#node ?? (await this.#find());
+    const link = node === null ? null : await this.view.live(node, PURPOSE[this.of]);
+    return link?.features.get("transaction.version") ?? 0;
+  }
+
+  async #find(): Promise<number | null> {
+    const { versions } = this.body;
+    const link = await this.view.any();
+    if (link === null) return null;
+    const version = versions.findCoordinator;
+    const keyType = this.of === "group" ? 0 : 1;
+    const answer = await link.ask(
+      FindCoordinatorRequest,
+      FindCoordinatorResponse,
+      version,
+      version >= 4 ? { keyType, coordinatorKeys: [this.key] } : { key: this.key, keyType },
+      ASK_MS,
+    );
+    if (!answer.ok) return null;
+    const found = version >= 4 ? answer.body.coordinators[0] : answer.body;
+    if (found === undefined || found.errorCode !== 0) return null;
+    this.#node = found.nodeId;
+    return found.nodeId;
+  }
+}

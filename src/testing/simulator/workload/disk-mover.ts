@@ -1,0 +1,36 @@
+/** Moves replicas between the folders of their brokers while faults are injected. Clients must see nothing of it, so the history has nothing of it either. */
+import {
+  AlterReplicaLogDirsRequest,
+  AlterReplicaLogDirsResponse,
+} from "../../../protocol/wire/messages/34-alter-replica-log-dirs.js";
+import type { ClientPlan } from "../plan/plan.js";
+import { ClusterView } from "./cluster-view.js";
+import type { Actor, ClientProcess } from "./context.js";
+
+const ASK_MS = 8_000;
+
+export class DiskMover implements Actor {
+  readonly pending = null;
+  readonly #view: ClusterView;
+
+  constructor(
+    readonly body: ClientProcess,
+    readonly plan: ClientPlan<"disk-mover">,
+  ) {
+    this.#view = new ClusterView(body, plan.topics);
+  }
+
+  async run(): Promise<void> {
+    const { world, draws, context } = this.body;
+    for (;;) {
+      await world.clock.sleep(draws.around(this.plan.everyMs));
+      if (!context.mayDisrupt) return;
+      await this.#view.refresh();
+      const name = draws.pick(this.plan.topics);
+      const partitions = this.#view.partitions(name).flatMap(({ index }) => (draws.chance(0.6) ? index : []));
+      const link = partitions.length === 0 ? null : await this.#view.any();
+      const dirs = [{ path: draws.pick(this.plan.folders), topics: [{ name, partitions }] }];
+      await link?.ask(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, 1 + draws.below(2), { dirs }, ASK_MS);
+    }
+  }
+}

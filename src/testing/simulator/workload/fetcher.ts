@@ -1,0 +1,300 @@
+/**
+ * Reads partitions, one loop a broker, from where each position is; with fetch sessions or without. For readers and group members. A consumer with a rack reads from the
+ * follower that the leader names, and goes back to the leader after an error or when its time with the follower is over, as Kafka's Java client does.
+ */
+import { errorName } from "../../../protocol/wire/errors.js";
+import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
+import type { Partition, Poll } from "../oracle/history.js";
+import { byTopic, indexesByTopic } from "./by-topic.js";
+import type { ClusterView } from "./cluster-view.js";
+import type { ClientProcess } from "./context.js";
+import type { Link } from "./link.js";
+import { listOffset } from "./list-offset.js";
+import { Naps } from "./naps.js";
+import { readAll } from "./read-all.js";
+
+export interface FetcherOptions {
+  readonly maxWaitMs: number;
+  readonly maxBytes: number;
+  /** Between a response and the next request to the same broker, as a consumer needs for processing. */
+  readonly pauseMs: number;
+  /** Uses fetch sessions. */
+  readonly sessions?: boolean;
+  readonly readCommitted?: boolean;
+  readonly rack?: string | undefined;
+  /** Records were shown, or the end moved. */
+  readonly onPoll?: (poll: Poll) => void;
+}
+
+interface Position {
+  readonly partition: Partition;
+  at: number;
+  /** Of the last batch that was read. */
+  epoch: number;
+  /** Not asked for before then: something was wrong. */
+  restUntilMs: number;
+  /** The last high watermark that a response had, and its leader epoch. */
+  end: number;
+  endEpoch: number;
+  /** The preferred read replica. */
+  preferred: { readonly node: number; readonly untilMs: number } | null;
+}
+
+type Shown = FetchResponse["responses"][number]["partitions"][number];
+
+interface Session {
+  link: Link;
+  id: number;
+  epoch: number;
+  /** What the broker thinks it is asked for. */
+  readonly known: Map<Position, Question>;
+}
+
+/** From which offset a partition was requested, in which leader epoch. */
+interface Question {
+  /** The broker that was asked, unless it is the leader of that epoch. */
+  readonly follower: number | null;
+  readonly at: number;
+  readonly epoch: number;
+  readonly invokedMs: number;
+}
+
+const REST_MS = 120;
+const LEADERLESS_MS = 400;
+const IDLE_MS = 10_000; // a loop without partitions is woken when it gets some
+const SLACK_MS = 4_000; // for a response, beyond its maxWaitMs
+const PREFERRED_MS = 8_000; // typical time with a follower, like metadata.max.age.ms
+
+export class Fetcher {
+  readonly positions = new Map<Partition, Position>();
+  #stopped = false;
+  /** Of loops that have nothing to ask. */
+  readonly #naps: Naps;
+
+  constructor(
+    readonly body: ClientProcess,
+    readonly view: ClusterView,
+    readonly options: FetcherOptions,
+  ) {
+    this.#naps = new Naps(body.world.clock);
+    view.onChange = () => this.wake();
+  }
+
+  add(partition: Partition, at: number): void {
+    this.positions.set(partition, {
+      partition,
+      at,
+      epoch: -1,
+      restUntilMs: -Infinity,
+      end: -1,
+      endEpoch: -1,
+      preferred: null,
+    });
+    this.wake();
+  }
+
+  wake(): void {
+    this.#naps.wake();
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.wake();
+  }
+
+  /** One loop a broker, until `stop`. */
+  async run(): Promise<void> {
+    await Promise.all(this.body.context.nodes.map((id) => this.#loop(id)));
+  }
+
+  async #loop(node: number): Promise<void> {
+    const { world, draws } = this.body;
+    let session: Session | null = null;
+    while (!this.#stopped) {
+      // One of them looks for leaders that are not known, whatever it has to do itself.
+      const looks = node === 1 && this.#hasLeaderless();
+      if (looks) await this.view.refresh();
+      const nowMs = world.clock.nowMs();
+      for (const one of this.positions.values())
+        if (one.preferred !== null && one.preferred.untilMs <= nowMs) this.#prefer(one, null);
+      const here = [...this.positions.values()].filter(
+        (one) => (one.preferred?.node ?? this.view.leader(one.partition)?.id) === node,
+      );
+      const mine = here.filter((one) => one.restUntilMs <= nowMs);
+      if (mine.length === 0) {
+        await this.#naps.take(Math.min(looks ? LEADERLESS_MS : IDLE_MS, ...here.map((one) => one.restUntilMs - nowMs)));
+        continue;
+      }
+      const link = await this.view.live(node, "fetch");
+      if (link === null) {
+        for (const one of mine) one.restUntilMs = world.clock.nowMs() + REST_MS;
+        this.#fallBack(mine);
+        await this.view.refresh();
+        await world.clock.sleep(draws.between(20, REST_MS));
+        continue;
+      }
+      if (session === null || session.link !== link)
+        session = { link, id: 0, epoch: this.options.sessions === true ? 0 : -1, known: new Map() };
+      if (!(await this.#ask(node, session, mine))) session = null;
+      if (this.options.pauseMs > 0 && !this.#stopped && !this.body.context.stopping)
+        await world.clock.sleep(draws.around(this.options.pauseMs));
+    }
+  }
+
+  #hasLeaderless(): boolean {
+    for (const { partition } of this.positions.values()) if (this.view.leader(partition) === null) return true;
+    return false;
+  }
+
+  /** @param node null: the leader */
+  #prefer(one: Position, node: number | null): void {
+    const { world, draws } = this.body;
+    one.preferred = node === null ? null : { node, untilMs: world.clock.nowMs() + draws.around(PREFERRED_MS) };
+    this.wake();
+  }
+
+  /** After an error. */
+  #fallBack(positions: readonly Position[]): void {
+    for (const one of positions) {
+      if (one.preferred === null) continue;
+      this.body.context.site.cover("consumer fell back from a follower");
+      this.#prefer(one, null);
+    }
+  }
+
+  /** @returns false if the session is of no use any more */
+  async #ask(node: number, session: Session, mine: readonly Position[]): Promise<boolean> {
+    const { context, versions, world } = this.body;
+    const { maxWaitMs, maxBytes, readCommitted = false, sessions = false, rack = "" } = this.options;
+    const invokedMs = context.nowMs();
+    const asked = new Map(
+      mine.map((one): [Position, Question] => {
+        const leader = this.view.leader(one.partition);
+        const follower = rack === "" || leader?.id === node ? null : node;
+        return [one, { at: one.at, epoch: leader?.epoch ?? -1, follower, invokedMs }];
+      }),
+    );
+    const incremental = session.id !== 0;
+    const listed = mine.filter((one) => {
+      const before = incremental ? session.known.get(one) : undefined;
+      return before?.at !== one.at || before.epoch !== asked.get(one)?.epoch;
+    });
+    const forgotten = incremental ? [...session.known.keys()].filter((one) => !asked.has(one)) : [];
+    const toFetch = (one: Position) => ({
+      partition: one.partition.index,
+      currentLeaderEpoch: asked.get(one)?.epoch ?? -1,
+      fetchOffset: BigInt(one.at),
+      lastFetchedEpoch: versions.fetch >= 12 ? one.epoch : -1,
+      partitionMaxBytes: maxBytes,
+    });
+    const answer = await session.link.ask(
+      FetchRequest,
+      FetchResponse,
+      versions.fetch,
+      {
+        maxWaitMs,
+        minBytes: 1,
+        maxBytes,
+        isolationLevel: readCommitted ? 1 : 0,
+        sessionId: session.id,
+        sessionEpoch: session.epoch,
+        topics: byTopic(listed.map((one) => [one.partition, toFetch(one)])),
+        forgottenTopicsData: indexesByTopic(forgotten.map(({ partition }) => partition)),
+        rackId: rack,
+      },
+      maxWaitMs + SLACK_MS,
+    );
+    if (this.#stopped) return false;
+    if (!answer.ok) {
+      session.link.close();
+      this.#fallBack(mine);
+      await this.view.refresh();
+      return false;
+    }
+    const { errorCode, sessionId, responses } = answer.body;
+    if (errorCode !== 0) {
+      await world.clock.sleep(REST_MS / 4);
+      return false;
+    }
+    if (sessions) {
+      if (incremental) for (const one of forgotten) session.known.delete(one);
+      else session.known.clear();
+      for (const [one, now] of asked) session.known.set(one, now);
+      session.id = sessionId;
+      session.epoch = sessionId === 0 ? 0 : session.epoch + 1;
+    }
+    let stale = false;
+    for (const response of responses) {
+      for (const found of response.partitions) {
+        const one = mine.find(
+          ({ partition }) =>
+            partition.index === found.partitionIndex &&
+            (versions.fetch >= 13 ? partition.topicId === response.topicId : partition.topic === response.topic),
+        );
+        const question = one === undefined ? undefined : asked.get(one);
+        if (one === undefined || question === undefined || this.positions.get(one.partition) !== one) continue;
+        if (found.errorCode === 0 && found.preferredReadReplica >= 0) this.#prefer(one, found.preferredReadReplica);
+        else if (found.errorCode === 0 && found.divergingEpoch.epoch < 0) this.#shown(one, question, found);
+        else if (errorName(found.errorCode) === "OFFSET_OUT_OF_RANGE" || found.errorCode === 0)
+          await this.#refused(one, question, found.errorCode === 0);
+        else {
+          if (errorName(found.errorCode) === "FENCED_LEADER_EPOCH") context.site.cover("fetch fenced by epoch");
+          one.restUntilMs = world.clock.nowMs() + REST_MS;
+          stale = true;
+          if (errorName(found.errorCode) !== "UNKNOWN_LEADER_EPOCH") this.#fallBack([one]);
+        }
+      }
+    }
+    if (stale) await this.view.refresh();
+    return true;
+  }
+
+  #shown(one: Position, { at, epoch, follower, invokedMs }: Question, found: Shown): void {
+    const { context, name } = this.body;
+    const end = Number(found.highWatermark);
+    const bytes = found.records ?? new Uint8Array(0);
+    if (bytes.length === 0 && one.end === end && one.endEpoch === epoch) return;
+    one.end = end;
+    one.endEpoch = epoch;
+    const { hidden, ...read } = readAll(bytes, at, found.abortedTransactions ?? []);
+    const poll: Poll = {
+      reader: name,
+      partition: one.partition,
+      position: at,
+      epoch,
+      invokedMs,
+      ...(follower === null ? {} : { follower }),
+      ...read,
+      highWatermark: end,
+      logStart: Number(found.logStartOffset),
+      ...(this.options.readCommitted === true
+        ? { committed: { hidden, lastStable: Number(found.lastStableOffset) } }
+        : {}),
+    };
+    if (follower !== null && read.offsets.length > 0) context.site.cover("records read from a follower");
+    const isLate = at !== one.at; // from an old leader; meanwhile a new one has returned the same
+    if (read.last >= one.at) {
+      one.at = read.last + 1;
+      one.epoch = read.batchEpoch;
+    }
+    context.add({ f: "poll", poll });
+    if (!isLate) this.options.onPoll?.(poll);
+  }
+
+  /** The position that it read up to is not there. */
+  async #refused(one: Position, { at, epoch, follower, invokedMs }: Question, diverged: boolean): Promise<void> {
+    const { context, name: reader, world } = this.body;
+    const { partition } = one;
+    const start = await listOffset(this.body, this.view, partition, "earliest");
+    if (this.#stopped || this.positions.get(partition) !== one) return;
+    if (start === null) {
+      one.restUntilMs = world.clock.nowMs() + REST_MS;
+      return;
+    }
+    const refused = { reader, partition, epoch, invokedMs, position: at, start: diverged ? 0 : start };
+    context.add({ f: "out-of-range", refused: follower === null ? refused : { ...refused, follower } });
+    if (follower !== null) return this.#fallBack([one]);
+    one.at = start;
+    one.epoch = -1;
+  }
+}

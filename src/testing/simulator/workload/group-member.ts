@@ -1,0 +1,292 @@
+/**
+ * A member of a classic group: joins, gets its share, reads from what is committed, commits what it has read, and joins again when the coordinator asks for it. By its own
+ * draws it dies, leaves, or falls silent for longer than its session and then goes on as if nothing had happened. A plan may send all members away for a while.
+ */
+import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
+import { JoinGroupRequest, JoinGroupResponse } from "../../../protocol/wire/messages/11-join-group.js";
+import { HeartbeatRequest, HeartbeatResponse } from "../../../protocol/wire/messages/12-heartbeat.js";
+import { LeaveGroupRequest, LeaveGroupResponse } from "../../../protocol/wire/messages/13-leave-group.js";
+import { SyncGroupRequest, SyncGroupResponse } from "../../../protocol/wire/messages/14-sync-group.js";
+import type { Partition } from "../oracle/history.js";
+import type { ClientPlan } from "../plan/plan.js";
+import { ClusterView } from "./cluster-view.js";
+import { assigned, assignment, deal, subscription } from "./consumer-protocol.js";
+import type { Actor, ClientProcess } from "./context.js";
+import { Coordinator } from "./coordinator.js";
+import { Fetcher } from "./fetcher.js";
+
+interface Joined {
+  readonly joinedMs: number;
+  readonly as: JoinGroupResponse;
+}
+
+const RETRY_MS = 200;
+const JOIN_SLACK_MS = 6_000;
+const UPSET_EVERY_MS = 1_000;
+const REBALANCE_MS = 6_000;
+const LATE = 0.3; // of rebalances: a partition that it had is committed afterwards, as of the generation that is over
+const LOOKS = 0.4; // of heartbeats: it asks what is committed, of the coordinator that it knows
+/** Errors after which it joins again; after the first two as a new member. */
+const REJOINS: readonly ErrorName[] = [
+  "UNKNOWN_MEMBER_ID",
+  "FENCED_INSTANCE_ID",
+  "ILLEGAL_GENERATION",
+  "REBALANCE_IN_PROGRESS",
+];
+
+export class GroupMember implements Actor {
+  readonly #view: ClusterView;
+  readonly #coordinator: Coordinator;
+  readonly #instance: string | null;
+  #memberId = "";
+  #generation = -1;
+  /** The one before it. */
+  #before = -1;
+  /** The coordinator that gave it its share. */
+  #sharedBy: number | null = null;
+  #fetcher: Fetcher | null = null;
+  #read = new Map<Partition, number>();
+
+  constructor(
+    readonly body: ClientProcess,
+    readonly plan: ClientPlan<"group">,
+  ) {
+    this.#view = new ClusterView(body, plan.topics);
+    this.#coordinator = new Coordinator(body, this.#view, plan.group);
+    this.#instance = plan.static ? body.client : null;
+  }
+
+  async run(): Promise<void> {
+    const { world, draws } = this.body;
+    for (;;) {
+      if (this.#isAway) await world.clock.sleep((this.plan.away?.untilMs ?? 0) - this.body.context.nowMs());
+      await this.#view.learn();
+      const joined = await this.#join();
+      const partitions = joined === null ? null : await this.#sync(joined);
+      if (partitions !== null) await this.#consume(partitions);
+      else await world.clock.sleep(draws.between(RETRY_MS / 2, RETRY_MS));
+    }
+  }
+
+  died(): void {
+    this.#fetcher?.stop();
+    this.#coordinator.died();
+  }
+
+  get #isAway(): boolean {
+    const { away } = this.plan;
+    const nowMs = this.body.context.nowMs();
+    return away !== undefined && nowMs >= away.fromMs && nowMs < away.untilMs;
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ membership
+
+  async #join(): Promise<Joined | null> {
+    const { context, versions } = this.body;
+    const joinedMs = context.nowMs();
+    const answer = await this.#coordinator.ask(
+      JoinGroupRequest,
+      JoinGroupResponse,
+      versions.join,
+      {
+        groupId: this.plan.group,
+        sessionTimeoutMs: this.plan.sessionMs,
+        rebalanceTimeoutMs: REBALANCE_MS,
+        memberId: this.#memberId,
+        groupInstanceId: this.#instance,
+        protocolType: "consumer",
+        protocols: [{ name: "range", metadata: subscription(this.plan.topics) }],
+      },
+      REBALANCE_MS + JOIN_SLACK_MS,
+    );
+    context.tally(
+      !answer.ok
+        ? "info"
+        : answer.body.errorCode === 0 || errorName(answer.body.errorCode) === "MEMBER_ID_REQUIRED"
+          ? "ok"
+          : "fail",
+    );
+    if (!answer.ok) return null;
+    const { body } = answer;
+    const error = await this.#judge(body.errorCode);
+    if (error === "NONE" || error === "MEMBER_ID_REQUIRED") this.#memberId = body.memberId;
+    if (error !== "NONE") return null;
+    if (body.generationId !== this.#generation) this.#before = this.#generation;
+    this.#generation = body.generationId;
+    return { joinedMs, as: body };
+  }
+
+  async #sync({ joinedMs, as }: Joined): Promise<readonly Partition[] | null> {
+    const { context, versions } = this.body;
+    const invokedMs = context.nowMs();
+    const isLeader = as.leader === as.memberId && !as.skipAssignment;
+    const shares = deal(
+      isLeader ? as.members.map(({ memberId }) => memberId).sort() : [],
+      this.plan.topics.map((topic) => ({ topic, partitions: this.#view.partitions(topic).length })),
+    );
+    const answer = await this.#coordinator.ask(
+      SyncGroupRequest,
+      SyncGroupResponse,
+      versions.sync,
+      {
+        groupId: this.plan.group,
+        generationId: as.generationId,
+        memberId: this.#memberId,
+        groupInstanceId: this.#instance,
+        protocolType: "consumer",
+        protocolName: as.protocolName,
+        assignments: [...shares].map(([memberId, share]) => ({ memberId, assignment: assignment(share) })),
+      },
+      REBALANCE_MS + JOIN_SLACK_MS,
+    );
+    context.tally(!answer.ok ? "info" : answer.body.errorCode === 0 ? "ok" : "fail");
+    if (!answer.ok) return null;
+    if ((await this.#judge(answer.body.errorCode)) !== "NONE") return null;
+    this.#sharedBy = this.#coordinator.answeredBy;
+    const partitions = assigned(answer.body.assignment).flatMap(({ topic, index }) =>
+      this.#view.partitions(topic).filter((one) => one.index === index),
+    );
+    context.add({
+      f: "assigned",
+      assigned: {
+        member: this.#coordinator.member,
+        memberId: this.#memberId,
+        instance: this.#instance,
+        generation: as.generationId,
+        joinedMs,
+        invokedMs,
+        partitions,
+      },
+    });
+    return partitions;
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ reading
+
+  /** Until it has to join again. */
+  async #consume(partitions: readonly Partition[]): Promise<void> {
+    const { context, world, draws } = this.body;
+    const late = draws.chance(LATE) ? new Map([...this.#read].slice(0, 1)) : new Map<Partition, number>();
+    this.#read = new Map();
+    await this.#commit(late, this.#before);
+    const fetcher = new Fetcher(this.body, this.#view, {
+      maxWaitMs: 250,
+      maxBytes: 100_000,
+      pauseMs: 150,
+      rack: this.plan.rack,
+      onPoll: ({ partition, position, last }) => {
+        if (last >= position) this.#read.set(partition, last + 1);
+      },
+    });
+    this.#fetcher = fetcher;
+    const beatEveryMs = this.plan.sessionMs / 3;
+    let beatMs = world.clock.nowMs() + beatEveryMs;
+    let commitMs = world.clock.nowMs() + draws.around(this.plan.commitEveryMs);
+    let upsetMs = world.clock.nowMs() + UPSET_EVERY_MS;
+    let begun = partitions.length === 0;
+    if (begun) world.own(fetcher.run(), "reading for a group");
+    for (;;) {
+      if (!begun) {
+        begun = await this.#coordinator.resume(fetcher, partitions);
+        if (begun) world.own(fetcher.run(), "reading for a group");
+      }
+      const nowMs = world.clock.nowMs();
+      if (context.stopping) commitMs = Math.min(commitMs, nowMs + this.plan.commitEveryMs); // some are drawn for much later than the final read waits
+      const next = Math.min(beatMs, commitMs, upsetMs, begun ? Infinity : nowMs + RETRY_MS);
+      if (next > nowMs) await world.clock.sleep(next - nowMs);
+      const atMs = world.clock.nowMs();
+      let stays = true;
+      if (atMs >= beatMs) {
+        stays = await this.#heartbeat();
+        if (stays && begun && draws.chance(LOOKS)) await this.#coordinator.committed(partitions);
+        beatMs = world.clock.nowMs() + beatEveryMs;
+      }
+      if (stays && atMs >= commitMs) {
+        stays = await this.#commit();
+        commitMs = world.clock.nowMs() + draws.around(this.plan.commitEveryMs);
+      }
+      if (stays && atMs >= upsetMs) {
+        stays = await this.#upset(fetcher);
+        upsetMs = world.clock.nowMs() + UPSET_EVERY_MS;
+      }
+      if (!stays) break;
+    }
+    if (draws.chance(0.5)) await this.#commit(); // before what it had goes to others, if the coordinator still takes it
+    fetcher.stop();
+    this.#fetcher = null;
+  }
+
+  /** @returns whether it is still of this generation, as far as it knows */
+  async #heartbeat(): Promise<boolean> {
+    const { versions } = this.body;
+    const answer = await this.#coordinator.ask(HeartbeatRequest, HeartbeatResponse, versions.heartbeat, {
+      groupId: this.plan.group,
+      generationId: this.#generation,
+      memberId: this.#memberId,
+      groupInstanceId: this.#instance,
+    });
+    if (!answer.ok) return true;
+    if (answer.body.errorCode === 0 && this.#coordinator.answeredBy !== this.#sharedBy)
+      this.body.context.site.cover("group lives on with another coordinator");
+    return !REJOINS.includes(await this.#judge(answer.body.errorCode));
+  }
+
+  /** The same. @param what as far as it has read, to be committed as a member of a generation; taken out, unless it fails */
+  async #commit(what = this.#read, generation = this.#generation): Promise<boolean> {
+    if (what.size === 0) return true;
+    const offsets = new Map(what);
+    what.clear();
+    const { failed, lastError } = await this.#coordinator.commit(offsets, {
+      generation,
+      memberId: this.#memberId,
+      groupInstanceId: this.#instance,
+    });
+    for (const { partition, offset } of failed) if (!what.has(partition)) what.set(partition, offset); // retried next time
+    return !REJOINS.includes(await this.#judge(lastError));
+  }
+
+  async #judge(code: number): Promise<ErrorName> {
+    const error = await this.#coordinator.judge(code);
+    if (error === "UNKNOWN_MEMBER_ID" || error === "FENCED_INSTANCE_ID") this.#memberId = "";
+    return error;
+  }
+
+  async #upset(fetcher: Fetcher): Promise<boolean> {
+    const { context, world, draws } = this.body;
+    if (this.#isAway) {
+      await this.#commit();
+      await this.#leave();
+      return false;
+    }
+    if (!context.mayDisrupt || !draws.chance(this.plan.churn)) return true;
+    const what = draws.pick(["die", "pause", "pause", "leave"] as const);
+    if (what === "die") this.body.crash();
+    else if (what === "pause") {
+      const frozen = [...fetcher.positions.values()];
+      for (const one of frozen) one.restUntilMs = Infinity;
+      await world.clock.sleep(this.plan.sessionMs * draws.between(0.5, 2));
+      for (const one of frozen) one.restUntilMs = -Infinity;
+      fetcher.wake();
+    } else if (this.#instance === null) {
+      await this.#leave();
+      await world.clock.sleep(draws.between(500, 8_000));
+      return false;
+    }
+    return true;
+  }
+
+  /** A static member sends no LeaveGroup: its session has to end. */
+  async #leave(): Promise<void> {
+    this.#read.clear();
+    if (this.#instance !== null) return;
+    await this.#coordinator.ask(
+      LeaveGroupRequest,
+      LeaveGroupResponse,
+      this.body.versions.leave,
+      this.body.versions.leave >= 3
+        ? { groupId: this.plan.group, members: [{ memberId: this.#memberId }] }
+        : { groupId: this.plan.group, memberId: this.#memberId },
+    );
+    this.#memberId = "";
+  }
+}

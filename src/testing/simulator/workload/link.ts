@@ -1,0 +1,98 @@
+/** A simulated client's connection to one broker, which counts answers out of order as a bug of the broker. */
+import { BrokerConnection, ConnectionLost } from "../../../client/connection/connection.js";
+import { handshake } from "../../../client/connection/handshake.js";
+import { errorName } from "../../../protocol/wire/errors.js";
+import type { Message } from "../../../protocol/wire/schema.js";
+import { NetworkFault, type Remote } from "../../../platform/world/network.js";
+import type { World } from "../../../platform/world/world.js";
+import type { Outcome } from "../oracle/history.js";
+import { outcomeOf, type Subject } from "../oracle/outcomes.js";
+
+const RESPONSE_MAX_BYTES = 64 * 1024 * 1024;
+const SOFTWARE = { name: "kontiki-simulated", version: "1.0.0" };
+
+/** `sent`: some of the request may have reached the broker. */
+export type Answer<R> =
+  { readonly ok: true; readonly body: R } | { readonly ok: false; readonly sent: boolean; readonly why: string };
+
+export interface LinkOptions extends Remote {
+  readonly clientId: string;
+  readonly timeoutMs: number;
+  /** Who is at the other end, incarnation and all. */
+  readonly broker: () => string;
+}
+
+export class Link {
+  private constructor(
+    readonly connection: BrokerConnection,
+    readonly broker: string,
+    /** What the cluster has agreed on, as the broker reported it in the handshake. */
+    readonly features: ReadonlyMap<string, number>,
+  ) {}
+
+  /** @returns why not, if not */
+  static async open(world: World, { host, port, clientId, timeoutMs, broker }: LinkOptions): Promise<Link | string> {
+    const onMalformed = (error: Error) => {
+      throw error;
+    };
+    try {
+      const connection = await BrokerConnection.open(
+        world,
+        { host, port, timeoutMs },
+        { clientId, responseMaxBytes: RESPONSE_MAX_BYTES, onMalformed },
+      );
+      const name = broker();
+      const { error, features } = await handshake(connection, SOFTWARE, timeoutMs);
+      if (error === "NONE") return new Link(connection, name, features);
+      connection.close();
+      return error;
+    } catch (error) {
+      if (error instanceof NetworkFault) return error.code;
+      if (error instanceof ConnectionLost) return error.reason;
+      throw error;
+    }
+  }
+
+  get isOpen(): boolean {
+    return this.connection.isOpen;
+  }
+
+  /** Writes the request at once. @throws ProtocolError for a response that cannot be decoded */
+  ask<Q, QIn, R, RIn>(
+    request: Message<Q, QIn>,
+    response: Message<R, RIn>,
+    version: number,
+    value: QIn,
+    timeoutMs: number,
+  ): Promise<Answer<R>> {
+    return new Promise((resolve, reject) =>
+      this.connection.send(
+        request,
+        response,
+        version,
+        value,
+        timeoutMs,
+        (body) => resolve({ ok: true, body }),
+        (error) => {
+          if (!(error instanceof ConnectionLost)) return reject(error);
+          resolve({ ok: false, sent: error.sent, why: error.sent ? error.reason : "not connected" });
+        },
+      ),
+    );
+  }
+
+  close(): void {
+    this.connection.close();
+  }
+}
+
+/** What became of an operation, and why. @param code its error code in the response; undefined if the response has none */
+export function outcomeIn(
+  answer: Answer<unknown>,
+  subject: Subject,
+  code: number | undefined,
+): { readonly outcome: Outcome; readonly why: string } {
+  if (code !== undefined) return { outcome: outcomeOf(subject, code), why: code === 0 ? "" : errorName(code) };
+  if (answer.ok) return { outcome: "info", why: "no answer for it" };
+  return { outcome: answer.sent ? "info" : "fail", why: answer.why };
+}

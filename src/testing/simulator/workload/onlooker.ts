@@ -1,0 +1,27 @@
+/** Repeatedly asks what a group has committed, as tools that watch its lag do: no member, and no reason of its own to look for another coordinator. */
+import type { ClientPlan } from "../plan/plan.js";
+import { ClusterView } from "./cluster-view.js";
+import type { Actor, ClientProcess } from "./context.js";
+import { Coordinator } from "./coordinator.js";
+
+export class Onlooker implements Actor {
+  readonly #view: ClusterView;
+  readonly #coordinator: Coordinator;
+
+  constructor(
+    readonly body: ClientProcess,
+    readonly plan: ClientPlan<"onlooker">,
+  ) {
+    this.#view = new ClusterView(body, plan.topics);
+    this.#coordinator = new Coordinator(body, this.#view, plan.group);
+  }
+
+  async run(): Promise<void> {
+    const { world, draws } = this.body;
+    for (;;) {
+      await world.clock.sleep(draws.around(this.plan.everyMs));
+      if (!this.#view.knows) await this.#view.refresh();
+      else await this.#coordinator.committed(this.plan.topics.flatMap((topic) => this.#view.partitions(topic)));
+    }
+  }
+}

@@ -1,0 +1,53 @@
+/** One attempt to write a batch, for all clients that write. */
+import { isRetriable } from "../../../client/connection/retriable.js";
+import { errorName } from "../../../protocol/wire/errors.js";
+import { ProduceRequest, ProduceResponse } from "../../../protocol/wire/messages/00-produce.js";
+import type { Input } from "../../../protocol/wire/schema.js";
+import type { Outcome, Write } from "../oracle/history.js";
+import type { ClientProcess } from "./context.js";
+import { type Link, outcomeIn } from "./link.js";
+
+export interface Produced {
+  readonly outcome: Outcome;
+  /** The error's name, or in small letters why no response came. */
+  readonly why: string;
+  /** The broker has refused it for good. */
+  readonly isFinal: boolean;
+  /** Base offset; -1 if it was not acknowledged. */
+  readonly offset: number;
+}
+
+/** Notes an attempt. @param epoch of the leader that it goes to. @returns its request */
+export function nextAttempt(
+  { context }: ClientProcess,
+  write: Write,
+  epoch: number,
+  { records, timeoutMs }: { readonly records: Uint8Array; readonly timeoutMs: number },
+): Input<typeof ProduceRequest> {
+  write.attempts++;
+  write.epoch = epoch;
+  write.sentMs = Math.min(write.sentMs, context.nowMs());
+  const { acks, transaction, partition } = write;
+  const { topic: name, topicId, index } = partition;
+  return {
+    transactionalId: transaction?.identity.transactionalId ?? null,
+    acks,
+    timeoutMs,
+    topicData: [{ name, topicId, partitionData: [{ index, records }] }],
+  };
+}
+
+export async function produce(
+  link: Link,
+  version: number,
+  request: Input<typeof ProduceRequest>,
+  timeoutMs: number,
+): Promise<Produced> {
+  const answer = await link.ask(ProduceRequest, ProduceResponse, version, request, timeoutMs);
+  const found = answer.ok ? answer.body.responses[0]?.partitionResponses[0] : undefined;
+  return {
+    ...outcomeIn(answer, "produce", found?.errorCode),
+    isFinal: found !== undefined && !isRetriable(errorName(found.errorCode)),
+    offset: found?.errorCode === 0 ? Number(found.baseOffset) : -1,
+  };
+}

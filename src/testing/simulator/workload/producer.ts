@@ -1,0 +1,285 @@
+/**
+ * Writes to every partition of a topic as librdkafka and the Java producer do: batches of a partition go to its leader in order, at most `inFlight`
+ * unanswered; what fails for a reason that may pass is sent again, byte for byte. An idempotent producer numbers its batches, sends none past one that it
+ * has to repeat, and never leaves a gap: a batch that it must give up ends its identity, and it goes on as a new producer with a new id.
+ */
+import type { PartitionLeader } from "../../../client/connection/cluster-metadata.js";
+import { ProduceRequest } from "../../../protocol/wire/messages/00-produce.js";
+import { InitProducerIdRequest, InitProducerIdResponse } from "../../../protocol/wire/messages/22-init-producer-id.js";
+import { buildBatch } from "../../../protocol/records/builder.js";
+import type { Outcome, Partition, Write, Writer } from "../oracle/history.js";
+import { outcomeOfAll } from "../oracle/outcomes.js";
+import type { ClientPlan } from "../plan/plan.js";
+import { ClusterView } from "./cluster-view.js";
+import type { Actor, ClientProcess } from "./context.js";
+import type { Link } from "./link.js";
+import { drawKeys, recordsOf } from "./payload.js";
+import { nextAttempt, produce, type Produced } from "./produce.js";
+
+/** One batch on its way. */
+interface Flight {
+  readonly write: Write;
+  readonly bytes: Uint8Array;
+  readonly giveUpMs: number;
+  state: "waits" | "in-flight" | "over";
+}
+
+interface Lane {
+  readonly partition: Partition;
+  readonly queue: Flight[];
+  last: Write | null;
+  sequence: number;
+  /** Something of this identity was acknowledged here: the leader knows the producer. */
+  known: boolean;
+  pumping: boolean;
+}
+
+interface Identity {
+  readonly writer: Writer;
+  readonly producer: { readonly id: bigint; readonly epoch: number } | null;
+}
+
+const SEQUENCES = 2 ** 31;
+const RETRY_MS = 100;
+const INIT_MS = 5_000;
+
+export class Producer implements Actor {
+  readonly #view: ClusterView;
+  readonly #lanes: Lane[] = [];
+  readonly #giveUpAfterMs: number;
+  readonly #retries: number;
+  /** Brokers answer with their own timeout before we give up on the connection, or at the same time. */
+  readonly #brokerTimeoutMs: number;
+  #identity: Identity | null = null;
+  #renewing = false;
+  #dead = false;
+
+  constructor(
+    readonly body: ClientProcess,
+    readonly plan: ClientPlan<"producer">,
+  ) {
+    this.#view = new ClusterView(body, [plan.topic]);
+    const draws = body.draws.fork("habits");
+    this.#giveUpAfterMs = draws.pick([10_000, 30_000]);
+    this.#retries = plan.idempotent ? Infinity : draws.pick([0, 0, 3, 20]);
+    this.#brokerTimeoutMs = Math.round(plan.requestTimeoutMs * draws.pick([0.5, 0.8, 1]));
+  }
+
+  async run(): Promise<void> {
+    await this.#view.learn();
+    for (const partition of this.#view.partitions(this.plan.topic))
+      this.#lanes.push({ partition, queue: [], last: null, sequence: 0, known: false, pumping: false });
+    await this.#renew();
+    for (const lane of this.#lanes) this.#tick(lane);
+    if (this.plan.looksEveryMs !== undefined) await this.#look(this.plan.looksEveryMs);
+  }
+
+  /** So it may send to a new leader while a request to the previous one is pending. */
+  async #look(everyMs: number): Promise<void> {
+    const draws = this.body.draws.fork("looks");
+    for (;;) {
+      await this.body.world.clock.sleep(draws.around(everyMs));
+      await this.#view.refresh();
+    }
+  }
+
+  died(): void {
+    this.#dead = true;
+    for (const lane of this.#lanes)
+      for (const flight of [...lane.queue])
+        this.#end(
+          lane,
+          flight,
+          flight.state === "in-flight" ? "info" : outcomeOfAll(flight.write),
+          "its producer died",
+        );
+  }
+
+  get pending(): string | null {
+    const lane = this.#lanes.find(({ queue }) => queue.length > 0);
+    return lane === undefined ? null : `${lane.queue.length} batches of ${lane.partition.text}`;
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ identity
+
+  /** A new numbering of values and, if it is idempotent, a new producer id. */
+  async #renew(): Promise<void> {
+    if (this.#renewing) return;
+    this.#renewing = true;
+    const { context, world, draws, name } = this.body;
+    this.#identity = null;
+    const producer = this.plan.idempotent ? await this.#producerId() : null;
+    const writer = context.writer(name, { idempotent: this.plan.idempotent, perBatch: this.plan.recordsPerBatch });
+    for (const lane of this.#lanes) {
+      lane.last = null;
+      lane.sequence = 0;
+      lane.known = false;
+    }
+    this.#identity = { writer, producer };
+    this.#renewing = false;
+    await world.clock.sleep(draws.between(0, 20));
+  }
+
+  async #producerId(): Promise<{ readonly id: bigint; readonly epoch: number }> {
+    const { context, world, draws, versions } = this.body;
+    for (;;) {
+      const link = await this.#view.any();
+      if (link !== null) {
+        const answer = await link.ask(
+          InitProducerIdRequest,
+          InitProducerIdResponse,
+          versions.initProducerId,
+          { transactionalId: null, transactionTimeoutMs: 0 },
+          INIT_MS,
+        );
+        context.tally(!answer.ok ? "info" : answer.body.errorCode === 0 ? "ok" : "fail");
+        if (answer.ok && answer.body.errorCode === 0)
+          return { id: answer.body.producerId, epoch: answer.body.producerEpoch };
+      }
+      await this.#view.refresh(); // the brokers that it knows may all be out of reach
+      await world.clock.sleep(draws.between(RETRY_MS, RETRY_MS * 3));
+    }
+  }
+
+  /** Gives up all pending batches, and starts again with a new identity. */
+  #fall(why: string): void {
+    if (this.#renewing) return;
+    for (const lane of this.#lanes) {
+      for (const flight of [...lane.queue]) {
+        if (flight.state === "in-flight") flight.write.unknowns++;
+        this.#end(lane, flight, outcomeOfAll(flight.write), why);
+      }
+    }
+    this.body.world.own(this.#renew(), "a new producer id");
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ batches
+
+  #tick(lane: Lane): void {
+    const { world, context, draws } = this.body;
+    if (context.stopping) return;
+    const identity = this.#identity;
+    if (identity !== null && lane.queue.length < this.plan.inFlight) {
+      lane.queue.push(this.#batch(lane, identity));
+      this.#pump(lane);
+    }
+    world.clock.after(draws.around(this.plan.everyMs, this.plan.everyMs * 10), () => this.#tick(lane));
+  }
+
+  #batch(lane: Lane, { writer, producer }: Identity): Flight {
+    const { context, world, draws } = this.body;
+    const { acks, recordsPerBatch: count, recordBytes, codec, table } = this.plan;
+    const keys = table === undefined ? undefined : drawKeys(draws, count, table);
+    const write = context.invokeWrite(writer, lane.partition, {
+      count,
+      acks,
+      before: lane.last,
+      ...(keys === undefined ? {} : { keys }),
+    });
+    const bytes = buildBatch(recordsOf(write, recordBytes, world.clock.wallMs()), {
+      codec,
+      ...(producer === null ? {} : { producer: { ...producer, sequence: lane.sequence } }),
+    });
+    lane.last = write;
+    lane.sequence = (lane.sequence + count) % SEQUENCES;
+    return { write, bytes, giveUpMs: world.clock.nowMs() + this.#giveUpAfterMs, state: "waits" };
+  }
+
+  #pump(lane: Lane): void {
+    if (lane.pumping) return;
+    lane.pumping = true;
+    const sending = this.#send(lane).finally(() => (lane.pumping = false));
+    this.body.world.own(sending, "sending batches");
+  }
+
+  /** Sends what may go now, in order. */
+  async #send(lane: Lane): Promise<void> {
+    const { world, draws } = this.body;
+    for (;;) {
+      if (this.#next(lane) === null) return;
+      const leader = this.#view.leader(lane.partition);
+      const link = leader === null ? null : await this.#view.live(leader.id);
+      const flight = this.#next(lane); // time has passed
+      if (flight === null) return;
+      if (leader === null || link === null) {
+        await this.#view.refresh();
+        await world.clock.sleep(draws.between(RETRY_MS / 2, RETRY_MS));
+      } else this.#write(lane, flight, leader, link);
+    }
+  }
+
+  #next(lane: Lane): Flight | null {
+    const first = lane.queue.find((flight) => flight.state === "waits");
+    if (first === undefined) return null;
+    if (this.body.world.clock.nowMs() >= first.giveUpMs) {
+      this.#giveUp(lane, first, "it took too long");
+      return this.#next(lane);
+    }
+    const inFlight = lane.queue.filter((flight) => flight.state === "in-flight").length;
+    const repeats = lane.queue.some(({ write, state }) => write.attempts > (state === "waits" ? 0 : 1));
+    const limit = this.plan.idempotent && (!lane.known || repeats) ? 1 : this.plan.inFlight;
+    return inFlight < limit ? first : null;
+  }
+
+  #write(lane: Lane, flight: Flight, leader: PartitionLeader, link: Link): void {
+    const { context, versions, world } = this.body;
+    const { write, bytes: records } = flight;
+    const request = nextAttempt(this.body, write, leader.epoch, { records, timeoutMs: this.#brokerTimeoutMs });
+    if (write.acks === 0) {
+      const sent = link.connection.sendOneWay(ProduceRequest, versions.produce, request);
+      if (!sent) write.attempts--;
+      context.tally(sent ? "ok" : "fail");
+      return this.#end(lane, flight, sent ? "info" : outcomeOfAll(write), "");
+    }
+    flight.state = "in-flight";
+    const send = async () => {
+      const produced = await produce(link, versions.produce, request, this.plan.requestTimeoutMs);
+      if (!this.#dead && flight.state === "in-flight") this.#answered(lane, flight, produced);
+    };
+    world.own(send(), "sending a batch");
+  }
+
+  #answered(lane: Lane, flight: Flight, { outcome, why, isFinal, offset }: Produced): void {
+    const { context, world, draws } = this.body;
+    const { write } = flight;
+    context.tally(outcome);
+    if (outcome === "ok") {
+      lane.known = true;
+      this.#end(lane, flight, "ok", "", offset);
+      return this.#pump(lane);
+    }
+    if (outcome === "info") write.unknowns++;
+    if (why === "NOT_ENOUGH_REPLICAS") context.site.cover("write refused below the minimum ISR");
+    flight.state = "waits";
+    write.why = why;
+    const isFirst = lane.queue[0] === flight;
+    if (why === "OUT_OF_ORDER_SEQUENCE_NUMBER" && isFirst) {
+      context.add({ f: "sequence-broken", write });
+      return this.#giveUp(lane, flight, why);
+    }
+    const refreshed = this.#view.refresh(); // also when it is not retried: the next one has to find its leader
+    world.own(refreshed, "looking for the leader");
+    // One that is out of order behind others may be in order once they are written.
+    const isRefused = isFinal && why !== "OUT_OF_ORDER_SEQUENCE_NUMBER";
+    if (isRefused || write.attempts > this.#retries || (context.stopping && !this.plan.idempotent))
+      return this.#giveUp(lane, flight, why);
+    const retry = async () => {
+      await refreshed;
+      await world.clock.sleep(draws.between(RETRY_MS / 2, RETRY_MS * 2));
+      this.#pump(lane);
+    };
+    world.own(retry(), "retrying a batch");
+  }
+
+  #giveUp(lane: Lane, flight: Flight, why: string): void {
+    this.#end(lane, flight, outcomeOfAll(flight.write), why);
+    if (this.plan.idempotent) this.#fall(`the producer gave up ${flight.write.index}: ${why}`);
+    else this.#pump(lane);
+  }
+
+  #end(lane: Lane, flight: Flight, outcome: Outcome, why: string, offset = -1): void {
+    lane.queue.splice(lane.queue.indexOf(flight), 1); // a flight is in its lane until it is over
+    flight.state = "over";
+    this.body.context.endWrite(flight.write, outcome, why, offset);
+  }
+}

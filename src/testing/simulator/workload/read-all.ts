@@ -1,0 +1,71 @@
+/** Reads the records of a Fetch response as a consumer does: without transaction markers, and with read_committed without aborted transactions. */
+import { isIntact, readBatchHeader, splitBatches, type BatchHeader } from "../../../protocol/records/batch.js";
+import { readControlRecord } from "../../../protocol/records/control.js";
+import { eachRecord, type RecordView } from "../../../protocol/records/record.js";
+import { FOREIGN, MARKER, type Poll } from "../oracle/history.js";
+import { identityHeader, valueIn } from "./payload.js";
+
+export interface Read extends Pick<
+  Poll,
+  "offsets" | "values" | "times" | "epochs" | "last" | "early" | "batchEpoch" | "damage"
+> {
+  /** Those of `offsets` whose transaction was aborted. */
+  readonly hidden: readonly number[];
+}
+
+/** @param aborted as the answer names them, by their first offset: what their producers wrote from there to their markers was aborted */
+export function readAll(
+  bytes: Uint8Array,
+  from: number,
+  aborted: readonly { readonly producerId: bigint; readonly firstOffset: bigint }[] = [],
+): Read {
+  const offsets: number[] = [];
+  const values: number[] = [];
+  const times: number[] = [];
+  const epochs: number[] = [];
+  const hidden: number[] = [];
+  let last = -1;
+  let early = -1;
+  let batchEpoch = -1;
+  let damage: string | null = null;
+  const aborting = new Set<bigint>();
+  const begins = [...aborted].sort((a, b) => Number(a.firstOffset - b.firstOffset));
+  const { spans, end } = splitBatches(bytes);
+  if (end.reason === "bad-length" || end.reason === "bad-magic")
+    damage = `no batch at byte ${end.at} of ${bytes.length}: ${end.reason}`;
+  for (const span of spans) {
+    const header = readBatchHeader(bytes, span.position);
+    if (!isIntact(bytes, span.position, span.bytes)) {
+      damage ??= `the checksum of the batch at offset ${header.baseOffset} does not hold`;
+      continue;
+    }
+    while (Number(begins[0]?.firstOffset ?? Infinity) <= header.lastOffset)
+      aborting.add(begins.shift()?.producerId ?? -1n);
+    const isHidden = header.transactional && !header.control && aborting.has(header.producerId);
+    try {
+      for (const record of eachRecord(bytes.subarray(span.position, span.position + span.bytes))) {
+        if (header.control && readControlRecord(record).type === "abort") aborting.delete(header.producerId);
+        if (record.offset < from) continue;
+        offsets.push(record.offset);
+        values.push(valueOfRecord(header, record));
+        times.push(record.timestamp);
+        epochs.push(header.leaderEpoch);
+        if (isHidden) hidden.push(record.offset);
+      }
+    } catch (error) {
+      damage ??= `the records of the batch at offset ${header.baseOffset} cannot be read: ${String(error)}`;
+    }
+    last = header.lastOffset;
+    if (last < from) early = last;
+    batchEpoch = Math.max(batchEpoch, header.leaderEpoch);
+  }
+  if (damage === null && values.includes(FOREIGN))
+    damage = `the record at offset ${offsets[values.indexOf(FOREIGN)] ?? 0} is incomplete, or not from the simulator's clients`;
+  return { offsets, values, times, epochs, hidden, last, early, batchEpoch, damage };
+}
+
+/** A tombstone says in a header what it is. */
+function valueOfRecord(header: BatchHeader, { value, headers }: RecordView): number {
+  if (header.control) return MARKER;
+  return valueIn(value ?? headers.find(({ key }) => key === identityHeader)?.value ?? null);
+}

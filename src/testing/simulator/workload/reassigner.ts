@@ -1,0 +1,93 @@
+/** Gives partitions other replicas while faults are injected, and sometimes takes that back before it is done. */
+import { type NodeId, nodeId } from "../../../platform/base/ids.js";
+import {
+  AlterPartitionReassignmentsRequest,
+  AlterPartitionReassignmentsResponse,
+} from "../../../protocol/wire/messages/45-alter-partition-reassignments.js";
+import type { AdminOp } from "../oracle/history.js";
+import { outcomeOf } from "../oracle/outcomes.js";
+import type { ClientPlan } from "../plan/plan.js";
+import { ClusterView } from "./cluster-view.js";
+import type { Actor, ClientProcess } from "./context.js";
+import { outcomeIn } from "./link.js";
+
+const ASK_MS = 8_000;
+
+export class Reassigner implements Actor {
+  readonly #view: ClusterView;
+  #open: AdminOp | null = null;
+
+  constructor(
+    readonly body: ClientProcess,
+    readonly plan: ClientPlan<"reassigner">,
+  ) {
+    this.#view = new ClusterView(
+      body,
+      plan.topics.map(({ name }) => name),
+    );
+  }
+
+  async run(): Promise<void> {
+    const { world, draws, context } = this.body;
+    for (;;) {
+      await world.clock.sleep(draws.around(this.plan.everyMs));
+      if (!context.mayDisrupt) return;
+      await this.#view.refresh();
+      await this.#act();
+    }
+  }
+
+  died(): void {
+    if (this.#open !== null) this.body.context.endAdmin(this.#open, "info", "its client died");
+  }
+
+  get pending(): string | null {
+    return this.#open === null ? null : "a reassignment";
+  }
+
+  async #act(): Promise<void> {
+    const { draws, context, client } = this.body;
+    const topic = draws.pick(this.plan.topics);
+    const partitions = this.#view.partitions(topic.name).filter(() => draws.chance(0.5));
+    const link = partitions.length === 0 ? null : await this.#view.any();
+    if (link === null) return;
+    const back = draws.chance(0.2);
+    const asked = partitions.map(({ index }) => ({
+      partitionIndex: index,
+      replicas: back ? null : this.#replicas(topic),
+    }));
+    const op = context.invokeAdmin(client, {
+      kind: "reassign",
+      topic: topic.name,
+      replicas: asked
+        .map(({ partitionIndex, replicas }) => `${partitionIndex}: ${replicas?.join(" ") ?? "as before"}`)
+        .join(", "),
+    });
+    this.#open = op;
+    const answer = await link.ask(
+      AlterPartitionReassignmentsRequest,
+      AlterPartitionReassignmentsResponse,
+      draws.below(2),
+      { timeoutMs: ASK_MS, topics: [{ name: topic.name, partitions: asked }] },
+      ASK_MS + 2_000,
+    );
+    this.#open = null;
+    const codes = answer.ok
+      ? answer.body.responses.flatMap((one) => one.partitions.map(({ errorCode }) => errorCode))
+      : [];
+    const worst =
+      codes.find((code) => outcomeOf("admin", code) === "info") ??
+      codes.find((code) => code !== 0) ??
+      (answer.ok ? answer.body.errorCode : undefined);
+    const { outcome, why } = outcomeIn(answer, "admin", worst);
+    context.endAdmin(op, outcome, why);
+  }
+
+  #replicas({ least, most }: ClientPlan<"reassigner">["topics"][number]): readonly NodeId[] {
+    const { draws, context } = this.body;
+    return draws
+      .shuffled(context.nodes)
+      .slice(0, least + draws.below(most - least + 1))
+      .map(nodeId);
+  }
+}

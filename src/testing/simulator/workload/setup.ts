@@ -1,0 +1,83 @@
+/** Makes the plan's topics; tries until each is there. The settings of share groups come first, so that a broker that knows a topic knows them too. */
+import { errorName } from "../../../protocol/wire/errors.js";
+import { CreateTopicsRequest, CreateTopicsResponse } from "../../../protocol/wire/messages/19-create-topics.js";
+import {
+  IncrementalAlterConfigsRequest,
+  IncrementalAlterConfigsResponse,
+} from "../../../protocol/wire/messages/44-incremental-alter-configs.js";
+import type { TopicPlan } from "../plan/plan.js";
+import { ClusterView } from "./cluster-view.js";
+import type { Actor, ClientProcess } from "./context.js";
+import type { Link } from "./link.js";
+import { type ShareGroupPlan, shareSettingsOf } from "./share-terms.js";
+
+const ASK_MS = 5_000;
+const RETRY_MS = 300;
+const GROUP = 32; // as a resource type
+
+export class Setup implements Actor {
+  #left: readonly TopicPlan[];
+  #groups: readonly ShareGroupPlan[];
+  readonly #view: ClusterView;
+
+  constructor(
+    readonly body: ClientProcess,
+    topics: readonly TopicPlan[],
+    groups: readonly ShareGroupPlan[] = [],
+  ) {
+    this.#groups = groups;
+    this.#left = topics;
+    this.#view = new ClusterView(body);
+  }
+
+  async run(): Promise<void> {
+    const { world, draws } = this.body;
+    while (this.#left.length > 0) {
+      await world.clock.sleep(draws.between(RETRY_MS / 2, RETRY_MS));
+      const link = await this.#view.any();
+      if (link === null) continue;
+      if (this.#groups.length > 0 && !(await this.#configure(link))) continue;
+      const topics = this.#left.map(({ name, partitions, replicas, configs }) => ({
+        name,
+        numPartitions: partitions,
+        replicationFactor: replicas,
+        assignments: [],
+        configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
+      }));
+      const answer = await link.ask(
+        CreateTopicsRequest,
+        CreateTopicsResponse,
+        7,
+        { topics, timeoutMs: ASK_MS, validateOnly: false },
+        ASK_MS + 1_000,
+      );
+      if (!answer.ok) continue;
+      for (const { name: made, errorCode, errorMessage } of answer.body.topics) {
+        const error = errorName(errorCode);
+        if (error === "INVALID_CONFIG" || error === "INVALID_REQUEST" || error === "INVALID_PARTITIONS")
+          throw new Error(`the plan's topics cannot be created: ${error} ${errorMessage ?? ""}`);
+        if (error === "NONE" || error === "TOPIC_ALREADY_EXISTS")
+          this.#left = this.#left.filter(({ name }) => name !== made);
+      }
+    }
+    this.#view.close();
+  }
+
+  /** @returns whether all groups have their settings */
+  async #configure(link: Link): Promise<boolean> {
+    const resources = this.#groups.map((plan) => ({
+      resourceType: GROUP,
+      resourceName: plan.group,
+      configs: Object.entries(shareSettingsOf(plan)).map(([name, value]) => ({ name, configOperation: 0, value })),
+    }));
+    const request = { resources, validateOnly: false };
+    const answer = await link.ask(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, 1, request, ASK_MS);
+    for (const { resourceName, errorCode, errorMessage } of answer.ok ? answer.body.responses : []) {
+      const error = errorName(errorCode);
+      if (error === "INVALID_CONFIG" || error === "INVALID_REQUEST")
+        throw new Error(`the plan's group ${resourceName} cannot be configured: ${error} ${errorMessage ?? ""}`);
+      if (error === "NONE") this.#groups = this.#groups.filter(({ group }) => group !== resourceName);
+    }
+    return this.#groups.length === 0;
+  }
+}

@@ -1,0 +1,101 @@
+/**
+ * A member of a share group (KIP-932): responses to its heartbeats have its assignment, and a worker for each broker takes the records. By its own draws it dies, leaves
+ * and joins under a new id, or sends no heartbeat for longer than its session while its workers go on.
+ */
+import { uuidFromBytes } from "../../../platform/base/ids.js";
+import {
+  ShareGroupHeartbeatRequest,
+  ShareGroupHeartbeatResponse,
+} from "../../../protocol/wire/messages/76-share-group-heartbeat.js";
+import { ClusterView } from "./cluster-view.js";
+import type { Actor, ClientProcess } from "./context.js";
+import { Coordinator } from "./coordinator.js";
+import { Naps } from "./naps.js";
+import type { ShareGroupPlan } from "./share-terms.js";
+import { type Membership, ShareWorker } from "./share-worker.js";
+
+const BEAT_MS = 1_000;
+const RETRY_MS = 200;
+const LEAVES = -1;
+
+export class ShareMember implements Actor {
+  readonly #view: ClusterView;
+  readonly #coordinator: Coordinator;
+  readonly #naps: Naps;
+  #workers: readonly ShareWorker[] = [];
+  #epoch = 0;
+  /** After a failed heartbeat the next one has all fields. */
+  #isHeard = false;
+
+  constructor(
+    readonly body: ClientProcess,
+    readonly plan: ShareGroupPlan,
+  ) {
+    this.#view = new ClusterView(body, plan.topics);
+    this.#coordinator = new Coordinator(body, this.#view, plan.group);
+    this.#naps = new Naps(body.world.clock);
+    this.#view.onChange = () => this.#naps.wake();
+  }
+
+  async run(): Promise<void> {
+    const { context, draws } = this.body;
+    await this.#view.learn();
+    for (;;) {
+      const membership: Membership = { memberId: uuidFromBytes(draws.bytes(16)), assigned: [], isLeaving: false };
+      this.#workers = context.nodes.map(
+        (node) => new ShareWorker(this.body, this.plan, { node, view: this.#view, naps: this.#naps }, membership),
+      );
+      this.#epoch = 0;
+      await Promise.all([this.#stay(membership), ...this.#workers.map((worker) => worker.run())]);
+      await this.#beat(membership, LEAVES);
+    }
+  }
+
+  died(): void {
+    for (const worker of this.#workers) worker.died();
+  }
+
+  async #stay(membership: Membership): Promise<void> {
+    const { context, draws, world } = this.body;
+    for (;;) {
+      await this.#beat(membership, this.#epoch);
+      const isLeaderless = membership.assigned.some((one) => this.#view.leader(one) === null);
+      if (isLeaderless) await this.#view.refresh();
+      await world.clock.sleep(this.#isHeard && !isLeaderless ? BEAT_MS : draws.between(RETRY_MS / 2, RETRY_MS));
+      if (!this.#isHeard || !context.mayDisrupt || !draws.chance(this.plan.churn)) continue;
+      const what = draws.pick(["dies", "leaves", "falls silent"] as const);
+      if (what === "leaves") break;
+      if (what === "dies") this.body.crash();
+      else await world.clock.sleep(draws.between(1_000, 10_000));
+    }
+    membership.isLeaving = true;
+    this.#naps.wake();
+  }
+
+  async #beat(membership: Membership, memberEpoch: number): Promise<void> {
+    const isFull = memberEpoch === 0 || (memberEpoch > 0 && !this.#isHeard);
+    const answer = await this.#coordinator.ask(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, 1, {
+      groupId: this.plan.group,
+      memberId: membership.memberId,
+      memberEpoch,
+      subscribedTopicNames: isFull ? this.plan.topics : null,
+    });
+    this.body.context.tally(!answer.ok ? "info" : answer.body.errorCode === 0 ? "ok" : "fail");
+    const error = answer.ok ? await this.#coordinator.judge(answer.body.errorCode) : null;
+    this.#isHeard = error === "NONE";
+    if (error === "FENCED_MEMBER_EPOCH" || error === "UNKNOWN_MEMBER_ID") {
+      this.#epoch = 0;
+      membership.assigned = [];
+    }
+    if (!answer.ok || error !== "NONE") return;
+    this.#epoch = answer.body.memberEpoch;
+    const { assignment } = answer.body;
+    if (assignment === null) return;
+    membership.assigned = this.plan.topics
+      .flatMap((topic) => this.#view.partitions(topic))
+      .filter(({ topicId, index }) =>
+        assignment.topicPartitions.some((one) => one.topicId === topicId && one.partitions.includes(index)),
+      );
+    this.#naps.wake();
+  }
+}

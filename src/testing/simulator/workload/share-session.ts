@@ -1,0 +1,230 @@
+/** A share session with one broker: its requests, and what the history gets of them. It ends with the first request that fails as a whole. */
+import { errorName } from "../../../protocol/wire/errors.js";
+import { ShareFetchRequest, ShareFetchResponse } from "../../../protocol/wire/messages/78-share-fetch.js";
+import {
+  ShareAcknowledgeRequest,
+  ShareAcknowledgeResponse,
+} from "../../../protocol/wire/messages/79-share-acknowledge.js";
+import type { Partition } from "../oracle/history.js";
+import {
+  type Acknowledgement,
+  type AcquiredRecord,
+  type Delivery,
+  type ShareGroup,
+  VERDICTS,
+} from "../oracle/share-history.js";
+import { byTopic, indexesByTopic } from "./by-topic.js";
+import type { ClientProcess } from "./context.js";
+import { type Answer, type Link, outcomeIn } from "./link.js";
+import { readAll } from "./read-all.js";
+
+/** Ascending in each partition. */
+export type Verdicts = ReadonlyMap<Partition, Acknowledgement["records"]>;
+
+export interface FetchLimits {
+  readonly maxWaitMs: number;
+  readonly maxBytes: number;
+  readonly maxRecords: number;
+  readonly batchSize: number;
+  readonly shareAcquireMode: number;
+}
+
+export interface Fetched {
+  readonly deliveries: readonly Delivery[];
+  /** Some partition had an error. */
+  readonly isStale: boolean;
+}
+
+interface Responses<P> {
+  readonly errorCode: number;
+  readonly responses: readonly { readonly topicId: string; readonly partitions: readonly P[] }[];
+}
+
+const SLACK_MS = 4_000; // for a response, beyond its maxWaitMs
+const STUCK_MS = 1_000; // a broker that cannot store the counts in time responds without the records
+const CLOSES = -1;
+/** A ShareFetch that renews locks acquires nothing. */
+const NOTHING: FetchLimits = { maxWaitMs: 0, maxBytes: 0, maxRecords: 0, batchSize: 0, shareAcquireMode: 0 };
+
+export class ShareSession {
+  #epoch = 0;
+  #isOver = false;
+  /** The partitions that the broker has in it. */
+  #known: readonly Partition[] = [];
+  /** Without an outcome yet. */
+  #open: readonly Acknowledgement[] = [];
+  #fetching: readonly Partition[] = [];
+
+  constructor(
+    readonly body: ClientProcess,
+    readonly link: Link,
+    readonly group: ShareGroup,
+    readonly memberId: string,
+  ) {}
+
+  get isOpen(): boolean {
+    return !this.#isOver && this.link.isOpen;
+  }
+
+  /** @param verdicts only of `partitions` */
+  async fetch(partitions: readonly Partition[], verdicts: Verdicts, limits: FetchLimits): Promise<Fetched> {
+    const { context, name: member, versions } = this.body;
+    const { group } = this;
+    const invokedMs = context.nowMs();
+    const listed = partitions.filter((one) => verdicts.has(one) || !this.#known.includes(one));
+    const forgotten = this.#known.filter((one) => !partitions.includes(one));
+    this.#known = partitions;
+    this.#fetching = limits === NOTHING ? [] : partitions;
+    const request = {
+      ...this.#begin(this.#epoch, listed, verdicts),
+      ...limits,
+      minBytes: Math.min(1, limits.maxBytes),
+      forgottenTopicsData: indexesByTopic(forgotten),
+    };
+    const timeoutMs = limits.maxWaitMs + SLACK_MS;
+    const answer = await this.link.ask(ShareFetchRequest, ShareFetchResponse, versions.share, request, timeoutMs);
+    this.#end(answer, (found) => found.acknowledgeErrorCode);
+    const wasStuck = context.nowMs() - invokedMs > limits.maxWaitMs + STUCK_MS;
+    if (!answer.ok || wasStuck) this.#missed();
+    this.#fetching = [];
+    const deliveries: Delivery[] = [];
+    let isStale = false;
+    for (const partition of partitions) {
+      const found = answer.ok ? partitionIn(answer.body, partition) : undefined;
+      if (found === undefined) continue;
+      if (found.errorCode !== 0) {
+        isStale = true;
+        context.add({ f: "delivery-unknown", of: { group, partition } });
+      } else if (found.acquiredRecords.length > 0) {
+        const delivery = { group, partition, member, invokedMs, ...acquiredIn(found) };
+        context.add({ f: "delivery", delivery });
+        deliveries.push(delivery);
+      }
+    }
+    return { deliveries, isStale };
+  }
+
+  /** With a ShareFetch that acquires nothing. */
+  async renew(verdicts: Verdicts): Promise<void> {
+    await this.fetch(this.#known, verdicts, NOTHING);
+  }
+
+  acknowledge(verdicts: Verdicts): Promise<void> {
+    return this.#acknowledge(this.#epoch, verdicts);
+  }
+
+  /** The broker releases what the member still holds. */
+  async close(verdicts: Verdicts): Promise<void> {
+    if (this.isOpen && this.#epoch > 0) await this.#acknowledge(CLOSES, verdicts);
+    this.#isOver = true;
+  }
+
+  /** The client's process is gone. */
+  died(): void {
+    this.#missed();
+    for (const one of this.#open) this.body.context.endAcknowledgement(one, "info", "the member died");
+  }
+
+  async #acknowledge(epoch: number, verdicts: Verdicts): Promise<void> {
+    const request = this.#begin(epoch, [...verdicts.keys()], verdicts);
+    const { share } = this.body.versions;
+    const answer = await this.link.ask(ShareAcknowledgeRequest, ShareAcknowledgeResponse, share, request, SLACK_MS);
+    this.#end(answer, (found) => found.errorCode);
+  }
+
+  /** @returns what both requests have in common */
+  #begin(shareSessionEpoch: number, listed: readonly Partition[], verdicts: Verdicts) {
+    const { context, name: member } = this.body;
+    const { group, memberId } = this;
+    this.#open = [...verdicts].map(([partition, records]) =>
+      context.invokeAcknowledgement({ group, partition, member, records }),
+    );
+    const batchesOf = (one: Partition) => acknowledgementBatches(verdicts.get(one) ?? []);
+    return {
+      groupId: group.name,
+      memberId,
+      shareSessionEpoch,
+      isRenewAck: this.#open.some(renews),
+      topics: byTopic(
+        listed.map((one) => [one, { partitionIndex: one.index, acknowledgementBatches: batchesOf(one) }]),
+      ),
+    };
+  }
+
+  #end<P extends { readonly partitionIndex: number }>(
+    answer: Answer<Responses<P>>,
+    codeOf: (found: P) => number,
+  ): void {
+    const { context } = this.body;
+    const whole = answer.ok ? answer.body.errorCode : undefined;
+    context.tally(whole === undefined ? "info" : whole === 0 ? "ok" : "fail");
+    for (const one of this.#open) {
+      const found = answer.ok && whole === 0 ? partitionIn(answer.body, one.partition) : undefined;
+      const code = found !== undefined ? codeOf(found) : whole === 0 ? undefined : whole;
+      const { outcome, why } = outcomeIn(answer, "acknowledge", code);
+      context.endAcknowledgement(one, outcome, why);
+      if (outcome === "ok" && renews(one)) context.site.cover("lock renewed");
+      if (why === "INVALID_RECORD_STATE") context.site.cover("acknowledgement refused after its lock");
+      if (why === "INVALID_REQUEST")
+        throw new Error(`an acknowledgement of ${one.partition.text} is taken for invalid`);
+    }
+    this.#open = [];
+    this.#epoch++;
+    this.#isOver ||= whole !== 0;
+    if (whole === undefined) this.link.close();
+    else if (errorName(whole) === "INVALID_REQUEST")
+      throw new Error("a request of a share session is taken for invalid");
+  }
+
+  #missed(): void {
+    const { group } = this;
+    for (const partition of this.#fetching) this.body.context.add({ f: "delivery-unknown", of: { group, partition } });
+  }
+}
+
+function renews({ records }: Acknowledgement): boolean {
+  return records.some(({ verdict }) => verdict === "renew");
+}
+
+function partitionIn<P extends { readonly partitionIndex: number }>(
+  { responses }: Responses<P>,
+  { topicId, index }: Partition,
+): P | undefined {
+  return responses.find((one) => one.topicId === topicId)?.partitions.find((one) => one.partitionIndex === index);
+}
+
+/** Batches may have more records than were acquired, and acquired offsets may have no record. */
+export function acquiredIn({
+  records: bytes,
+  acquiredRecords,
+}: Pick<ShareFetchResponse["responses"][number]["partitions"][number], "records" | "acquiredRecords">): Pick<
+  Delivery,
+  "records" | "damage"
+> {
+  const { offsets, values, damage } = readAll(bytes, 0);
+  const sent = new Map(offsets.map((offset, i) => [offset, values[i]]));
+  const records: AcquiredRecord[] = [];
+  for (const { firstOffset, lastOffset, deliveryCount: count } of acquiredRecords) {
+    for (let offset = Number(firstOffset); offset <= lastOffset; offset++) {
+      if (offset <= (records.at(-1)?.offset ?? -1))
+        return { records, damage: `acquired offset ${offset} is not above the one before it` };
+      records.push({ offset, value: sent.get(offset) ?? null, count });
+    }
+  }
+  return { records, damage };
+}
+
+/** One batch for each run of consecutive offsets, with a single type if they all have the same. */
+export function acknowledgementBatches(records: Acknowledgement["records"]) {
+  const runs: { readonly first: number; readonly types: number[] }[] = [];
+  for (const { offset, verdict } of records) {
+    const run = runs.at(-1);
+    if (run !== undefined && run.first + run.types.length === offset) run.types.push(VERDICTS[verdict]);
+    else runs.push({ first: offset, types: [VERDICTS[verdict]] });
+  }
+  return runs.map(({ first, types }) => ({
+    firstOffset: BigInt(first),
+    lastOffset: BigInt(first + types.length - 1),
+    acknowledgeTypes: types.every((type) => type === types[0]) ? types.slice(0, 1) : types,
+  }));
+}

@@ -1,0 +1,324 @@
+/**
+ * The producer of a transactional id, as clients have it: a new epoch fences the previous producer with that id, each transaction is ended before the next one begins,
+ * and after anything that it cannot know it takes a new epoch. Classic clients name the partitions to the coordinator first; those of the second protocol leave
+ * that to the leaders, and get a new epoch with every end (KIP-98, KIP-360, KIP-890).
+ */
+import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
+import { InitProducerIdRequest, InitProducerIdResponse } from "../../../protocol/wire/messages/22-init-producer-id.js";
+import {
+  AddPartitionsToTxnRequest,
+  AddPartitionsToTxnResponse,
+} from "../../../protocol/wire/messages/24-add-partitions-to-txn.js";
+import {
+  AddOffsetsToTxnRequest,
+  AddOffsetsToTxnResponse,
+} from "../../../protocol/wire/messages/25-add-offsets-to-txn.js";
+import { EndTxnRequest, EndTxnResponse } from "../../../protocol/wire/messages/26-end-txn.js";
+import {
+  TxnOffsetCommitRequest,
+  TxnOffsetCommitResponse,
+} from "../../../protocol/wire/messages/28-txn-offset-commit.js";
+import type { Message } from "../../../protocol/wire/schema.js";
+import type { Commit, Identity, Outcome, Partition, Transaction, Writer } from "../oracle/history.js";
+import { getOrInsert } from "../maps.js";
+import { isRefusal } from "../oracle/outcomes.js";
+import { indexesByTopic, offsetsByTopic } from "./by-topic.js";
+import type { ClusterView } from "./cluster-view.js";
+import type { ClientProcess } from "./context.js";
+import { Coordinator } from "./coordinator.js";
+import { type Draft, TransactionalLane } from "./transactional-lane.js";
+
+/** What one transaction does, in this order. */
+export interface Work {
+  /** One after the other; the batches of a round at once, each for a partition of its own. */
+  readonly rounds: readonly (readonly Draft[])[];
+  readonly thinkMs: number;
+  readonly offsets: GroupOffsets | null;
+  /** Never: it is left to its coordinator, which aborts it when its time is over. */
+  readonly end: "commit" | "abort" | "never";
+}
+
+export interface GroupOffsets {
+  readonly group: Coordinator;
+  /** What has been read of each partition. */
+  readonly read: ReadonlyMap<Partition, number>;
+}
+
+export interface TransactionalOptions {
+  /** After which the coordinator aborts what is open. */
+  readonly timeoutMs: number;
+  readonly requestTimeoutMs: number;
+}
+
+const PER_BATCH = 100_000;
+const RETRY_MS = 100;
+const SECOND_SINCE = 5;
+const CLASSIC_MOST = 4; // of EndTxn and TxnOffsetCommit
+
+export class TransactionalProducer {
+  readonly coordinator: Coordinator;
+  readonly #lanes = new Map<Partition, TransactionalLane>();
+  #identity: Identity | null = null;
+  /** It is not known what became of something, or an epoch has ended: only a new one may go on. */
+  #stale = true;
+  #writer: Writer | null = null;
+  /** Whether this epoch speaks the second protocol. Clients take a new one to change over: the end of a classic transaction does not raise it. */
+  #second: boolean | null = null;
+  #transaction: Transaction | null = null;
+  #commits: readonly Commit[] = [];
+
+  constructor(
+    readonly body: ClientProcess,
+    readonly view: ClusterView,
+    readonly transactionalId: string,
+    readonly options: TransactionalOptions,
+  ) {
+    this.coordinator = new Coordinator(body, view, transactionalId, "transaction");
+  }
+
+  get isReady(): boolean {
+    return this.#identity !== null && !this.#stale;
+  }
+
+  died(): void {
+    const transaction = this.#transaction;
+    if (transaction === null) return;
+    for (const write of transaction.writes) this.body.context.endWrite(write, "info", "its producer died");
+    this.#settle(transaction, transaction.asked === "commit" ? "info" : "fail", "its producer died");
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ epochs
+
+  /** InitProducerId. @returns whether it has a new epoch; else it may ask again */
+  async identify(): Promise<"NONE" | "fenced" | "later"> {
+    const { context, versions, draws } = this.body;
+    const { transactionalId } = this;
+    const { timeoutMs, requestTimeoutMs } = this.options;
+    const raised = versions.initProducerId >= 3 && draws.chance(0.5) ? this.#identity : null;
+    const invokedMs = context.nowMs();
+    const answer = await this.coordinator.ask(
+      InitProducerIdRequest,
+      InitProducerIdResponse,
+      versions.initProducerId,
+      {
+        transactionalId,
+        transactionTimeoutMs: timeoutMs,
+        ...(raised === null ? {} : { producerId: raised.producerId, producerEpoch: raised.epoch }),
+      },
+      requestTimeoutMs,
+    );
+    context.tally(!answer.ok ? "info" : answer.body.errorCode === 0 ? "ok" : "fail");
+    if (!answer.ok) return "later";
+    const error = await this.coordinator.judge(answer.body.errorCode);
+    if (error === "NONE") {
+      this.#goOnAs(answer.body.producerId, answer.body.producerEpoch, invokedMs);
+      return "NONE";
+    }
+    if (!FENCED.has(error)) return "later";
+    this.#identity = null;
+    return "fenced";
+  }
+
+  #goOnAs(producerId: bigint, epoch: number, invokedMs: number): void {
+    const { context, name } = this.body;
+    const before = this.#identity;
+    this.#stale = false;
+    if (before?.producerId === producerId && before.epoch === epoch) return;
+    const { transactionalId } = this;
+    this.#identity = { transactionalId, producerId, epoch, invokedMs, givenMs: context.nowMs() };
+    this.#second = null;
+    this.#writer = context.writer(name, { idempotent: true, perBatch: PER_BATCH });
+    this.#lanes.clear();
+    context.add({ f: "identity", identity: this.#identity });
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ transactions
+
+  /** @returns what became of it; null if there is no epoch to begin one with */
+  async perform(work: Work): Promise<Transaction | null> {
+    const [identity, writer] = [this.#identity, this.#writer];
+    if (identity === null || writer === null || this.#stale) return null;
+    const { context } = this.body;
+    const transaction = context.transaction(this.body.name, identity);
+    this.#transaction = transaction;
+    const asked = [this.coordinator, ...(work.offsets === null ? [] : [work.offsets.group])];
+    const unanswered = () => asked.reduce((sum, one) => sum + one.unanswered, 0);
+    const before = unanswered();
+    const done = await this.#fill(transaction, writer, work);
+    if (!done) this.#stale = true;
+    if (work.end === "never") {
+      this.#stale = true;
+      this.#settle(transaction, "fail", "it was left open");
+    } else await this.#end(transaction, work.end === "commit" && done, work.offsets);
+    // The end of a classic transaction does not raise the epoch: what still comes of it would be taken as the next one's.
+    if (this.#second !== true && unanswered() > before) this.#stale = true;
+    return transaction;
+  }
+
+  /** Everything but its end. @returns whether all went well */
+  async #fill(transaction: Transaction, writer: Writer, work: Work): Promise<boolean> {
+    const { identity } = transaction;
+    const second = (this.#second ??= await this.#speaksSecond());
+    const partitions = [...new Set(work.rounds.flat().map(({ partition }) => partition))];
+    if (!second && !(await this.#addPartitions(identity, partitions))) return false;
+    for (const [i, round] of work.rounds.entries()) {
+      if (i > 0) await this.body.world.clock.sleep(work.thinkMs);
+      const done = await Promise.all(
+        round.map((draft) => this.#lane(draft.partition).write({ ...draft, transaction, writer, second })),
+      );
+      if (done.includes(false)) return false;
+    }
+    const { offsets } = work;
+    if (offsets === null) return true;
+    if (!second && !(await this.#addOffsets(identity, offsets.group.key))) return false;
+    return this.#commitOffsets(identity, offsets, second);
+  }
+
+  #lane(partition: Partition): TransactionalLane {
+    const { requestTimeoutMs, timeoutMs: giveUpMs } = this.options;
+    return getOrInsert(
+      this.#lanes,
+      partition,
+      () => new TransactionalLane(this.body, this.view, partition, { requestTimeoutMs, giveUpMs }),
+    );
+  }
+
+  /** Its versions know it, and the cluster has agreed on it. */
+  async #speaksSecond(): Promise<boolean> {
+    const { versions } = this.body;
+    return versions.endTxn >= SECOND_SINCE && (await this.coordinator.transactionVersion()) >= 2;
+  }
+
+  #addPartitions({ transactionalId, producerId, epoch }: Identity, partitions: readonly Partition[]): Promise<boolean> {
+    return this.#insist(
+      this.coordinator,
+      AddPartitionsToTxnRequest,
+      AddPartitionsToTxnResponse,
+      this.body.versions.addPartitionsToTxn,
+      {
+        v3AndBelowTransactionalId: transactionalId,
+        v3AndBelowProducerId: producerId,
+        v3AndBelowProducerEpoch: epoch,
+        v3AndBelowTopics: indexesByTopic(partitions),
+      },
+      ({ resultsByTopicV3AndBelow: topics }) => {
+        const codes = topics.flatMap((topic) => topic.resultsByPartition.map((one) => one.partitionErrorCode));
+        return (
+          codes.find((code) => code !== 0 && errorName(code) !== "OPERATION_NOT_ATTEMPTED") ?? Math.max(0, ...codes)
+        );
+      },
+    );
+  }
+
+  #addOffsets(identity: Identity, groupId: string): Promise<boolean> {
+    return this.#insist(
+      this.coordinator,
+      AddOffsetsToTxnRequest,
+      AddOffsetsToTxnResponse,
+      this.body.versions.addOffsetsToTxn,
+      { ...inRequest(identity), groupId },
+      ({ errorCode }) => errorCode,
+    );
+  }
+
+  #commitOffsets(identity: Identity, { group, read }: GroupOffsets, second: boolean): Promise<boolean> {
+    const { txnOffsetCommit: newest } = this.body.versions;
+    return this.#insist(
+      group,
+      TxnOffsetCommitRequest,
+      TxnOffsetCommitResponse,
+      second ? newest : Math.min(newest, CLASSIC_MOST),
+      { ...inRequest(identity), groupId: group.key, memberId: "", topics: offsetsByTopic(read) },
+      ({ topics }) =>
+        topics.flatMap(({ partitions }) => partitions.map((one) => one.errorCode)).find((code) => code !== 0) ?? 0,
+    );
+  }
+
+  /** Retries while that can help, for as long as the transaction may last. @returns whether it succeeded */
+  async #insist<Q, QIn, R, RIn>(
+    coordinator: Coordinator,
+    request: Message<Q, QIn>,
+    response: Message<R, RIn>,
+    version: number,
+    value: QIn,
+    codeOf: (body: R) => number,
+  ): Promise<boolean> {
+    const { context, world, draws } = this.body;
+    const { timeoutMs, requestTimeoutMs } = this.options;
+    const untilMs = context.nowMs() + timeoutMs;
+    while (context.nowMs() < untilMs) {
+      const answer = await coordinator.ask(request, response, version, value, requestTimeoutMs);
+      const code = answer.ok ? codeOf(answer.body) : null;
+      context.tally(code === null ? "info" : code === 0 ? "ok" : "fail");
+      if (code === 0) return true;
+      if (code !== null) {
+        const error = await coordinator.judge(code);
+        if (isRefusal("end", error) || FENCED.has(error)) return false;
+      }
+      await world.clock.sleep(draws.between(RETRY_MS / 2, RETRY_MS));
+    }
+    return false;
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ the end
+
+  async #end(transaction: Transaction, commit: boolean, offsets: GroupOffsets | null): Promise<void> {
+    const { context, versions, world, draws } = this.body;
+    const version = this.#second === true ? versions.endTxn : Math.min(versions.endTxn, CLASSIC_MOST);
+    context.askEnd(transaction, commit ? "commit" : "abort");
+    this.#commits =
+      !commit || offsets === null
+        ? []
+        : [...offsets.read].map(([partition, offset]) =>
+            context.invokeCommit({ member: offsets.group.member, generation: -1, partition, offset }),
+          );
+    const untilMs = context.nowMs() + this.options.timeoutMs;
+    let unknowns = 0;
+    while (context.nowMs() < untilMs) {
+      transaction.attempts++;
+      const invokedMs = context.nowMs();
+      const answer = await this.coordinator.ask(
+        EndTxnRequest,
+        EndTxnResponse,
+        version,
+        { ...inRequest(transaction.identity), committed: commit },
+        this.options.requestTimeoutMs,
+      );
+      context.tally(!answer.ok ? "info" : answer.body.errorCode === 0 ? "ok" : "fail");
+      if (answer.ok) {
+        const { errorCode, producerId, producerEpoch } = answer.body;
+        if (errorCode === 0) {
+          this.#settle(transaction, "ok", "");
+          if (version >= SECOND_SINCE && !this.#stale) this.#goOnAs(producerId, producerEpoch, invokedMs);
+          return;
+        }
+        const error = await this.coordinator.judge(errorCode);
+        if (isRefusal("end", error)) {
+          this.#stale = true;
+          return this.#settle(transaction, unknowns === 0 ? "fail" : "info", error);
+        }
+        if (!UNDONE.has(error)) unknowns++;
+      } else if (answer.sent) unknowns++;
+      await world.clock.sleep(draws.between(RETRY_MS / 2, RETRY_MS));
+    }
+    this.#stale = true;
+    this.#settle(transaction, unknowns === 0 ? "fail" : "info", "it took too long");
+  }
+
+  #settle(transaction: Transaction, outcome: Outcome, why: string): void {
+    const { context } = this.body;
+    this.#transaction = null;
+    context.endTransaction(transaction, outcome, why);
+    for (const commit of this.#commits) context.endCommit(commit, outcome, why);
+    this.#commits = [];
+  }
+}
+
+function inRequest({ transactionalId, producerId, epoch }: Identity) {
+  return { transactionalId, producerId, producerEpoch: epoch };
+}
+
+/** Another producer has the transactional id now. */
+const FENCED: ReadonlySet<ErrorName> = new Set<ErrorName>(["PRODUCER_FENCED", "INVALID_PRODUCER_EPOCH"]);
+/** Nothing was written for this request. */
+const UNDONE: ReadonlySet<ErrorName> = new Set<ErrorName>(["CONCURRENT_TRANSACTIONS", "COORDINATOR_LOAD_IN_PROGRESS"]);

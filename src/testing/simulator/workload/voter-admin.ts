@@ -1,0 +1,138 @@
+/**
+ * An operator that removes a voter from the quorum, lets it be for a while, and adds it again; any voter, the leader too. It does so while faults are injected, and
+ * afterwards only goes on until all vote. A node that returns by itself, with a new disk, is left alone.
+ */
+import type { Uuid } from "../../../platform/base/ids.js";
+import { DescribeQuorumRequest, DescribeQuorumResponse } from "../../../protocol/wire/messages/55-describe-quorum.js";
+import { AddRaftVoterRequest, AddRaftVoterResponse } from "../../../protocol/wire/messages/80-add-raft-voter.js";
+import {
+  RemoveRaftVoterRequest,
+  RemoveRaftVoterResponse,
+} from "../../../protocol/wire/messages/81-remove-raft-voter.js";
+import type { ClientPlan } from "../plan/plan.js";
+import type { Removals } from "../run.js";
+import { ClusterView } from "./cluster-view.js";
+import type { Actor, ClientProcess } from "./context.js";
+import { outcomeIn } from "./link.js";
+
+const LOOK_MS = 5_000;
+const ADD_MS = 4_000;
+const REMOVE_MS = 12_000;
+/** A removal without an answer may still happen for so long. */
+const LATE_MS = 25_000;
+const RETRY_MS = 500;
+
+interface Member {
+  readonly id: number;
+  readonly directoryId: Uuid;
+  readonly listeners: readonly { readonly name: string; readonly host: string; readonly port: number }[];
+}
+
+export class VoterAdmin implements Actor {
+  readonly #view: ClusterView;
+  /** Voter that it has ever asked to remove → until when that may still happen. */
+  readonly #asked = new Map<number, number>();
+  /** Looks in a row that found all of them voting: a single one may be a deposed leader's. */
+  #whole = 0;
+  /** What it is doing; null between two changes. */
+  pending: string | null = null;
+
+  constructor(
+    readonly body: ClientProcess,
+    readonly plan: ClientPlan<"voter-admin">,
+    readonly removals: Removals,
+  ) {
+    this.#view = new ClusterView(body);
+  }
+
+  async run(): Promise<void> {
+    const { world, draws, context } = this.body;
+    while (!context.stopping) {
+      const isOut = await this.#turn(() => this.#putBack());
+      await world.clock.sleep(isOut ? RETRY_MS : draws.around(this.plan.everyMs, this.plan.everyMs * 4));
+      if (isOut || !context.mayDisrupt) continue;
+      await this.#turn(() => this.#remove());
+      await world.clock.sleep(draws.around(this.plan.everyMs, this.plan.everyMs * 4));
+    }
+  }
+
+  async #turn<T>(act: () => Promise<T>): Promise<T> {
+    this.pending = "a change of voters";
+    const result = await act();
+    this.pending = null;
+    return result;
+  }
+
+  async #look(): Promise<{ readonly voters: readonly Member[]; readonly observers: readonly Member[] } | null> {
+    const link = await this.#view.any();
+    const answer = await link?.ask(
+      DescribeQuorumRequest,
+      DescribeQuorumResponse,
+      2,
+      { topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }] },
+      LOOK_MS,
+    );
+    if (answer?.ok !== true || answer.body.errorCode !== 0) return null;
+    const { nodes, topics } = answer.body;
+    const found = topics[0]?.partitions[0];
+    if (found === undefined) return null;
+    const members = (replicas: typeof found.currentVoters) =>
+      replicas.map(({ replicaId: id, replicaDirectoryId: directoryId }): Member => {
+        const listeners = nodes.find((one) => one.nodeId === id)?.listeners ?? [];
+        return { id, directoryId, listeners };
+      });
+    return { voters: members(found.currentVoters), observers: members(found.observers) };
+  }
+
+  async #remove(): Promise<void> {
+    const { draws, context, world } = this.body;
+    const quorum = await this.#look();
+    if (quorum === null || !context.mayDisrupt) return;
+    const { id, directoryId } = draws.pick(quorum.voters);
+    const link = await this.#view.any();
+    if (link === null || !this.removals.begin(id)) return;
+    this.#asked.set(id, Infinity);
+    const answer = await link.ask(
+      RemoveRaftVoterRequest,
+      RemoveRaftVoterResponse,
+      0,
+      { clusterId: null, voterId: id, voterDirectoryId: directoryId },
+      REMOVE_MS,
+    );
+    const { outcome } = outcomeIn(answer, "admin", answer.ok ? answer.body.errorCode : undefined);
+    context.tally(outcome);
+    this.#asked.set(id, world.clock.nowMs() + (outcome === "info" ? LATE_MS : 0));
+  }
+
+  /** @returns whether a voter may be missing, as far as is known */
+  async #putBack(): Promise<boolean> {
+    if (this.#asked.size === 0) return false;
+    const { world, context, draws } = this.body;
+    const quorum = await this.#look();
+    if (quorum === null) return true;
+    const out = [...this.#asked.keys()].filter((id) => !quorum.voters.some((one) => one.id === id));
+    this.#whole = out.length > 0 ? 0 : this.#whole + 1;
+    for (const id of out) {
+      const observer = quorum.observers.find((one) => one.id === id);
+      const link = await this.#view.any();
+      if (observer === undefined || link === null) continue;
+      const answer = await link.ask(
+        AddRaftVoterRequest,
+        AddRaftVoterResponse,
+        draws.pick([0, 1]),
+        {
+          clusterId: null,
+          timeoutMs: ADD_MS,
+          voterId: id,
+          voterDirectoryId: observer.directoryId,
+          listeners: observer.listeners,
+        },
+        2 * ADD_MS,
+      );
+      context.tally(outcomeIn(answer, "admin", answer.ok ? answer.body.errorCode : undefined).outcome);
+    }
+    if (this.#whole < 2 || [...this.#asked.values()].some((untilMs) => world.clock.nowMs() < untilMs)) return true;
+    for (const id of this.#asked.keys()) this.removals.end(id);
+    return false;
+  }
+}

@@ -1,0 +1,239 @@
+/**
+ * The clients of a run, each on a machine of its own, and the judge of what they see.
+ *
+ *     plan ──▶ clients ──(Kafka protocol over simulated connections)──▶ brokers
+ *                 └──▶ history ──▶ oracle/ ──▶ run.violate
+ *
+ * A client whose process dies comes back after a while with nothing of what it knew; what it had under way stays unknown.
+ */
+import { Oracle } from "../oracle/oracle.js";
+import type { SimProcess } from "../../sim-host/machine.js";
+import type { ClientPlan } from "../plan/plan.js";
+import { type Counts, type Removals, type Run, textOf } from "../run.js";
+import type { SeededRandom } from "../../sim-host/seeded-random.js";
+import { Admin, adminTopics } from "./admin.js";
+import { Bank } from "./bank.js";
+import { type Actor, type ClientProcess, Context, type Site } from "./context.js";
+import { ConsumerMember } from "./consumer-member.js";
+import { Copier } from "./copier.js";
+import { DiskMover } from "./disk-mover.js";
+import { FinalReader } from "./final-reader.js";
+import { GroupMember } from "./group-member.js";
+import { Onlooker } from "./onlooker.js";
+import { Producer } from "./producer.js";
+import { Reader } from "./reader.js";
+import { Setup } from "./setup.js";
+import { Reassigner } from "./reassigner.js";
+import { ShareMember } from "./share-member.js";
+import { RunAllowances } from "./allowances.js";
+import { VoterAdmin } from "./voter-admin.js";
+import { drawVersions, NEWEST, type Versions } from "./versions.js";
+
+const COME_BACK_MS = 1_500;
+
+/** A client through all its incarnations. */
+interface Client {
+  readonly name: string;
+  readonly seeded: SeededRandom;
+  readonly versions: Versions;
+  readonly make: (body: ClientProcess) => Actor;
+  starts: number;
+  /** It does not come back. */
+  isGone: boolean;
+  process: SimProcess | null;
+  actor: Actor | null;
+}
+
+export class Workload {
+  readonly oracle: Oracle;
+  readonly #context: Context;
+  readonly #terms: RunAllowances;
+  readonly #clients: Client[] = [];
+  readonly #seeded: SeededRandom;
+  #closed = false;
+
+  /** @param keep whether the history is kept, to be written as lines */
+  constructor(
+    readonly run: Run,
+    { keep }: { readonly keep: boolean } = { keep: false },
+  ) {
+    const { sim, plan } = run;
+    this.#seeded = sim.seeded.fork("clients");
+    this.#terms = new RunAllowances(
+      plan,
+      run.uncleanlyLed,
+      run.cluster.nodes.map(({ machine }) => machine.clock),
+    );
+    this.oracle = new Oracle({
+      allowances: this.#terms,
+      violate: (rule, text) => run.violate(rule, text),
+      cover: (point) => run.cover(point),
+      keep,
+    });
+    const site: Site = {
+      bootstrap: run.cluster.bootstrap,
+      nowMs: () => sim.nowMs,
+      get inFaults() {
+        return sim.nowMs < plan.phases.faultsMs;
+      },
+      cover: (point) => run.cover(point),
+      starts: (host) => sim.machine(host).starts,
+    };
+    this.#context = new Context(site, this.oracle);
+    const others = sim.onHalt;
+    sim.onHalt = (halt) => {
+      others(halt);
+      this.#terms.halted(halt);
+      const client = this.#clients.find((one) => one.process !== null && one.process.name === halt.process);
+      if (client !== undefined) this.#died(client, halt.cause);
+    };
+    const shareGroups = plan.clients.filter((client) => client.kind === "share-group");
+    this.#add("setup", NEWEST, (body) => new Setup(body, plan.topics, shareGroups));
+    for (const client of plan.clients) this.#addPlanned(client);
+  }
+
+  get counts(): Counts {
+    return this.#context.counts;
+  }
+
+  /** Producers and admins begin nothing new; readers and groups go on, but for a member of each group that dies for good, if there are faults: the others have to take over. */
+  stop(): void {
+    this.#context.stopping = true;
+    const {
+      sim,
+      plan: { clients, faults },
+    } = this.run;
+    if (faults.length === 0) return;
+    for (const plan of clients) {
+      const last =
+        (plan.kind === "group" || plan.kind === "share-group") && plan.members > 1
+          ? this.#clients.find(({ name }) => name === `${plan.name}-${plan.members}`)
+          : undefined;
+      if (last === undefined) continue;
+      last.isGone = true;
+      const { process } = last;
+      if (process !== null) sim.at(sim.nowMs, () => sim.machine(last.name).crash(process));
+    }
+  }
+
+  /** The first client that has begun something without an outcome yet, or the final read. */
+  get pending(): string | null {
+    const client = this.#clients.find(({ actor }) => (actor?.pending ?? null) !== null);
+    return client === undefined ? null : `${client.name} waits for ${client.actor?.pending}`;
+  }
+
+  /** To be called after `stop`, once nothing is pending. It is pending itself until it is done. */
+  finalRead(): void {
+    const { plan } = this.run;
+    const admins = plan.clients.filter((client) => client.kind === "admin").map(({ name }) => adminTopics(name));
+    const trims = admins
+      .flatMap((names) => names.slice(-1))
+      .filter((name) => this.oracle.observed.partitions.some(({ topic }) => topic === name));
+    const task = {
+      topics: [...plan.topics.map(({ name }) => name), ...trims],
+      transactional: new Set(plan.clients.flatMap((client) => transactional(client))),
+      copies: plan.clients.filter((client) => client.kind === "copy"),
+      shareGroups: plan.clients.filter((client) => client.kind === "share-group"),
+      others: admins.flat().filter((name) => !trims.includes(name)),
+      groups: plan.clients.filter((client) => client.kind === "group" || client.kind === "consumers"),
+      positions: () => this.#clients.flatMap(({ actor }) => (actor instanceof Reader ? actor.positions : [])),
+    };
+    this.#add("final", NEWEST, (body) => new FinalReader(body, task));
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const client of this.#clients) client.process?.end("the workload is over");
+  }
+
+  // ------------------------------------------------------------------------------------------------------------ clients
+
+  #addPlanned(plan: ClientPlan): void {
+    const names =
+      "members" in plan ? Array.from({ length: plan.members }, (_, i) => `${plan.name}-${i + 1}`) : [plan.name];
+    const versions = plan.kind === "consumers" ? NEWEST : drawVersions(this.#seeded.fork(plan.name).fork("versions"));
+    for (const name of names) this.#add(name, versions, (body) => actorOf(plan, body, this.run.removals));
+  }
+
+  #add(name: string, versions: Versions, make: (body: ClientProcess) => Actor): void {
+    const client: Client = {
+      name,
+      seeded: this.#seeded.fork(name),
+      versions,
+      make,
+      starts: 0,
+      isGone: false,
+      process: null,
+      actor: null,
+    };
+    this.#clients.push(client);
+    this.#start(client);
+  }
+
+  #start(client: Client): void {
+    if (this.#closed || client.isGone || client.process !== null) return;
+    const { sim } = this.run;
+    const machine = sim.machine(client.name);
+    const process = machine.start({ name: "client" });
+    client.process = process;
+    client.starts++;
+    const world = process.world({ role: "client" });
+    const actor = client.make({
+      context: this.#context,
+      world,
+      name: `${client.name}.${client.starts}`,
+      client: client.name,
+      draws: client.seeded.fork(client.starts),
+      versions: client.versions,
+      crash: () => sim.at(sim.nowMs, () => machine.crash(process)),
+    });
+    client.actor = actor;
+    world.clock.soon(() => world.own(actor.run(), client.name));
+  }
+
+  #died(client: Client, cause: unknown): void {
+    const { sim } = this.run;
+    client.process = null;
+    client.actor?.died?.();
+    client.actor = null;
+    if (cause !== undefined) this.run.violate("client", `${client.name}: ${textOf(cause)}`);
+    if (!this.#closed)
+      sim.at(sim.nowMs + client.seeded.fork(`back ${client.starts}`).around(COME_BACK_MS), () => this.#start(client));
+  }
+}
+
+export function actorOf(plan: ClientPlan, body: ClientProcess, removals: Removals): Actor {
+  switch (plan.kind) {
+    case "producer":
+      return new Producer(body, plan);
+    case "reader":
+      return new Reader(body, plan);
+    case "group":
+      return new GroupMember(body, plan);
+    case "consumers":
+      return new ConsumerMember(body, plan);
+    case "share-group":
+      return new ShareMember(body, plan);
+    case "bank":
+      return new Bank(body, plan);
+    case "copy":
+      return new Copier(body, plan);
+    case "onlooker":
+      return new Onlooker(body, plan);
+    case "reassigner":
+      return new Reassigner(body, plan);
+    case "disk-mover":
+      return new DiskMover(body, plan);
+    case "admin":
+      return new Admin(body, plan);
+    case "voter-admin":
+      return new VoterAdmin(body, plan, removals);
+  }
+}
+
+/** Topics that a client writes in transactions. */
+function transactional(client: ClientPlan): readonly string[] {
+  if (client.kind === "copy") return [client.to];
+  if (client.kind !== "bank") return [];
+  return client.table === undefined ? [client.topic] : [client.topic, client.table.topic];
+}

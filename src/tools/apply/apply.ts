@@ -1,0 +1,182 @@
+/** `kontiki apply`: observes the cluster, plans, has the plan checked, shows it, carries it out, and waits until the cluster shows the result. */
+import { counted } from "../../platform/base/counted.js";
+import type { ClusterFile, Problem, WantedGroup, WantedSetting } from "../cluster-file/cluster-file.js";
+import { changesDefaultRetention, risksOf } from "../cluster-file/data-loss.js";
+import type { LoadedFile } from "../cluster-file/load.js";
+import { type Change, planChanges } from "../cluster-file/plan.js";
+import { commandOn } from "../common/advice.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { answered } from "../../client/cluster/faults.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { Ask } from "../../cli/output/confirm.js";
+import { lossTable } from "../common/loss.js";
+import { someNames } from "../../platform/format/text.js";
+import type { ReassignOptions } from "../reassign/reassign.js";
+import { carryOut, type Status, validate } from "./carry-out.js";
+import { misspellings, withRecordCounts } from "./deletions.js";
+import { type Interest, observe, type Observed } from "./observe.js";
+import { comparePasswords } from "./passwords.js";
+import { lossesOf } from "./records-at-risk.js";
+
+/** How long a broker may take to show what the controller has done. */
+const SETTLE_MS = 5_000;
+const LOOK_MS = 50;
+const DEAD_LETTERS = "errors.deadletterqueue";
+
+export interface ApplyOptions extends ReassignOptions {
+  readonly dryRun?: boolean;
+  readonly deleteTopics?: boolean;
+  readonly deleteRecords?: boolean;
+  readonly setPasswords?: boolean;
+  /** With `dryRun`: the cluster is about to be upgraded, and will have so many brokers, and an authorizer. */
+  readonly plannedBrokers?: number;
+  /** Before topics are deleted. Left out: they are not. */
+  readonly ask?: Ask;
+  /** Called before the first change. */
+  readonly onPlan?: (changes: readonly Change[], notes: readonly string[]) => void;
+}
+
+/** What `--json` prints. */
+export interface Report {
+  /** refused: nothing was changed. failed: the status of each change says what was. */
+  readonly outcome: "unchanged" | "planned" | "applied" | "refused" | "failed";
+  readonly changes: readonly (Change & { readonly status: Status })[];
+  readonly problems: readonly Problem[];
+  readonly notes: readonly string[];
+}
+
+/** @throws CliError only before the first change */
+export function applyFile(client: KafkaClient, loaded: LoadedFile, options: ApplyOptions): Promise<Report> {
+  return withClusterClient(client, async (cluster): Promise<Report> => {
+    const { changes, deleted, problems, notes } = await checkedPlan(cluster, loaded, options);
+    const unapplied = (outcome: Report["outcome"], why = problems): Report => {
+      const status = outcome === "refused" ? "skipped" : "planned";
+      return { outcome, changes: changes.map((one) => ({ ...one, status })), problems: why, notes };
+    };
+    if (problems.length > 0) return unapplied("refused");
+    if (changes.length === 0) return unapplied("unchanged");
+    if (options.dryRun === true) return unapplied("planned");
+
+    options.onPlan?.(changes, notes);
+    const question = `Not in ${loaded.path}, and going to be deleted with all records:\n${lossTable(deleted)}`;
+    if (deleted.length > 0 && (await options.ask?.(question)) !== true)
+      return unapplied("refused", [
+        { line: null, message: `deleting ${counted(deleted.length, "topic")} was not confirmed` },
+      ]);
+
+    const done = await carryOut(cluster, changes, { ...options, passwords: loaded.passwords });
+    const isComplete = done.problems.length === 0;
+    const isShown = !isComplete || (await answered(settled(client, loaded.file, options))) !== false;
+    return {
+      outcome: isComplete ? "applied" : "failed",
+      changes: changes.map((one) => ({ ...one, status: done.statuses.get(one) ?? "unknown" })),
+      problems: done.problems,
+      notes: isShown
+        ? notes
+        : [...notes, "the cluster has accepted all changes, and does not show all yet: --check tells which"],
+    };
+  });
+}
+
+async function checkedPlan(cluster: ClusterClient, { file, passwords }: LoadedFile, options: ApplyOptions) {
+  const { deleteTopics = false, deleteRecords = false, setPasswords = false, plannedBrokers = null } = options;
+  const state = await observe(cluster.first, interestOf(file));
+  const verdicts = setPasswords
+    ? new Map([...passwords.keys()].map((user) => [user, "stale"]))
+    : await comparePasswords(cluster.first, passwords, state.users);
+  const usersWith = (verdict: string) => [...verdicts.keys()].filter((user) => verdicts.get(user) === verdict);
+  const plan = planChanges(file, state, { deleteTopics, stalePasswords: new Set(usersWith("stale")) });
+  const { changes, deleted } = await withRecordCounts(cluster, plan.changes);
+  const doomed = new Set(deleted.map(({ topic }) => topic));
+  const risks = risksOf(file, state).filter(({ topic }) => !doomed.has(topic));
+  const losses = await lossesOf(cluster, risks);
+  const unenforced = state.hasAuthorizer || plannedBrokers !== null ? [] : file.acls.slice(0, 1);
+  const problems: readonly Problem[] = [
+    ...plan.refusals,
+    ...(deleteRecords ? [] : losses).map(({ line, message }) => ({
+      line,
+      message: `${message}; --delete-records allows it`,
+    })),
+    ...unenforced.map(({ line }) => ({
+      line,
+      message: "acls: this cluster has no authorizer; set authorizer.class.name on its nodes",
+    })),
+    ...(await validate(cluster, changes, {
+      up: state.brokers,
+      planned: plannedBrokers,
+      topics: state.topics,
+      isThrottled: options.throttle != null,
+    })),
+  ];
+  const notes = [
+    ...(await misspellings(cluster, file, deleted)),
+    ...(deleteRecords ? losses.map(({ message }) => message) : []),
+    ...notesOf(file, state, usersWith("unknown")),
+  ];
+  return { changes, deleted, problems, notes };
+}
+
+function interestOf(file: ClusterFile): Interest {
+  const configured = new Set(file.topics.filter(({ config }) => config.length > 0).map(({ name }) => name));
+  return {
+    configsOf: changesDefaultRetention(file) ? () => true : (name) => configured.has(name),
+    groups: file.groups.map(({ name }) => name),
+    users: file.users.length > 0,
+    acls: file.acls.length > 0,
+    quotas: file.quotas.length > 0,
+    settings: file.settings.length > 0,
+  };
+}
+
+function notesOf(file: ClusterFile, state: Observed, uncompared: readonly string[]): readonly string[] {
+  const moving = file.topics.map(({ name }) => name).filter((name) => state.topics.get(name)?.isMoving);
+  const hidden = file.settings.map(({ name }) => name).filter((name) => state.settings.get(name) === null);
+  const about = (names: readonly string[], text: (names: string) => string) =>
+    names.length === 0 ? [] : [text(someNames(names))];
+  return [
+    ...about(
+      uncompared,
+      (names) =>
+        `the password of ${names} was not compared, since this listener takes no login with it: --set-passwords sets it`,
+    ),
+    ...file.groups.flatMap((group) => deadLetterNotes(group, file, state)),
+    ...about(hidden, (names) => `${names} was not compared, since the cluster does not show its value`),
+    ...about(
+      moving,
+      (names) => `replicas of ${names} are still moving: "${commandOn("topics describe", moving[0] ?? "")}" shows them`,
+    ),
+  ];
+}
+
+/** Brokers accept any name, and then keep the records whose letters they cannot write. */
+function deadLetterNotes({ name: group, config }: WantedGroup, file: ClusterFile, state: Observed): readonly string[] {
+  const valueOf = (all: readonly WantedSetting[], key: string) => all.find(({ name }) => name === key)?.value ?? null;
+  const topic = valueOf(config, `${DEAD_LETTERS}.topic.name`);
+  if (topic === null || topic === "") return [];
+  const prefix = valueOf(file.settings, `${DEAD_LETTERS}.topic.name.prefix`) ?? "dlq.";
+  const wanted = file.topics.find(({ name }) => name === topic);
+  const about = `group ${group} gets no dead letters in ${topic}`;
+  if (!topic.startsWith(prefix))
+    return [
+      `${about}, which does not begin with ${prefix}, unless the brokers have another ${DEAD_LETTERS}.topic.name.prefix`,
+    ];
+  if (state.topics.has(topic) || valueOf(wanted?.config ?? [], `${DEAD_LETTERS}.group.enable`) === "true") return [];
+  return [`${about} until that topic exists with ${DEAD_LETTERS}.group.enable: true`];
+}
+
+/** So that the next command, and the next client, finds what this one has made. */
+async function settled(
+  client: KafkaClient,
+  file: ClusterFile,
+  { deleteTopics = false }: ApplyOptions,
+): Promise<boolean> {
+  const { clock } = client.reach;
+  for (const untilMs = clock.nowMs() + SETTLE_MS; ; await clock.sleep(LOOK_MS)) {
+    const plan = planChanges(file, await observe(client, interestOf(file)), {
+      deleteTopics,
+      stalePasswords: new Set(),
+    });
+    if (plan.changes.length + plan.refusals.length === 0) return true;
+    if (clock.nowMs() >= untilMs) return false;
+  }
+}

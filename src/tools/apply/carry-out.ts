@@ -1,0 +1,145 @@
+/** Has the cluster check a plan, and carries it out. Kafka has no transaction for metadata, so all that can be refused is refused before the first change. */
+import { counted } from "../../platform/base/counted.js";
+import type { ClusterState, Problem } from "../cluster-file/cluster-file.js";
+import { type Change, sameButForCase } from "../cluster-file/plan.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import {
+  type FIRST_RIGHTS,
+  missingRight,
+  type Refusal,
+  refusalOf,
+  allowedBy,
+} from "../../client/cluster/missing-right.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { CliError } from "../../client/cluster/kafka-client.js";
+import { groupRight } from "../groups/settings.js";
+import { reassign, type ReassignOptions } from "../reassign/reassign.js";
+import { batchesOf } from "./batches.js";
+import { deletionProblems, throttleProblems, withNewDefaults } from "./foresee.js";
+import { movesFor, waitForPartitions } from "./more-replicas.js";
+import { send, type SendOptions, VALIDATED } from "./requests.js";
+import { subjectOf } from "./text.js";
+
+const PATIENCE_MS = 60_000;
+const RETRY_MS = 500;
+
+/** unknown: the request was sent, and no answer came. */
+export type Status = "planned" | "done" | "moving" | "failed" | "unknown" | "skipped";
+
+const APIS: { readonly [kind in Change["kind"]]?: keyof typeof FIRST_RIGHTS } = {
+  "create-topic": "CreateTopics",
+  "configure-topic": "IncrementalAlterConfigs",
+  "add-partitions": "CreatePartitions",
+  "delete-topic": "DeleteTopics",
+  "set-quota": "AlterClientQuotas",
+};
+const NEED_ALTER: readonly Change["kind"][] = ["add-acl", "create-user", "set-password", "add-replicas"];
+
+interface Circumstances {
+  /** Brokers now, and once the changes are made, if that is another number. */
+  readonly up: number;
+  readonly planned: number | null;
+  /** Needed where the cluster's defaults change. */
+  readonly topics?: ClusterState["topics"];
+  readonly isThrottled?: boolean;
+}
+
+/** @returns why the cluster would refuse changes */
+export async function validate(
+  cluster: ClusterClient,
+  changes: readonly Change[],
+  { up, planned, topics, isThrottled = false }: Circumstances,
+): Promise<readonly Problem[]> {
+  const problems: Problem[] = [];
+  const refuse = (change: Change, why: string) =>
+    problems.push({ line: change.line, message: `${subjectOf(change)}: ${why}` });
+  const fitting = changes.flatMap((change) => {
+    const replicas =
+      change.kind === "add-replicas" ? change.to : change.kind === "create-topic" ? change.replicas : null;
+    if (replicas === null || (replicas <= up && planned === null)) return [change];
+    if (planned !== null && replicas <= planned)
+      return change.kind === "create-topic" ? [{ ...change, replicas: Math.min(replicas, up) }] : [];
+    const there = planned === null ? `${up} ${up === 1 ? "is" : "are"} up` : `there will be ${planned}`;
+    refuse(change, `${counted(replicas, "replica")} need as many brokers, and ${there}`);
+    return [];
+  });
+  const hasOwn = (topic: string, setting: string) => topics?.get(topic)?.config.get(setting)?.isOwn === true;
+  const validated = withNewDefaults(fitting, hasOwn).filter(({ kind }) => VALIDATED.includes(kind));
+  const refused = new Map<string, Problem>();
+  for (const batch of [...sameButForCase(validated), ...batchesOf(validated, null)]) {
+    const answers = await sendPatiently(cluster, batch, { validateOnly: true, passwords: new Map() });
+    for (const [change, answer] of answers)
+      if (answer.errorCode !== 0) refused.set(`${change.kind} ${change.name}`, problemOf(change, answer));
+  }
+  for (const problem of refused.values()) problems.push(problem);
+  const altering = fitting.find(({ kind }) => NEED_ALTER.includes(kind));
+  if (altering !== undefined && !(await cluster.first.may("alter")))
+    refuse(altering, `this user may not change users, ACLs and replicas${allowedBy("--cluster --operation alter")}`);
+  else for (const [change, why] of (await movesFor(cluster, fitting)).stuck) refuse(change, why);
+  const ofThrottle = isThrottled ? await throttleProblems(cluster.first, fitting) : [];
+  return [...problems, ...ofThrottle, ...(await deletionProblems(cluster.first, fitting))];
+}
+
+/** Stops after the first request with an error. */
+export async function carryOut(
+  cluster: ClusterClient,
+  changes: readonly Change[],
+  how: ReassignOptions & Pick<SendOptions, "passwords">,
+): Promise<{ readonly statuses: ReadonlyMap<Change, Status>; readonly problems: readonly Problem[] }> {
+  const statuses = new Map<Change, Status>(changes.map((one) => [one, "skipped"]));
+  const problems: Problem[] = [];
+  const { login } = cluster.first.broker.options;
+  for (const batch of batchesOf(changes, login !== undefined && "user" in login ? login.user : null)) {
+    for (const change of batch) statuses.set(change, "unknown");
+    try {
+      if (batch[0]?.kind === "add-replicas") {
+        await waitForPartitions(cluster, changes);
+        const { moves, stuck } = await movesFor(cluster, batch);
+        await reassign(cluster, moves, how);
+        for (const change of batch)
+          statuses.set(change, stuck.has(change) ? "failed" : how.wait === false ? "moving" : "done");
+        for (const [change, why] of stuck)
+          problems.push({ line: change.line, message: `${subjectOf(change)}: ${why}` });
+      } else
+        for (const [change, answer] of await sendPatiently(cluster, batch, { ...how, validateOnly: false })) {
+          const error = errorName(answer.errorCode);
+          if (error !== "REQUEST_TIMED_OUT") statuses.set(change, error === "NONE" ? "done" : "failed");
+          if (error !== "NONE") problems.push(problemOf(change, answer));
+        }
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      problems.push({ line: batch[0]?.line ?? null, message: error.message });
+    }
+    if (problems.length > 0) break;
+  }
+  return { statuses, problems };
+}
+
+/** Sends again what was certainly not carried out. With ZooKeeper, Apache Kafka takes changes of topics only at its controller. */
+async function sendPatiently(cluster: ClusterClient, batch: readonly Change[], how: SendOptions) {
+  const { clock } = cluster;
+  const answers = new Map<Change, Refusal>();
+  const passing = ["NOT_CONTROLLER", "THROTTLING_QUOTA_EXCEEDED", ...(how.validateOnly ? ["REQUEST_TIMED_OUT"] : [])];
+  let atController = false;
+  for (let left = batch, untilMs = clock.nowMs() + PATIENCE_MS; ; await clock.sleep(RETRY_MS)) {
+    const results = await send(
+      atController || cluster.first.ended ? await cluster.controller() : cluster.first,
+      left,
+      how,
+    );
+    for (const [i, change] of left.entries()) answers.set(change, results[i] ?? { errorCode: -1 });
+    const errors = results.map(({ errorCode }) => errorName(errorCode));
+    atController ||= errors.includes("NOT_CONTROLLER");
+    left = left.filter((_, i) => passing.includes(errors[i] ?? ""));
+    if (left.length === 0 || clock.nowMs() >= untilMs) return answers;
+  }
+}
+
+function problemOf(change: Change, answer: Refusal): Problem {
+  const api = APIS[change.kind];
+  const advice =
+    api === undefined
+      ? groupRight("alter-configs", change.name, answer.errorCode)
+      : missingRight(api, answer.errorCode, change.name);
+  return { line: change.line, message: refusalOf(subjectOf(change), answer).message + advice };
+}

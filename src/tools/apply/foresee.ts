@@ -1,0 +1,65 @@
+/** Refusals that `validateOnly` does not find: it checks each change alone, against the cluster as it is before the first, and deletions have no such option. */
+import type { Problem } from "../cluster-file/cluster-file.js";
+import type { Change } from "../cluster-file/plan.js";
+import { allowedBy } from "../../client/cluster/missing-right.js";
+import { isAuthorized } from "../../client/cluster/authorized-operations.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { brokerSettings } from "../cluster/settings.js";
+import { leansOnDefault } from "./batches.js";
+
+/** Settings of a topic that limit each other; `log.cleaner.` in front gives the default of all. */
+const LAGS = ["min.compaction.lag.ms", "max.compaction.lag.ms"] as const;
+const DELETION = "delete.topic.enable";
+
+/** The changes to validate: a topic that is changed after the cluster's defaults gets their new values as its own, so that it is checked against those. */
+export function withNewDefaults(changes: readonly Change[], hasOwn: (topic: string, setting: string) => boolean) {
+  const defaults = changes.flatMap((one) => (one.kind === "configure-cluster" ? one.config : []));
+  const lags = LAGS.flatMap((name) => {
+    const to = defaults.find((one) => one.name === `log.cleaner.${name}`)?.to ?? null;
+    return to === null ? [] : [{ name, from: null, to }];
+  });
+  return changes.map((change): Change => {
+    if (change.kind !== "create-topic" && change.kind !== "configure-topic") return change;
+    const isLater = change.kind === "create-topic" ? change.config.length > 0 : change.config.some(leansOnDefault);
+    const given = new Map(change.config.map(({ name, to }) => [name, to !== null]));
+    const inherited = isLater ? lags.filter(({ name }) => !(given.get(name) ?? hasOwn(change.name, name))) : [];
+    const rest = change.config.filter(({ name }) => !inherited.some((one) => one.name === name));
+    return inherited.length === 0 ? change : { ...change, config: [...rest, ...inherited] };
+  });
+}
+
+export async function deletionProblems(client: KafkaClient, changes: readonly Change[]): Promise<readonly Problem[]> {
+  const names = changes.filter(({ kind }) => kind === "delete-topic").map(({ name }) => name);
+  if (names.length === 0) return [];
+  const { topics, brokers } = await client.metadata(names, "with-rights");
+  const { host, port } = client.address;
+  const broker = brokers.find((one) => one.host === host && one.port === port) ?? brokers[0];
+  if (broker !== undefined && (await brokerSettings(client, broker.nodeId, [DELETION])).get(DELETION) === "false")
+    return [{ line: null, message: `this cluster deletes no topics: its nodes have ${DELETION}=false` }];
+  return topics
+    .filter((one) => !isAuthorized(one.topicAuthorizedOperations, "delete"))
+    .map(({ name }) => ({
+      line: null,
+      message: `topic ${name}: this user may not delete it${allowedBy(`--topic ${name} --operation delete`)}`,
+    }));
+}
+
+/** A throttle is a setting of the brokers, and of each topic that moves. */
+export async function throttleProblems(client: KafkaClient, changes: readonly Change[]): Promise<readonly Problem[]> {
+  const moved = changes.filter(({ kind }) => kind === "add-replicas");
+  if (moved.length === 0) return [];
+  const lack = (rights: string, name: string | null): Problem => ({
+    line: moved.find((one) => one.name === name)?.line ?? null,
+    message: `--throttle changes settings, which this user may not${allowedBy(`${rights} --operation alter-configs`)}`,
+  });
+  const { topics } = await client.metadata(
+    moved.map(({ name }) => name),
+    "with-rights",
+  );
+  return [
+    ...((await client.may("alter-configs")) ? [] : [lack("--cluster", null)]),
+    ...topics
+      .filter((one) => !isAuthorized(one.topicAuthorizedOperations, "alter-configs"))
+      .map(({ name }) => lack(`--topic ${name}`, name)),
+  ];
+}

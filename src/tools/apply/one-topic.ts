@@ -1,0 +1,119 @@
+/** `kontiki topics delete` and `topics alter`: what the change of one topic destroys is shown first, by the same rules as for a file. */
+import type { ClusterFile } from "../cluster-file/cluster-file.js";
+import { RETENTION, risksOf } from "../cluster-file/data-loss.js";
+import type { Change } from "../cluster-file/plan.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { answered } from "../../client/cluster/faults.js";
+import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import { PAUSE_MS } from "../../client/cluster/topic-leaders.js";
+import { describeSettings, TOPIC } from "../cluster/settings.js";
+import { accepted, type AlterOptions, alterTopic, deleteTopic } from "../cluster/topics.js";
+import type { Ask } from "../../cli/output/confirm.js";
+import { countRecords, lossTable, lossText } from "../common/loss.js";
+import type { CommandResult } from "../common/result.js";
+import { validate } from "./carry-out.js";
+import { observe } from "./observe.js";
+import { lossesOf } from "./records-at-risk.js";
+import { changesTable } from "./text.js";
+
+const NEWS_MS = 1_000;
+const NOTHING = "nothing was changed";
+
+export interface Caution {
+  readonly dryRun: boolean;
+  readonly ask: Ask;
+}
+
+export function deleteAfterAsking(client: KafkaClient, name: string, { dryRun, ask }: Caution): Promise<CommandResult> {
+  return withClusterClient(client, async (cluster) => {
+    await untilKnown(client, name);
+    const [loss] = await countRecords(cluster, [name]);
+    if (loss === undefined && dryRun) await describeOne(client, name, `cannot count the records of topic ${name}`);
+    const lost = loss === undefined ? "all its records" : lossText([loss]);
+    const { partitions = null, records = null, uncountedPartitions = null } = loss ?? {};
+    const data = { name, partitions, records, uncountedPartitions };
+    if (dryRun) {
+      await refuseInvalid(cluster, [{ kind: "delete-topic", line: null, name, partitions: partitions ?? 0 }]);
+      return { text: `would delete ${name} with ${lost}; ${NOTHING}`, data: { ...data, deleted: false } };
+    }
+    const list = loss === undefined ? `${name}, which this user cannot see` : lossTable([loss]);
+    if (!(await ask(`Going to be deleted with all records:\n${list}`)))
+      throw new CliError(`deleting ${name} was not confirmed; ${NOTHING}`);
+    await deleteTopic(client, name);
+    return { text: `deleted ${name} with ${lost}`, data: { ...data, deleted: true } };
+  });
+}
+
+export function alterAfterAsking(
+  client: KafkaClient,
+  name: string,
+  options: AlterOptions,
+  { dryRun, ask }: Caution,
+): Promise<CommandResult> {
+  return withClusterClient(client, async (cluster) => {
+    const { config = [], removeConfig = [] } = options;
+    const settings = [...config, ...removeConfig.map((key) => [key, null] as const)];
+    const losses = await lossesBy(cluster, name, settings);
+    if (dryRun && (settings.length > 0 || options.partitions !== undefined)) {
+      const changes = await alterations(client, name, settings, options.partitions);
+      await refuseInvalid(cluster, changes);
+      return { text: [changesTable(changes), "", ...losses, NOTHING].join("\n"), data: { name, changed: [], losses } };
+    }
+    if (losses.length > 0 && !(await ask(losses.join("\n"))))
+      throw new CliError(`deleting records of ${name} was not confirmed; ${NOTHING}`);
+    const { text, data } = await alterTopic(client, name, options);
+    return { text: [text, ...losses].join("\n"), data: { ...(data as object), losses } }; // alterTopic gives an object
+  });
+}
+
+type Settings = readonly (readonly [name: string, value: string | null])[];
+
+/** None where this user may change the topic's settings and not read them: that must not keep the change from being made. */
+async function lossesBy(cluster: ClusterClient, name: string, settings: Settings): Promise<readonly string[]> {
+  const config = settings
+    .filter(([key]) => RETENTION.some((one) => one === key))
+    .map(([key, value]) => ({ line: 1, name: key, value }));
+  if (config.length === 0) return [];
+  const nothingElse = { users: false, acls: false, quotas: false, settings: false };
+  const state = await answered(observe(cluster.first, { configsOf: (topic) => topic === name, ...nothingElse }));
+  if (state === null) return [];
+  const topics = [{ line: 1, name, partitions: null, replicas: null, config }];
+  const file: ClusterFile = { topics, groups: [], users: [], acls: [], quotas: [], settings: [] };
+  return (await lossesOf(cluster, risksOf(file, state))).map(({ message }) => message);
+}
+
+async function alterations(client: KafkaClient, name: string, settings: Settings, to: number | undefined) {
+  const from = (await describeOne(client, name, `cannot change topic ${name}`)).partitions.length;
+  const now = await describeSettings(
+    client,
+    TOPIC,
+    settings.length === 0 ? [] : [name],
+    settings.map(([key]) => key),
+  );
+  const config = settings.map(([key, value]) => ({ name: key, from: now.get(name)?.get(key) ?? null, to: value }));
+  const changes: Change[] = config.length === 0 ? [] : [{ kind: "configure-topic", line: null, name, config }];
+  if (to !== undefined) changes.push({ kind: "add-partitions", line: null, name, from, to });
+  return changes;
+}
+
+/** A broker may hear of a new topic a moment late. Other errors pass: a user may have the right to delete any topic, and not that to describe it. @throws CliError */
+async function untilKnown(client: KafkaClient, name: string): Promise<void> {
+  const { clock } = client.reach;
+  for (const untilMs = clock.nowMs() + NEWS_MS; ; await clock.sleep(PAUSE_MS)) {
+    const [topic] = (await client.metadata([name])).topics;
+    if (errorName(topic?.errorCode ?? 0) !== "UNKNOWN_TOPIC_OR_PARTITION") return;
+    if (clock.nowMs() >= untilMs) await accepted(client, name, `cannot delete topic ${name}`, topic, "DeleteTopics");
+  }
+}
+
+/** @param what begins the error. @throws CliError */
+async function describeOne(client: KafkaClient, name: string, what: string) {
+  return accepted(client, name, what, (await client.metadata([name])).topics[0], "Metadata");
+}
+
+async function refuseInvalid(cluster: ClusterClient, changes: readonly Change[]): Promise<void> {
+  const up = (await cluster.first.metadata([])).brokers.length;
+  const problems = await validate(cluster, changes, { up, planned: null });
+  if (problems.length > 0) throw new CliError(problems.map(({ message }) => message).join("\n"));
+}

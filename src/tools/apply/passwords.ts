@@ -1,0 +1,53 @@
+/** A cluster never returns a password or its hash. So the file's password is compared by logging in with it, at the listener that the command uses. */
+import { BrokerClient } from "../../client/connection/broker-client.js";
+import { LoginRefused } from "../../client/connection/sasl-login.js";
+import type { ClusterState } from "../cluster-file/cluster-file.js";
+import { errorMessage } from "../../platform/base/realm.js";
+import type { PasswordLogin } from "../../protocol/security/sasl-client.js";
+import { isScram } from "../../protocol/security/scram.js";
+import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+
+const LOGINS_AT_ONCE = 8;
+
+type Verdict = "same" | "stale" | "unknown";
+
+/** Of the users that exist. @throws CliError */
+export async function comparePasswords(
+  client: KafkaClient,
+  passwords: ReadonlyMap<string, string>,
+  users: ClusterState["users"],
+): Promise<ReadonlyMap<string, Verdict>> {
+  const waiting = [...passwords].filter(([user]) => users.has(user));
+  const verdicts = new Map<string, Verdict>(waiting.map(([user]) => [user, "unknown"]));
+  if (client.broker.options.login === undefined) return verdicts;
+  // Apache Kafka checks PLAIN against its JAAS file, which says nothing about these passwords.
+  const sharesPlain = client.broker.greeting.state !== null;
+  const work = async () => {
+    for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+      const [user, password] = next;
+      const found: Verdict[] = [];
+      for (const { mechanism } of users.get(user) ?? [])
+        if (isScram(mechanism) && !found.includes("stale"))
+          found.push(await tryLogin(client, { mechanism, user, password }));
+      if (sharesPlain && !found.includes("same") && !found.includes("stale"))
+        found.push(await tryLogin(client, { mechanism: "PLAIN", user, password }));
+      verdicts.set(user, found.includes("stale") ? "stale" : found.includes("same") ? "same" : "unknown");
+    }
+  };
+  await Promise.all(Array.from({ length: LOGINS_AT_ONCE }, work));
+  return verdicts;
+}
+
+async function tryLogin({ reach, address, broker }: KafkaClient, login: PasswordLogin): Promise<Verdict> {
+  let probe: BrokerClient | null = null;
+  try {
+    probe = await BrokerClient.open(reach, address, { ...broker.options, login });
+    await probe.logIn();
+    return "same";
+  } catch (error) {
+    if (error instanceof LoginRefused) return error.refusal.kind === "bad-credentials" ? "stale" : "unknown";
+    throw new CliError(`cannot compare the password of ${login.user}: ${errorMessage(error)}`);
+  } finally {
+    if (probe?.isOpen === true) probe.close();
+  }
+}

@@ -1,0 +1,71 @@
+/** Finds out whether topics hold records that their new settings would delete. */
+import { thousands } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import type { Risk } from "../cluster-file/data-loss.js";
+import { type ClusterClient, partitionSizes } from "../../client/cluster/cluster-client.js";
+import { EARLIEST, LATEST, type Led, offsetsOf } from "../../client/cluster/leader-offsets.js";
+import { durationText, sizeText } from "../../platform/format/text.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+
+export interface Loss {
+  readonly line: number;
+  readonly message: string;
+}
+
+type Offsets = ReadonlyMap<string, number>;
+
+/** A topic that cannot be looked into counts as a loss. */
+export async function lossesOf(cluster: ClusterClient, risks: readonly Risk[]): Promise<readonly Loss[]> {
+  if (risks.length === 0) return [];
+  const partitions = await cluster.leaders([...new Set(risks.map(({ topic }) => topic))]);
+  const byTopic = groupBy(partitions, ({ topic }) => topic);
+  const nowMs = cluster.clock.wallMs();
+  const keptSince = new Map(
+    risks.flatMap(({ topic, loses }) =>
+      loses.kind === "older" ? [[topic, Math.max(0, nowMs - loses.ms)] as const] : [],
+    ),
+  );
+  const aged = partitions.filter(({ topic }) => keptSince.has(topic));
+  const starts = await offsetsOf(cluster, partitions, () => EARLIEST);
+  const ends = await offsetsOf(cluster, partitions, () => LATEST);
+  const firstKept = await offsetsOf(cluster, aged, (topic) => keptSince.get(topic) ?? 0);
+  const sizes = risks.some(({ loses }) => loses.kind === "beyond")
+    ? await sizesOf(cluster, partitions)
+    : new Map<string, number>();
+
+  return risks.flatMap(({ topic, line, cause, loses }) => {
+    const keys = (byTopic.get(topic) ?? []).map(partitionKey);
+    const at = (offsets: Offsets, key: string) => offsets.get(key) ?? NaN;
+    const below = (end: (key: string) => number) => keys.reduce((sum, key) => sum + end(key) - at(starts, key), 0);
+    const held = below((key) => at(ends, key));
+    const loss = (text: string) => [{ line, message: `topic ${topic}: ${cause} ${text}` }];
+    const unknown = () => loss("may delete records: a leader of the topic does not tell what it holds");
+    if (held === 0) return [];
+    if (Number.isNaN(held)) return unknown();
+    switch (loses.kind) {
+      case "older": {
+        const old = below((key) => at(at(firstKept, key) < 0 ? ends : firstKept, key));
+        if (Number.isNaN(old)) return unknown();
+        return old <= 0 ? [] : loss(`deletes records older than ${durationText(loses.ms)}: up to ${thousands(old)}`);
+      }
+      case "beyond": {
+        const largest = keys.reduce((most, key) => Math.max(most, at(sizes, key)), 0);
+        if (Number.isNaN(largest)) return unknown();
+        return largest <= loses.bytes ? [] : loss(`deletes records: a partition holds ${sizeText(largest)}`);
+      }
+      case "superseded":
+        return loss(`keeps only the last record of each key; it holds up to ${thousands(held)}`);
+      case "unknown":
+        return loss("may delete records, if the default keeps fewer; a value in its place can be compared");
+    }
+  });
+}
+
+async function sizesOf(cluster: ClusterClient, partitions: readonly Led[]): Promise<Offsets> {
+  const sizes = new Map<string, number>();
+  for (const [id, led] of groupBy(partitions, ({ leader }) => leader)) {
+    const there = partitionSizes(await cluster.directories(id));
+    for (const key of led.map(partitionKey)) sizes.set(key, there.get(key) ?? NaN);
+  }
+  return sizes;
+}

@@ -1,0 +1,345 @@
+/**
+ * `kontiki backup`: reads a running cluster as a client, and adds what is new to a store. docs/backup.md is the manual.
+ *
+ *   compacted logs, so far ──▶ point.ts ──▶ their rest ──▶ all other logs (log-backup.ts) ──▶ manifest.ts
+ *
+ * Compaction removes a record for a later one, which may lie beyond the point. So compacted logs are read before it, and if the little that follows has a gap, a new point is
+ * taken. So it is after a truncation. What was stored by then stays.
+ */
+import { toHex } from "../../platform/base/bytes.js";
+import { counted } from "../../platform/base/counted.js";
+import { initCodecs } from "../../protocol/records/codecs.js";
+import { withClusterClient } from "../../client/cluster/cluster-client.js";
+import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import { retryFor } from "../../client/cluster/retry.js";
+import { Side } from "../../client/cluster/side.js";
+import { someNames } from "../../platform/format/text.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { VERSION } from "../../client/connection/version.js";
+import { eachAtOnce, type Line, Pace } from "./at-once.js";
+import { isReadable, readCatalog, readManifest, unreadableFiles } from "./catalog.js";
+import { groupSettings, readCluster, topicSettings } from "./cluster-state.js";
+import { PATIENCE, positionOf, positions, TopicGone } from "./leaders.js";
+import { type Job, LogBackup } from "./log-backup.js";
+import {
+  bytesOf,
+  Damaged,
+  DATA,
+  encodeManifest,
+  FORMAT,
+  idFor,
+  isCompacted,
+  isInternal,
+  type Manifest,
+  manifestKey,
+  OFFSETS_TOPIC,
+  recordBytesOf,
+  type Refused,
+  settingOf,
+  type StoredLog,
+  type StoredTopic,
+  sum,
+} from "./manifest.js";
+import { CLUSTER_PARTS, type Part, PARTS } from "./parts.js";
+import { partitionsOf, type Point, type Scope, survey, type Survey, takePoint, within } from "./point.js";
+import { predecessors } from "./predecessors.js";
+import { isRefusal } from "./refusals.js";
+import { backupResult } from "./report.js";
+import { type Running, whileRunning } from "./running.js";
+import { seriesIn } from "./series.js";
+import type { Store } from "./store/store.js";
+
+const CHUNK_BYTES = 16 * 1024 * 1024;
+const POINTS_MAX = 5;
+const PRUNE_POLL_MS = 2_000;
+/** A compacted log is read anew once its files have twice its size, and so many chunks more. */
+const SLACK_CHUNKS = 4;
+
+export interface BackupOptions {
+  /** Null: all. */
+  readonly topics: readonly string[] | null;
+  readonly without?: readonly Part[] | undefined;
+  /** Parts that are left out if the cluster refuses them. */
+  readonly ifAllowed?: readonly Part[] | undefined;
+  readonly allowOtherClusters?: boolean | undefined;
+  /** Uses no stored file. */
+  readonly full?: boolean | undefined;
+  /** Bytes per second. */
+  readonly throttle?: number | undefined;
+  readonly chunkBytes?: number;
+}
+
+export async function backup(client: KafkaClient, store: Store, options: BackupOptions, line: Line) {
+  const { clock } = client.reach;
+  const side = new Side("cluster", client);
+  const pace = new Pace(clock, line, options.throttle);
+  try {
+    await initCodecs();
+    return await whileRunning(store, client.reach, "backup", async (running) => {
+      while (await running.sees("prune")) await pace.during(clock.sleep(PRUNE_POLL_MS), "waiting for a prune");
+      const files = await reusableFiles(store, options, line);
+      const job = {
+        side,
+        store,
+        pace,
+        files,
+        chunkBytes: options.chunkBytes ?? CHUNK_BYTES,
+        sent: { files: 0, bytes: 0 },
+      };
+      const { manifest, point, logs } = await readAll(job, options);
+      const [fault] = await unreadableFiles(store, manifest.logs);
+      if (fault !== undefined) throw new CliError(`no backup was made: by its end ${fault}; run it again`);
+      await publish(store, manifest, running);
+      const outrun = namesOf(logs.filter((one) => one.isOutrun));
+      if (outrun !== "") line.warn(`records of ${outrun} were deleted before any backup had read them`);
+      return backupResult(manifest, job, point.heldMs);
+    });
+  } finally {
+    side.close();
+  }
+}
+
+/** @returns the size of each, by key */
+async function reusableFiles(store: Store, { full }: BackupOptions, line: Line): Promise<Map<string, number>> {
+  const all = full === true ? [] : await store.list(DATA);
+  const readable = all.filter(isReadable);
+  if (readable.length < all.length)
+    line.warn(
+      `${counted(all.length - readable.length, "data file")} in ${store.location} archived, and not readable: this backup sends again what it needs of them. Exempt the prefix from the bucket's lifecycle rule`,
+    );
+  return new Map(readable.map(({ key, bytes }) => [key, bytes]));
+}
+
+/** Without the topic of their commits no group can be backed up, and its refusal can come at any step. */
+async function readAll(job: Job, options: BackupOptions) {
+  try {
+    return await new Backup(job, options, []).run();
+  } catch (error) {
+    if (!isRefusal(error) || !error.message.includes(OFFSETS_TOPIC)) throw error;
+    if (options.ifAllowed?.includes("groups") !== true)
+      throw new CliError(`${error.message}; --without groups leaves the groups out`);
+    return new Backup(job, options, [{ part: "groups", text: `without groups: ${error.message}` }]).run();
+  }
+}
+
+const namesOf = (logs: readonly LogBackup[]) => someNames(logs.map((one) => partitionKey(one.place)));
+
+/** A prune that has taken this process for dead may remove files that the manifest names. */
+async function publish(store: Store, manifest: Manifest, running: Running): Promise<void> {
+  const [key, bytes] = [manifestKey(manifest.header.id), encodeManifest(manifest)];
+  running.check();
+  await store.put(key, bytes);
+  try {
+    running.check();
+  } catch (error) {
+    await store.remove(key).catch(() => undefined); // a writer may lack the right to delete
+    throw error;
+  }
+}
+
+interface Shortfall {
+  readonly warnings: readonly string[];
+  /** Parts that the cluster has refused. */
+  readonly wholly: readonly Refused[];
+  readonly partly: readonly Refused[];
+}
+
+const refusedGroupsText = (groups: readonly string[]): readonly string[] =>
+  groups.length === 0 ? [] : [`without the groups that its user may not describe: ${someNames(groups)}`];
+
+class Backup {
+  readonly #scope: Scope;
+  /** By topic id and partition, so that a topic that was made anew has nothing of its namesake. */
+  readonly #logs = new Map<string, LogBackup>();
+  readonly #earlier = new Map<string, { log: StoredLog; pointMs: number; topic: StoredTopic }>();
+  readonly #gone = new Set<string>();
+
+  /** @param refused parts that are not asked for again */
+  constructor(
+    readonly job: Job,
+    readonly options: BackupOptions,
+    readonly refused: readonly Refused[],
+  ) {
+    const topics = options.topics && [...new Set(options.topics)].sort();
+    const internal = topics?.find(isInternal);
+    if (internal !== undefined)
+      throw new CliError(`${internal} is an internal topic: the offsets of groups come with the topics that they read`);
+    this.#scope = {
+      topics,
+      groups: options.without?.includes("groups") !== true && !refused.some(({ part }) => part === "groups"),
+      skipsRefusedGroups: topics !== null || options.ifAllowed?.includes("groups") === true,
+    };
+  }
+
+  async run(): Promise<{ manifest: Manifest; point: Point; logs: readonly LogBackup[] }> {
+    const { side, pace } = this.job;
+    const { ifAllowed = [] } = this.options;
+    const parts =
+      this.#scope.topics === null ? CLUSTER_PARTS.filter((one) => !this.options.without?.includes(one)) : [];
+    const look = () =>
+      pace.during(
+        retryFor(pace.clock, PATIENCE, () => survey(side, this.#scope)),
+        "looking up offsets",
+      );
+    const first = await look();
+    await this.#inherit(first);
+    for (let points = 1; ; points++) {
+      const seen = points === 1 ? first : await look();
+      const compacted = (await this.#describe(seen)).filter(isCompacted);
+      if (points === 1) await this.#forgetBloated(compacted);
+      await this.#extend(compacted, seen, 0, "reading compacted topics");
+      const point = await pace.during(takePoint(side, this.#scope), "finding a consistent point");
+      const described = await this.#describe(point);
+      const tails = await this.#extend(described.filter(isCompacted), point, point.pointMs, "reading compacted topics");
+      const gaps = tails.logs.filter((one) => one.hasGaps).map((one) => partitionKey(one.place));
+      if (points < POINTS_MAX && (gaps.length > 0 || tails.changed.length > 0)) continue;
+      const { cluster, hidden, refused } = await readCluster(side, parts, ifAllowed);
+      const others = described.filter((one) => !isCompacted(one));
+      const rest = await this.#extend(others, point, point.pointMs, "reading");
+      const changed = [...tails.changed, ...rest.changed];
+      if (changed.length > 0 && points < POINTS_MAX) continue;
+      if (changed.length > 0)
+        throw new CliError(`${someNames(changed)} lost records during each of ${points} attempts`);
+      if (hidden.length > 0) pace.line.warn(`the cluster does not show ${someNames(hidden)}: not in the backup`);
+      const topics = described.filter(({ id }) => !this.#gone.has(id));
+      const deleted = point.topics.filter(({ id }) => !topics.some((one) => one.id === id)).map(({ name }) => name);
+      const logs = topics.flatMap((topic) => this.#logsOf(topic));
+      const truncated = namesOf(logs.filter((one) => one.isTruncated));
+      const stored = logs.map((one) => one.stored);
+      const groups = within(point.groups, new Map(stored.map((log) => [partitionKey(log), { offset: log.end }])));
+      const ofGroups = this.#scope.groups ? await groupSettings(side, groups, this.#scope.topics === null) : null;
+      const [unread, areGroupsOptional] = [ofGroups?.warnings ?? [], ifAllowed.includes("groups")];
+      const lacking = [...refusedGroupsText(point.refusedGroups), ...(areGroupsOptional ? unread : [])];
+      const warnings = [
+        ...(areGroupsOptional ? [] : unread),
+        ...(truncated === "" ? [] : [`${truncated} lost records that were backed up: only earlier backups have them`]),
+        ...(gaps.length === 0 ? [] : [`compaction went past the point in ${someNames(gaps)}: keys may be missing`]),
+        ...(deleted.length === 0 ? [] : [`deleted during the backup, and not in it: ${someNames(deleted)}`]),
+      ];
+      const contents = { topics, cluster, logs: stored, groups, groupSettings: ofGroups?.found ?? [] };
+      const shortfall = {
+        warnings,
+        wholly: [...this.refused, ...refused],
+        partly: lacking.map((text): Refused => ({ part: "groups", text })),
+      };
+      return { manifest: this.#manifest(point, contents, shortfall), point, logs };
+    }
+  }
+
+  #manifest(point: Point, parts: Omit<Manifest, "header">, { warnings, wholly, partly }: Shortfall): Manifest {
+    const { side } = this.job;
+    const possible: readonly Part[] = this.#scope.topics === null ? PARTS : ["groups"];
+    const header = {
+      format: FORMAT,
+      id: idFor(point.pointMs, toHex(side.first.reach.random.bytes(2))),
+      pointMs: point.pointMs,
+      clusterId: side.clusterId,
+      version: VERSION,
+      scope: this.#scope.topics,
+      without: possible.filter(
+        (part) => this.options.without?.includes(part) === true || wholly.some((one) => one.part === part),
+      ),
+      refused: [...wholly, ...partly],
+      topics: parts.topics.filter(({ name }) => name !== OFFSETS_TOPIC).map(({ name, id }) => ({ name, id })),
+      bytes: sum(parts.logs, bytesOf),
+      recordBytes: recordBytesOf(parts.logs),
+      warnings,
+    };
+    return { header, ...parts };
+  }
+
+  /** From the newest backup of each series of this cluster. */
+  async #inherit({ topics }: Survey): Promise<void> {
+    const { store, side, pace } = this.job;
+    const headers = predecessors((await readCatalog(store)).headers, {
+      location: store.location,
+      clusterId: side.clusterId,
+      hasTopics: topics.some(({ name }) => name !== OFFSETS_TOPIC),
+      nowMs: pace.clock.wallMs(),
+      allowOtherClusters: this.options.allowOtherClusters === true,
+    });
+    const aheadMs = (headers.at(-1)?.pointMs ?? 0) - pace.clock.wallMs();
+    if (aheadMs > 0) await pace.during(pace.clock.sleep(aheadMs + 1), "waiting for the time of the last backup");
+    if (this.options.full === true) return;
+    const latest = new Set(seriesIn(headers).map((series) => series.at(-1)));
+    for (const { id, pointMs } of headers.filter((one) => latest.has(one))) {
+      const manifest = await readManifest(store, id).catch((error: unknown) => {
+        if (!(error instanceof Damaged)) throw error;
+        pace.line.warn(`${error.message}: its records are read again`);
+      });
+      const byName = new Map(manifest?.topics.map((one) => [one.name, one]));
+      for (const log of manifest?.logs ?? []) {
+        const topic = byName.get(log.topic);
+        if (topic !== undefined) this.#earlier.set(`${topic.id} ${log.partition}`, { log, pointMs, topic });
+      }
+    }
+  }
+
+  async #describe({ topics }: Survey): Promise<readonly StoredTopic[]> {
+    const all = await topicSettings(this.job.side, topics);
+    return topics.flatMap((topic) => {
+      const settings = all.get(topic.name);
+      return settings === undefined ? [] : [{ ...topic, settings }];
+    });
+  }
+
+  #logsOf(topic: StoredTopic): readonly LogBackup[] {
+    return partitionsOf([topic]).map((where) => {
+      const key = `${topic.id} ${where.partition}`;
+      const log =
+        this.#logs.get(key) ?? new LogBackup(this.job, { ...where, topicId: topic.id }, this.#earlier.get(key) ?? null);
+      this.#logs.set(key, log);
+      return log;
+    });
+  }
+
+  /** Otherwise the files of a compacted log would grow for ever. */
+  async #forgetBloated(topics: readonly StoredTopic[]): Promise<void> {
+    const { side, chunkBytes } = this.job;
+    const slack = SLACK_CHUNKS * chunkBytes;
+    const large = topics.flatMap((one) => this.#logsOf(one)).filter((log) => bytesOf(log.stored) > slack);
+    if (large.length === 0) return;
+    const { partitions } = await side.run((client) => withClusterClient(client, (cluster) => cluster.describe()));
+    const sizes = new Map(partitions.map((one) => [partitionKey(one), one.bytes]));
+    for (const log of large) {
+      const size = sizes.get(partitionKey(log.place)) ?? 0;
+      if (size > 0 && bytesOf(log.stored) > 2 * size + slack) log.forget();
+    }
+  }
+
+  /** @param atMs when `ends` were seen; 0: a moment ago */
+  async #extend(topics: readonly StoredTopic[], { ends }: Survey, atMs: number, doing: string) {
+    const { side, pace } = this.job;
+    const seenMs = atMs || pace.clock.wallMs();
+    const work = topics.flatMap((topic) => this.#logsOf(topic).map((log) => ({ topic, log })));
+    const endOf = (where: TopicPartition) => positionOf(ends, where);
+    const starts = await positions(side, partitionsOf(topics), "start").catch(() => null); // then each asks for itself
+    const startOf = (log: LogBackup) => starts?.get(partitionKey(log.place))?.offset ?? null;
+    const from = new Map(work.map(({ log }) => [log, Math.max(log.end, startOf(log) ?? 0)]));
+    const left = (at: (log: LogBackup) => number) =>
+      sum(work, ({ log }) => Math.max(0, endOf(log.place).offset - Math.max(from.get(log) ?? 0, at(log))));
+    const total = left(() => 0);
+    const changed: string[] = [];
+    const reading = eachAtOnce(work, async ({ topic, log }, lane) => {
+      if (this.#gone.has(topic.id)) return;
+      const earlier = this.#earlier.get(`${topic.id} ${log.place.partition}`)?.topic;
+      const compacting = [topic, ...(earlier === undefined ? [] : [earlier])].filter(isCompacted);
+      const kept = compacting.map((one) => Number(settingOf(one, "delete.retention.ms")));
+      try {
+        const start = startOf(log) ?? (await log.lookUpStart());
+        const goal = {
+          start,
+          end: endOf(log.place),
+          atMs: seenMs,
+          deleteRetentionMs: kept.length === 0 ? null : Math.min(...kept),
+        };
+        if ((await log.extend(goal, lane)) === "changed") changed.push(partitionKey(log.place));
+      } catch (error) {
+        if (!(error instanceof TopicGone)) throw error;
+        this.#gone.add(topic.id);
+      }
+    });
+    await pace.during(reading, doing, () => 1 - left((log) => log.position) / total);
+    return { logs: work.map(({ log }) => log), changed };
+  }
+}

@@ -1,0 +1,106 @@
+/** The backups in a store. One counts once its manifest is there. */
+import { rememberForeign } from "../../platform/host/foreign-text.js";
+import { CliError } from "../../client/cluster/errors.js";
+import { quoted } from "../../platform/format/text.js";
+import { eachAtOnce } from "./at-once.js";
+import {
+  chunkKey,
+  Damaged,
+  DATA,
+  decodeHeader,
+  decodeManifest,
+  type Header,
+  idOf,
+  type Manifest,
+  manifestKey,
+  MANIFESTS,
+  type Measured,
+  NEWLINE,
+  recordBytesOf,
+  type StoredLog,
+} from "./manifest.js";
+import type { Store, StoredObject } from "./store/store.js";
+
+export interface Catalog {
+  /** The oldest first. */
+  readonly headers: readonly Header[];
+  /** Ids of those whose header cannot be read. */
+  readonly damaged: readonly string[];
+  /** Ids of those whose manifest has to be retrieved from an archive first. */
+  readonly archived: readonly string[];
+}
+
+export const isReadable = ({ archivedIn }: StoredObject): boolean => archivedIn === undefined;
+
+export async function readCatalog(store: Store): Promise<Catalog> {
+  const listed = await store.list(MANIFESTS);
+  const ids = listed.filter(isReadable).flatMap(({ key }) => idOf(key) ?? []);
+  const archived = listed.filter((one) => !isReadable(one)).flatMap(({ key }) => idOf(key) ?? []);
+  const found = new Map<string, Header>();
+  await eachAtOnce(ids, async (id) => {
+    const parts: Uint8Array[] = [];
+    for await (const part of store.stream(manifestKey(id))) {
+      parts.push(part);
+      if (part.includes(NEWLINE)) break;
+    }
+    try {
+      found.set(id, decodeHeader(id, Buffer.concat(parts)));
+    } catch (error) {
+      if (!(error instanceof Damaged)) throw error;
+    }
+  });
+  rememberForeign([...found.values()]);
+  return { headers: ids.flatMap((id) => found.get(id) ?? []), damaged: ids.filter((id) => !found.has(id)), archived };
+}
+
+/** For a message, with its quotes. */
+export function commandFor(store: Store, verb: string, ...options: readonly string[]): string {
+  const place = [verb === "create" ? "--to" : "--from", quoted(store.location), ...(store.optionWords ?? [])];
+  return `"${["kontiki backup", verb, ...place, ...options].join(" ")}"`;
+}
+
+/** The same where there has to be a backup. */
+export async function requireCatalog(store: Store): Promise<Catalog> {
+  const catalog = await readCatalog(store);
+  if (catalog.headers.length + catalog.damaged.length + catalog.archived.length === 0)
+    throw new CliError(`${store.location} has no backup: name the place that was given to "kontiki backup --to"`);
+  return catalog;
+}
+
+/** @throws Damaged */
+export async function readManifest(store: Store, id: string): Promise<Manifest> {
+  const bytes = idOf(manifestKey(id)) === null ? null : await store.get(manifestKey(id));
+  if (bytes === null)
+    throw new CliError(`${store.location} has no backup ${id}; ${commandFor(store, "list")} shows them`);
+  const manifest = decodeManifest(id, bytes);
+  rememberForeign({ ...manifest, logs: [] }); // clients chose the names; the logs have none, and are large
+  return manifest;
+}
+
+/** Reads the manifests of earlier builds, whose headers lack it. Of a damaged one all bytes count. */
+export async function withRecordBytes(store: Store, headers: readonly Header[]): Promise<readonly Measured[]> {
+  const measure = async ({ id, bytes, recordBytes }: Header) => {
+    try {
+      return recordBytes ?? recordBytesOf((await readManifest(store, id)).logs);
+    } catch (error) {
+      if (!(error instanceof Damaged)) throw error;
+      return bytes;
+    }
+  };
+  const measured: Measured[] = [];
+  for (const one of headers) measured.push({ ...one, recordBytes: await measure(one) }); // one by one: they can be large
+  return measured;
+}
+
+/** Downloads none. @returns a sentence for each file of these logs that is missing, cut or archived */
+export async function unreadableFiles(store: Store, logs: readonly StoredLog[]): Promise<string[]> {
+  const files = new Map((await store.list(DATA)).map((one) => [one.key, one]));
+  return logs.flatMap((log) =>
+    log.chunks.flatMap((chunk) => {
+      const key = chunkKey(log, chunk);
+      const file = files.get(key);
+      if (file?.bytes !== chunk.bytes) return `${key} is missing or cut`;
+      return isReadable(file) ? [] : `${key} is archived in ${file.archivedIn}, and has to be retrieved first`;
+    }),
+  );
+}

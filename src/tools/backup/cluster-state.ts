@@ -1,0 +1,94 @@
+/** What a backup has beside records and offsets: settings of topics, groups and the cluster, users, ACLs and quotas. */
+import { errorName } from "../../protocol/wire/errors.js";
+import { ExportCredentialsRequest, ExportCredentialsResponse } from "../../protocol/wire/internal/backup.js";
+import { allowedBy, errorOf } from "../../client/cluster/missing-right.js";
+import { observe } from "../apply/observe.js";
+import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import { ABOUT_RECORDS, type SourceSetting } from "../copy/settings.js";
+import type { Side } from "../../client/cluster/side.js";
+import { configuredGroups, ownSettings } from "../groups/settings.js";
+import { someNames } from "../../platform/format/text.js";
+import type { Refused, StoredCluster, StoredGroup, StoredGroupSettings } from "./manifest.js";
+import type { ClusterPart, Part } from "./parts.js";
+import { isRefusal, LoginNeeded } from "./refusals.js";
+
+const NO_PARTS = { users: false, acls: false, quotas: false, settings: false };
+
+/** Each topic's own settings, and those about records that it has from its brokers. A topic that was deleted meanwhile is left out. */
+export async function topicSettings(side: Side, topics: readonly { readonly name: string }[]) {
+  const names = new Set(topics.map(({ name }) => name));
+  const state = await side.run((client) => observe(client, { configsOf: (name) => names.has(name), ...NO_PARTS }));
+  const found = new Map<string, readonly SourceSetting[]>();
+  for (const [topic, { config }] of state.topics) {
+    const all = [...config].map(([name, { value, isOwn }]) => ({ name, value, isOwn }));
+    if (all.length > 0)
+      found.set(
+        topic,
+        all.filter(({ name, isOwn }) => isOwn || ABOUT_RECORDS.includes(name)),
+      );
+  }
+  return found;
+}
+
+/** A backup does not fail for settings that its user may not read: it warns. @param groups that are in the backup. @param isAll also those of other groups */
+export function groupSettings(side: Side, groups: readonly StoredGroup[], isAll: boolean) {
+  return side.run(async (client) => {
+    const stored = new Set(groups.map(({ group }) => group));
+    const names =
+      (await configuredGroups(client))?.filter((group) => isAll || stored.has(group)) ??
+      groups.filter(({ type }) => type === "share").map(({ group }) => group);
+    const { settings, refused } = await ownSettings(client, [...names].sort());
+    const found = [...settings].flatMap(([group, own]): StoredGroupSettings[] =>
+      own.size === 0 ? [] : [{ group, settings: Object.fromEntries(own) }],
+    );
+    const [first] = refused.values();
+    const warnings = first
+      ? [`the settings of ${someNames([...refused.keys()])} are not in the backup: ${first.message}`]
+      : [];
+    return { found, warnings };
+  });
+}
+
+/** @param optional parts that are left out if the cluster refuses them */
+export async function readCluster(side: Side, parts: readonly ClusterPart[], optional: readonly Part[]) {
+  const refused: Refused[] = [];
+  const read = async <T>(part: ClusterPart, ask: (client: KafkaClient) => Promise<T>): Promise<T | null> => {
+    try {
+      return parts.includes(part) ? await side.run(ask) : null;
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      if (!optional.includes(part))
+        throw new CliError(
+          `${error.message}; --without ${part} leaves them out, and --if-allowed ${part} only while they are refused`,
+        );
+      refused.push({ part, text: `without ${part}: ${error.message}` });
+      return null;
+    }
+  };
+  const observed = (part: ClusterPart) =>
+    read(part, (client) => observe(client, { configsOf: () => false, ...NO_PARTS, [part]: true }));
+  const users = await read("users", credentialsOf);
+  const [acls, quotas, settings] = [await observed("acls"), await observed("quotas"), await observed("settings")];
+  const values = [...(settings?.settings ?? [])];
+  const shown = values.flatMap(([name, value]) => (value === null ? [] : [[name, value] as const]));
+  const cluster: StoredCluster = {
+    users,
+    acls: acls?.hasAuthorizer === true ? acls.acls : null,
+    quotas: quotas?.quotas ?? null,
+    settings: settings && Object.fromEntries(shown),
+  };
+  return { cluster, refused, hidden: values.filter(([, value]) => value === null).map(([name]) => name) };
+}
+
+async function credentialsOf(client: KafkaClient): Promise<NonNullable<StoredCluster["users"]>> {
+  const answer = await client.askOwn(ExportCredentialsRequest, ExportCredentialsResponse, {});
+  if (answer === null) throw new Retriable("a broker has closed the connection");
+  if (answer.errorCode === 0) return answer.credentials;
+  const isDenied = errorName(answer.errorCode) === "CLUSTER_AUTHORIZATION_FAILED";
+  if (isDenied && answer.errorMessage?.includes("logged in") === true)
+    throw new LoginNeeded(
+      `cannot read the users: ${answer.errorMessage}; log in with --command-config, at a listener with SASL or client certificates`,
+    );
+  const advice = isDenied ? allowedBy("--cluster --operation alter --operation describe-configs") : "";
+  throw errorOf("cannot read the users", answer, advice);
+}

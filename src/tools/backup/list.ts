@@ -1,0 +1,54 @@
+/** `kontiki backup list`. */
+import { counted } from "../../platform/base/counted.js";
+import { table } from "../../platform/base/table.js";
+import { timeText } from "../../cli/options.js";
+import { sizeText, someNames } from "../../platform/format/text.js";
+import { commandFor, readCatalog } from "./catalog.js";
+import { DATA, type Header } from "./manifest.js";
+import { byCluster, clusterOf, unwantedIn } from "./series.js";
+import type { Store } from "./store/store.js";
+
+export async function listBackups(store: Store) {
+  const { headers, damaged, archived } = await readCatalog(store);
+  const clusters = [...byCluster(headers).keys()];
+  const ofCluster = (cell: string) => (clusters.length > 1 ? [cell] : []);
+  const unread = (id: string, why: string) => [id, ...ofCluster("-"), "-", "-", "-", `its manifest is ${why}`];
+  const rows = [
+    ...headers.map((one) => [
+      one.id,
+      ...ofCluster(clusterOf(one)),
+      timeText(one.pointMs),
+      one.topics.length,
+      { figure: sizeText(one.bytes) },
+      notesOn(one).join("; "),
+    ]),
+    ...damaged.map((id) => unread(id, "damaged")),
+    ...archived.map((id) => unread(id, "archived")),
+  ];
+  const archivedFiles = (await store.list(DATA)).filter(({ archivedIn }) => archivedIn !== undefined).length;
+  const lines = [
+    rows.length === 0
+      ? `${store.location} has no backup`
+      : table(["BACKUP", ...ofCluster("CLUSTER"), "CONSISTENT AT", "TOPICS", "SIZE", "NOTES"], rows),
+    ...ofCluster(
+      `\nthe backups of a cluster that is gone stay until ${commandFor(store, "prune", "--remove-cluster CLUSTER")}`,
+    ),
+    ...(archivedFiles === 0
+      ? []
+      : [
+          `\n${counted(archivedFiles, "data file")} archived: ${commandFor(store, "verify", "--all")} names the backups that cannot be restored without them`,
+        ]),
+  ];
+  return { text: lines.join("\n"), data: { backups: headers, damaged, archived, archivedFiles, clusters } };
+}
+
+function notesOn(header: Header): readonly string[] {
+  const { scope, refused = [], warnings } = header;
+  const unwanted = unwantedIn(header);
+  return [
+    ...(scope === null ? [] : [`only ${someNames(scope, 3)}`]),
+    ...(unwanted.length === 0 ? [] : [`without ${unwanted.join(", ")}`]),
+    ...refused.map(({ part, text }) => (header.without.includes(part) ? `without ${part} (refused)` : text)),
+    ...warnings,
+  ];
+}

@@ -1,0 +1,247 @@
+/**
+ * The backup of one partition: the data files of earlier backups that are still true, and new ones for the batches after them.
+ *
+ *   retention    files below the log's start are no longer named
+ *   truncation   files are dropped from the end until the last batch of one is still in the log
+ *   compaction   files stay, with records that the log has dropped. Where it may have removed a tombstone or a marker that was never stored, all is read anew
+ */
+import { errorName } from "../../protocol/wire/errors.js";
+import { type KafkaClient, CliError, Retriable } from "../../client/cluster/kafka-client.js";
+import { emptyTailEnd } from "../copy/empty-tail.js";
+import { fetchError, fetchStored, type Place } from "../copy/requests.js";
+import type { Side } from "../../client/cluster/side.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+import type { Pace } from "./at-once.js";
+import { type Batch, batchesIn, describeChunk, isSound } from "./chunk.js";
+import { patiently, type Position, positionOf, positions } from "./leaders.js";
+import { type Chunk, chunkKey, type StoredLog } from "./manifest.js";
+import type { Store } from "./store/store.js";
+
+const FETCH_BYTES = 4 * 1024 * 1024;
+/** For clocks that differ. */
+const MARGIN_MS = 60_000;
+
+export interface Job {
+  readonly side: Side;
+  readonly store: Store;
+  readonly pace: Pace;
+  /** The size of each data file that need not be sent, by key. */
+  readonly files: Map<string, number>;
+  /** A file has at most so many, or one batch. */
+  readonly chunkBytes: number;
+  readonly sent: { files: number; bytes: number };
+}
+
+export interface Goal {
+  readonly start: number;
+  readonly end: Position;
+  /** When `end` was the log's end. */
+  readonly atMs: number;
+  /** How long compaction keeps tombstones and markers; null: it does not run here. */
+  readonly deleteRetentionMs: number | null;
+}
+
+/** changed: the log no longer has all that it had at the goal's time. */
+export type Outcome = "complete" | "changed";
+
+export class LogBackup {
+  start = 0;
+  /** All below it is stored. */
+  end = 0;
+  /** How far it is read. */
+  position = 0;
+  #chunks: Chunk[] = [];
+  /** When `end` was the log's end. */
+  #completeMs = 0;
+  /** Whether the last `extend` found offsets without a record. */
+  hasGaps = false;
+  isTruncated = false;
+  /** Whether retention has deleted records that no backup has. */
+  isOutrun = false;
+
+  constructor(
+    readonly job: Job,
+    readonly place: Place,
+    earlier: { readonly log: StoredLog; readonly pointMs: number } | null,
+  ) {
+    if (earlier === null) return;
+    const { start, end, chunks } = earlier.log;
+    const lost = chunks.findIndex((one) => job.files.get(chunkKey(place, one)) !== one.bytes);
+    [this.start, this.end, this.#chunks, this.#completeMs] = [start, end, [...chunks], earlier.pointMs];
+    if (lost >= 0) this.#keep(lost);
+  }
+
+  get stored(): StoredLog {
+    const { topic, partition } = this.place;
+    return { topic, partition, start: this.start, end: this.end, chunks: this.#chunks };
+  }
+
+  forget(): void {
+    this.#keep(0);
+  }
+
+  lookUpStart(): Promise<number> {
+    return patiently(this.job.side, this.place, () => this.#offset("start"));
+  }
+
+  async #offset(which: "start" | "end"): Promise<number> {
+    return positionOf(await positions(this.job.side, [this.place], which), this.place).offset;
+  }
+
+  /** @throws TopicGone, CliError */
+  async extend(goal: Goal, lane: number): Promise<Outcome> {
+    this.#raiseStart(Math.min(goal.start, goal.end.offset));
+    await this.#dropUntrue(goal, lane);
+    const isContinued = this.#chunks.length > 0;
+    if ((await this.#read(goal, lane)) === "changed") return "changed";
+    const sinceMs = this.job.pace.clock.wallMs() - this.#completeMs + MARGIN_MS;
+    if (isContinued && this.hasGaps && sinceMs >= (goal.deleteRetentionMs ?? Infinity)) {
+      this.forget();
+      return this.extend(goal, lane);
+    }
+    this.#completeMs = goal.atMs;
+    return "complete";
+  }
+
+  /** Keeps the first files. What followed them is of unknown age. */
+  #keep(count: number): void {
+    this.#chunks = this.#chunks.slice(0, count);
+    this.end = this.#chunks.at(-1)?.end ?? 0;
+    if (count === 0) this.start = 0;
+    this.#completeMs = 0;
+  }
+
+  #raiseStart(start: number): void {
+    this.isOutrun ||= this.#completeMs > 0 && start > this.end;
+    this.start = Math.max(this.start, start);
+    this.end = Math.max(this.end, this.start);
+    this.#chunks = this.#chunks.filter((one) => one.end > this.start);
+  }
+
+  async #dropUntrue(goal: Goal, lane: number): Promise<void> {
+    let count = this.#chunks.length;
+    while (count > 0 && !(await this.#isTrue(this.#chunks[count - 1] as Chunk, goal, lane))) count--;
+    if (count === this.#chunks.length && this.end <= goal.end.offset) return;
+    this.isTruncated = true;
+    this.#keep(count);
+    this.#raiseStart(Math.min(goal.start, goal.end.offset));
+  }
+
+  /** Whether the log has the file's last batch. Compaction may have changed or removed it: then its leader epoch has to reach as far. */
+  async #isTrue({ last, end }: Chunk, goal: Goal, lane: number): Promise<boolean> {
+    if (end > goal.end.offset) return false;
+    const [found] = (await this.#fetch({ offset: end - 1, maxBytes: 1 }, lane))?.batches ?? [];
+    const { baseOffset, leaderEpoch, crc } = found?.header ?? {};
+    if (baseOffset === last.base && leaderEpoch === last.epoch && crc === last.crc) return true;
+    if (goal.deleteRetentionMs === null && found !== undefined && found.header.baseOffset < end) return false;
+    const after = await this.#fetch({ offset: end, maxBytes: 1, lastFetchedEpoch: last.epoch }, lane);
+    return after?.diverges === false;
+  }
+
+  async #read(goal: Goal, lane: number): Promise<Outcome> {
+    const { pace, chunkBytes } = this.job;
+    let open = { batches: [] as Batch[], bytes: 0, hasGaps: false };
+    let storing = Promise.resolve();
+    const close = async () => {
+      const { batches, hasGaps } = open;
+      open = { batches: [], bytes: 0, hasGaps: false };
+      await storing;
+      if (batches.length === 0) return;
+      storing = this.#store(batches, hasGaps);
+      storing.catch(() => undefined); // thrown where it is awaited
+    };
+    [this.position, this.hasGaps] = [this.end, false];
+    try {
+      while (this.position < goal.end.offset) {
+        const batches = await this.#next(goal, lane);
+        if (batches === "changed") return "changed";
+        if (batches === "empty-tail") {
+          const offsets = `${this.position} to ${goal.end.offset - 1}`;
+          pace.line.warn(`${partitionKey(this.place)}: the cluster has no records at its last offsets, ${offsets}`);
+          [this.position, this.hasGaps] = [goal.end.offset, true];
+          break;
+        }
+        if (typeof batches === "number") {
+          await storing;
+          open = { batches: [], bytes: 0, hasGaps: false };
+          this.#raiseStart((this.position = Math.min(batches, goal.end.offset)));
+          this.isOutrun = true;
+          continue;
+        }
+        let bytes = 0;
+        for (const batch of batches) {
+          const { baseOffset, lastOffset, leaderEpoch, recordCount } = batch.header;
+          if (this.position >= goal.end.offset) break;
+          const hasGaps = baseOffset > this.position || recordCount <= lastOffset - baseOffset;
+          this.hasGaps ||= hasGaps;
+          if (baseOffset >= goal.end.offset) {
+            this.position = goal.end.offset;
+            break;
+          }
+          if (leaderEpoch > goal.end.epoch || lastOffset >= goal.end.offset) return "changed";
+          if (!isSound(batch) || lastOffset < this.position)
+            throw new CliError(`${partitionKey(this.place)}: the batch at offset ${baseOffset} is corrupt`);
+          if (open.bytes + batch.bytes.length > chunkBytes) await close();
+          open.batches.push(batch);
+          open.bytes += batch.bytes.length;
+          open.hasGaps ||= hasGaps;
+          bytes += batch.bytes.length;
+          this.position = lastOffset + 1;
+        }
+        await pace.add(bytes);
+      }
+      await close();
+    } finally {
+      await storing;
+    }
+    this.end = goal.end.offset;
+    return "complete";
+  }
+
+  /** @returns the batches from `position` on, or the log's start if that is beyond it */
+  #next(goal: Goal, lane: number): Promise<readonly Batch[] | number | "changed" | "empty-tail"> {
+    const { side, pace } = this.job;
+    const wanted = { offset: this.position, maxBytes: Math.min(FETCH_BYTES, pace.throttle ?? Infinity) };
+    return patiently(side, this.place, async () => {
+      const found = await side.atLeader(this.place, (leader) => this.#fetchAt(leader, wanted), lane);
+      if (found !== null && found.batches.length > 0) return found.batches;
+      const start = await this.#offset("start");
+      if (start > this.position) return start;
+      if ((await this.#offset("end")) < goal.end.offset) return "changed";
+      const end = await side.atLeader(this.place, (leader) => emptyTailEnd(leader, this.place, this.position), lane);
+      if (end !== null && end >= goal.end.offset) return "empty-tail";
+      throw new Retriable(`${partitionKey(this.place)} does not serve offset ${this.position}`);
+    });
+  }
+
+  #fetch(wanted: Parameters<typeof fetchStored>[2], lane: number) {
+    const { side } = this.job;
+    return patiently(side, this.place, () => side.atLeader(this.place, (one) => this.#fetchAt(one, wanted), lane));
+  }
+
+  /** @returns null if the offset is out of range */
+  async #fetchAt(leader: KafkaClient, wanted: Parameters<typeof fetchStored>[2]) {
+    const fetched = await fetchStored(leader, this.place, wanted);
+    if (errorName(fetched.errorCode) === "OFFSET_OUT_OF_RANGE") return null;
+    const error = fetchError(this.place, fetched);
+    if (error !== null) throw error;
+    const diverges = fetched.divergingEpoch.epoch >= 0;
+    if (!diverges && fetched.highWatermark < wanted.offset) throw new Retriable("the leader is still catching up");
+    return { batches: batchesIn(fetched.records ?? new Uint8Array(0)), diverges };
+  }
+
+  async #store(batches: readonly Batch[], hasGaps: boolean): Promise<void> {
+    const { store, files, sent, pace } = this.job;
+    const bytes = Buffer.concat(batches.map((one) => one.bytes));
+    const chunk = describeChunk(bytes, batches, hasGaps ? pace.clock.wallMs() : null);
+    const key = chunkKey(this.place, chunk);
+    if (files.get(key) !== chunk.bytes) {
+      await store.put(key, bytes);
+      files.set(key, chunk.bytes);
+      sent.files++;
+      sent.bytes += chunk.bytes;
+    }
+    this.#chunks.push(chunk);
+    this.end = chunk.end;
+  }
+}

@@ -1,0 +1,197 @@
+/**
+ * Takes the point of a backup: the offsets of groups, and where each partition ends.
+ *
+ *   hold commits on every broker ──▶ topics ──▶ offsets of groups ──▶ ends ──▶ release, and see that the hold was unbroken
+ *
+ * While commits are held and none is under way, no commit marker is written. So each transaction has all its markers below the ends, with the offsets that it commits, or
+ * none. Offsets are read before ends, so whatever a group had read, or written before it committed, is below the ends too. No clock takes part.
+ */
+import type { Uuid } from "../../platform/base/ids.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { HoldCommitsRequest, HoldCommitsResponse } from "../../protocol/wire/internal/backup.js";
+import { OffsetFetchRequest, OffsetFetchResponse } from "../../protocol/wire/messages/09-offset-fetch.js";
+import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/wire/messages/16-list-groups.js";
+import { allowedBy, errorOf, missingRight } from "../../client/cluster/missing-right.js";
+import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import { retryFor } from "../../client/cluster/retry.js";
+import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
+import type { Side } from "../../client/cluster/side.js";
+import { startOffsets } from "../groups/share-offsets.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { PATIENCE, type Position, positionOf, positions } from "./leaders.js";
+import { OFFSETS_TOPIC, type StoredGroup } from "./manifest.js";
+import { isRefusal } from "./refusals.js";
+
+const HOLD_MS = 5_000;
+/** Between attempts, for the commits that have waited. */
+const RETRY_MS = 2_000;
+/** A hold belongs to its connection. */
+const HOLD_LANE = -1;
+const GROUPS_PER_REQUEST = 500;
+const TOPICS_BY_NAME = 9;
+
+export interface Scope {
+  /** Null: all. */
+  readonly topics: readonly string[] | null;
+  readonly groups: boolean;
+  /** Whether a group that the user may not describe is left out, or ends the backup. */
+  readonly skipsRefusedGroups: boolean;
+}
+
+export interface Survey {
+  readonly topics: readonly { name: string; id: Uuid; partitions: number; replicas: number }[];
+  readonly ends: ReadonlyMap<string, Position>;
+}
+
+export interface Point extends Survey {
+  readonly pointMs: number;
+  readonly heldMs: number;
+  readonly groups: readonly StoredGroup[];
+  /** The groups that are left out, since the user may not describe them. */
+  readonly refusedGroups: readonly string[];
+}
+
+export const partitionsOf = (topics: readonly { name: string; partitions: number }[]): readonly TopicPartition[] =>
+  topics.flatMap(({ name: topic, partitions }) =>
+    Array.from({ length: partitions }, (_, i) => ({ topic, partition: i })),
+  );
+
+/** The same without a hold, and so not consistent. @throws Retriable */
+export async function survey(side: Side, scope: Scope): Promise<Survey> {
+  const topics = await topicsOf(side, scope);
+  return { topics, ends: await positions(side, partitionsOf(topics), "end") };
+}
+
+export function takePoint(side: Side, scope: Scope): Promise<Point> {
+  const { clock } = side.first.reach;
+  return retryFor(clock, { ...PATIENCE, everyMs: RETRY_MS }, async () => {
+    const before = await survey(side, scope); // commits are not held for a partition that does not answer
+    const { brokers } = side;
+    await Promise.all(brokers.map((broker) => checkBuild(side, broker)));
+    const holders = await Promise.all(brokers.map((id) => side.atBroker(id, (one) => Promise.resolve(one), HOLD_LANE)));
+    try {
+      await hold(holders, -HOLD_MS); // nor for a transaction that is stuck, at any broker
+      const beganMs = clock.nowMs();
+      const held = await hold(holders, HOLD_MS);
+      const pointMs = clock.wallMs();
+      const topics = await topicsOf(side, scope);
+      const read = (id: number) => side.atBroker(id, (coordinator) => groupsAt(coordinator, scope));
+      const found = scope.groups ? await Promise.all(brokers.map(read)) : [];
+      const ends = await positions(side, partitionsOf(topics), "end");
+      if ((await hold(holders, 0)) !== held) throw new Retriable("a transaction coordinator has moved");
+      for (const one of partitionsOf(topics.filter(({ name }) => name === OFFSETS_TOPIC)))
+        if (positionOf(before.ends, one).epoch !== positionOf(ends, one).epoch)
+          throw new Retriable("a group coordinator has moved"); // its groups may be in no broker's list
+      const groups = within(
+        found.flatMap((one) => one.groups),
+        ends,
+      );
+      const refusedGroups = found.flatMap((one) => one.refused).sort();
+      return { pointMs, heldMs: clock.nowMs() - beganMs, topics, ends, groups, refusedGroups };
+    } finally {
+      for (const one of holders) one.close();
+    }
+  });
+}
+
+/** A broker that closes the connection at our request, twice in a row, does not know it. */
+async function checkBuild(side: Side, broker: number): Promise<void> {
+  const ask = () => side.atBroker(broker, (one) => one.askOwn(HoldCommitsRequest, HoldCommitsResponse, { forMs: 0 }));
+  if ((await ask()) === null && (await ask()) === null)
+    throw new CliError(`broker ${broker} is not Kontiki, or runs a build that cannot be backed up: upgrade it first`);
+}
+
+/** @param forMs 0 releases; negative: only waits for markers. @returns who coordinates what, to be compared */
+async function hold(brokers: readonly KafkaClient[], forMs: number): Promise<string> {
+  const answers = await Promise.all(
+    brokers.map(async (broker) => {
+      const answer = await broker.askOwn(HoldCommitsRequest, HoldCommitsResponse, { forMs });
+      if (answer === null) throw new Retriable("a broker has closed the connection");
+      const isDenied = errorName(answer.errorCode) === "CLUSTER_AUTHORIZATION_FAILED";
+      const advice = isDenied ? allowedBy("--cluster --operation alter") : "";
+      if (answer.errorCode !== 0) throw errorOf("cannot find a consistent point", answer, advice);
+      return answer;
+    }),
+  );
+  const led = answers.flatMap(({ coordinated }) => coordinated);
+  const covered = new Set(led.filter(({ leaderEpoch }) => leaderEpoch >= 0).map(({ partition }) => partition));
+  if (answers.some(({ partitionCount }) => partitionCount !== covered.size || partitionCount !== led.length))
+    throw new Retriable("cannot find a consistent point: a partition of __transaction_state has no coordinator");
+  return JSON.stringify(answers.map(({ coordinated }) => coordinated));
+}
+
+async function topicsOf(side: Side, scope: Scope): Promise<Survey["topics"]> {
+  const listed = await side.describe(scope.topics, 0);
+  const offsets = scope.groups ? await side.describe([OFFSETS_TOPIC], 0) : [];
+  const found: Survey["topics"][number][] = [];
+  for (const one of [...listed.filter(({ isInternal }) => !isInternal), ...offsets]) {
+    const { errorCode, topicId: id, partitions } = one;
+    const name = one.name ?? "";
+    if (errorName(errorCode) === "UNKNOWN_TOPIC_OR_PARTITION") {
+      if (name === OFFSETS_TOPIC) continue; // no group has committed yet
+      throw new CliError(`topic ${name} does not exist${await side.run((client) => didYouMeanTopic(client, name))}`);
+    }
+    if (errorCode !== 0) throw errorOf(`topic ${name}`, one, missingRight("Fetch", errorCode, name));
+    const replicas = partitions.reduce((least, { replicaNodes }) => Math.min(least, replicaNodes.length), Infinity);
+    found.push({ name, id, partitions: partitions.length, replicas });
+  }
+  return found.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Without the offsets of open transactions. A user with rights on the cluster is told the names of all groups, also of those that it may not describe. */
+async function groupsAt(coordinator: KafkaClient, { skipsRefusedGroups }: Scope) {
+  const refused: string[] = [];
+  const skip = (group: string, error: unknown): [] => {
+    if (!isRefusal(error)) throw error;
+    if (!skipsRefusedGroups) throw new CliError(`${error.message}; --if-allowed groups leaves such groups out`);
+    refused.push(group);
+    return [];
+  };
+  const listed = await coordinator.ask(ListGroupsRequest, ListGroupsResponse, {});
+  if (listed.errorCode !== 0) throw errorOf("cannot list the groups", listed);
+  const isShare = ({ groupType }: { readonly groupType: string }) => groupType.toLowerCase() === "share";
+  const found: StoredGroup[] = await Promise.all(
+    listed.groups.filter(isShare).map(async ({ groupId: group }) => {
+      return {
+        group,
+        type: "share" as const,
+        offsets: await startOffsets(coordinator, group).catch((error: unknown) => skip(group, error)),
+      };
+    }),
+  );
+  const committing = listed.groups.filter((one) => !isShare(one));
+  for (let i = 0; i < committing.length; i += GROUPS_PER_REQUEST) {
+    const groups = committing.slice(i, i + GROUPS_PER_REQUEST).map(({ groupId }) => ({ groupId, topics: null }));
+    const answer = await coordinator.ask(OffsetFetchRequest, OffsetFetchResponse, { groups }, TOPICS_BY_NAME);
+    for (const { groupId: group, errorCode, topics } of answer.groups) {
+      const refusal = (code: number) =>
+        errorOf(`offsets of ${group}`, { errorCode: code }, missingRight("OffsetFetch", code, group));
+      if (errorCode !== 0) {
+        skip(group, refusal(errorCode));
+        continue;
+      }
+      const offsets = topics.flatMap(({ name: topic, partitions }) =>
+        partitions.map(({ partitionIndex: partition, committedOffset, metadata, errorCode }) => {
+          if (errorCode !== 0) throw refusal(errorCode);
+          return { topic, partition, offset: Number(committedOffset), metadata };
+        }),
+      );
+      found.push({ group, offsets });
+    }
+  }
+  return { groups: found, refused };
+}
+
+/** Only the offsets in these partitions, and none beyond its end: anybody may commit any number. */
+export function within(groups: readonly StoredGroup[], ends: ReadonlyMap<string, { readonly offset: number }>) {
+  return groups
+    .map(({ offsets, ...group }) => ({
+      ...group,
+      offsets: offsets.flatMap((one) => {
+        const end = ends.get(partitionKey(one))?.offset;
+        return end === undefined || one.offset < 0 ? [] : [{ ...one, offset: Math.min(one.offset, end) }];
+      }),
+    }))
+    .filter(({ offsets }) => offsets.length > 0)
+    .sort((a, b) => (a.group < b.group ? -1 : 1));
+}

@@ -1,0 +1,38 @@
+/** Decides which backups in a store the next one follows, and whether it may be added there. Pure. */
+import { counted } from "../../platform/base/counted.js";
+import { CliError } from "../../client/cluster/errors.js";
+import { timeText } from "../../cli/options.js";
+import { type Header, manifestKey } from "./manifest.js";
+
+/** Backups are ordered by their times. A backup waits so long at most for that of the newest, from a clock that is ahead. */
+const AHEAD_MAX_MS = 60_000;
+
+interface Next {
+  readonly location: string;
+  readonly clusterId: string | null;
+  readonly hasTopics: boolean;
+  readonly nowMs: number;
+  readonly allowOtherClusters: boolean;
+}
+
+/** @param headers the oldest first. @returns those of the same cluster. @throws CliError */
+export function predecessors(headers: readonly Header[], next: Next): readonly Header[] {
+  const { location, clusterId } = next;
+  const last = headers.at(-1);
+  if (last !== undefined && last.clusterId !== clusterId && !next.allowOtherClusters)
+    throw new CliError(
+      `${location} has backups of cluster ${last.clusterId}, and this is ${clusterId}: give each cluster a folder or prefix of its own, or if this one replaces the other, add --allow-other-clusters, which leaves those backups as they are`,
+    );
+  const own = headers.filter((one) => one.clusterId === clusterId);
+  const newest = own.at(-1);
+  if (newest === undefined) return own;
+  if (newest.topics.length > 0 && !next.hasTopics)
+    throw new CliError(
+      `the cluster has no topics, and backup ${newest.id} has ${counted(newest.topics.length, "topic")}: restore it first, or use another folder or prefix`,
+    );
+  if (newest.pointMs - next.nowMs > AHEAD_MAX_MS)
+    throw new CliError(
+      `backup ${newest.id} is dated ${timeText(newest.pointMs)}, in the future, and would count as newer than this one: correct this machine's clock, or if it is right, delete ${manifestKey(newest.id)} in ${location}`,
+    );
+  return own;
+}

@@ -1,0 +1,137 @@
+/** `kontiki backup prune`: removes old manifests, and then the data files that no manifest names. */
+import { counted } from "../../platform/base/counted.js";
+import type { World } from "../../platform/world/world.js";
+import { answered } from "../../client/cluster/faults.js";
+import { CliError } from "../../client/cluster/errors.js";
+import { timeText } from "../../cli/options.js";
+import type { Ask } from "../../cli/output/confirm.js";
+import { sizeText, someNames } from "../../platform/format/text.js";
+import { eachAtOnce } from "./at-once.js";
+import { readManifest, requireCatalog, withRecordBytes } from "./catalog.js";
+import { chunkKey, Damaged, DATA, type Header, idOf, isDataFile, manifestKey, type Measured, sum } from "./manifest.js";
+import { whileRunning } from "./running.js";
+import { byCluster, clusterOf, expired, hasRecords, type Keep, lostTopics, ofCluster } from "./series.js";
+import type { Store } from "./store/store.js";
+
+const UNFINISHED_MS = 86_400_000;
+const NAMED_TOPICS = 20;
+const VERSIONED =
+  "the bucket keeps versions: the records stay, and take room, until a lifecycle rule expires noncurrent versions";
+
+export interface PruneOptions extends Keep {
+  readonly dryRun?: boolean | undefined;
+  /** The id of a backup that stays in any case. Only backups of its cluster are removed. */
+  readonly spare?: string;
+  /** All backups of this cluster are removed, and no other. */
+  readonly removeCluster?: string | undefined;
+  /** Also if that cluster has the newest records. */
+  readonly yes?: boolean | undefined;
+}
+
+export async function prune(store: Store, world: Pick<World, "clock" | "random">, options: PruneOptions) {
+  const { dryRun = false } = options;
+  return whileRunning(store, world, "prune", async (running) => {
+    const isBusy = (await running.sees("backup")) || (await running.sees("prune"));
+    const versioned = store.keepsVersions === true;
+    if (isBusy) {
+      const text = "nothing was removed: a backup or another prune is running, or was killed within 5 minutes";
+      if (options.removeCluster !== undefined) throw new CliError(text);
+      return { text, data: { skipped: true, backups: [], files: 0, bytes: 0, versioned, lostTopics: [] } };
+    }
+    const { damaged, archived, ...catalog } = await requireCatalog(store);
+    if (archived.length > 0)
+      throw new CliError(
+        `nothing was removed: archived manifests may need any file; retrieve or delete ${someNames(archived.map(manifestKey))} in ${store.location}`,
+      );
+    const headers = await withRecordBytes(store, catalog.headers);
+    const old = removable(headers, options, world.clock.wallMs());
+    const left = headers.filter((one) => !old.includes(one));
+    const files = await unusedFiles(store, [...damaged, ...left.map(({ id }) => id)]);
+    const remove = async (key: string) => {
+      running.check();
+      if (!dryRun) await store.remove(key);
+    };
+    await eachAtOnce(old, ({ id }) => remove(manifestKey(id)));
+    await eachAtOnce(files, ({ key }) => remove(key));
+    const isOurs = (key: string) => isDataFile(key) || idOf(key) !== null;
+    const clearing = dryRun ? Promise.resolve(0) : store.removeUnfinished(world.clock.wallMs() - UNFINISHED_MS, isOurs);
+    const bytes = sum(files, (one) => one.bytes);
+    const what = `${counted(old.length, "backup")} and ${counted(files.length, "data file")} (${sizeText(bytes)})`;
+    const clusters = byCluster(left).size;
+    const lost = lostTopics(old, left);
+    const parts = [
+      `${dryRun ? "would remove" : "removed"} ${what}`,
+      `${counted(left.length, "backup")} left${clusters > 1 ? `, of ${clusters} clusters` : ""}`,
+      ...(lost.length === 0 ? [] : [`no backup ${dryRun ? "would be" : "is"} left of topic ${lostText(lost, left)}`]),
+      ...((await answered(clearing)) === null ? ["unfinished uploads could not be cleared"] : []), // many policies forbid it
+      ...(versioned && old.length + files.length > 0 ? [VERSIONED] : []),
+    ];
+    return {
+      text: parts.join("; "),
+      data: {
+        skipped: false,
+        backups: old.map(({ id }) => id),
+        files: files.length,
+        bytes,
+        versioned,
+        lostTopics: lost,
+      },
+    };
+  });
+}
+
+function lostText(lost: readonly { readonly topic: string }[], left: readonly Header[]): string {
+  const kept = new Set(left.flatMap(({ topics }) => topics.map(({ name }) => name)));
+  const names = lost.map(({ topic }) => (kept.has(topic) ? `${topic} (only of another topic with that name)` : topic));
+  return someNames([...new Set(names)], NAMED_TOPICS);
+}
+
+/** Asks before the prune begins, since backups wait for one that runs. @throws CliError unless the answer is yes */
+export async function confirmRemoval(
+  store: Store,
+  cluster: string,
+  ask: Ask,
+  { yes }: Pick<PruneOptions, "yes"> = {},
+): Promise<void> {
+  const all = allOfCluster(await withRecordBytes(store, (await requireCatalog(store)).headers), cluster, { yes });
+  const { pointMs, topics, bytes } = all.at(-1) as Header; // there is one
+  const newest = `${timeText(pointMs)}, with ${counted(topics.length, "topic")} and ${sizeText(bytes)}`;
+  if (!(await ask(`This removes ${counted(all.length, "backup")} of cluster ${cluster}. The newest is of ${newest}.`)))
+    throw new CliError("nothing was removed");
+}
+
+function removable(headers: readonly Measured[], options: PruneOptions, nowMs: number): readonly Header[] {
+  if (options.removeCluster !== undefined) return allOfCluster(headers, options.removeCluster, options);
+  const spared = headers.find(({ id }) => id === options.spare);
+  const own = headers.filter(({ clusterId }) => options.spare === undefined || clusterId === spared?.clusterId);
+  return expired(own, options, nowMs).filter((one) => one !== spared);
+}
+
+/** @throws CliError if there is none, if the others would be no backup at all, or if it seems to be the living cluster */
+function allOfCluster(headers: readonly Measured[], cluster: string, { yes }: Pick<PruneOptions, "yes">) {
+  const all = ofCluster(headers, cluster);
+  const others = headers.filter((one) => clusterOf(one) !== cluster);
+  const [own, other] = [all.findLast(hasRecords), others.findLast(hasRecords)];
+  if (others.length === 0 || (own !== undefined && other === undefined))
+    throw new CliError(
+      `nothing was removed: no other cluster has a backup with records here; restore, and back up the new cluster first`,
+    );
+  if (own !== undefined && other !== undefined && other.pointMs <= own.pointMs && yes !== true)
+    throw new CliError(
+      `nothing was removed: cluster ${cluster} has the newest backup with records, of ${timeText(own.pointMs)}, so it may be the one in use; the next is of cluster ${clusterOf(other)}, ${timeText(other.pointMs)}. Check the id, or add --yes`,
+    );
+  return all;
+}
+
+/** @param ids of the backups that stay */
+async function unusedFiles(store: Store, ids: readonly string[]) {
+  const unused = new Map((await store.list(DATA)).map((one) => [one.key, one]));
+  for (const id of ids) {
+    const { logs } = await readManifest(store, id).catch((error: unknown) => {
+      if (!(error instanceof Damaged)) throw error;
+      throw new CliError(`nothing was removed: ${error.message}, so the files that it needs are unknown; delete it`);
+    });
+    for (const log of logs) for (const chunk of log.chunks) unused.delete(chunkKey(log, chunk));
+  }
+  return [...unused.values()].filter(({ key }) => isDataFile(key));
+}

@@ -1,0 +1,75 @@
+/** What a backup says at its end. */
+import { counted, thousands } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { table } from "../../platform/base/table.js";
+import { timeText } from "../../cli/options.js";
+import { sizeText } from "../../platform/format/text.js";
+import type { Job } from "./log-backup.js";
+import { bytesOf, type Manifest, sum } from "./manifest.js";
+
+export const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
+
+export function backupResult(manifest: Manifest, { store, sent, pace }: Job, heldMs: number) {
+  const { header, cluster, groups } = manifest;
+  const logs = groupBy(manifest.logs, (log) => log.topic);
+  const topics = header.topics.map(({ name, id }) => {
+    const own = logs.get(name) ?? [];
+    const partitions = own.map(({ partition, start, end }) => ({ partition, start, end }));
+    return {
+      topic: name,
+      id,
+      offsets: sum(own, ({ start, end }) => end - start),
+      bytes: sum(own, bytesOf),
+      partitions,
+    };
+  });
+  const counts = {
+    groups: groups.length,
+    users: cluster.users && new Set(cluster.users.map(({ user }) => user)).size,
+    acls: cluster.acls?.length ?? null,
+    quotas: cluster.quotas?.length ?? null,
+    settings: cluster.settings && Object.keys(cluster.settings).length,
+  };
+  const contents = [
+    [topics.length, "topic"],
+    [counts.groups, "group"],
+    [counts.users, "user"],
+    [counts.acls, "ACL"],
+    [counts.quotas, "quota"],
+    [counts.settings, "cluster setting"],
+  ] as const;
+  const rows = topics.map(({ topic, partitions, offsets, bytes }) => [
+    topic,
+    partitions.length,
+    { figure: thousands(offsets) },
+    { figure: sizeText(bytes) },
+  ]);
+  const lines = [
+    ...(rows.length === 0 ? [] : [table(["TOPIC", "PARTITIONS", "OFFSETS", "SIZE"], rows), ""]),
+    `backup ${header.id} in ${store.location}: ${contents.flatMap(([n, what]) => (n === null ? [] : counted(n, what))).join(", ")}`,
+    `consistent at ${timeText(header.pointMs)}: it has all that was committed by then, each transaction whole or not at all, and no group is ahead of its records`,
+    `sent ${sizeText(sent.bytes)} of ${sizeText(header.bytes)} in ${seconds(pace.spentMs)}; commits were held for ${Math.ceil(heldMs)} ms`,
+    ...(groups.some(({ type }) => type === "share")
+      ? [
+          "share groups are kept with their start offsets and settings, without acknowledgements beyond them and delivery counts",
+        ]
+      : []),
+    ...(header.refused ?? []).map(({ text }) => `but: ${text}`),
+    ...header.warnings.map((one) => `but: ${one}`),
+  ];
+  const data = {
+    id: header.id,
+    clusterId: header.clusterId,
+    pointMs: header.pointMs,
+    bytes: header.bytes,
+    readBytes: pace.bytes,
+    sentBytes: sent.bytes,
+    durationMs: Math.round(pace.spentMs),
+    heldMs: Math.ceil(heldMs),
+    ...counts,
+    topics,
+    refused: header.refused ?? [],
+    warnings: header.warnings,
+  };
+  return { text: lines.join("\n"), data };
+}

@@ -1,0 +1,62 @@
+/** The commands that messages of a restore name. Each is whole: without its --bootstrap it would reach another cluster. Pure. */
+import { commandOn } from "../../common/advice.js";
+import { quoted } from "../../../platform/format/text.js";
+import { timeText } from "../../../cli/options.js";
+import type { Store } from "../store/store.js";
+import type { RestoreOptions } from "./plan.js";
+
+/** The options, as words, that name the store and the cluster. */
+export interface Places {
+  readonly store: readonly string[];
+  readonly cluster: readonly string[];
+}
+
+export type Placed = RestoreOptions & { readonly places: Places };
+
+/** @returns the option with its value, or nothing without one */
+export const optionWords = (flag: string, value: string | number | undefined): readonly string[] =>
+  value === undefined || value === "" ? [] : [flag, quoted(String(value))];
+
+/** The options that name a store. */
+export const storeWords = (store: Pick<Store, "location" | "optionWords">): readonly string[] => [
+  ...optionWords("--from", store.location),
+  ...(store.optionWords ?? []),
+];
+
+/** The user's own command with these changes, in double quotes. It never has --yes. */
+export function restoreAgain(given: Placed, changes: Partial<RestoreOptions>): string {
+  const options = { ...given, ...changes };
+  const words = [
+    ...given.places.store,
+    ...optionWords("--cluster", options.cluster),
+    ...optionWords("--backup", options.backup),
+    ...(options.topics ?? []).flatMap((name) => optionWords("--topic", name)),
+    ...optionWords("--as", options.as),
+    ...optionWords("--until", options.untilMs === undefined ? undefined : timeText(options.untilMs)),
+    ...optionWords("--with", options.with?.join(",")),
+    ...optionWords("--without", options.without?.join(",")),
+    ...optionWords("--replicas", options.replicas),
+    ...optionWords("--throttle", options.throttle),
+    ...(options.sameRetention === true ? ["--same-retention"] : []),
+    ...(options.sizeCheck === false ? ["--no-size-check"] : []),
+    ...(options.replace === true ? ["--replace"] : []),
+    ...(options.dryRun === true ? ["--dry-run"] : []),
+    ...given.places.cluster,
+  ];
+  return `"kontiki restore ${words.join(" ")}"`;
+}
+
+/** The changes that restore one topic under a name that is free, and touch nothing else. */
+export function beside(topic: string, taken: ReadonlySet<string | null>): Partial<RestoreOptions> {
+  const nameOf = (n: number) => `${topic.slice(0, 230)}-restored${n === 1 ? "" : `-${n}`}`;
+  let n = 1;
+  while (taken.has(nameOf(n))) n++;
+  return { topics: [topic], as: nameOf(n), with: undefined, replace: false };
+}
+
+export const alterTopic = ({ cluster }: Places, topic: string, ...options: readonly string[]): string =>
+  `"${commandOn("topics alter", topic, ...options, ...cluster)}"`;
+
+/** For the texts about room, which a copy shares. */
+export const listingAt = ({ cluster }: Places, text: string): string =>
+  text.replaceAll(/"(kontiki topics list [^"]*)"/g, (_, command: string) => `"${[command, ...cluster].join(" ")}"`);

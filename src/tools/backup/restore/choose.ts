@@ -1,0 +1,152 @@
+/** Decides which backup a restore uses. */
+import { counted } from "../../../platform/base/counted.js";
+import { didYouMean } from "../../../platform/base/similar-names.js";
+import { CliError } from "../../../client/cluster/errors.js";
+import { timeText } from "../../../cli/options.js";
+import { quoted, sizeText, someNames } from "../../../platform/format/text.js";
+import { commandFor, readCatalog, requireCatalog, withRecordBytes } from "../catalog.js";
+import type { Header, Measured } from "../manifest.js";
+import { isWanted, PARTS, type WantedParts } from "../parts.js";
+import { byCluster, clusterOf, hasRecords, lastBeforeLoss, ofCluster, unwantedIn } from "../series.js";
+import type { Store } from "../store/store.js";
+import { type Placed, restoreAgain } from "./advice.js";
+
+export interface Wanted extends WantedParts {
+  readonly untilMs?: number | undefined;
+  /** Its id, if the user has chosen. */
+  readonly backup?: string | undefined;
+  readonly cluster?: string | undefined;
+}
+
+/** @throws CliError */
+export async function chooseFrom(store: Store, wanted: Wanted): Promise<{ id: string; notes: readonly string[] }> {
+  if (wanted.backup !== undefined) return { id: wanted.backup, notes: [] };
+  const catalog = await requireCatalog(store);
+  const { damaged, archived } = catalog;
+  const choice = `choose one of ${commandFor(store, "list")} with --backup`;
+  if (damaged.length > 0) throw new CliError(`the manifest of ${someNames(damaged)} is damaged: ${choice}`);
+  const { cluster } = wanted;
+  const headers =
+    cluster === undefined || catalog.headers.length === 0 ? catalog.headers : ofCluster(catalog.headers, cluster);
+  // With a time, any of them may be the first after it.
+  const newest = wanted.untilMs === undefined ? (headers.at(-1)?.id ?? "") : "";
+  const candidates = archived.filter((id) => id > newest);
+  if (candidates.length > 0)
+    throw new CliError(`the manifest of ${someNames(candidates)} is archived: retrieve it, or ${choice}`);
+  const { chosen, notes } = chooseBackup(await withRecordBytes(store, headers), wanted);
+  if (archived.length > 0) notes.push(`not considered, since the manifest is archived: ${someNames(archived)}`);
+  return { id: chosen.id, notes };
+}
+
+/** @throws CliError if --backup and --cluster disagree */
+export function requireCluster(chosen: Header, { cluster }: Wanted): void {
+  if (cluster !== undefined && cluster !== clusterOf(chosen))
+    throw new CliError(
+      `nothing was restored: backup ${chosen.id} is of cluster ${clusterOf(chosen)}, not of ${cluster}`,
+    );
+}
+
+/** What the cluster had refused to that backup, and how to get it from an earlier one. */
+export async function refusalsIn(store: Store, chosen: Header, wanted: Placed): Promise<readonly string[]> {
+  const refused = (chosen.refused ?? []).filter(({ part }) => isWanted(part, wanted));
+  if (refused.length === 0) return [];
+  const { headers } = await readCatalog(store).catch((error: unknown) => {
+    if (!(error instanceof CliError)) throw error;
+    return { headers: [] }; // the restore needs no other manifest
+  });
+  const earlier = headers.filter(
+    (one) => one.id < chosen.id && one.scope === null && one.clusterId === chosen.clusterId,
+  );
+  return refused.map(({ part, text }) => {
+    const last = earlier.findLast(({ without }) => !without.includes(part));
+    if (part === "groups" || last === undefined) return `the backup was made ${text}`;
+    const without = PARTS.filter((one) => one !== part);
+    const command = restoreAgain({ places: wanted.places, topics: null }, { backup: last.id, with: [part], without });
+    return `the cluster had refused its ${part} to this backup; ${command} adds those of ${timeText(last.pointMs)}`;
+  });
+}
+
+const has = (one: Header, name: string) => one.topics.some((topic) => topic.name === name);
+
+/**
+ * After a loss the newest backup may be that of the new cluster, from before any restore. Nothing in it tells, so the user chooses among clusters that have records. Pure.
+ * @param headers the oldest first
+ */
+export function chooseBackup(headers: readonly Measured[], wanted: Wanted) {
+  const choices = [...byCluster(headers).values()].flatMap((own) => chooseInCluster(own, wanted) ?? []);
+  choices.sort((a, b) => a.chosen.pointMs - b.chosen.pointMs);
+  const withRecords = choices.filter(({ filled }) => filled !== undefined);
+  if (withRecords.length > 1) {
+    const lines = withRecords.map(({ chosen, filled = chosen }) => `  ${offerText(chosen, filled)}`);
+    throw new CliError(
+      `nothing was restored: there are backups of ${withRecords.length} clusters, and the newest may be from after the loss; choose one:\n${lines.join("\n")}`,
+    );
+  }
+  const choice = withRecords[0] ?? choices.at(-1);
+  if (choice === undefined) {
+    const absent = wanted.topics?.find((name) => !headers.some((one) => has(one, name)));
+    if (absent === undefined) throw new CliError("no one backup has all these topics: restore them one by one");
+    const known = new Set(headers.flatMap((one) => one.topics.map(({ name }) => name)));
+    throw new CliError(`no backup has topic ${absent}${didYouMean(absent, [...known])}`);
+  }
+  for (const { chosen, notes } of choices.filter((one) => one !== choice))
+    choice.notes.push(
+      `the backup of cluster ${clusterOf(chosen)} from ${timeText(chosen.pointMs)} has no records; --backup ${chosen.id} restores that one`,
+      ...notes.map((note) => `in cluster ${clusterOf(chosen)}: ${note}`),
+    );
+  const newest = headers.at(-1);
+  if (newest !== undefined && !choices.some(({ chosen }) => chosen.clusterId === newest.clusterId))
+    choice.notes.push(
+      `this backup is of cluster ${clusterOf(choice.chosen)}, from ${timeText(choice.chosen.pointMs)}; the newest here is of cluster ${clusterOf(newest)}, which has no backup with ${someNames(wanted.topics ?? [])}`,
+    );
+  return choice;
+}
+
+/** Where --cluster would lead to a backup without records, the one that has some is named. */
+function offerText(chosen: Header, filled: Measured): string {
+  const cluster = quoted(clusterOf(filled));
+  const facts = `${timeText(filled.pointMs)}, ${counted(filled.topics.length, "topic")}, ${sizeText(filled.recordBytes)}`;
+  return filled === chosen
+    ? `--cluster ${cluster}   backup ${filled.id}, ${facts}`
+    : `--backup ${filled.id}   cluster ${cluster}, ${facts}; its backup of ${timeText(chosen.pointMs)} has no records`;
+}
+
+/**
+ * The newest that has the topics, and was made --without the fewest parts. With a time, the first after it: retention and compaction have removed the least from that one.
+ * A part that was refused does not count: the last backup that has it may be months old.
+ * @returns also `filled`: the chosen one if it has records, or else the cluster's last that has
+ */
+function chooseInCluster(headers: readonly Measured[], wanted: Wanted) {
+  const { topics, untilMs = Infinity } = wanted;
+  const whole = headers.filter(({ scope }) => scope === null);
+  const fitting =
+    topics !== null
+      ? headers.filter((one) => topics.every((name) => has(one, name)))
+      : whole.length > 0
+        ? whole
+        : headers;
+  const lacking = (one: Header) => unwantedIn(one).filter((part) => isWanted(part, wanted));
+  const fewest = fitting.reduce((least, one) => Math.min(least, lacking(one).length), Infinity);
+  const usable = fitting.filter((one) => lacking(one).length === fewest);
+  const nearest = (some: readonly Measured[]) => some.find(({ pointMs }) => pointMs >= untilMs) ?? some.at(-1);
+  const chosen = nearest(usable);
+  if (chosen === undefined) return null;
+  const upToChosen = usable.slice(0, usable.indexOf(chosen) + 1);
+  const before = lastBeforeLoss(upToChosen) ?? upToChosen.at(-2);
+  const ids = new Set(chosen.topics.map(({ id }) => id));
+  const gone = (before?.topics ?? []).filter(({ name, id }) => !ids.has(id) && topics?.includes(name) !== false);
+  const notes =
+    before === undefined || gone.length === 0
+      ? []
+      : [
+          `deleted, or made anew, since ${timeText(before.pointMs)}: ${someNames(gone.map(({ name }) => name))}; --backup ${before.id} has what was there`,
+        ];
+  const passed = nearest(fitting);
+  if (passed !== undefined && passed.pointMs > chosen.pointMs)
+    notes.push(
+      `the backup of ${timeText(passed.pointMs)} is newer, but has no ${lacking(passed).join(", ")}; --backup ${passed.id} restores that one`,
+    );
+  const lastMs = Math.max(chosen.pointMs, passed?.pointMs ?? 0);
+  const filled = hasRecords(chosen) ? chosen : fitting.findLast((one) => one.pointMs <= lastMs && hasRecords(one));
+  return { chosen, filled, notes };
+}

@@ -1,0 +1,95 @@
+/** Adds the users, ACLs, quotas and settings of a backup that the target lacks. Nothing that it has is changed. */
+import { groupBy } from "../../../platform/base/group-by.js";
+import { entityText } from "../../cluster-file/cluster-file.js";
+import { ImportCredentialsRequest, ImportCredentialsResponse } from "../../../protocol/wire/internal/backup.js";
+import type { Acl } from "../../../protocol/security/acl/acl.js";
+import { addAcls } from "../../access/acls.js";
+import { errorOf } from "../../../client/cluster/missing-right.js";
+import { alterQuotas } from "../../access/quotas.js";
+import { observe } from "../../apply/observe.js";
+import { Retriable } from "../../../client/cluster/faults.js";
+import type { Side } from "../../../client/cluster/side.js";
+import { CliError } from "../../../client/cluster/errors.js";
+import type { StoredCluster } from "../manifest.js";
+import type { ClusterPart } from "../parts.js";
+import { configure } from "./topics.js";
+
+const PER_REQUEST = 2_000;
+
+export interface ClusterPlan {
+  readonly part: ClusterPart;
+  readonly added: number;
+  /** The target has them already. */
+  readonly kept: number;
+  carryOut(): Promise<unknown>;
+}
+
+/** @returns plans: in the order in which they are carried out: ACLs are there before their users */
+export async function planCluster(side: Side, stored: StoredCluster, parts: readonly ClusterPart[]) {
+  const wants = (part: ClusterPart) => parts.includes(part) && Object.keys(stored[part] ?? {}).length > 0;
+  const interest = { users: wants("users"), acls: wants("acls"), quotas: wants("quotas"), settings: wants("settings") };
+  const state = await side.run((client) => observe(client, { configsOf: () => false, ...interest }));
+  if (!state.hasAuthorizer)
+    throw new CliError(
+      "the backup has ACLs, and this cluster has no authorizer: set authorizer.class.name on its nodes, or use --without acls",
+    );
+  const plan = <T>(
+    part: ClusterPart,
+    all: readonly T[],
+    has: (one: T) => boolean,
+    add: (some: readonly T[]) => Promise<unknown>,
+  ) => {
+    const lacking = all.filter((one) => !has(one));
+    const carryOut = async () => {
+      for (let i = 0; i < lacking.length; i += PER_REQUEST) await add(lacking.slice(i, i + PER_REQUEST));
+    };
+    return wants(part) ? [{ part, added: lacking.length, kept: all.length - lacking.length, carryOut }] : [];
+  };
+  const aclText = (acl: Acl) => JSON.stringify(Object.entries(acl).sort());
+  const [acls, quotas] = [new Set(state.acls.map(aclText)), new Set(state.quotas.map((one) => entityText(one.entity)))];
+  const { login } = side.first.broker.options;
+  const ownUser = login !== undefined && "user" in login ? login.user : null; // its password may be in the nodes' settings
+  const users = [...groupBy(stored.users ?? [], ({ user }) => user)];
+  const plans: readonly ClusterPlan[] = [
+    ...plan(
+      "settings",
+      Object.entries(stored.settings ?? {}),
+      ([name]) => state.settings.has(name),
+      (some) => configure(side, null, new Map(some)),
+    ),
+    ...plan(
+      "quotas",
+      stored.quotas ?? [],
+      ({ entity }) => quotas.has(entityText(entity)),
+      async (some) => {
+        for (const { entity, values } of some) await side.run((client) => alterQuotas(client, entity, values));
+      },
+    ),
+    ...plan(
+      "acls",
+      (stored.acls ?? []).toSorted((a, b) => Number(b.permission === "deny") - Number(a.permission === "deny")),
+      (acl) => acls.has(aclText(acl)),
+      (some) => side.run((client) => addAcls(client, some)),
+    ),
+    ...plan(
+      "users",
+      users,
+      ([user]) => state.users.has(user) || user === ownUser,
+      (some) =>
+        importUsers(
+          side,
+          some.flatMap(([, credentials]) => credentials),
+        ),
+    ),
+  ];
+  const added = wants("settings") ? Object.entries(stored.settings ?? {}) : [];
+  return { plans, addedSettings: new Map(added.filter(([name]) => !state.settings.has(name))) };
+}
+
+function importUsers(side: Side, credentials: NonNullable<StoredCluster["users"]>): Promise<void> {
+  return side.run(async (client) => {
+    const answer = await client.askOwn(ImportCredentialsRequest, ImportCredentialsResponse, { credentials });
+    if (answer === null) throw new Retriable("a broker has closed the connection: does it run an older build?");
+    if (answer.errorCode !== 0) throw errorOf("cannot add the users", answer);
+  });
+}

@@ -1,0 +1,92 @@
+/**
+ * The committed batches of a stored log, up to a time. A transaction counts if its commit marker is stored and is not later than that. All markers of a transaction have one
+ * timestamp, so each partition comes to the same verdict.
+ */
+import { eachRecord } from "../../../protocol/records/record.js";
+import { batchBelow } from "../../copy/batches.js";
+import { type Batch, batchesIn, endingOf, isDated, loadChunk } from "../chunk.js";
+import type { Chunk, StoredLog } from "../manifest.js";
+import type { Store } from "../store/store.js";
+
+export interface Cut {
+  readonly log: StoredLog;
+  /** Infinity: the backup's own point. */
+  readonly untilMs: number;
+  /** Where the restored log ends. */
+  readonly end: number;
+}
+
+/** Before the first record or marker that is later, but after the last transaction that counts. */
+export async function cutOf(store: Store, log: StoredLog, untilMs: number): Promise<Cut> {
+  let end = log.end;
+  for (const chunk of log.chunks.filter(({ newestMs }) => newestMs > untilMs)) {
+    const later = firstLater(await loadChunk(store, log, chunk), log.start, untilMs);
+    if (later === null) continue;
+    end = later;
+    break;
+  }
+  const last = log.chunks.findLast(({ firstCommitMs }) => firstCommitMs !== null && firstCommitMs <= untilMs);
+  if (last !== undefined && last.end > end) {
+    const counts = (one: Batch) => one.header.maxTimestamp <= untilMs && endingOf(one) === "commit";
+    end = Math.max(end, ((await loadChunk(store, log, last)).findLast(counts)?.header.lastOffset ?? -1) + 1);
+  }
+  return { log, untilMs, end };
+}
+
+function firstLater(batches: readonly Batch[], start: number, untilMs: number): number | null {
+  for (const { header, bytes } of batches) {
+    if (!isDated(header) || header.maxTimestamp <= untilMs) continue;
+    for (const { offset, timestamp } of eachRecord(bytes)) if (offset >= start && timestamp > untilMs) return offset;
+  }
+  return null;
+}
+
+export const chunksOf = ({ log, end }: Cut): readonly Chunk[] => log.chunks.filter(({ base }) => base < end);
+
+/** File by file, from the one that has `from`; the next is read meanwhile. */
+export async function* committedBatches(store: Store, cut: Cut, from: number) {
+  const { log, untilMs, end } = cut;
+  const wanted = chunksOf(cut).filter((one) => one.end > from);
+  const load = (chunk: Chunk | undefined) => {
+    const loading = chunk === undefined ? Promise.resolve([]) : loadChunk(store, log, chunk);
+    loading.catch(() => undefined); // thrown where it is awaited
+    return loading;
+  };
+  let next = load(wanted[0]);
+  for (const [i, chunk] of wanted.entries()) {
+    const all = await next;
+    next = load(wanted[i + 1]);
+    const batches = committedIn(all, log.chunks.slice(log.chunks.indexOf(chunk) + 1), untilMs)
+      .filter(({ header }) => header.lastOffset >= from && header.baseOffset < end)
+      .flatMap((one) => (one.header.lastOffset < end ? one : batchesIn(batchBelow(end, one.bytes, one.header))));
+    yield { chunk, batches };
+  }
+}
+
+/** Backwards, so that each batch of a transaction has the marker that follows it. */
+function committedIn(batches: readonly Batch[], later: readonly Chunk[], untilMs: number): readonly Batch[] {
+  const counts = new Map<bigint, boolean>();
+  const countsLater = (producerId: bigint) => {
+    const id = String(producerId);
+    const commitMs = later.find(({ firstMarkers }) => id in firstMarkers)?.firstMarkers[id] ?? null;
+    return commitMs !== null && commitMs <= untilMs;
+  };
+  const kept: Batch[] = [];
+  for (const batch of batches.toReversed()) {
+    const { producerId, control, transactional, recordCount, maxTimestamp } = batch.header;
+    const ending = endingOf(batch);
+    if (ending !== null) counts.set(producerId, ending === "commit" && maxTimestamp <= untilMs);
+    if (control || recordCount === 0) continue;
+    if (transactional && !counts.has(producerId)) counts.set(producerId, countsLater(producerId));
+    if (!transactional || counts.get(producerId) === true) kept.push(batch);
+  }
+  return kept.reverse();
+}
+
+/** Whether compaction may have removed a record before the cut for one after it. */
+export const mayLackKeys = (cut: Cut): boolean =>
+  cut.end < cut.log.end &&
+  cut.log.chunks.some(({ base, gapsSeenMs }, i) => {
+    const from = cut.log.chunks[i - 1]?.end ?? Math.min(base, cut.log.start);
+    return gapsSeenMs !== null && gapsSeenMs > cut.untilMs && from <= cut.end;
+  });

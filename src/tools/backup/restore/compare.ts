@@ -1,0 +1,51 @@
+/** The last step of a restore: where each partition begins and ends in the cluster, against the backup. */
+import type { Extent } from "../../copy/requests.js";
+import type { TargetLog } from "../../copy/target-log.js";
+import { someNames } from "../../../platform/format/text.js";
+import { patiently, TopicGone } from "../leaders.js";
+
+export interface Compared {
+  readonly key: string;
+  readonly wanted: Extent;
+  /** Null: its topic was deleted. */
+  readonly found: Extent | null;
+  /** By --same-retention, which has said that records are going to be deleted. */
+  readonly mayBeShortened: boolean;
+}
+
+export function extentOf(target: TargetLog): Promise<Extent | null> {
+  return patiently(target.side, target.place, () => target.append(null)).catch((error: unknown) => {
+    if (error instanceof TopicGone) return null;
+    throw error;
+  });
+}
+
+/** Pure. A log may begin earlier than the backup's: those offsets have no records. */
+export function differences(partitions: readonly Compared[]) {
+  const gone = partitions.filter(({ found }) => found === null).map(({ key }) => key);
+  const there = partitions.flatMap(({ found, ...one }) => (found === null ? [] : [{ ...one, found }]));
+  const shortened = (mayBe: boolean) =>
+    there
+      .filter(
+        ({ wanted, found, mayBeShortened }) =>
+          mayBeShortened === mayBe && wanted.start < Math.min(found.start, wanted.end),
+      )
+      .map(({ key, wanted, found }) => `${key} (offsets ${wanted.start} to ${Math.min(found.start, wanted.end) - 1})`);
+  const endsEarly = there
+    .filter(({ wanted, found }) => found.end < wanted.end)
+    .map(({ key, wanted, found }) => `${key} ends at offset ${found.end}, not ${wanted.end}`);
+  const longer = there.filter(({ wanted, found }) => found.end > wanted.end).map(({ key }) => key);
+  const said = (names: readonly string[], text: (some: string) => string) =>
+    names.length === 0 ? [] : [text(someNames(names))];
+  return {
+    problems: [
+      ...said(gone, (some) => `the topics of ${some} were deleted meanwhile`),
+      ...said(shortened(false), (some) => `restored records of ${some} were deleted meanwhile`),
+      ...said(endsEarly, (some) => `${some}: run this again`),
+    ],
+    notes: [
+      ...said(shortened(true), (some) => `retention has deleted restored records of ${some}`),
+      ...said(longer, (some) => `producers have written to ${some} after the restored records`),
+    ],
+  };
+}

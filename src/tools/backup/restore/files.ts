@@ -1,0 +1,37 @@
+/** Finds out whether the data files of a restore can be read, before anything has changed. */
+import { CliError } from "../../../client/cluster/errors.js";
+import { someNames } from "../../../platform/format/text.js";
+import { eachAtOnce, Pace } from "../at-once.js";
+import { unreadableFiles } from "../catalog.js";
+import { chunkKey, type StoredLog } from "../manifest.js";
+import { getWhole, type Store, StoreError } from "../store/store.js";
+import { damageIn } from "../verify.js";
+import { chunksOf } from "./committed.js";
+import type { TopicPlan } from "./plan.js";
+
+const logsOf = (topics: readonly TopicPlan[]): readonly StoredLog[] =>
+  topics.flatMap(({ cuts }) =>
+    cuts.map((cut) => ({ ...cut.log, chunks: chunksOf(cut).filter(({ end }) => end > cut.from) })),
+  );
+
+function refuse(faults: readonly string[]): void {
+  if (faults.length > 0) throw new CliError(`nothing was restored: ${someNames(faults, 3)}`);
+}
+
+/** A listing shows neither the archive tiers of Intelligent-Tiering nor a missing right or key, so one byte of each partition's oldest file is read too. @throws CliError */
+export async function checkFiles(store: Store, topics: readonly TopicPlan[]): Promise<void> {
+  const logs = logsOf(topics);
+  refuse(await unreadableFiles(store, logs));
+  const oldest = logs.flatMap((log) => log.chunks.slice(0, 1).map((chunk) => chunkKey(log, chunk)));
+  await eachAtOnce(oldest, async (key) => {
+    await getWhole(store, key, { start: 0, end: 1 }).catch((error: unknown) => {
+      if (!(error instanceof StoreError)) throw error;
+      refuse([error.message]);
+    });
+  });
+}
+
+/** Of all topics: a damaged file of any ends the restore, and would leave a replaced topic incomplete. @throws CliError */
+export async function verifyFiles(store: Store, topics: readonly TopicPlan[], { clock, line }: Pace): Promise<void> {
+  refuse([...(await damageIn(store, logsOf(topics), new Pace(clock, line))).faults.values()]);
+}

@@ -1,0 +1,123 @@
+/** The offsets and settings of groups in a restore. */
+import { groupBy } from "../../../platform/base/group-by.js";
+import { NO_UUID } from "../../../platform/base/ids.js";
+import { OffsetCommitKey, OffsetCommitValue } from "../../../protocol/wire/internal/offset-commit.js";
+import { decodeKey, decodeVersioned, OFFSET_COMMIT_KEY, prefixOf } from "../../../protocol/wire/internal/prefix.js";
+import { ProtocolError } from "../../../protocol/wire/schema.js";
+import { eachRecord, type RecordView } from "../../../protocol/records/record.js";
+import { awaitCoordinator } from "../../copy/await-coordinator.js";
+import { type Committed, isOtherType, offsetsOf } from "../../copy/groups.js";
+import type { Side } from "../../../client/cluster/side.js";
+import { CliError } from "../../../client/cluster/errors.js";
+import { withCoordinator } from "../../groups/coordinator.js";
+import { membershipOf } from "../../groups/members.js";
+import { addSettings } from "../../groups/settings.js";
+import { partitionKey } from "../../../client/cluster/topic-partition.js";
+import { eachAtOnce } from "../at-once.js";
+import { type Manifest, OFFSETS_TOPIC, type StoredGroup, type StoredGroupSettings } from "../manifest.js";
+import type { Store } from "../store/store.js";
+import { type Placed, restoreAgain } from "./advice.js";
+import { committedBatches, cutOf, mayLackKeys } from "./committed.js";
+
+/** Replays the commits up to that time, so those of a transaction count if its records do. `isExact` false: compaction has removed some, and offsets may be older. */
+export async function groupsAt(store: Store, manifest: Manifest, untilMs: number) {
+  const ids = new Map(manifest.topics.map(({ name, id }) => [name, id]));
+  const offsets = new Map<string, Committed & { readonly group: string }>();
+  const replay = ({ key, value }: RecordView) => {
+    if (key === null || prefixOf(key) > OFFSET_COMMIT_KEY) return;
+    const { group, topic, partition } = decodeKey(OffsetCommitKey, key);
+    const name = `${partition} ${topic} ${group}`;
+    const found = value && decodeVersioned(OffsetCommitValue, value, "read-last");
+    if (found === null || (found.topicId !== NO_UUID && found.topicId !== ids.get(topic))) offsets.delete(name);
+    else offsets.set(name, { group, topic, partition, offset: Number(found.offset), metadata: found.metadata });
+  };
+  let isExact = true;
+  await eachAtOnce(
+    manifest.logs.filter(({ topic }) => topic === OFFSETS_TOPIC),
+    async (log) => {
+      const cut = await cutOf(store, log, untilMs);
+      isExact &&= !mayLackKeys(cut);
+      for await (const { batches } of committedBatches(store, cut, log.start))
+        for (const { bytes } of batches)
+          for (const record of eachRecord(bytes))
+            try {
+              replay(record);
+            } catch (error) {
+              if (!(error instanceof ProtocolError)) throw error; // coordinators skip such a record too
+            }
+    },
+  );
+  const groups = [...groupBy([...offsets.values()], (one) => one.group)].map(([group, some]) => ({
+    group,
+    offsets: some,
+  }));
+  const shared = manifest.groups.filter(({ type }) => type === "share"); // their history is in no backup
+  const others = groups.filter(({ group }) => !shared.some((one) => one.group === group));
+  return { groups: [...others, ...shared], isExact };
+}
+
+/** @throws CliError if there are groups, and the cluster cannot create the topic for their offsets */
+export async function requireCoordinator(
+  side: Side,
+  [first]: readonly StoredGroup[],
+  options: Placed,
+  warn: (text: string) => void,
+): Promise<void> {
+  if (first === undefined) return;
+  const command = restoreAgain(options, {
+    with: options.with?.filter((part) => part !== "groups"),
+    without: [...(options.without ?? []), "groups"],
+  });
+  const cause = await awaitCoordinator(side, first.group, { warn, wayOut: `${command} leaves their offsets out` });
+  if (cause !== null) throw new CliError(`nothing was restored: ${cause}`);
+}
+
+/** Those that have members in the target. @throws CliError for one that has another type there */
+export async function activeGroups(side: Side, groups: readonly StoredGroup[]): Promise<readonly string[]> {
+  const active: string[] = [];
+  await eachAtOnce(groups, async (stored) => {
+    const { group } = stored;
+    const there = await side.run((client) => withCoordinator(client, group, (at) => membershipOf(at, group)));
+    if (isOtherType(stored, there))
+      throw new CliError(
+        `nothing was restored: group ${group} is a share group in only one of backup and cluster; delete it, or use --without groups`,
+      );
+    if (there.members.length > 0) active.push(group);
+  });
+  return active.sort();
+}
+
+/** kept: it has read on since an earlier run of this restore. active: it has members, and was left alone. */
+export type GroupState = "restored" | "kept" | "active";
+
+/** @param resumed topics that an earlier run had begun: there no offset is moved back */
+export async function restoreGroups(side: Side, groups: readonly StoredGroup[], resumed: ReadonlySet<string>) {
+  const states = new Map<string, GroupState>();
+  await eachAtOnce(groups, async (stored) => {
+    const { group, offsets } = stored;
+    const { read, write } = offsetsOf(stored);
+    const state = await side.run((client) =>
+      withCoordinator(client, group, async (at): Promise<GroupState> => {
+        if ((await membershipOf(at, group)).members.length > 0) return "active";
+        const own = new Map((await read(at, group)).map((one) => [partitionKey(one), one.offset]));
+        const changes = offsets.filter(
+          (one) => !resumed.has(one.topic) || (own.get(partitionKey(one)) ?? -1) <= one.offset,
+        );
+        if (changes.length > 0) await write(at, group, changes);
+        return changes.length < offsets.length ? "kept" : "restored";
+      }),
+    );
+    states.set(group, state);
+  });
+  return groups.map(({ group, offsets }) => ({ group, offsets: offsets.length, state: states.get(group) }));
+}
+
+/** A setting that a group has in the target stays. @returns why some were refused */
+export async function restoreGroupSettings(side: Side, all: readonly StoredGroupSettings[]) {
+  const refusals: string[] = [];
+  await eachAtOnce(all, async ({ group, settings }) => {
+    const refusal = await side.run((client) => addSettings(client, group, new Map(Object.entries(settings))));
+    if (refusal !== null) refusals.push(refusal);
+  });
+  return refusals.sort();
+}

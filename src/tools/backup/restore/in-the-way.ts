@@ -1,0 +1,113 @@
+/** Topics of the cluster that have other records than the backup: the ways around them, and what --replace checks before it deletes them. */
+import { counted } from "../../../platform/base/counted.js";
+import { allowedBy, errorOf } from "../../../client/cluster/missing-right.js";
+import { isAuthorized } from "../../../client/cluster/authorized-operations.js";
+import { withClusterClient } from "../../../client/cluster/cluster-client.js";
+import type { Side } from "../../../client/cluster/side.js";
+import { CliError } from "../../../client/cluster/errors.js";
+import { timeText } from "../../../cli/options.js";
+import { countRecords, lossTable, lossText, type TopicLoss } from "../../common/loss.js";
+import { quoted, someNames } from "../../../platform/format/text.js";
+import type { Header } from "../manifest.js";
+import type { Store } from "../store/store.js";
+import { beside, type Placed, restoreAgain } from "./advice.js";
+import { deletedBefore, type DeletedTopic } from "./deleted-topics.js";
+import type { TopicPlan } from "./plan.js";
+
+/** What a restore does to each topic. The right to create it is checked with its settings. */
+const RIGHTS = ["write", "alter", "alter-configs"] as const;
+
+export const replacedIn = <T extends TopicPlan>(topics: readonly T[]): readonly T[] =>
+  topics.filter(({ action }) => action === "replace");
+
+interface Context {
+  readonly options: Placed;
+  readonly header: Header;
+  readonly there: ReadonlySet<string | null>;
+}
+
+/** The harmless ways come first, and --replace only as a dry run. @throws CliError */
+export async function refuseInTheWay(side: Side, store: Store, topics: readonly TopicPlan[], context: Context) {
+  const { options, header, there } = context;
+  const inTheWay = replacedIn(topics);
+  const [first] = inTheWay;
+  if (first === undefined || options.replace === true) return;
+  // If the cluster's topic is not the chosen backup's, that backup already has the deleted one.
+  const deleted = (await deletedBefore(store, header, options)).filter(({ name }) =>
+    topics.every(({ stored }) => stored.name !== name || side.topicId(name) === stored.id),
+  );
+  const remade = deleted.find(({ name }) => name === first.stored.name);
+  const former = remade?.isRecent === true && topics.length === 1 ? { backup: remade.last.id } : null;
+  const names = inTheWay.map(({ name, stored }) => {
+    const count = side.partitionCount(name);
+    return count === stored.partitions ? name : `${name} (${counted(count, "partition")}, not ${stored.partitions})`;
+  });
+  const isLacking = ({ action, cuts }: TopicPlan) =>
+    action === "create" || (action !== "replace" && cuts.some(({ log, end }) => end > log.start));
+  const lacking = topics.filter(isLacking).map(({ name }) => name);
+  const ways = [
+    ...(lacking.length === 0
+      ? []
+      : [`${restoreAgain(options, { topics: lacking })} restores only ${someNames(lacking)}, and deletes nothing`]),
+    ...waysToDeleted(deleted, context),
+    `${restoreAgain(options, beside(first.stored.name, there))} restores ${remade === undefined ? first.stored.name : `only the new ${remade.name}, as of ${timeText(header.pointMs)},`} beside the living topic`,
+    "an interrupted restore goes on with the --backup and --until that it began with",
+    `--replace deletes ${someNames(inTheWay.map(({ name }) => name))}, also the records that are newer than the backup; ${restoreAgain(options, { ...former, replace: true, dryRun: true })} counts them${former === null ? "" : ", for a restore of the deleted topic"}`,
+  ];
+  const refusal = `nothing was restored: this cluster has other records or partitions in ${someNames(names)}`;
+  throw new CliError([refusal, ...ways].join("\n  "));
+}
+
+/** For the latest deletions only: one command for the topics that are gone, and one for a topic that was made anew. */
+function waysToDeleted(deleted: readonly DeletedTopic[], { options, there }: Context): readonly string[] {
+  const gone = deleted.filter(({ name }) => !there.has(name));
+  const remade = deleted.find(({ name }) => there.has(name));
+  return deleted.flatMap((one) => {
+    const after = `deleted after ${timeText(one.last.pointMs)}`;
+    if (one === remade)
+      return `${restoreAgain(options, { ...beside(one.name, there), backup: one.last.id })} restores the ${one.name} that was ${after}, beside the one that was made anew`;
+    if (one !== gone[0]) return [];
+    const names = gone.filter(({ last }) => last === one.last).map(({ name }) => name);
+    return `${restoreAgain(options, { topics: names })} restores only ${someNames(names)}, ${after}, and deletes nothing`;
+  });
+}
+
+/** A restore that fails for a right, on any topic, would leave those empty that it has deleted. @param topics that exist. @throws CliError */
+export async function checkRights(side: Side, topics: readonly TopicPlan[]): Promise<void> {
+  if (topics.length === 0) return;
+  const replaced = new Set(replacedIn(topics).map(({ name }) => name));
+  const names = topics.map(({ name }) => name);
+  const described = await side.run(async (client) => {
+    const found = (await client.metadata(names, "with-rights")).topics;
+    const unknown = found.find(({ errorCode }) => errorCode !== 0);
+    if (unknown !== undefined) throw errorOf(`topic ${unknown.name}`, unknown); // a broker may be behind
+    return found;
+  });
+  for (const one of described) {
+    const name = one.name ?? "";
+    const needed = replaced.has(name) ? (["delete", ...RIGHTS] as const) : RIGHTS;
+    const lacking = needed.filter((right) => !isAuthorized(one.topicAuthorizedOperations, right));
+    if (lacking.length === 0) continue;
+    const advice = allowedBy(`--topic ${quoted(name)} ${lacking.map((right) => `--operation ${right}`).join(" ")}`);
+    throw new CliError(`nothing was deleted: this user may not restore ${name}${advice}`);
+  }
+}
+
+export function countReplaced(side: Side, topics: readonly TopicPlan[]): Promise<readonly TopicLoss[]> {
+  const names = replacedIn(topics).map(({ name }) => name);
+  if (names.length === 0) return Promise.resolve([]);
+  return side.run((client) => withClusterClient(client, (cluster) => countRecords(cluster, names)));
+}
+
+/** `payments with 1,200 records`. */
+export const deletedText = (losses: readonly TopicLoss[]): string =>
+  `${someNames(losses.map(({ topic }) => topic))} with ${lossText(losses)}`;
+
+/** @param state what the restore brings in their place */
+export const replaceQuestion = (losses: readonly TopicLoss[], state: string, notes: readonly string[]): string =>
+  [
+    lossTable(losses),
+    "",
+    `These records and the offsets of their groups are deleted for good. The topics come back ${state}.`,
+    ...notes.map((one) => `note: ${one}`),
+  ].join("\n");

@@ -1,0 +1,208 @@
+/** Finds out all that a restore is going to do, and refuses it before anything has changed. */
+import { groupBy } from "../../../platform/base/group-by.js";
+import type { Uuid } from "../../../platform/base/ids.js";
+import { UNDER_PRESSURE } from "../../cluster/settings.js";
+import { originOf } from "../../copy/batches.js";
+import type { Side } from "../../../client/cluster/side.js";
+import { TargetLog } from "../../copy/target-log.js";
+import { CliError } from "../../../client/cluster/errors.js";
+import { timeText } from "../../../cli/options.js";
+import type { Ask } from "../../../cli/output/confirm.js";
+import { someNames } from "../../../platform/format/text.js";
+import { partitionKey } from "../../../client/cluster/topic-partition.js";
+import { eachAtOnce } from "../at-once.js";
+import { patiently } from "../leaders.js";
+import {
+  isInternal,
+  type Manifest,
+  OFFSETS_TOPIC,
+  type StoredGroup,
+  type StoredGroupSettings,
+  type StoredTopic,
+} from "../manifest.js";
+import { CLUSTER_PARTS, isWanted, type WantedParts } from "../parts.js";
+import { within } from "../point.js";
+import type { Store } from "../store/store.js";
+import type { Placed, Places } from "./advice.js";
+import { type ClusterPlan, planCluster } from "./cluster.js";
+import { type Cut, cutOf } from "./committed.js";
+import { compareWithEarlier } from "./earlier.js";
+import { activeGroups, groupsAt, requireCoordinator } from "./groups.js";
+import { refuseInTheWay } from "./in-the-way.js";
+import { resumeAt } from "./log-restore.js";
+import { isEmptiedBy, type LeftOut, leftOutBy, refuseShortfall, shortfallNotes } from "./shortfall.js";
+
+export interface RestoreOptions extends WantedParts {
+  readonly backup?: string | undefined;
+  /** The id of the cluster whose backups count. Unlike `backup`, it accepts no shortfall. */
+  readonly cluster?: string | undefined;
+  readonly untilMs?: number | undefined;
+  readonly replicas?: number | undefined;
+  readonly sameRetention?: boolean | undefined;
+  readonly throttle?: number | undefined;
+  readonly dryRun?: boolean | undefined;
+  /** False: it begins although the size of the files does not fit. */
+  readonly sizeCheck?: boolean | undefined;
+  readonly places?: Places;
+  /** Before --replace deletes anything. */
+  readonly ask?: Ask;
+  readonly isStopped?: () => boolean;
+}
+
+export interface PlannedCut extends Cut {
+  /** All below it is restored already, or not in the backup. */
+  readonly from: number;
+  readonly leftOut: LeftOut;
+}
+
+export interface TopicPlan {
+  readonly stored: StoredTopic;
+  /** In the target. */
+  readonly name: string;
+  readonly cuts: readonly PlannedCut[];
+  /** By --until it gets no record, though the backup has some. */
+  readonly isEmptied: boolean;
+  /** What its batches are marked with: the same for the same records. */
+  readonly origin: number;
+  /** fill: it exists without records. resume: an earlier run has begun it. */
+  readonly action: "create" | "fill" | "resume" | "replace";
+  readonly existing: Uuid | null;
+}
+
+export interface Plan {
+  readonly manifest: Manifest;
+  /** Infinity: the backup's own point. */
+  readonly untilMs: number;
+  readonly topics: readonly TopicPlan[];
+  readonly groups: readonly StoredGroup[];
+  readonly groupSettings: readonly StoredGroupSettings[];
+  readonly cluster: readonly ClusterPlan[];
+  /** The defaults of all brokers that the cluster gets. */
+  readonly addedSettings: ReadonlyMap<string, string>;
+  readonly notes: readonly string[];
+}
+
+export async function planRestore(
+  side: Side,
+  store: Store,
+  manifest: Manifest,
+  options: Placed,
+  warn: (text: string) => void,
+): Promise<Plan> {
+  const { header } = manifest;
+  const untilMs = (options.untilMs ?? Infinity) < header.pointMs ? (options.untilMs as number) : Infinity;
+  const notes = [...header.warnings];
+  if (options.untilMs !== undefined && options.untilMs > header.pointMs)
+    notes.push(`the backup ends at ${timeText(header.pointMs)}, before --until: later records are not in it`);
+  const absentParts = CLUSTER_PARTS.filter((part) => manifest.cluster[part] === null && options.with?.includes(part));
+  const lacking = new Set([...header.without.filter((part) => isWanted(part, options)), ...absentParts]);
+  if (lacking.size > 0) notes.push(`the backup has no ${[...lacking].join(", ")}`);
+  if (header.scope !== null && options.topics === null)
+    notes.push(`the backup was made with --topic, and has only ${someNames(header.scope)}`);
+  if (!isWanted("topics", options) && isWanted("groups", options) && manifest.groups.length > 0)
+    notes.push("no offsets of groups are restored: they only come with their topics");
+
+  if (isInternal(options.as)) throw new CliError(`${options.as} is an internal topic: choose another name`);
+  const all = manifest.topics.filter(({ name }) => name !== OFFSETS_TOPIC);
+  const absent = options.topics?.find((name) => !all.some((one) => one.name === name));
+  if (absent !== undefined) throw new CliError(`backup ${header.id} has no topic ${absent}`);
+  const chosen = isWanted("topics", options) ? all.filter(({ name }) => options.topics?.includes(name) !== false) : [];
+  const there = (await side.describe(null)).filter((one) => !one.isInternal);
+  const names = new Set(there.map(({ name }) => name));
+  const topics = await planTopics(side, store, { manifest, untilMs, chosen, options, there: names });
+  const context = { options, backup: header.id, there: names };
+  if (untilMs < Infinity) {
+    notes.push(...(await compareWithEarlier(store, manifest, topics, { ...options, untilMs })));
+    refuseShortfall(topics, untilMs, context);
+    notes.push(...shortfallNotes(topics, context));
+  }
+  await refuseInTheWay(side, store, topics, { ...context, header });
+
+  const history =
+    !isWanted("groups", options) || topics.length === 0
+      ? { groups: [], isExact: true }
+      : untilMs === Infinity
+        ? { groups: manifest.groups, isExact: true }
+        : await groupsAt(store, manifest, untilMs);
+  if (!history.isExact)
+    notes.push(
+      "the commits of groups were compacted before the backup: offsets may be older than at --until, or missing",
+    );
+  const ends = new Map(topics.flatMap(({ cuts }) => cuts.map(({ log, end }) => [partitionKey(log), { offset: end }])));
+  const groups = within(history.groups, ends).map(({ offsets, ...group }) => ({
+    ...group,
+    offsets: offsets.map((one) => ({ ...one, topic: options.as ?? one.topic })),
+  }));
+  const shared = someNames(groups.filter(({ type }) => type === "share").map(({ group }) => group));
+  if (shared !== "")
+    notes.push(
+      `share group ${shared} goes on at its start offsets${untilMs < Infinity ? " of the backup's time, not of --until" : ""}: records beyond them come again, with new delivery counts`,
+    );
+  const groupSettings = manifest.groupSettings.filter(
+    ({ group }) =>
+      isWanted("groups", options) && (options.topics === null || groups.some((one) => one.group === group)),
+  );
+  await requireCoordinator(side, groups, options, warn);
+  const active = await activeGroups(side, groups);
+  if (active.length > 0)
+    throw new CliError(
+      `nothing was restored: consumers are running in ${someNames(active)}; stop them, or use --without groups`,
+    );
+
+  // A topic that is resumed may as well have been restored into a living cluster.
+  const isLiving = there.some(({ name }) => !topics.some((one) => one.name === name && one.action === "fill"));
+  const parts = CLUSTER_PARTS.filter((part) => isWanted(part, options) && (!isLiving || options.with?.includes(part)));
+  const spared = CLUSTER_PARTS.filter(
+    (part) =>
+      !options.without?.includes(part) && !parts.includes(part) && Object.keys(manifest.cluster[part] ?? {}).length > 0,
+  );
+  if (options.topics === null && spared.length > 0)
+    notes.push(
+      `this cluster may be in use, so it gets no ${spared.join(", ")}; --with ${spared.join(",")} adds those that it lacks`,
+    );
+  const { plans: cluster, addedSettings } = await planCluster(side, manifest.cluster, parts);
+  const deleting = [...addedSettings].filter(([name, value]) =>
+    name === UNDER_PRESSURE ? value === "delete" : isLiving && /^log\.(retention\.|cleanup\.policy)/.test(name),
+  );
+  if (deleting.length > 0)
+    notes.push(
+      `the cluster gets ${deleting.map((one) => one.join("=")).join(", ")} from the backup, which can delete records of any topic that has no value of its own`,
+    );
+  return { manifest, untilMs, topics, groups, groupSettings, cluster, addedSettings, notes };
+}
+
+async function planTopics(
+  side: Side,
+  store: Store,
+  given: {
+    readonly manifest: Manifest;
+    readonly untilMs: number;
+    readonly chosen: readonly StoredTopic[];
+    readonly there: ReadonlySet<string | null>;
+    readonly options: RestoreOptions;
+  },
+): Promise<readonly TopicPlan[]> {
+  const { manifest, untilMs, options } = given;
+  const logs = groupBy(manifest.logs, (log) => log.topic);
+  const plans: TopicPlan[] = [];
+  for (const stored of given.chosen) {
+    const name = options.as ?? stored.name;
+    const origin = originOf(`${manifest.header.id} ${stored.id} ${untilMs}`);
+    const existing = given.there.has(name) ? side.topicId(name) : null;
+    const fits = existing !== null && side.partitionCount(name) === stored.partitions;
+    const all: (Cut & Pick<PlannedCut, "leftOut">)[] = [];
+    const ends: (number | null)[] = [];
+    await eachAtOnce(logs.get(stored.name) ?? [], async (log, lane) => {
+      const cut = await cutOf(store, log, untilMs);
+      all[log.partition] = { ...cut, leftOut: await leftOutBy(store, cut) };
+      if (!fits) return;
+      const target = new TargetLog(side, { topic: name, partition: log.partition, topicId: existing }, origin, lane);
+      ends[log.partition] = (await patiently(side, target.place, () => resumeAt(target, cut)))?.end ?? null;
+    });
+    const isInTheWay = existing !== null && (!fits || ends.includes(null));
+    const action = existing === null ? "create" : isInTheWay ? "replace" : ends.some(Boolean) ? "resume" : "fill";
+    const cuts = all.map((cut, i) => ({ ...cut, from: Math.max(cut.log.start, isInTheWay ? 0 : (ends[i] ?? 0)) }));
+    plans.push({ stored, name, cuts, isEmptied: await isEmptiedBy(store, cuts), origin, action, existing });
+  }
+  return plans;
+}

@@ -1,0 +1,202 @@
+/**
+ * `kontiki restore`: brings a backup into a running cluster, with the same offsets. Nothing is stored but the target's logs, so the same command goes on after an interruption.
+ *
+ *   checks    choose.ts ──▶ plan.ts ──▶ files.ts ──▶ shape.ts ──▶ room.ts ──▶ the question of in-the-way.ts
+ *   changes   topics without retention ──▶ log-restore.ts ──▶ their retention ──▶ groups.ts ──▶ compare.ts ──▶ cluster.ts
+ */
+import type { Uuid } from "../../../platform/base/ids.js";
+import { initCodecs } from "../../../protocol/records/codecs.js";
+import { type KafkaClient, Retriable } from "../../../client/cluster/kafka-client.js";
+import { UNDER_PRESSURE } from "../../cluster/settings.js";
+import { RoomGate, Stopped } from "../../copy/room-gate.js";
+import { Side } from "../../../client/cluster/side.js";
+import { TargetLog } from "../../copy/target-log.js";
+import { checkTarget } from "../../copy/topics.js";
+import { CliError } from "../../../client/cluster/errors.js";
+import { timeText } from "../../../cli/options.js";
+import { eachAtOnce, type Line, Pace } from "../at-once.js";
+import { readManifest } from "../catalog.js";
+import { sum } from "../manifest.js";
+import type { Store } from "../store/store.js";
+import { listingAt, type Placed, storeWords } from "./advice.js";
+import { chooseFrom, refusalsIn, requireCluster } from "./choose.js";
+import { chunksOf } from "./committed.js";
+import { type Compared, differences, extentOf } from "./compare.js";
+import { checkFiles, verifyFiles } from "./files.js";
+import { restoreGroups, restoreGroupSettings } from "./groups.js";
+import { checkRights, countReplaced, deletedText, replacedIn, replaceQuestion } from "./in-the-way.js";
+import { restoreLog } from "./log-restore.js";
+import { type Plan, type PlannedCut, planRestore, type RestoreOptions } from "./plan.js";
+import { Progress, throwIfStopped, untilStopped } from "./progress.js";
+import { restoreResult, stateText } from "./report.js";
+import { pressedTopics, pressureNote, requireRoom } from "./room.js";
+import { newTopic, shape, type Shaped } from "./shape.js";
+import { configure, createTopic, deleteTopic } from "./topics.js";
+
+interface Job {
+  readonly side: Side;
+  readonly store: Store;
+  readonly pace: Pace;
+  readonly options: Placed;
+}
+
+export async function restore(client: KafkaClient, store: Store, given: RestoreOptions, line: Line) {
+  const { clock } = client.reach;
+  const options = { places: { store: storeWords(store), cluster: [] }, ...given };
+  const job = { side: new Side("cluster", client), store, pace: new Pace(clock, line, given.throttle), options };
+  try {
+    const checked = await untilStopped(checkAll(job), clock, options).catch((error: unknown) => {
+      throw error instanceof Stopped ? new Stopped(`nothing was restored: ${error.message}`) : error;
+    });
+    const { plan, deleted } = checked;
+    if (options.dryRun === true) return restoreResult(plan, null, { ...checked, spentMs: job.pace.spentMs });
+
+    const progress = new Progress(plan, options);
+    const done = await untilStopped(carryOut(job, checked, progress), clock, options).catch((error: unknown) => {
+      line.warn(progress.leftBehind());
+      throw error;
+    });
+    return restoreResult(plan, done, { notes: done.notes, deleted, spentMs: job.pace.spentMs });
+  } finally {
+    job.side.close();
+  }
+}
+
+/** Changes nothing. */
+async function checkAll(job: Job) {
+  const { side, store, pace, options } = job;
+  await initCodecs();
+  const chosen = await chooseFrom(store, options);
+  for (const note of chosen.notes) pace.line.warn(note);
+  const manifest = await readManifest(store, chosen.id);
+  requireCluster(manifest.header, options);
+  const refusals = await refusalsIn(store, manifest.header, options);
+  for (const note of refusals) pace.line.warn(note);
+  await checkTarget(side);
+  const planning = planRestore(side, store, manifest, options, (text) => pace.line.warn(text));
+  const planned = await pace.during(planning, "looking at the cluster");
+  const plan = { ...planned, notes: [...chosen.notes, ...refusals, ...planned.notes] };
+  await pace.during(checkFiles(store, plan.topics), "looking at the files");
+  const { topics, notes } = await checkTopics(job, plan);
+  await checkRights(side, replacedIn(topics));
+  const isDeleting = replacedIn(topics).length > 0 && options.dryRun !== true;
+  if (isDeleting) await verifyFiles(store, topics, pace);
+  const deleted = await countReplaced(side, topics);
+  if (isDeleting) {
+    pace.line.warn(`--replace deletes ${deletedText(deleted)}`);
+    if ((await options.ask?.(replaceQuestion(deleted, stateText(plan), notes))) === false)
+      throw new CliError("nothing was restored, and nothing was deleted");
+  }
+  throwIfStopped(options);
+  return { plan, topics, notes, deleted };
+}
+
+async function checkTopics({ side, pace, options }: Job, plan: Plan) {
+  const { topics, notes } = await pace.during(shape(side, plan, options), "checking topics");
+  const aboutRoom = await pace.during(requireRoom(side, topics, options), "looking for room");
+  return { topics, notes: [...plan.notes, ...notes, ...aboutRoom] };
+}
+
+async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>, progress: Progress) {
+  const { side, pace, options } = job;
+  const { plan } = checked;
+  const parts = plan.cluster.length === 0 ? "" : ` --with ${plan.cluster.map(({ part }) => part).join(",")}`;
+  const until = plan.untilMs === Infinity ? "" : ` --until ${timeText(plan.untilMs)}`;
+  pace.line.warn(
+    `restoring with --backup ${plan.manifest.header.id}${until}${parts}; with that, an interrupted restore goes on`,
+  );
+  const settings = plan.cluster.find(({ part, added }) => part === "settings" && added > 0);
+  await settings?.carryOut(); // first: topics have their defaults from them
+  const { topics, notes } = settings === undefined ? checked : await checkTopics(job, plan);
+
+  await pace.during(prepareTopics(side, topics, progress), "creating topics");
+  const work = topics.flatMap((topic) => topic.cuts.map((cut) => ({ topic, cut, topicId: side.topicId(topic.name) })));
+  const records = await appendRecords(job, work);
+  const pressed = await pressedTopics(side, topics);
+  const isKept = (topic: Shaped) => pressed.includes(topic) && options.sameRetention !== true;
+  await eachAtOnce(topics, async (topic) => {
+    const kept = isKept(topic) ? [[UNDER_PRESSURE, "keep"] as const] : [];
+    await configure(side, topic.name, new Map([...topic.settings.after, ...kept]));
+    progress.enter(topic.name, "complete");
+  });
+
+  const resumed = new Set(topics.filter(({ action }) => action === "resume").map(({ name }) => name));
+  const refusals = await restoreGroupSettings(side, plan.groupSettings);
+  const groups = await pace.during(restoreGroups(side, plan.groups, resumed), "committing the offsets of groups");
+  // Before the ACLs, which may take this user's rights away.
+  const found = await pace.during(compare(job, work, pressed), "comparing the cluster with the backup");
+  for (const one of plan.cluster) if (one.part !== "settings") await one.carryOut();
+  return {
+    records,
+    groups,
+    problems: [...refusals, ...found.problems],
+    notes: [...notes, ...(pressed.length === 0 ? [] : [pressureNote(pressed, options)]), ...found.notes],
+  };
+}
+
+/** Topics are deleted last, so that a refusal of any other costs no record. */
+async function prepareTopics(side: Side, topics: readonly Shaped[], progress: Progress): Promise<void> {
+  const replaced = replacedIn(topics);
+  const others = topics.filter(({ action }) => action !== "replace");
+  await eachAtOnce(others, async (topic) => {
+    progress.enter(topic.name, "incomplete");
+    if (topic.action === "create") await createTopic(side, newTopic(topic));
+    else await configure(side, topic.name, topic.settings.during);
+  });
+  if (replaced.length > 0) await checkRights(side, others); // a broker only tells them for topics that exist
+  await eachAtOnce(replaced, async (topic) => {
+    progress.enter(topic.name, "deleting");
+    if (topic.existing !== null) await deleteTopic(side, topic.name, topic.existing);
+    await createTopic(side, newTopic(topic));
+    progress.enter(topic.name, "incomplete");
+  });
+  await side.run(async () => {
+    await side.refresh(
+      topics.map(({ name }) => name),
+      0,
+    );
+    const old = replaced.find(({ name, existing }) => side.topicId(name) === existing);
+    if (old !== undefined) throw new Retriable(`a broker still has the old ${old.name}`);
+  });
+  const other = topics.find(({ name, stored }) => side.partitionCount(name) !== stored.partitions);
+  if (other !== undefined) throw new CliError(`a client has created ${other.name} meanwhile: stop it first`);
+}
+
+interface Work {
+  readonly topic: Shaped;
+  readonly cut: PlannedCut;
+  readonly topicId: Uuid;
+}
+
+const targetOf = (side: Side, { topic, cut, topicId }: Work, lane: number, gate?: RoomGate) =>
+  new TargetLog(side, { topic: topic.name, partition: cut.log.partition, topicId }, topic.origin, lane, gate);
+
+/** @returns how many, by topic */
+async function appendRecords({ side, store, pace, options }: Job, work: readonly Work[]) {
+  const warn = (text: string) => pace.line.warn(listingAt(options.places, text));
+  const gate = new RoomGate(side, { warn, isStopped: options.isStopped ?? (() => false) });
+  const total = sum(work, ({ cut }) => sum(chunksOf(cut), (one) => one.bytes));
+  const records = new Map<string, number>();
+  const appending = eachAtOnce(work, async (one, lane) => {
+    const appended = await restoreLog(store, targetOf(side, one, lane, gate), one.cut, pace);
+    records.set(one.topic.name, (records.get(one.topic.name) ?? 0) + appended);
+  });
+  await pace.during(appending, "restoring", () => pace.bytes / total);
+  return records;
+}
+
+async function compare({ side, options }: Job, work: readonly Work[], pressed: readonly Shaped[]) {
+  const compared: Compared[] = [];
+  await eachAtOnce([...work.entries()], async ([i, one], lane) => {
+    const { topic, cut } = one;
+    const target = targetOf(side, one, lane);
+    const isOverLimit = topic.settings.tooShort.length > 0 || pressed.includes(topic);
+    compared[i] = {
+      key: target.key,
+      wanted: { start: cut.log.start, end: cut.end },
+      found: await extentOf(target),
+      mayBeShortened: options.sameRetention === true && isOverLimit,
+    };
+  });
+  return differences(compared);
+}

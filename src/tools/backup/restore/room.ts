@@ -1,0 +1,66 @@
+/**
+ * Room for a restore. It is refused if its records do not fit, or would push out others. Where they only come near the reserve, which makes retention under pressure delete
+ * the restored records themselves, their topics keep that switched off.
+ */
+import { UNDER_PRESSURE } from "../../cluster/settings.js";
+import { checkRoom, surveyDisks } from "../../copy/disk-survey.js";
+import type { Side } from "../../../client/cluster/side.js";
+import { type Incoming, nearBytesOf } from "../../disks/room.js";
+import { CliError } from "../../../client/cluster/errors.js";
+import { someNames } from "../../../platform/format/text.js";
+import { sum } from "../manifest.js";
+import { alterTopic, listingAt, type Placed } from "./advice.js";
+import { replacedIn } from "./in-the-way.js";
+import type { PlannedCut } from "./plan.js";
+import type { Shaped } from "./shape.js";
+
+/** Of a file that is needed in part, the share of its offsets. */
+export function bytesToRestore({ log, from, end }: Pick<PlannedCut, "log" | "from" | "end">): number {
+  return sum(log.chunks, (chunk) => {
+    const offsets = Math.max(0, Math.min(end, chunk.end) - Math.max(from, chunk.base));
+    return Math.ceil((chunk.bytes * offsets) / (chunk.end - chunk.base));
+  });
+}
+
+/** @returns notes. @throws CliError */
+export async function requireRoom(side: Side, topics: readonly Shaped[], options: Placed): Promise<readonly string[]> {
+  if (options.sizeCheck === false) return [];
+  const replaced = replacedIn(topics).map(({ name }) => name);
+  const check = (isAtRisk: (topic: Shaped) => boolean) => {
+    const incoming = topics.flatMap((topic) =>
+      topic.cuts.map((cut): Incoming => {
+        const where = { topic: topic.name, partition: cut.log.partition };
+        return { ...where, bytes: bytesToRestore(cut), replicas: topic.replicas, isAtRisk: isAtRisk(topic) };
+      }),
+    );
+    return checkRoom(side, incoming, replaced);
+  };
+  const verdict = await check(() => false);
+  if (verdict.is === "short")
+    throw new CliError(
+      `nothing was restored: ${listingAt(options.places, verdict.text)}\n  the size includes aborted records: with --no-size-check the restore begins, and waits when it reaches that limit`,
+    );
+  if (verdict.is === "unknown") return [verdict.text];
+  const atRisk = topics.filter(({ settings }) => settings.isDeletedEarly);
+  if (options.dryRun !== true || atRisk.length === 0) return []; // a restore says at its end what it has found
+  const isNear = (await check((topic) => atRisk.includes(topic))).is === "short";
+  return isNear ? [pressureNote(atRisk, options)] : [];
+}
+
+/** The topics that would lose records as soon as they have their own settings again. */
+export async function pressedTopics(side: Side, topics: readonly Shaped[]): Promise<readonly Shaped[]> {
+  const atRisk = topics.filter(({ settings }) => settings.isDeletedEarly);
+  if (atRisk.length === 0) return [];
+  const { survey } = await surveyDisks(side, 0);
+  const near = ("disks" in survey ? survey.disks : []).filter((one) => one.freeBytes < nearBytesOf(one.reserveBytes));
+  const names = new Set(near.flatMap(({ replicas }) => Array.from(replicas.values(), ({ topic }) => topic)));
+  return atRisk.filter(({ name }) => names.has(name));
+}
+
+export function pressureNote(topics: readonly Shaped[], { sameRetention, places }: Placed): string {
+  const names = topics.map(({ name }) => name);
+  const near = `${someNames(names)}: the restore leaves a disk near its reserve`;
+  if (sameRetention === true) return `${near}, and ${UNDER_PRESSURE}=delete is going to delete records`;
+  const command = alterTopic(places, names[0] ?? "", "--config", `${UNDER_PRESSURE}=delete`);
+  return `${near}, so ${UNDER_PRESSURE} is set to keep, and producers have to wait once it is full; after you have made room, ${command} sets it back`;
+}

@@ -1,0 +1,78 @@
+/** Decides the settings of a restored topic: while its records arrive, and afterwards. Pure. */
+import { UNDER_PRESSURE } from "../../cluster/settings.js";
+import { retentionOf, settingsFor } from "../../copy/settings.js";
+import { isDeletedEarly } from "../../disks/room.js";
+import { durationText, sizeText } from "../../../platform/format/text.js";
+import { type StoredTopic, sum } from "../manifest.js";
+import { chunksOf, type Cut } from "./committed.js";
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 86_400_000;
+
+/** Null: the target's default. */
+export type Values = ReadonlyMap<string, string | null>;
+
+export interface TopicSettings {
+  readonly during: Values;
+  /** The changes at the end. */
+  readonly after: Values;
+  /** After them: by retention under pressure. */
+  readonly isDeletedEarly: boolean;
+  readonly leftOut: readonly string[];
+  /** Own settings of the topic in the target that the backup does not have. */
+  readonly removed: readonly string[];
+  /** Limits that would delete restored records at once. */
+  readonly tooShort: readonly { readonly name: string; readonly was: string; readonly why: string }[];
+}
+
+/**
+ * @param target.defaults all settings of a new topic there
+ * @param existing the names of the own settings of a topic that is filled
+ */
+export function settingsOf(
+  topic: StoredTopic,
+  cuts: readonly Cut[],
+  target: { readonly defaults: Values; readonly nowMs: number; readonly sameRetention: boolean },
+  existing: readonly string[],
+): TopicSettings {
+  const { kept, leftOut } = settingsFor(topic.settings, target.defaults);
+  const own = new Map(kept.map(({ name, value }) => [name, value]));
+  const inForce = new Map([...target.defaults, ...own]);
+  const chunks = cuts.flatMap(chunksOf);
+  const most = (values: readonly number[]) => values.reduce((a, b) => Math.max(a, b), 0);
+  const largest = most(chunks.map((one) => one.largestBatchBytes));
+  const lifted = new Map([
+    ["retention.ms", "-1"],
+    ["retention.bytes", "-1"],
+    ["segment.ms", String(Number.MAX_SAFE_INTEGER)], // or sparse records would each get a segment
+    ...(target.defaults.has(UNDER_PRESSURE) ? [[UNDER_PRESSURE, "keep"] as const] : []),
+    ...["max.message.bytes", "segment.bytes"]
+      .filter((name) => Number(inForce.get(name)) < largest)
+      .map((name) => [name, String(2 * largest)] as const), // a batch that is cut is compressed again
+  ]);
+  const after = new Map([...lifted.keys()].map((name) => [name, own.get(name) ?? null]));
+
+  const retention = retentionOf(inForce);
+  const ageMs = most(chunks.map(({ oldestMs }) => target.nowMs - (oldestMs ?? Infinity)));
+  const neededMs = ageMs + Math.min(DAY_MS, retention.ms / 2);
+  const bytes = most(cuts.map((cut) => sum(chunksOf(cut), (one) => one.bytes)));
+  const limits = [
+    ["retention.ms", retention.ms, neededMs, HOUR_MS, `records up to ${durationText(ageMs)} old`],
+    ["retention.bytes", retention.bytes, bytes, 2 ** 20, `up to ${sizeText(bytes)} in a partition`],
+  ] as const;
+  const tooShort = limits.flatMap(([name, limit, needed, step, why]) => {
+    if (needed <= limit) return [];
+    if (!target.sameRetention) after.set(name, String(Math.ceil(needed / step) * step));
+    return [{ name, was: String(limit), why }];
+  });
+  const removed = existing.filter((name) => !own.has(name));
+  const during = new Map([...removed.map((name) => [name, null] as const), ...own, ...lifted]);
+  return {
+    during,
+    after,
+    isDeletedEarly: isDeletedEarly(inForce),
+    removed,
+    leftOut: leftOut.map(({ name }) => name),
+    tooShort,
+  };
+}

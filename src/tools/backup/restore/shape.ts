@@ -1,0 +1,53 @@
+/** Decides the replicas and settings of restored topics, and has the cluster check them. */
+import { counted } from "../../../platform/base/counted.js";
+import { UNDER_PRESSURE } from "../../cluster/settings.js";
+import type { Side } from "../../../client/cluster/side.js";
+import { someNames } from "../../../platform/format/text.js";
+import { topicSettings } from "../cluster-state.js";
+import { alterTopic, type Placed } from "./advice.js";
+import type { Plan, TopicPlan } from "./plan.js";
+import { settingsOf, type TopicSettings } from "./settings.js";
+import { checkTopic, defaultsOf } from "./topics.js";
+
+export type Shaped = TopicPlan & { readonly replicas: number; readonly settings: TopicSettings };
+
+export const newTopic = ({ name, stored, replicas, settings }: Shaped) => ({
+  name,
+  partitions: stored.partitions,
+  replicas,
+  settings: settings.during,
+});
+
+export async function shape(side: Side, plan: Plan, options: Placed) {
+  const notes: string[] = [];
+  const [first] = plan.topics;
+  if (first === undefined) return { topics: [], notes };
+  const filled = plan.topics.filter(({ action }) => action === "fill");
+  const existing = filled.length === 0 ? null : await topicSettings(side, filled);
+  const ownOf = (topic: string) => existing?.get(topic)?.flatMap(({ name, isOwn }) => (isOwn ? name : [])) ?? [];
+  const coming = [...plan.addedSettings].filter(([name]) => name === UNDER_PRESSURE); // a dry run never sees it arrive
+  const defaults = new Map([...(await defaultsOf(side, first.name)), ...coming]);
+  const target = { defaults, nowMs: side.first.reach.clock.wallMs(), sameRetention: options.sameRetention === true };
+  const shaped: readonly Shaped[] = plan.topics.map((topic) => ({
+    ...topic,
+    replicas: options.replicas ?? Math.min(topic.stored.replicas, side.brokers.length),
+    settings: settingsOf(topic.stored, topic.cuts, target, ownOf(topic.name)),
+  }));
+  const isNew = ({ action }: TopicPlan) => action === "create" || action === "replace";
+  for (const one of shaped.filter(isNew)) await checkTopic(side, newTopic(one));
+  const fewer = shaped.filter((one) => isNew(one) && one.replicas < one.stored.replicas).map(({ name }) => name);
+  if (fewer.length > 0 && options.replicas === undefined)
+    notes.push(`${someNames(fewer)}: ${counted(side.brokers.length, "replica")} only, since no more brokers are up`);
+  for (const { name, settings } of shaped) {
+    if (settings.leftOut.length > 0) notes.push(`${name} is restored without ${settings.leftOut.join(", ")}`);
+    if (settings.removed.length > 0)
+      notes.push(`${name} loses its own ${settings.removed.join(", ")}, which it does not have in the backup`);
+    for (const { name: key, was, why } of settings.tooShort)
+      notes.push(
+        target.sameRetention
+          ? `${name} has ${why}, and its ${key}=${was} is going to delete some`
+          : `${name} has ${why}, so its ${key} is raised to ${settings.after.get(key)}; ${alterTopic(options.places, name, "--config", `${key}=${was}`)} sets it back`,
+      );
+  }
+  return { topics: shaped, notes };
+}

@@ -1,0 +1,72 @@
+/** Which backups follow one another, and which of them may go. Pure. All lists have the oldest first. */
+import { groupBy } from "../../platform/base/group-by.js";
+import { CliError } from "../../client/cluster/errors.js";
+import { someNames } from "../../platform/format/text.js";
+import type { Header, Measured } from "./manifest.js";
+import { type Part, PARTS } from "./parts.js";
+
+/** A backup stays if either says so. */
+export interface Keep {
+  readonly keep?: number | undefined;
+  readonly keepWithin?: number | undefined;
+}
+
+/** Whether the cluster has refused that part, or some of it. */
+export const wasRefused = ({ refused = [] }: Header, part: Part): boolean => refused.some((one) => one.part === part);
+
+/** The parts that --without has named. */
+export const unwantedIn = (header: Header): readonly Part[] =>
+  header.without.filter((part) => !wasRefused(header, part));
+
+/** Backups of another cluster, or of other topics or parts, are another series. */
+export const seriesIn = <H extends Header>(headers: readonly H[]): readonly (readonly H[])[] => [
+  ...groupBy(headers, (one) => JSON.stringify([one.clusterId, one.scope, unwantedIn(one)])).values(),
+];
+
+export const clusterOf = ({ clusterId }: Pick<Header, "clusterId">): string => clusterId ?? "unknown";
+export const byCluster = <H extends Header>(headers: readonly H[]) => groupBy(headers, clusterOf);
+
+/** @throws CliError if there is none */
+export function ofCluster<H extends Header>(headers: readonly H[], cluster: string): readonly H[] {
+  const clusters = byCluster(headers);
+  const own = clusters.get(cluster);
+  if (own === undefined)
+    throw new CliError(`there is no backup of cluster ${cluster}, only of ${someNames([...clusters.keys()])}`);
+  return own;
+}
+
+export const hasRecords = ({ recordBytes }: Measured): boolean => recordBytes > 0;
+
+/** The last backup with records, if the newest has none, and none of its topics: so it is when a cluster is set up again under its old id. */
+export function lastBeforeLoss(series: readonly Measured[]): Measured | undefined {
+  const [newest, full] = [series.at(-1), series.findLast(hasRecords)];
+  const ids = new Set(newest?.topics.map(({ id }) => id));
+  return full === newest || full?.topics.some(({ id }) => ids.has(id)) === true ? undefined : full;
+}
+
+/** The newest of a series always stays, and so does the last that has what all later ones lack. */
+function indispensable(series: readonly Measured[]): readonly (Header | undefined)[] {
+  return [
+    series.findLast(({ warnings }) => warnings.length === 0),
+    ...PARTS.map((part) => series.findLast((one) => !wasRefused(one, part))),
+    lastBeforeLoss(series),
+  ];
+}
+
+/** The topics that only the removed backups have, each with the last of them. A topic that was made anew is another. */
+export function lostTopics(removed: readonly Header[], left: readonly Header[]) {
+  const kept = new Set(left.flatMap(({ topics }) => topics.map(({ id }) => id)));
+  const lost = removed.flatMap(({ id: backup, clusterId, topics }) =>
+    topics.filter(({ id }) => !kept.has(id)).map(({ name, id }) => ({ topic: name, id, clusterId, backup })),
+  );
+  return [...new Map(lost.map((one) => [one.id, one])).values()];
+}
+
+export function expired(headers: readonly Measured[], { keep = 1, keepWithin = 0 }: Keep, nowMs: number) {
+  return seriesIn(headers)
+    .flatMap((series) => {
+      const staying = indispensable(series);
+      return series.slice(0, -Math.max(1, keep)).filter((one) => !staying.includes(one));
+    })
+    .filter(({ pointMs }) => keepWithin === 0 || nowMs - pointMs > keepWithin);
+}

@@ -1,0 +1,25 @@
+/** Opens the store that a command line names. */
+import { absolutePath, environment, homePath } from "../../../platform/host/process/process.js";
+import { UsageError } from "../../../client/cluster/errors.js";
+import { FolderStore } from "./folder.js";
+import type { StoreOptions } from "./options.js";
+import type { Store } from "./store.js";
+
+/**
+ * Creates nothing, and connects to nothing: the first call does.
+ *
+ * @param location a folder, or `s3://bucket/prefix`
+ * @throws UsageError
+ */
+export async function openStore(location: string, options: StoreOptions = {}): Promise<Store> {
+  if (/^\s*s3:\/\//i.test(location)) {
+    const { openBucket } = await import("./s3/bucket.js");
+    return openBucket(location, options, environment());
+  }
+  // A mistyped URL must not become a folder named `s3:` in a container that is about to end. One letter is a drive.
+  if (location.trim() === "" || /^\s*([a-z][a-z\d+.-]+:[/\\]|s3(:|\/\/))/i.test(location))
+    throw new UsageError(
+      "the place of a backup must be a folder or s3://bucket/prefix; --s3-endpoint names the server",
+    );
+  return new FolderStore(absolutePath(homePath(location)));
+}

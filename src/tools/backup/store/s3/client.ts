@@ -1,0 +1,137 @@
+/** Signed requests to one bucket, and how often they are tried. */
+import { createHash } from "node:crypto";
+import { backoffMs } from "../../../../platform/base/backoff.js";
+import type { HttpResponse } from "../../../../platform/host/http/client.js";
+import { SYSTEM_RANDOM } from "../../../../platform/host/random.js";
+import { StoreError } from "../store.js";
+import type { CredentialSource } from "./credentials.js";
+import { type ErrorResponse, notS3, responseFault, S3Fault } from "./errors.js";
+import { type Credentials, encodePath, encodeQuery, type Fields, sha256, sign } from "./sign.js";
+import type { Target } from "./target.js";
+import { readText, send, type Surroundings } from "./transport.js";
+import { WebIdentityKeys } from "./web-identity.js";
+import { elements } from "./xml.js";
+
+/** With about a minute of pauses between them, so that a backup outlasts a restart of the server. */
+export const ATTEMPTS = 10;
+const BACKOFF = { firstMs: 200, maxMs: 20_000 };
+/** For a server that has never responded: more likely a wrong endpoint than an outage. */
+const ATTEMPTS_UNREACHED = 3;
+/** Statuses with which servers refuse to replace or remove a locked object. */
+const REFUSALS: readonly number[] = [403, 409, 412];
+const NO_BODY = new Uint8Array(0);
+
+export interface S3Request {
+  readonly method: "GET" | "HEAD" | "PUT" | "POST" | "DELETE";
+  /** Below the prefix; null for the bucket itself. */
+  readonly key: string | null;
+  readonly permission: string;
+  readonly query?: Fields;
+  readonly headers?: Fields;
+  readonly body?: Uint8Array;
+}
+
+export class S3Client {
+  readonly origin: string;
+  /** Whether a response has named a version of an object. */
+  hasSeenVersions = false;
+  readonly #url: URL;
+  readonly #credentials: { current(): Promise<Credentials> };
+  #wasReached = false;
+
+  constructor(
+    readonly target: Target,
+    private readonly source: CredentialSource,
+    private readonly surroundings: Surroundings,
+  ) {
+    this.#url = new URL(target.url);
+    this.origin = this.#url.origin;
+    this.#credentials =
+      source.kind === "keys" ? { current: async () => source.keys } : new WebIdentityKeys(source, surroundings);
+  }
+
+  /** @param what such as `write s3://bucket/key`. @throws StoreError */
+  async retrying<T>(what: string, attempt: () => Promise<T>): Promise<T> {
+    for (let failures = 1; ; failures++) {
+      try {
+        return await attempt();
+      } catch (error) {
+        await this.pauseOrGiveUp(what, error, failures);
+      }
+    }
+  }
+
+  /** @param failures in a row, this one included. @throws StoreError, or `error` if it is no S3Fault */
+  async pauseOrGiveUp(what: string, error: unknown, failures: number): Promise<void> {
+    if (!(error instanceof S3Fault)) throw error;
+    const most = error.retry === "no" ? 1 : error.retry === "yes" || this.#wasReached ? ATTEMPTS : ATTEMPTS_UNREACHED;
+    if (failures >= most) {
+      const mayBeTls = error.code === "ECONNRESET" && !this.#wasReached && this.#url.protocol === "http:";
+      const tried = `${most > 1 ? ` (tried ${failures} times)` : ""}${mayBeTls ? "; if it uses TLS, write https://" : ""}`;
+      const code = REFUSALS.includes(error.status) ? "refused" : "failed";
+      throw new StoreError(code, `cannot ${what}: ${error.message}${tried}`);
+    }
+    if (failures === ATTEMPTS_UNREACHED || error.code === "ESTALLED")
+      this.surroundings.note(`cannot ${what} yet, trying again: ${error.message}`);
+    await this.surroundings.sleep(backoffMs(failures - 1, BACKOFF, SYSTEM_RANDOM.fraction()));
+  }
+
+  /** One attempt. @returns a response with a status of success, whose body is unread. @throws S3Fault */
+  async open(request: S3Request): Promise<HttpResponse> {
+    const { method, key, body = NO_BODY } = request;
+    const credentials = await this.#credentials.current();
+    const base = this.#url.pathname.replace(/\/$/, "");
+    const path = key === null ? base || "/" : `${base}/${encodePath(this.target.prefix + key)}`;
+    const query = encodeQuery(request.query ?? {});
+    // Not every server compares the signed SHA-256 with the body, and buckets with Object Lock ask for the MD5.
+    const md5 = method === "PUT" && { "content-md5": createHash("md5").update(body).digest("base64") };
+    const headers = { ...request.headers, ...md5, host: this.#url.host };
+    const unsigned = { method, path, query, headers, bodySha256: sha256(body) };
+    const response = await send(this.surroundings.http, {
+      method,
+      origin: this.origin,
+      path: query === "" ? path : `${path}?${query}`,
+      headers: sign(unsigned, credentials, this.target.region, this.surroundings.wallMs()),
+      body,
+    });
+    this.#wasReached = true;
+    this.hasSeenVersions ||= (response.header("x-amz-version-id") ?? "null") !== "null";
+    if (response.status >= 200 && response.status < 300) return response;
+    throw this.#fault(request, { ...response, xml: await readText(response, this.origin) }, credentials);
+  }
+
+  /** One attempt at a request whose response has only headers. @throws S3Fault */
+  async headers(request: S3Request): Promise<Pick<HttpResponse, "header">> {
+    const response = await this.open(request);
+    await readText(response, this.origin);
+    return response;
+  }
+
+  /**
+   * One attempt at a request whose response is XML. A page of a proxy, or half a list, must not pass for an empty one.
+   * @returns the inner XML of `root`. @throws S3Fault
+   */
+  async xml(request: S3Request, root: string): Promise<string> {
+    const response = await this.open(request);
+    const xml = await readText(response, this.origin);
+    const [inner] = elements(xml, root);
+    if (inner !== undefined) return inner;
+    // S3 sends its status before it has joined the parts of an upload, and an error after it.
+    if (xml.includes("<Error>")) throw this.#fault(request, { ...response, xml }, await this.#credentials.current());
+    if (xml.includes(`<${root}`) || /^\s*(<\?xml[^>]*>\s*)?$/.test(xml))
+      throw new S3Fault("", "yes", `the response of ${this.origin} is incomplete`);
+    throw notS3(this.origin, `no ${root}`);
+  }
+
+  close(): void {
+    this.surroundings.http.close();
+  }
+
+  #fault({ permission }: S3Request, response: ErrorResponse, credentials: Credentials): S3Fault {
+    const { bucket, region } = this.target;
+    const secrets = [credentials.sessionToken, credentials.secretAccessKey].filter((secret) => secret !== null);
+    const wallMs = this.surroundings.wallMs();
+    const { origin } = this;
+    return responseFault(response, { origin, bucket, region, from: this.source.from, permission, secrets, wallMs });
+  }
+}

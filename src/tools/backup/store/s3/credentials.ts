@@ -1,0 +1,83 @@
+/**
+ * Finds credentials in the order of AWS's tools: the profile of --s3-profile, keys in variables, a web identity token,
+ * the profile of AWS_PROFILE or the default one. No metadata service of a machine or container is asked.
+ */
+import { UsageError } from "../../../../client/cluster/errors.js";
+import { type Environment, type Profile, variable } from "./profile.js";
+import type { Credentials } from "./sign.js";
+import { configuredEndpoint, isAmazonS3 } from "./target.js";
+
+/** `from` names it in errors. */
+export type CredentialSource = { readonly from: string } & (
+  { readonly kind: "keys"; readonly keys: Credentials } | WebIdentity
+);
+
+export interface WebIdentity {
+  readonly kind: "web-identity";
+  readonly tokenFile: string;
+  readonly role: string;
+  readonly session: string;
+  readonly sts: URL;
+}
+
+/** With these a profile means another identity than that of its keys, or has none. */
+const UNSUPPORTED = ["role_arn", "sso_session", "sso_start_url", "credential_process", "login_session"] as const;
+const EXPORT = 'eval "$(aws configure export-credentials --format env)"';
+
+/** @param isProfileGiven on the command line. @throws UsageError */
+export function credentialSource(
+  environment: Environment,
+  profile: Profile,
+  isProfileGiven: boolean,
+): CredentialSource {
+  const sts = () => configuredEndpoint("sts", environment, profile);
+  const inVariables = (name: string) => variable(environment, `AWS_${name.replace(/^aws_/, "").toUpperCase()}`);
+  const inProfile = (name: string) => profile.values.get(name);
+
+  const ofVariables = isProfileGiven
+    ? null
+    : (keysIn("the AWS_* variables", inVariables) ?? webIdentityIn("AWS_WEB_IDENTITY_TOKEN_FILE", inVariables, sts));
+  const from = `profile ${profile.name}`;
+  const first = ofVariables ?? webIdentityIn(from, inProfile, sts);
+  if (first !== null) return first;
+  const unsupported = UNSUPPORTED.find((name) => profile.values.has(name));
+  if (unsupported !== undefined)
+    throw new UsageError(
+      `${from} uses ${unsupported}, which is not supported: put its keys into variables with ${EXPORT}`,
+    );
+  const keys = keysIn(from, inProfile);
+  if (keys !== null) return keys;
+  throw new UsageError(
+    isProfileGiven
+      ? `${from} has no aws_access_key_id and aws_secret_access_key${profile.unread}`
+      : `no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put them into [${profile.name}] of ~/.aws/credentials; for the role of an instance or container run ${EXPORT}${profile.unread}`,
+  );
+}
+
+type Lookup = (name: string) => string | undefined;
+
+function keysIn(from: string, lookup: Lookup): CredentialSource | null {
+  const [id, secret, token] = ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"].map(lookup);
+  if (id === undefined && secret === undefined) return null;
+  if (id === undefined || secret === undefined)
+    throw new UsageError(`${from}: ${id === undefined ? "AWS_ACCESS_KEY_ID" : "AWS_SECRET_ACCESS_KEY"} is missing`);
+  if (/[^!-~]/.test(id + (token ?? "")))
+    throw new UsageError(
+      `${from}: the access key id or session token has a space, a line break or a non-ASCII character`,
+    );
+  return { kind: "keys", from, keys: { accessKeyId: id, secretAccessKey: secret, sessionToken: token ?? null } };
+}
+
+function webIdentityIn(from: string, lookup: Lookup, endpoint: () => URL | null): CredentialSource | null {
+  const [tokenFile, role, session] = ["web_identity_token_file", "role_arn", "role_session_name"].map(lookup);
+  if (tokenFile === undefined) return null;
+  if (role === undefined)
+    throw new UsageError(`${from}: a web identity token needs a role in AWS_ROLE_ARN or role_arn`);
+  const sts = endpoint();
+  // AWS_ENDPOINT_URL is for all services, and is often set for S3 alone.
+  if (sts === null || isAmazonS3(sts))
+    throw new UsageError(
+      `${from}: missing AWS_ENDPOINT_URL_STS: the URL that exchanges the token for keys, which at Amazon is https://sts.REGION.amazonaws.com`,
+    );
+  return { kind: "web-identity", from: `role ${role}`, tokenFile, role, session: session ?? "kontiki-backup", sts };
+}

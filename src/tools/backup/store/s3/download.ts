@@ -1,0 +1,61 @@
+/** Reads an object or a range of it. A download that is cut goes on where it was, if the object is still the same. */
+import type { HttpResponse } from "../../../../platform/host/http/client.js";
+import { type Range, StoreError } from "../store.js";
+import type { S3Client } from "./client.js";
+import { ARCHIVED, notS3, S3Fault } from "./errors.js";
+import { chunksOf } from "./transport.js";
+
+/** @param name of the object, for errors */
+export async function* download(client: S3Client, key: string, name: string, range: Range): AsyncIterable<Uint8Array> {
+  let { start: position, end } = range;
+  let etag: string | null = null;
+  for (let failures = 1; ; failures++) {
+    try {
+      const isWhole = position === 0 && end === Infinity;
+      // HTTP has no empty range, so that one asks for a byte.
+      const headers = isWhole
+        ? {}
+        : { range: `bytes=${position}-${end === Infinity ? "" : Math.max(position, end - 1)}` };
+      const response = await client.open({ method: "GET", key, permission: "s3:GetObject", headers });
+      const fault = checkResponse(client.origin, response, position, etag);
+      if (fault !== null) {
+        response.discard();
+        throw fault;
+      }
+      etag = response.header("etag");
+      end = Math.min(end, sizeOf(response));
+      for await (const chunk of chunksOf(response, client.origin)) {
+        const wanted = chunk.subarray(0, Math.max(0, end - position));
+        if (wanted.length === 0) return;
+        position += wanted.length;
+        failures = 1; // attempts that make progress are bounded by the size
+        yield wanted;
+      }
+      if (position >= end || end === Infinity) return;
+      throw new S3Fault("", "yes", `the response of ${client.origin} is incomplete`);
+    } catch (error) {
+      const code = error instanceof S3Fault ? error.code : "";
+      const isAbsent = code === "NoSuchKey" || code === "InvalidRange";
+      if (isAbsent && etag !== null) throw new StoreError("failed", `cannot read ${name}: ${CHANGED}`);
+      if (code === "NoSuchKey") throw new StoreError("missing", `there is no ${name}`);
+      if (code === ARCHIVED) throw new StoreError("archived", `${name} is archived, and has to be retrieved first`);
+      if (code === "InvalidRange" || (etag !== null && position >= end)) return;
+      await client.pauseOrGiveUp(`read ${name}`, error, failures);
+    }
+  }
+}
+
+const CHANGED = "it was replaced or removed meanwhile";
+
+function checkResponse(origin: string, response: HttpResponse, position: number, etag: string | null): S3Fault | null {
+  if (response.header("etag") === null) return notS3(origin, "no ETag");
+  if (etag !== null && response.header("etag") !== etag) return new S3Fault("", "no", CHANGED);
+  const start = response.status === 206 ? Number(/^bytes (\d+)-/.exec(response.header("content-range") ?? "")?.[1]) : 0;
+  return start === position || sizeOf(response) === 0 ? null : notS3(origin, "it ignores ranges");
+}
+
+/** Of the whole object; Infinity if the server does not say. */
+function sizeOf({ status, header }: HttpResponse): number {
+  const text = status === 206 ? header("content-range")?.split("/")[1] : header("content-length");
+  return /^\d+$/.test(text ?? "") ? Number(text) : Infinity;
+}

@@ -1,0 +1,120 @@
+/** What a failed request means: whether to try again, and what a user can do. */
+import { errorCode, errorMessage } from "../../../../platform/base/realm.js";
+import { durationText } from "../../../../platform/format/text.js";
+import { textOf } from "./xml.js";
+
+/** One attempt has failed. */
+export class S3Fault extends Error {
+  constructor(
+    /** S3's or Node's; empty if there is none. */
+    readonly code: string,
+    readonly retry: "yes" | "no" | "if-reached-before",
+    message: string,
+    /** Of the response; 0 if there was none. */
+    readonly status = 0,
+  ) {
+    super(message);
+  }
+}
+
+export interface ErrorResponse {
+  readonly status: number;
+  readonly xml: string;
+  header(name: string): string | null;
+}
+
+export interface Asked {
+  readonly origin: string;
+  readonly bucket: string;
+  readonly region: string;
+  /** Where the credentials come from. */
+  readonly from: string;
+  /** The action of a policy that allows the request. */
+  readonly permission: string;
+  /** Servers repeat parts of a request in their errors. */
+  readonly secrets: readonly string[];
+  readonly wallMs: number;
+}
+
+/** The last three: the body was damaged on its way. */
+const TRANSIENT =
+  /^(InternalError|SlowDown|ServiceUnavailable|RequestTimeout|OperationAborted|Throttling|IDPCommunicationError|IncompleteBody|BadDigest|XAmzContentSHA256Mismatch)$/;
+/** The object is in an archive, and has to be retrieved before it can be read. */
+export const ARCHIVED = "InvalidObjectState";
+const SKEW_MAX_MS = 10 * 60_000;
+const MESSAGE_MAX_LENGTH = 300;
+
+export function responseFault({ status, xml, header }: ErrorResponse, asked: Asked): S3Fault {
+  const shown = (text: string) =>
+    asked.secrets
+      .reduce((left, secret) => left.replaceAll(secret, "…"), text)
+      .replace(/[\p{Cc}\s]+/gu, " ")
+      .slice(0, MESSAGE_MAX_LENGTH);
+  const code = wordOf(textOf(xml, "Code"));
+  const said =
+    code === "" ? `HTTP status ${status}` : `${code}: ${shown(textOf(xml, "Message"))}`.replace(/[.: ]+$/, "");
+  const final = (message: string) => new S3Fault(code, "no", message, status);
+
+  const isFull = status === 507 || /StorageFull|QuotaExceeded/.test(code);
+  if (isFull) return final(`the store is full (${said}); remove old backups, or give it more room`);
+  if (TRANSIENT.test(code) || status === 408 || status === 429 || (status >= 500 && status !== 501))
+    return new S3Fault(code, "yes", said);
+  if (code === "NoSuchBucket") return final(`${asked.origin} has no bucket ${asked.bucket}; create it first`);
+  if (code === "NoSuchKey" || code === ARCHIVED) return final(said);
+
+  const aheadMs = asked.wallMs - Date.parse(header("date") ?? "");
+  const isSkewed = Math.abs(aheadMs) > SKEW_MAX_MS;
+  if (code === "RequestTimeTooSkewed" || (status === 403 && isSkewed)) {
+    const how = isSkewed
+      ? `is ${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead of" : "behind"}`
+      : "differs from";
+    return final(`this machine's clock ${how} the server's, which refuses such requests; correct the clock`);
+  }
+  const expected = /expecting ['"]([\w-]+)['"]/.exec(textOf(xml, "Message"))?.[1];
+  const region = wordOf(expected ?? header("x-amz-bucket-region") ?? textOf(xml, "Region"));
+  if (region !== "" && region !== asked.region) {
+    const endpoint = asked.origin.includes(".amazonaws.com") ? " and the --s3-endpoint of that region" : "";
+    return final(`the bucket is in region ${region}, not ${asked.region}; use --s3-region ${region}${endpoint}`);
+  }
+  if (status >= 300 && status < 400)
+    return final(`${asked.origin} redirects elsewhere (${said}); check --s3-endpoint and --s3-region`);
+  if (code === "InvalidAccessKeyId") return final(`${asked.origin} does not know the access key id of ${asked.from}`);
+  if (code === "SignatureDoesNotMatch")
+    return final(
+      `the signature was refused; check the secret key of ${asked.from}, and that no proxy changes requests`,
+    );
+  if (/^(ExpiredToken|InvalidToken)/.test(code))
+    return final(`the token of ${asked.from} has expired or is invalid (${said}); get a new one`);
+  if (code === "AccessDenied")
+    return final(`access denied (${said}); ${asked.from} must be allowed ${asked.permission}`);
+  return final(code === "" ? notS3(asked.origin, said).message : said);
+}
+
+const wordOf = (text: string): string => (/^[\w.-]{1,64}$/.test(text) ? text : "");
+
+export const notS3 = (origin: string, why: string): S3Fault =>
+  new S3Fault("", "no", `${origin} does not respond as S3 does (${why}); check the endpoint and its port`);
+
+/** @param error of Node, from connecting, sending or receiving */
+export function transportFault(error: unknown, origin: string): S3Fault {
+  const code = errorCode(error);
+  const reason = errorMessage(error);
+  const fault = (retry: S3Fault["retry"], text: string) => new S3Fault(code, retry, `${origin} ${text}`);
+  if (code === "ENOTFOUND") return fault("if-reached-before", "has no address; check the endpoint and --s3-addressing");
+  if (code === "ECONNREFUSED")
+    return fault("if-reached-before", "refuses connections; check the endpoint and its port");
+  if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
+    return fault("no", "has a certificate for other names; check the endpoint and --s3-addressing");
+  if (/SELF_SIGNED|^UNABLE_TO_|CERT_UNTRUSTED|CERT_SIGNATURE/.test(code))
+    return fault("no", "has a certificate from an untrusted authority; name that authority with --s3-ca");
+  if (code.startsWith("CERT_")) return fault("no", `has an invalid certificate: ${reason}`);
+  if (/wrong.version.number|packet.length.too.long/i.test(code + reason))
+    return fault("no", "does not use TLS; write http:// if that is intended");
+  if (code.startsWith("HPE_"))
+    return fault("if-reached-before", "does not respond with HTTP; check the endpoint and its port");
+  return new S3Fault(
+    code,
+    "yes",
+    `the connection to ${origin} failed: ${code === "ESTALLED" ? reason : code || reason}`,
+  );
+}

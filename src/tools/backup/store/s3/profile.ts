@@ -1,0 +1,89 @@
+/** What AWS's tools are configured with: variables, and a profile of the shared credentials and config files. */
+import { errorMessage } from "../../../../platform/base/realm.js";
+import { decodeText } from "../../../../platform/base/text-file.js";
+import { readInputFile } from "../../../../platform/host/disk/input-file.js";
+import { homePath } from "../../../../platform/host/process/process.js";
+import { UsageError } from "../../../../client/cluster/errors.js";
+
+export type Environment = { readonly [name: string]: string | undefined };
+
+export interface Profile {
+  readonly name: string;
+  /** Nested ones by their path: `s3.addressing_style`. */
+  readonly values: ReadonlyMap<string, string>;
+  /** Follows a message about something that is missing: the files that could not be read, if any. */
+  readonly unread: string;
+}
+
+export const FILE_MAX_BYTES = 4 * 1024 * 1024;
+
+/** The first of these that is not empty. Secrets in Kubernetes often end with a line break. */
+export function variable(environment: Environment, ...names: readonly string[]): string | undefined {
+  return names.map((name) => environment[name]?.trim() ?? "").find((value) => value !== "");
+}
+
+/** @param given by --s3-profile. @throws UsageError if a profile that was asked for does not exist */
+export function readProfile(environment: Environment, given: string | undefined): Profile {
+  const name = given ?? variable(environment, "AWS_PROFILE", "AWS_DEFAULT_PROFILE") ?? "default";
+  const config = sharedFile(environment, "AWS_CONFIG_FILE", "config");
+  const credentials = sharedFile(environment, "AWS_SHARED_CREDENTIALS_FILE", "credentials");
+  const found = [
+    name === "default" ? config.sections.get(name) : undefined,
+    config.sections.get(`profile ${name}`),
+    credentials.sections.get(name),
+  ].filter((section) => section !== undefined);
+  const unread = [config, credentials].map(({ wrong }) => (wrong === null ? "" : `; ${wrong}`)).join("");
+  if (found.length === 0 && name !== "default")
+    throw new UsageError(
+      `there is no [${name}] in ${credentials.path}, and no [profile ${name}] in ${config.path}${unread}`,
+    );
+  const values = new Map(found.flatMap((section) => [...section]));
+  for (const [key, value] of config.sections.get(`services ${values.get("services")}`) ?? []) values.set(key, value);
+  return { name, values, unread };
+}
+
+/** A file that nobody has named counts as absent if it cannot be read, as in a service whose home folder is closed. */
+function sharedFile(environment: Environment, name: string, usual: string) {
+  const named = variable(environment, name);
+  const home = variable(environment, "HOME", "USERPROFILE");
+  const path = named === undefined ? `${home ?? "~"}/.aws/${usual}` : homePath(named);
+  const found = home === undefined && named === undefined ? new Uint8Array(0) : contentOf(path);
+  const wrong = "wrong" in found && !found.wrong.startsWith("there is no file") ? found.wrong : null;
+  if (wrong !== null && named !== undefined) throw new UsageError(`${name}: ${wrong}`);
+  return { path, wrong, sections: parseIni("wrong" in found ? "" : decodeText(found).text) };
+}
+
+function contentOf(path: string): ReturnType<typeof readInputFile> {
+  try {
+    return readInputFile(path, FILE_MAX_BYTES);
+  } catch (error) {
+    return { wrong: `cannot read ${path}: ${errorMessage(error)}` };
+  }
+}
+
+/** Lines that it does not understand are skipped, never shown: they may hold a secret. */
+export function parseIni(text: string): ReadonlyMap<string, ReadonlyMap<string, string>> {
+  const sections = new Map<string, Map<string, string>>();
+  let section = new Map<string, string>();
+  let parent: { readonly key: string; readonly indent: number } | null = null;
+  for (const raw of text.split(/\r\n?|\n/)) {
+    const line = raw.replace(/(^|\s)[#;].*/, "").trim();
+    const [indent, equals] = [raw.search(/\S/), line.indexOf("=")];
+    if (line.startsWith("[") && line.endsWith("]")) {
+      const name = line.slice(1, -1).replace(/["']/g, "").trim().replace(/\s+/g, " ");
+      section = sections.get(name) ?? new Map<string, string>();
+      sections.set(name, section);
+      parent = null;
+    } else if (equals > 0) {
+      const key = line.slice(0, equals).trim().toLowerCase();
+      const value = line
+        .slice(equals + 1)
+        .trim()
+        .replace(/^(["'])(.*)\1$/, "$2");
+      if (parent !== null && indent <= parent.indent) parent = null;
+      if (value !== "") section.set(parent === null ? key : `${parent.key}.${key}`, value);
+      else parent ??= { key, indent };
+    }
+  }
+  return sections;
+}

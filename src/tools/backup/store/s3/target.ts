@@ -1,0 +1,96 @@
+/** Which bucket on which server, from the location, options, variables and the profile, in that order. */
+import { decodeText } from "../../../../platform/base/text-file.js";
+import { homePath } from "../../../../platform/host/process/process.js";
+import { UsageError } from "../../../../client/cluster/errors.js";
+import { readFileOf } from "../../../../cli/input.js";
+import type { StoreOptions } from "../options.js";
+import { isKey } from "../store.js";
+import { type Environment, FILE_MAX_BYTES, type Profile, variable } from "./profile.js";
+
+export interface Target {
+  readonly bucket: string;
+  /** Of all keys: empty, or ends with `/`. */
+  readonly prefix: string;
+  readonly region: string;
+  /** The bucket's own URL, without a slash at the end. */
+  readonly url: string;
+}
+
+const AMAZON = /\.amazonaws\.com(\.cn)?$/;
+const AMAZON_REGION = /[.-]([a-z]{2}(?:-gov)?-[a-z]+-\d+)\./;
+
+export const isAmazonS3 = ({ hostname }: URL): boolean => AMAZON.test(hostname) && /(^|\.)s3[.-]/.test(hostname);
+
+/** There is no default server: a backup holds all records and users, and goes only where somebody has said. @throws UsageError */
+export function targetOf(location: string, options: StoreOptions, environment: Environment, profile: Profile): Target {
+  const { bucket, prefix } = parseLocation(location);
+  const named =
+    options.s3Region?.trim() ??
+    variable(environment, "AWS_REGION", "AWS_DEFAULT_REGION") ??
+    profile.values.get("region");
+  if (named !== undefined && !/^[\w-]+$/.test(named))
+    throw new UsageError(`${JSON.stringify(named)} is not a region, such as eu-west-1`);
+  const endpoint =
+    options.s3Endpoint === undefined
+      ? configuredEndpoint("s3", environment, profile)
+      : parseEndpoint("--s3-endpoint", options.s3Endpoint);
+  if (endpoint === null)
+    throw new UsageError(
+      `missing --s3-endpoint or AWS_ENDPOINT_URL_S3: the URL of the S3 server, which at Amazon is https://s3.${named ?? "REGION"}.amazonaws.com${profile.unread}`,
+    );
+  const isAmazon = AMAZON.test(endpoint.hostname);
+  const ofHost = isAmazon ? AMAZON_REGION.exec(endpoint.hostname)?.[1] : undefined;
+  const region = options.s3Region?.trim() ?? ofHost ?? named ?? "us-east-1";
+  const style = options.s3Addressing ?? profile.values.get("s3.addressing_style");
+  // A certificate for *.s3... does not cover a name with dots.
+  const isVirtual = style === "virtual" || (style !== "path" && isAmazon && /^[a-z\d-]+$/.test(bucket));
+  if (isVirtual && /^\[|^[\d.]+$/.test(endpoint.hostname))
+    throw new UsageError(`${endpoint.host} is an address, and cannot name a bucket: use --s3-addressing path`);
+  const base = endpoint.pathname.replace(/\/+$/, "");
+  const url = isVirtual
+    ? `${endpoint.protocol}//${bucket}.${endpoint.host}${base}`
+    : `${endpoint.origin}${base}/${bucket}`;
+  return { bucket, prefix, region, url };
+}
+
+export function configuredEndpoint(service: "s3" | "sts", environment: Environment, profile: Profile): URL | null {
+  for (const name of [`AWS_ENDPOINT_URL_${service.toUpperCase()}`, "AWS_ENDPOINT_URL"]) {
+    const text = variable(environment, name);
+    if (text !== undefined) return parseEndpoint(name, text);
+  }
+  const text = profile.values.get(`${service}.endpoint_url`) ?? profile.values.get("endpoint_url");
+  return text === undefined ? null : parseEndpoint(`endpoint_url of profile ${profile.name}`, text);
+}
+
+/** @returns PEM, or null for Node's own authorities. @throws UsageError */
+export function authoritiesOf(options: StoreOptions, environment: Environment, profile: Profile): string | null {
+  const path = options.s3Ca ?? variable(environment, "AWS_CA_BUNDLE") ?? profile.values.get("ca_bundle");
+  if (path === undefined) return null;
+  const source = options.s3Ca === undefined ? "AWS_CA_BUNDLE or ca_bundle" : "--s3-ca";
+  const { text } = decodeText(readFileOf(source, homePath(path), FILE_MAX_BYTES));
+  if (!text.includes("-----BEGIN CERTIFICATE-----"))
+    throw new UsageError(`${source}: ${path} has no certificate in PEM`);
+  return text;
+}
+
+/** Errors here and below do not repeat the text, which may hold a secret. */
+function parseLocation(location: string): Pick<Target, "bucket" | "prefix"> {
+  const [bucket = "", ...path] = location.trim().slice("s3://".length).split("/");
+  if (!/^[a-z\d][\w.-]{1,254}$/i.test(bucket))
+    throw new UsageError(
+      "write s3://bucket or s3://bucket/prefix; the server belongs in --s3-endpoint, and keys in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+    );
+  const names = path.filter((name) => name !== "");
+  if (!names.every(isKey)) throw new UsageError(`the prefix in bucket ${bucket} has ., .., \\ or a control character`);
+  return { bucket, prefix: names.map((name) => `${name}/`).join("") };
+}
+
+function parseEndpoint(source: string, given: string): URL {
+  const text = given.includes("://") ? given.trim() : `https://${given.trim()}`;
+  const url = URL.canParse(text) ? new URL(text) : null;
+  if (text.includes("@"))
+    throw new UsageError(`${source}: keys belong in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, not in the URL`);
+  if (url === null || !/^https?:$/.test(url.protocol) || url.search !== "" || url.hash !== "")
+    throw new UsageError(`${source}: must be a URL such as https://s3.example.com or http://127.0.0.1:9000`);
+  return url;
+}

@@ -1,0 +1,137 @@
+/** `kontiki bundle`: asks a cluster all that support would ask for, at once and within a fixed time, however sick it is. Nothing leaves here unscrubbed. */
+import { thousands } from "../../platform/base/counted.js";
+import type { EventsView } from "../../platform/base/events.js";
+import { adviceFor } from "../../client/cluster/missing-right.js";
+import { readEvents } from "../../client/cluster/events.js";
+import { CliError, KafkaClient } from "../../client/cluster/kafka-client.js";
+import { listDisks } from "../disks/list.js";
+import { noteDuring, type ProgressLine } from "../../cli/output/live-line.js";
+import type { CommandResult } from "../common/result.js";
+import { listVoters } from "../voters/list-voters.js";
+import { explanationsContent, groupsContent, type Groups, groupsOf, statusContent, statusOf } from "./health.js";
+import { eventsContent, topicsContent } from "./lists.js";
+import { brokersOf, metricsContent, type Node, reportsOf, settingsContent, versionsContent } from "./nodes.js";
+import { scrubbed, scrubbedData } from "./secrets.js";
+import { type Asking, type Content, reasonOf, type Section } from "./section.js";
+import type { Bundle } from "./text.js";
+
+/** Of nodes, and as many of partitions. */
+const EVENTS_MAX = 500;
+const LINES_MAX = 50_000;
+/** After the time is over, sections put together what has come. */
+const WRAP_UP_MS = 250;
+
+const ABOUT = {
+  status: "as kontiki status",
+  explanations: "why partitions are unhealthy and groups lag",
+  versions: "builds and machines",
+  quorum: "as kontiki voters",
+  disks: "as kontiki disks list",
+  topics: "the unhealthy ones first, then the largest",
+  groups: "those that lag most first",
+  events: "what the nodes remember, the oldest first",
+  settings: "of brokers, without defaults and secrets",
+  metrics: "of each node",
+} as const;
+type Name = keyof typeof ABOUT;
+
+export interface Limits {
+  readonly rowsMax: number;
+  readonly withinMs: number;
+}
+
+export async function collect(
+  first: KafkaClient,
+  { rowsMax, withinMs }: Limits,
+  line: Pick<ProgressLine, "everyMs" | "note">,
+): Promise<Bundle> {
+  const { reach } = first;
+  const { clock } = reach;
+  const createdAt = new Date(clock.wallMs()).toISOString().replace(/\.\d+/, "");
+  const beganMs = clock.nowMs();
+  const until = <T>(ms: number, work: Promise<T>) =>
+    new Promise<T>((resolve, reject) => {
+      const late = () => reject(new CliError(`no answer within ${withinMs / 1_000} s (--timeout)`));
+      const timer = clock.after(beganMs + ms - clock.nowMs(), late);
+      work.then(resolve, reject).finally(() => timer.cancel());
+    });
+  const asking: Asking = {
+    rowsMax,
+    inTime: (work) => until(withinMs, work),
+    async connected(run, at = first.address) {
+      const client = await KafkaClient.connect(reach, [at], withinMs + WRAP_UP_MS);
+      return run(client).finally(() => client.close());
+    },
+  };
+  const { contents, summary } = ask(first, asking);
+  const open = new Set(contents.keys());
+  const sections = [...contents].map(async ([name, content]): Promise<Section> => {
+    const failed = (error: unknown): Content => ({ text: "", data: null, missing: [reasonOf(error)] });
+    const found = await until(withinMs + WRAP_UP_MS, content).catch(failed);
+    open.delete(name);
+    return cleaned(first, { name, about: ABOUT[name], missing: [], ...found });
+  });
+  const waiting = () => (clock.nowMs() - beganMs < 1_000 ? null : `waiting for ${[...open].join(", ")}`);
+  const [all, said] = await Promise.all([noteDuring(Promise.all(sections), clock, line, waiting), summary]);
+  return { createdAt, summary: scrubbed(said, ownSecrets(first)), sections: all };
+}
+
+function ask(first: KafkaClient, asking: Asking) {
+  const { connected, inTime } = asking;
+  const status = connected(statusOf);
+  const groups = connected((client) => groupsOf(client, asking));
+  const events = connected((client) => readEvents(client, { limit: EVENTS_MAX }));
+  const nodes = nodesOf(asking, events);
+  const reports = nodes.then((all) => reportsOf(asking, all));
+  const unreported = (error: unknown) => ({ found: [], missing: [reasonOf(error)] });
+  const orNull = <T>(work: Promise<T>) => inTime(work).catch(() => null);
+  const contents = new Map<Name, Promise<Content>>([
+    ["status", status.then((found) => statusContent(found, asking))],
+    ["explanations", explanationsContent(asking, orNull(status), orNull<Groups>(groups))],
+    ["versions", reports.catch(unreported).then((found) => versionsContent(found, first.broker.greeting.features))],
+    ["quorum", connected((client) => contentOf((note) => listVoters(client, note)))],
+    ["disks", connected((client) => contentOf((note) => listDisks(client, note)))],
+    ["topics", connected((client) => topicsContent(client, asking))],
+    ["groups", groups.then(groupsContent)],
+    ["events", events.then(eventsContent)],
+    ["settings", nodes.then((all) => settingsContent(asking, all))],
+    ["metrics", reports.then(metricsContent)],
+  ]);
+  const summary = orNull(status).then((found) => found?.summary ?? "the cluster's health is unknown");
+  return { contents, summary };
+}
+
+/** Controllers without a broker are known from the events, which need no quorum. */
+async function nodesOf({ connected }: Asking, events: Promise<EventsView | null>): Promise<readonly Node[]> {
+  const [brokers, view] = await Promise.all([connected(brokersOf), events.catch(() => null)]);
+  const isBroker = (id: number) =>
+    brokers.some((one) => one.id === id) || view?.sources.some((one) => one.node === id && one.role === "broker");
+  const controllers = (view?.sources ?? []).filter(({ node }) => isBroker(node) !== true);
+  return [...brokers, ...controllers.map(({ node: id }) => ({ id, address: null }))].sort((a, b) => a.id - b.id);
+}
+
+/** What another command prints; its notes name what it has left out. */
+async function contentOf(command: (note: (text: string) => void) => Promise<CommandResult>): Promise<Content> {
+  const missing: string[] = [];
+  const { text, data } = await command((note) => missing.push(note));
+  return { text, data, missing };
+}
+
+function ownSecrets({ reach }: KafkaClient): readonly string[] {
+  const login = reach.security?.sasl;
+  return login != null && "password" in login ? [login.password] : [];
+}
+
+function cleaned(first: KafkaClient, section: Section): Section {
+  const own = ownSecrets(first);
+  const login = first.reach.security?.sasl;
+  const advised = (text: string) => (login != null && "user" in login ? adviceFor(login.user, text) : text);
+  const lines = scrubbed(section.text, own).split("\n");
+  const cut = lines.length > LINES_MAX ? [`${thousands(lines.length - LINES_MAX)} more lines are left out`] : [];
+  return {
+    ...section,
+    text: [...lines.slice(0, LINES_MAX), ...cut].join("\n"),
+    data: scrubbedData(section.data, own),
+    missing: section.missing.map((why) => scrubbed(advised(why), own)),
+  };
+}

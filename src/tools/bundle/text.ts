@@ -1,0 +1,53 @@
+/** A support bundle as one text: what is in it, what is not, and then its sections. Pure. */
+import { table } from "../../platform/base/table.js";
+import type { Section } from "./section.js";
+import { HIDDEN } from "./secrets.js";
+
+export interface Bundle {
+  /** ISO 8601, in UTC. */
+  readonly createdAt: string;
+  readonly summary: string;
+  readonly sections: readonly Section[];
+}
+
+export const CONTAINS =
+  "names of hosts, folders, topics, groups, clients and users; addresses; settings that differ from their defaults; counts, sizes and offsets";
+export const OMITS =
+  "records, with their keys and headers; passwords, private keys, tokens, JAAS lines and credentials in URLs; values of settings that a broker does not know; access rules; the nodes' logs";
+
+export function bundleText({ createdAt, summary, sections }: Bundle): string {
+  const bodies = sections.map(sectionLines);
+  const head = (lines: readonly number[]) => [
+    `Kontiki support bundle, ${createdAt}`,
+    "",
+    ...wrapped(summary),
+    "",
+    ...wrapped(`Read it before you send it. It has: ${CONTAINS}.`),
+    "",
+    ...wrapped(`It does not have: ${OMITS}. ${HIDDEN} stands where something was taken out.`),
+    "",
+    ...contents(sections, lines).split("\n"),
+  ];
+  let next = head(bodies.map(() => 0)).length + 1;
+  const lines = bodies.map((body) => (next += body.length) - body.length + GAP.length);
+  return `${[...head(lines), ...bodies.flat()].join("\n")}\n`;
+}
+
+const GAP = ["", ""] as const;
+const WIDTH = 100;
+
+function sectionLines({ name, text, missing }: Section): readonly string[] {
+  const gaps = missing.map((why) => `missing: ${why}`);
+  const parts = [gaps.join("\n"), text].filter((part) => part !== "");
+  return [...GAP, `== ${name} `.padEnd(WIDTH, "="), "", ...parts.join("\n\n").split("\n")];
+}
+
+function contents(sections: readonly Section[], lines: readonly number[]): string {
+  const state = ({ text, missing }: Section) => (missing.length === 0 ? "whole" : text === "" ? "missing" : "in part");
+  const rows = sections.map((one, i) => [lines[i] ?? 0, one.name, state(one), one.about]);
+  return table(["LINE", "SECTION", "STATE", "CONTENT"], rows);
+}
+
+function wrapped(text: string): readonly string[] {
+  return text.match(new RegExp(String.raw`\S.{0,${WIDTH - 1}}(?=\s|$)|\S+`, "g")) ?? [];
+}

@@ -1,0 +1,129 @@
+/**
+ * A file that describes topics, groups, users, ACLs, quotas and settings of a cluster. What it does not name is left alone. docs/apply.md is the manual.
+ *
+ *     bytes ─▶ yaml.ts ─▶ read.ts ─▶ ClusterFile ─┬─▶ plan.ts ─▶ changes ─▶ data-loss.ts
+ *                                   ClusterState ─┴─▶ write.ts ─▶ text
+ *
+ * All of it is pure but load.ts. `cli/apply` observes and changes a cluster by Kafka's protocol, `testing/kit/from.ts` one inside a test.
+ */
+import type { Acl } from "../../protocol/security/acl/acl.js";
+import type { ScramMechanism } from "../../protocol/security/scram.js";
+
+export interface ClusterFile {
+  readonly topics: readonly WantedTopic[];
+  readonly groups: readonly WantedGroup[];
+  readonly users: readonly WantedUser[];
+  readonly acls: readonly WantedAcl[];
+  readonly quotas: readonly WantedQuota[];
+  /** Defaults of all brokers. */
+  readonly settings: readonly WantedSetting[];
+}
+
+export interface WantedTopic {
+  readonly line: number;
+  readonly name: string;
+  /** Null: as it is, or the cluster's default for a new topic. */
+  readonly partitions: number | null;
+  readonly replicas: number | null;
+  readonly config: readonly WantedSetting[];
+}
+
+/** Only its settings: a group comes into being when a member joins. */
+export interface WantedGroup {
+  readonly line: number;
+  readonly name: string;
+  readonly config: readonly WantedSetting[];
+}
+
+export interface WantedSetting {
+  readonly line: number;
+  readonly name: string;
+  /** As Kafka takes it, without a unit. Null: back to the default. */
+  readonly value: string | null;
+}
+
+export interface WantedUser {
+  readonly line: number;
+  readonly name: string;
+  /** Null: the user has to exist. */
+  readonly password: { readonly from: "text" | "file" | "env"; readonly text: string } | null;
+  /** Null: those that the user has, or both for a new one. */
+  readonly mechanisms: readonly ScramMechanism[] | null;
+}
+
+export interface WantedAcl {
+  readonly line: number;
+  readonly acl: Acl;
+}
+
+/** By the protocol's types of entities; null: the default, for all without a quota of their own. */
+export type QuotaEntity = { readonly [type in (typeof ENTITY_TYPES)[number]]?: string | null };
+export const ENTITY_TYPES = ["user", "client-id", "ip"] as const;
+/** How Kafka's tools write the default entity. */
+export const DEFAULT_ENTITY = "<default>";
+
+export interface WantedQuota {
+  readonly line: number;
+  readonly entity: QuotaEntity;
+  /** Null removes one. */
+  readonly values: ReadonlyMap<string, number | null>;
+}
+
+/** The part of a cluster that a file can describe. */
+export interface ClusterState {
+  readonly topics: ReadonlyMap<string, TopicState>;
+  /** Their own settings. */
+  readonly groups: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  readonly users: ReadonlyMap<string, readonly Credential[]>;
+  readonly acls: readonly Acl[];
+  readonly quotas: readonly { readonly entity: QuotaEntity; readonly values: { readonly [name: string]: number } }[];
+  /** Null: the cluster does not show the value. */
+  readonly settings: ReadonlyMap<string, string | null>;
+}
+
+export interface TopicState {
+  readonly isInternal: boolean;
+  /** The number of replicas of each partition, once moves in progress are complete. */
+  readonly replicas: readonly number[];
+  readonly isMoving: boolean;
+  /** In force; empty where they were not asked for. */
+  readonly config: ReadonlyMap<string, { readonly value: string | null; readonly isOwn: boolean }>;
+}
+
+export interface Credential {
+  readonly mechanism: string;
+  readonly iterations: number;
+}
+
+export interface Problem {
+  /** Null: of the whole file. */
+  readonly line: number | null;
+  readonly message: string;
+}
+
+const SHOWN_MAX = 20;
+
+/** One line each, as compilers write them, in the order of the file. */
+export function problemsText(file: string, problems: readonly Problem[]): string {
+  const lines = [...problems]
+    .sort((a, b) => (a.line ?? 0) - (b.line ?? 0))
+    .map(({ line, message }) => `${file}${line === null ? "" : `:${line}`}: ${message}`);
+  const more = lines.length - SHOWN_MAX;
+  return [...lines.slice(0, SHOWN_MAX), ...(more > 0 ? [`and ${more} more`] : [])].join("\n");
+}
+
+/** Unique for each entity: `user shop, client-id web`. */
+export function entityText(entity: QuotaEntity): string {
+  return ENTITY_TYPES.flatMap((type) =>
+    entity[type] === undefined ? [] : [`${type} ${entity[type] ?? DEFAULT_ENTITY}`],
+  ).join(", ");
+}
+
+/** The file of a production cluster, for one on a developer's machine: no more replicas than nodes, and no users and ACLs where clients do not log in. */
+export function forDevelopment(file: ClusterFile, cluster: { nodes: number; hasLogins: boolean }): ClusterFile {
+  const topics = file.topics.map((one) => ({
+    ...one,
+    replicas: one.replicas && Math.min(one.replicas, cluster.nodes),
+  }));
+  return { ...file, topics, ...(!cluster.hasLogins && { users: [], acls: [] }) };
+}

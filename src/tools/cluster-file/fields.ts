@@ -1,0 +1,76 @@
+/** Takes a tree apart, and says what was expected where it has another shape. All functions throw a Mistake. */
+import { didYouMean } from "../../platform/base/similar-names.js";
+import { type Entry, Mistake, type Tree } from "./yaml.js";
+
+/** `client-id`, `clientId` and `CLIENT_ID` are one word. */
+export const bare = (word: string): string => word.replace(/[-_.\s]/g, "").toLowerCase();
+
+/** @param example of the whole value */
+export function entriesOf(tree: Tree, example: string): readonly Entry[] {
+  if (tree.kind === "map") return tree.entries;
+  if (tree.kind === "empty") return [];
+  throw new Mistake(tree.line, `expected names with values, as in ${example}`);
+}
+
+/** A single value is a list of one. */
+export function itemsOf(tree: Tree): readonly Tree[] {
+  return tree.kind === "list" ? tree.items : tree.kind === "empty" ? [] : [tree];
+}
+
+export function textOf({ key, value, line }: Entry): string {
+  if (value.kind === "text") return value.text;
+  throw new Mistake(line, value.kind === "empty" ? `${key} has no value` : `${key} takes a single value`);
+}
+
+/** At least one, and none is empty. */
+export function textsOf(entry: Entry): readonly string[] {
+  const texts = itemsOf(entry.value).map((value) => textOf({ ...entry, value }));
+  if (texts.length === 0 || texts.includes("")) throw new Mistake(entry.line, `${entry.key} has no value`);
+  if (texts.some((text) => text !== text.trim()))
+    throw new Mistake(entry.line, `${entry.key}: a name begins or ends with a space`);
+  return texts;
+}
+
+/** @param synonyms other spellings, bare */
+export function fieldsOf<const Name extends string>(
+  entries: readonly Entry[],
+  names: readonly Name[],
+  synonyms: { readonly [bare: string]: NoInfer<Name> } = {},
+): { readonly [name in Name]?: Entry } {
+  const fields: { [name in Name]?: Entry } = {};
+  for (const entry of entries) {
+    const word = bare(entry.key);
+    const name =
+      names.find((one) => bare(one) === word) ?? (Object.hasOwn(synonyms, word) ? synonyms[word] : undefined);
+    if (name === undefined) throw new Mistake(entry.line, unknownText(entry, names));
+    if (fields[name] !== undefined) throw new Mistake(entry.line, `${name} is in line ${fields[name].line} already`);
+    fields[name] = entry;
+  }
+  return fields;
+}
+
+function unknownText({ key, value }: Entry, names: readonly string[]): string {
+  const [, before] = /^([\w.-]+)\s*[:=]/.exec(key) ?? [];
+  if (before !== undefined) return `write a colon and a space after ${before}`;
+  if (value.kind === "empty" && names.includes("password"))
+    return "a name without a value: put a password with a comma in quotes"; // the name may be a part of it
+  const isSetting = key.includes(".") && names.includes("config");
+  const advice = isSetting ? "settings belong under config" : `expected ${names.join(", ")}`;
+  return `unknown name ${key}${didYouMean(key, names) || `; ${advice}`}`;
+}
+
+/** Of `{orders: {…}}`, and of the list `[{name: orders, …}, prices]`. */
+export function namedEntries(tree: Tree, example: string): readonly Entry[] {
+  if (tree.kind !== "list") return entriesOf(tree, example);
+  return tree.items.map((item): Entry => {
+    const { line } = item;
+    if (item.kind === "text") return { line, key: item.text, value: { kind: "empty", line } };
+    const entries = entriesOf(item, example);
+    const name = entries.find(({ key }) => bare(key) === "name");
+    if (name !== undefined)
+      return { line, key: textOf(name), value: { kind: "map", line, entries: entries.filter((one) => one !== name) } };
+    const [only] = entries;
+    if (entries.length === 1 && only !== undefined && only.value.kind !== "text") return only;
+    throw new Mistake(line, `the name is missing, as in ${example}`);
+  });
+}

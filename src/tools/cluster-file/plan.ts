@@ -1,0 +1,201 @@
+/** What has to change so that a cluster is as its file says. */
+import { counted } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { nearestOf } from "../../platform/base/similar-names.js";
+import { foldedTopicName } from "../../controller/metadata/topic-name.js";
+import type { Acl } from "../../protocol/security/acl/acl.js";
+import { ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from "../../protocol/security/scram.js";
+import { aclKey } from "./acls.js";
+import {
+  type ClusterFile,
+  type ClusterState,
+  entityText,
+  type Problem,
+  type QuotaEntity,
+  type TopicState,
+  type WantedGroup,
+  type WantedSetting,
+  type WantedTopic,
+  type WantedUser,
+} from "./cluster-file.js";
+import { bare } from "./fields.js";
+import { isSameValue, type Scope } from "./settings.js";
+
+/** Null: the default. */
+export interface Difference<Value> {
+  readonly name: string;
+  readonly from: Value | null;
+  readonly to: Value | null;
+}
+
+/** Plain data without passwords: `--json` prints it. */
+export type Change = { readonly line: number | null; readonly name: string } & (
+  | {
+      readonly kind: "create-topic";
+      readonly partitions: number | null;
+      readonly replicas: number | null;
+      readonly config: readonly Difference<string>[];
+    }
+  | { readonly kind: "configure-topic" | "configure-group"; readonly config: readonly Difference<string>[] }
+  | { readonly kind: "add-partitions"; readonly from: number; readonly to: number }
+  | { readonly kind: "add-replicas"; readonly from: number; readonly to: number }
+  | {
+      readonly kind: "delete-topic";
+      readonly partitions: number;
+      /** Added by the caller, which can ask the leaders. */
+      readonly records?: number;
+      readonly uncountedPartitions?: number;
+    }
+  | { readonly kind: "configure-cluster"; readonly config: readonly Difference<string>[] }
+  | { readonly kind: "create-user" | "set-password"; readonly credentials: readonly NewCredential[] }
+  | { readonly kind: "add-acl"; readonly acl: Acl }
+  | { readonly kind: "set-quota"; readonly entity: QuotaEntity; readonly values: readonly Difference<number>[] }
+);
+
+export type ChangeOf<Kind extends Change["kind"]> = Change & { readonly kind: Kind };
+
+interface NewCredential {
+  readonly mechanism: ScramMechanism;
+  readonly iterations: number;
+}
+
+export interface Plan {
+  readonly changes: readonly Change[];
+  /** Nothing may be changed unless this is empty. */
+  readonly refusals: readonly Problem[];
+}
+
+export interface PlanOptions {
+  readonly deleteTopics: boolean;
+  /** Users whose password is not the file's, or is to be set in any case. */
+  readonly stalePasswords: ReadonlySet<string>;
+}
+
+type Finding = Change | Problem;
+
+export function planChanges(file: ClusterFile, state: ClusterState, options: PlanOptions): Plan {
+  const acls = new Set(state.acls.map(aclKey));
+  const findings: readonly Finding[] = [
+    ...clusterFindings(file.settings, state),
+    ...file.topics.flatMap((topic) => topicFindings(topic, state.topics.get(topic.name))),
+    ...(options.deleteTopics ? deletions(file, state) : []),
+    ...file.groups.flatMap((group) => groupFindings(group, state)),
+    ...file.users.flatMap((user) => userFindings(user, state, options)),
+    ...file.acls
+      .filter(({ acl }) => !acls.has(aclKey(acl)))
+      .map(({ line, acl }): Change => ({ kind: "add-acl", line, name: acl.principal, acl })),
+    ...quotaFindings(file, state),
+  ];
+  return { changes: findings.filter((one) => "kind" in one), refusals: findings.filter((one) => "message" in one) };
+}
+
+function clusterFindings(wanted: readonly WantedSetting[], { settings }: ClusterState): readonly Finding[] {
+  const config = differences("broker", wanted, (name) => settings.get(name));
+  const line = wanted.find(({ name }) => name === config[0]?.name)?.line;
+  return line === undefined ? [] : [{ kind: "configure-cluster", line, name: "", config }];
+}
+
+/** @param own undefined: it is not set. Null: the cluster does not show the value, so it counts as the same */
+function differences(scope: Scope, wanted: readonly WantedSetting[], own: (name: string) => string | null | undefined) {
+  return wanted.flatMap(({ name, value: to }): Difference<string>[] => {
+    const from = own(name);
+    const isSame =
+      from === undefined ? to === null : to !== null && (from === null || isSameValue(scope, name, from, to));
+    return isSame ? [] : [{ name, from: from ?? null, to }];
+  });
+}
+
+function topicFindings(topic: WantedTopic, now: TopicState | undefined): readonly Finding[] {
+  const { line, name, partitions, replicas } = topic;
+  const own = (key: string) => (now?.config.get(key)?.isOwn === true ? now.config.get(key)?.value : undefined);
+  const config = differences("topic", topic.config, own);
+  if (now === undefined) return [{ kind: "create-topic", line, name, partitions, replicas, config }];
+
+  const findings: Finding[] = config.length === 0 ? [] : [{ kind: "configure-topic", line, name, config }];
+  const count = now.replicas.length;
+  if (partitions !== null && partitions > count)
+    findings.push({ kind: "add-partitions", line, name, from: count, to: partitions });
+  if (partitions !== null && partitions < count)
+    findings.push({
+      line,
+      message: `topic ${name} has ${counted(count, "partition")}, and ${partitions} would lose the records of the others: write partitions: ${count}, or use a new topic`,
+    });
+  if (replicas === null) return findings;
+  const [least, most] = [now.replicas.reduce((a, b) => Math.min(a, b)), now.replicas.reduce((a, b) => Math.max(a, b))];
+  if (replicas < most)
+    findings.push({
+      line,
+      message: `topic ${name} has ${counted(most, "replica")}, and a file removes none: write replicas: ${most}, or choose those that stay with "kontiki topics move ${name} --to IDS --replicas ${replicas}"`,
+    });
+  else if (replicas > least) findings.push({ kind: "add-replicas", line, name, from: least, to: replicas });
+  return findings;
+}
+
+function groupFindings({ line, name, config: wanted }: WantedGroup, { groups }: ClusterState): readonly Finding[] {
+  const config = differences("group", wanted, (key) => groups.get(name)?.get(key));
+  return config.length === 0 ? [] : [{ kind: "configure-group", line, name, config }];
+}
+
+/** Names that begin with `_` belong to brokers and tools, as `_schemas` does. */
+function deletions(file: ClusterFile, { topics }: ClusterState): readonly Finding[] {
+  if (file.topics.length === 0)
+    return [{ line: null, message: "it names no topic, so --delete-topics would delete all: is this the whole file?" }];
+  const named = new Set(file.topics.map(({ name }) => name));
+  const created = new Map(file.topics.filter(({ name }) => !topics.has(name)).map(({ name, line }) => [name, line]));
+  return [...topics]
+    .filter(([name, { isInternal }]) => !isInternal && !name.startsWith("_") && !named.has(name))
+    .map(([name, { replicas }]): Finding => {
+      const typed = [...created.keys()].find((one) => areSimilar(one, name));
+      if (typed === undefined) return { kind: "delete-topic", line: null, name, partitions: replicas.length };
+      return {
+        line: created.get(typed) ?? null,
+        message: `topic ${typed} would be created and ${name} deleted; did you mean ${name}? If both are intended, apply the file without --delete-topics first`,
+      };
+    });
+}
+
+/** From both sides, since a short name is similar to fewer names than a long one. */
+const areSimilar = (a: string, b: string): boolean => (nearestOf(a, [b]) ?? nearestOf(b, [a])) !== null;
+
+/** Also with other punctuation, or its letters or words in another order. A false match costs only an option, so this is wider than `areSimilar`. */
+export function mayBeMisspelled(typed: string, name: string): boolean {
+  const letters = (text: string) => [...bare(text)].sort().join("");
+  return areSimilar(bare(typed), bare(name)) || letters(typed) === letters(name);
+}
+
+/** New topics that differ in letter case alone, a request for each set: only the cluster knows whether its disks keep them apart. */
+export function sameButForCase(changes: readonly Change[]): readonly (readonly Change[])[] {
+  const created = changes.filter((one): one is ChangeOf<"create-topic"> => one.kind === "create-topic");
+  return [...groupBy(created, ({ name }) => foldedTopicName(name, true)).values()]
+    .filter((same) => same.length > 1)
+    .map((same) => same.map((one) => ({ ...one, partitions: 1, config: [] })));
+}
+
+function userFindings(user: WantedUser, { users }: ClusterState, { stalePasswords }: PlanOptions): readonly Finding[] {
+  const { line, name } = user;
+  const now = users.get(name);
+  const has = (mechanism: ScramMechanism) => now?.find((one) => one.mechanism === mechanism);
+  const wanted = user.mechanisms ?? (now === undefined ? SCRAM_MECHANISMS : []);
+  const missing = wanted.filter((one) => has(one) === undefined);
+  if (missing.length === 0 && !stalePasswords.has(name)) return [];
+  if (user.password === null) {
+    const lack = now === undefined ? "does not exist" : `has no password for ${missing.join(" and ")}`;
+    return [{ line, message: `user ${name} ${lack}: add passwordFrom: {file: PATH} or {env: NAME}` }];
+  }
+  // An old password must not stay valid for a mechanism that the file leaves out.
+  const credentials = SCRAM_MECHANISMS.filter((one) => wanted.includes(one) || has(one) !== undefined).map(
+    (mechanism) => ({ mechanism, iterations: has(mechanism)?.iterations ?? ITERATIONS.min }),
+  );
+  return [{ kind: now === undefined ? "create-user" : "set-password", line, name, credentials }];
+}
+
+function quotaFindings(file: ClusterFile, state: ClusterState): readonly Finding[] {
+  const now = new Map(state.quotas.map(({ entity, values }) => [entityText(entity), values]));
+  return file.quotas.flatMap(({ line, entity, values: wanted }): Finding[] => {
+    const name = entityText(entity);
+    const values = [...wanted]
+      .map(([key, to]) => ({ name: key, from: now.get(name)?.[key] ?? null, to }))
+      .filter(({ from, to }) => from !== to);
+    return values.length === 0 ? [] : [{ kind: "set-quota", line, name, entity, values }];
+  });
+}

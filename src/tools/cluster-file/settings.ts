@@ -1,0 +1,83 @@
+/** Settings of topics, groups and brokers in a file. Only their form is checked here: ranges, and names that this build does not know, are up to the cluster. */
+import { nearestOf } from "../../platform/base/similar-names.js";
+import { BROKER_SETTINGS, brokerSetting } from "../../controller/metadata/broker-settings.js";
+import { GROUP_SETTINGS, groupSetting } from "../../controller/metadata/group-settings.js";
+import { listOf, readValue, type ValueRule } from "../../controller/metadata/setting-value.js";
+import { TOPIC_SETTINGS, topicSetting } from "../../controller/metadata/topic-settings.js";
+import type { WantedSetting } from "./cluster-file.js";
+import { itemsOf, textOf } from "./fields.js";
+import { amountOf, expectedAmount, wholeNumber } from "./units.js";
+import { type Entry, Mistake } from "./yaml.js";
+
+export type Scope = "topic" | "group" | "broker";
+
+/** Among names without a rule, such as those of one listener. A plan would print their values. */
+const SECRET = /(password|secret|jaas\.config|keystore\.key)$/i;
+
+const ruleOf = (scope: Scope, name: string): ValueRule | null =>
+  scope === "topic" ? topicSetting(name) : scope === "group" ? groupSetting(name) : brokerSetting(name);
+
+/** @throws Mistake */
+export function readSetting(scope: Scope, entry: Entry): WantedSetting {
+  const { line, key } = entry;
+  if (/[:=]/.test(key)) throw new Mistake(line, `write a colon and a space after ${key.replace(/[:=].*/s, "")}`);
+  const name = scope === "broker" ? changeableName(key) : key;
+  const rule = ruleOf(scope, name);
+  if (rule === null) refuseMisspelled(scope, entry);
+  if (rule === null ? SECRET.test(name) : rule.type === "password")
+    throw new Mistake(line, `${name} is a secret, which a cluster does not show: set it in the nodes' settings`);
+  const isList = entry.value.kind === "list";
+  const text = (isList ? itemsOf(entry.value) : [entry.value]).map((value) => textOf({ ...entry, value })).join(",");
+  if (text.trim().toLowerCase() === "default") return { line, name, value: null };
+  // `log.retention.hours: 72` counts hours, whatever name it is stored under.
+  const count = name === key ? null : wholeNumber(text);
+  const withUnit = count === null || count.startsWith("-") ? text : `${count} ${key.split(".").at(-1)}`;
+  return { line, name, value: rule === null ? text : valueOf({ line, key, name }, rule, withUnit) };
+}
+
+/** Brokers read `log.retention.hours` only when they start. `log.retention.ms` overrides it, and can be changed while they run. */
+export function changeableName(name: string): string {
+  const synonyms = TOPIC_SETTINGS.map((one) => one.synonyms).find((all) =>
+    all.some((one) => one.name === name && one.unitMs !== undefined),
+  );
+  return synonyms?.[0]?.name ?? name;
+}
+
+function refuseMisspelled(scope: Scope, { line, key }: Entry): void {
+  const counterpart =
+    scope === "topic"
+      ? TOPIC_SETTINGS.find(({ synonyms }) => synonyms.some(({ name }) => name === key || name === `log.${key}`))
+      : scope === "group"
+        ? GROUP_SETTINGS.find(({ name, broker }) => key === broker || `share.${key}` === name)
+        : topicSetting(key)?.synonyms[0];
+  const known = { topic: TOPIC_SETTINGS, group: GROUP_SETTINGS, broker: BROKER_SETTINGS }[scope].map(
+    ({ name }) => name,
+  );
+  const near = counterpart?.name ?? nearestOf(key.replace(/[_-]/g, "."), known);
+  if (near !== null) throw new Mistake(line, `${scope}s have no setting ${key}; did you mean ${near}?`);
+}
+
+function valueOf(where: { line: number; key: string; name: string }, rule: ValueRule, given: string): string {
+  const { line, key, name } = where;
+  const { type, oneOf } = rule;
+  const spelled = (word: string) => oneOf?.find((one) => one.toLowerCase() === word.trim().toLowerCase()) ?? word;
+  let text: string | null = type === "list" ? listOf(given).map(spelled).join(",") : spelled(given);
+  if (type === "short" || type === "int" || type === "long") text = amountOf(name, given);
+  if (type === "boolean") text = /^(yes|on)$/i.test(given) ? "true" : /^(no|off)$/i.test(given) ? "false" : given;
+  if (text === null) throw new Mistake(line, `${key}: ${given} must be ${expectedAmount(name)}`);
+  const reading = readValue({ type, ...(oneOf && { oneOf }) }, text);
+  if (!reading.ok) throw new Mistake(line, `${key}: ${given} ${reading.wrong}`);
+  return reading.text;
+}
+
+/** Kafka shows 0.50 as 0.5, and a list in the order in which it was set. */
+export function isSameValue(scope: Scope, name: string, a: string, b: string): boolean {
+  const rule = ruleOf(scope, name);
+  const compared = (text: string) => {
+    if (rule?.type === "double") return Number(text);
+    if (name.endsWith("cleanup.policy")) return [...listOf(text)].sort().join();
+    const reading = readValue({ type: rule?.type ?? "string" }, text);
+    return reading.ok ? reading.text : text;
+  };
+  return a === b || compared(a) === compared(b);
+}

@@ -1,0 +1,160 @@
+/** `kontiki brokers list|unregister`: brokers with their replicas, and how to remove one that is gone for good. */
+import {
+  UnregisterBrokerRequest,
+  UnregisterBrokerResponse,
+} from "../../protocol/wire/messages/64-unregister-broker.js";
+import { addressText } from "../../platform/world/address.js";
+import { counted } from "../../platform/base/counted.js";
+import { silenceText } from "../../client/cluster/advertised.js";
+import { gather } from "../../client/cluster/gather.js";
+import { refusalOf } from "../../client/cluster/missing-right.js";
+import {
+  CliError,
+  type KafkaClient,
+  type ClusterConnections,
+  withConnections,
+} from "../../client/cluster/kafka-client.js";
+import { askQuorum } from "../../client/cluster/quorum.js";
+import { table } from "../../platform/base/table.js";
+import type { CommandResult } from "../common/result.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+import type { Placement } from "./layout.js";
+import { brokerSettings } from "./settings.js";
+
+export interface BrokerInfo {
+  readonly id: number;
+  /** Null for a broker that is unregistered, but still has replicas. */
+  readonly address: string | null;
+  readonly rack: string | null;
+  readonly state: "up" | "down" | "not answering" | "unregistered";
+  readonly replicas: number;
+}
+
+/** As `kontiki brokers list --json` prints it. */
+export interface ListedBroker extends BrokerInfo {
+  readonly cordoned: boolean;
+}
+
+/** Of Metadata, or of a layout, where a partition's place in the list is its number. */
+export type Topics = readonly {
+  readonly name: string | null;
+  readonly partitions: readonly (Omit<Placement, "adding"> & { readonly partitionIndex?: number })[];
+}[];
+
+const CORDONED = "cordoned.log.dirs";
+
+export function brokerInfos(
+  { cluster, clients, listsAll }: ClusterConnections,
+  { topics, brokers }: { readonly topics: Topics; readonly brokers: readonly { readonly nodeId: number }[] },
+): readonly BrokerInfo[] {
+  const alive = new Set(brokers.map((broker) => broker.nodeId));
+  const replicas = new Map<number, number>();
+  for (const { partitions } of topics)
+    for (const { replicaNodes } of partitions)
+      for (const id of replicaNodes) replicas.set(id, (replicas.get(id) ?? 0) + 1);
+  const listed = cluster.brokers.map(({ brokerId: id, host, port, rack, isFenced }): BrokerInfo => {
+    const state = isFenced || !alive.has(id) ? "down" : clients.has(id) ? "up" : "not answering";
+    return { id, address: addressText({ host, port }), rack, state, replicas: replicas.get(id) ?? 0 };
+  });
+  const known = new Set(listed.map((one) => one.id));
+  const state = listsAll ? "unregistered" : "down";
+  const others = [...replicas].filter(([id]) => !known.has(id));
+  const unlisted = others.map(([id, count]): BrokerInfo => ({ id, address: null, rack: null, state, replicas: count }));
+  return [...listed, ...unlisted].sort((a, b) => a.id - b.id);
+}
+
+export async function listBrokers(
+  client: KafkaClient,
+  note: (text: string) => void = () => undefined,
+): Promise<CommandResult> {
+  return withConnections(client, async (reached) => {
+    const silence = silenceText(reached);
+    if (silence !== null) note(silence);
+    const cordoned = await gather(reached.clients, async ([id, one]) =>
+      (await brokerSettings(one, id, [CORDONED])).get(CORDONED) ? [id] : [],
+    );
+    const infos = brokerInfos(reached, await client.metadata(null));
+    const brokers = infos.map((one): ListedBroker => ({ ...one, cordoned: cordoned.includes(one.id) }));
+    const rows = brokers.map((one) => {
+      const state = one.cordoned ? `${one.state}, ${one.replicas === 0 ? "drained" : "cordoned"}` : one.state;
+      return [one.id, one.address ?? "-", one.rack ?? "-", state, one.replicas];
+    });
+    return { text: table(["BROKER", "ADDRESS", "RACK", "STATE", "REPLICAS"], rows), data: brokers };
+  });
+}
+
+export async function unregisterBroker(client: KafkaClient, id: number): Promise<CommandResult> {
+  if (!client.speaks(UnregisterBrokerRequest))
+    throw new CliError(
+      `cannot unregister broker ${id}: the version that ${addressText(client.address)} runs does not support it; upgrade first`,
+    );
+  const reached = await withConnections(client, (connections) => Promise.resolve(connections));
+  const { topics, brokers } = await client.metadata(null);
+  const states = brokerInfos(reached, { topics, brokers });
+  const state = states.find((one) => one.id === id)?.state;
+  if (state === undefined)
+    throw new CliError(`broker ${id} does not exist; the brokers are ${states.map((one) => one.id).join(", ")}`);
+  if (state === "up" || state === "not answering")
+    throw new CliError(
+      `broker ${id} is running, or was a moment ago: stop it first, since a running broker registers again`,
+    );
+  if (state === "down") {
+    const answer = await client.ask(UnregisterBrokerRequest, UnregisterBrokerResponse, { brokerId: id });
+    if (answer.errorCode !== 0) throw refusalOf(`cannot unregister broker ${id}`, answer);
+  }
+  const others = brokers.map((one) => one.nodeId).filter((one) => one !== id);
+  const quorum = await askQuorum(client);
+  const votes = quorum.kind === "led" && quorum.quorum.currentVoters.some((one) => one.replicaId === id);
+  const left = remainingReplicas(topics, id);
+  const count = left.reduce((sum, one) => sum + one.partitions, 0);
+  const still =
+    count === 0
+      ? ": it has no replicas"
+      : `. ${counted(count, "partition")} still ${count === 1 ? "has" : "have"} a replica on it:`;
+  const rows = left.map((one) => [one.topic, one.partitions, moveCommand(one, others)]);
+  const text = [
+    `broker ${id} ${state === "down" ? "is unregistered" : "was unregistered already"}${still}`,
+    ...(left.length === 0 ? [] : [table(["TOPIC", "PARTITIONS", "TO DO"], rows)]),
+    ...aloneNotes(left, id),
+    ...(votes
+      ? [`note: node ${id} is still a voter of the metadata quorum: "kontiki voters remove ${id}" removes it`]
+      : []),
+  ];
+  return { text: text.join("\n"), data: { broker: id, unregistered: true, votes, left } };
+}
+
+interface RemainingReplicas {
+  readonly topic: string;
+  readonly partitions: number;
+  /** The most that one of these partitions has, on any broker. */
+  readonly replicas: number;
+  /** Partitions whose newest records are on this broker only. */
+  readonly alone: readonly number[];
+}
+
+/** Partitions that still have a replica on the broker, by topic. */
+export function remainingReplicas(topics: Topics, id: number): readonly RemainingReplicas[] {
+  return topics.flatMap((topic) => {
+    const held = topic.partitions.filter((one) => one.replicaNodes.includes(id));
+    if (held.length === 0) return [];
+    const alone = topic.partitions.flatMap(({ leaderId, replicaNodes, isrNodes, partitionIndex }, i) =>
+      leaderId < 0 && replicaNodes.includes(id) && isrNodes.every((other) => other === id) ? [partitionIndex ?? i] : [],
+    );
+    const replicas = Math.max(...held.map((one) => one.replicaNodes.length));
+    return [{ topic: topic.name ?? "", partitions: held.length, replicas, alone }];
+  });
+}
+
+/** @param others brokers that are up */
+export function moveCommand({ topic, replicas }: RemainingReplicas, others: readonly number[]): string {
+  const to = [...others].sort((a, b) => a - b);
+  return `kontiki topics move ${topic} --to ${to.join(",")}${to.length < replicas ? ` --replicas ${to.length}` : ""}`;
+}
+
+function aloneNotes(left: readonly RemainingReplicas[], id: number): readonly string[] {
+  const alone = left.flatMap(({ topic, alone }) => alone.map((partition) => partitionKey({ topic, partition })));
+  if (alone.length === 0) return [];
+  return [
+    `note: only broker ${id} has all records of ${alone.join(", ")}: start it again with its disk and move them first, or if the disk is lost see "kontiki topics give-up --help"`,
+  ];
+}

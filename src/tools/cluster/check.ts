@@ -1,0 +1,194 @@
+/** `kontiki check`: connects from this machine to the advertised address of each broker, and explains what is wrong with it. */
+import { isLoopback } from "../../node/addresses.js";
+import { type ProbeResult, type ListenerRequirements, probeListener } from "../../node/probe-listener.js";
+import { DescribeConfigsRequest } from "../../protocol/wire/messages/32-describe-configs.js";
+import { addressText } from "../../platform/world/address.js";
+import { counted } from "../../platform/base/counted.js";
+import { CliError, type Address, type KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import { diallingOf } from "../../client/cluster/security.js";
+import { table } from "../../platform/base/table.js";
+import { type CommandResult, UNHEALTHY } from "../common/result.js";
+import { sharedLines } from "./broker-states.js";
+import { adviceWhereDialled, DIALLED, DIALLED_SETTING } from "./dialled-notes.js";
+import { runningBrokers } from "./running-brokers.js";
+import { BROKER, describeSettings } from "./settings.js";
+
+const ANSWER_MS = 5_000;
+/** The setting that is wrong where clients are sent to a wrong address. */
+const ADVERTISED = "advertised.listeners";
+
+export async function check(client: KafkaClient): Promise<CommandResult> {
+  const { brokers, clusterId } = await client.metadata([]);
+  if (brokers.length === 0)
+    throw new CliError(`${addressText(client.address)} knows no broker that is up: "kontiki status" shows why`);
+  const advertised = brokers.map(({ nodeId, host, port }) => ({ id: nodeId, host, port })).sort((a, b) => a.id - b.id);
+  const [{ listener, isDialled }, found] = await Promise.all([
+    listenerOf(client, advertised),
+    Promise.all(
+      advertised.map((one) =>
+        probeListener(client.reach, one, { id: one.id, clusterId }, ANSWER_MS, approachOf(client.reach, one.host)),
+      ),
+    ),
+  ]);
+  const silent = advertised.filter((_, i) => mayBeDown(found[i])).map(({ id }) => id);
+  const runs = silent.length === 0 ? new Map<number, boolean | null>() : await runningBrokers(client, silent);
+  const results = advertised.map((one, i) => {
+    const running = runs.has(one.id) ? (runs.get(one.id) ?? null) : true;
+    const { result, advice } = diagnose(found[i] ?? { kind: "not-a-broker" }, one, client.address);
+    const isUnaware = isDialled && advice !== null && found[i]?.kind !== "wrong-certificate-name";
+    const toDo = isUnaware ? adviceWhereDialled(listener, client.address, advertised.length) : advice;
+    return { ...one, result, running, advice: running === false ? DOWN : toDo };
+  });
+  const wrong = results.filter((one) => one.advice !== null);
+  const by = listener === null ? "the listener that you connected through" : `listener ${listener}`;
+  const rows = results.map((one) => [one.id, addressText(one), one.result]);
+  const text = [
+    `${addressText(client.address)} answers, and sends clients of ${by} to:`,
+    table(["BROKER", "ADDRESS", "FROM HERE"], rows),
+    wrong.length === 0
+      ? `${advertised.length === 1 ? "the broker is" : `all ${advertised.length} brokers are`} reachable from here`
+      : summary(wrong, advertised.length, by),
+    ...sharedLines(wrong.map(({ id, advice }) => ({ id, text: advice ?? "" }))),
+    ...(isDialled && advertised.length === 1 ? DIALLED : []),
+  ];
+  const data = {
+    clusterId,
+    bootstrap: addressText(client.address),
+    listener,
+    dialled: isDialled && advertised.length === 1,
+    healthy: wrong.length === 0,
+    brokers: results.map(({ id, result, running, advice: toDo, ...at }) => ({
+      id,
+      address: addressText(at),
+      reached: toDo === null,
+      result,
+      running,
+      advice: toDo,
+    })),
+  };
+  return { text: text.join("\n"), data, exitCode: wrong.length === 0 ? 0 : UNHEALTHY };
+}
+
+const DOWN = 'it is down: start it again; "kontiki status" shows more';
+
+/** No broker answers: either the address is wrong, or the broker is down. */
+function mayBeDown(found: ProbeResult | undefined): boolean {
+  return found?.kind === "not-a-broker" || (found?.kind === "unreachable" && found.code !== "untrusted");
+}
+
+/** @param wrong brokers that were not reached; `running` is null where it is unknown */
+function summary(
+  wrong: readonly { readonly id: number; readonly running: boolean | null }[],
+  count: number,
+  by: string,
+): string {
+  const of = (some: readonly unknown[]) =>
+    `${some.length} of ${counted(count, "broker")} ${some.length === 1 ? "is" : "are"}`;
+  const there = wrong.filter((one) => one.running !== false);
+  const unsure = there.filter((one) => one.running === null);
+  if (there.length === 0) return `${of(wrong)} down`;
+  if (unsure.length === there.length)
+    return `${of(there)} not reachable from here: down, which "kontiki status" may show, or at another address than ${by} advertises`;
+  const also =
+    unsure.length === 0 ? "" : `; of these, ${unsure.map(({ id }) => id).join(", ")} may be down: see "kontiki status"`;
+  return `${by} is wrong for clients on this machine: ${of(there)} not reachable at the address that it advertises${also}`;
+}
+
+/** With the TLS settings and login of this command. */
+function approachOf({ security }: Reach, host: string): ListenerRequirements {
+  if (security === undefined) return {};
+  const tls = diallingOf(security, host);
+  return { ...(tls === undefined ? {} : { tls: () => tls }), wantsLogin: security.sasl !== null };
+}
+
+interface Diagnosis {
+  readonly result: string;
+  /** What to do; null: the address is right. */
+  readonly advice: string | null;
+}
+
+/** @param reached an address where a broker answers. The advice has no broker ids, so that brokers with the same problem share one line. */
+export function diagnose(found: ProbeResult, at: Address, reached: Address): Diagnosis {
+  switch (found.kind) {
+    case "expected-broker":
+      return { result: "reached", advice: null };
+    case "other-node":
+      return {
+        result: found.id === null ? "another broker answers" : `broker ${found.id} answers`,
+        advice: `one address leads to several brokers, like that of a load balancer in front of all of them: it works for the first connection only. Give each broker an address of its own, with {id} in ${ADVERTISED}`,
+      };
+    case "other-cluster":
+      return {
+        result: "another cluster answers",
+        advice: `cluster ${found.clusterId} uses the same name or port: change ${ADVERTISED} of one of the two clusters`,
+      };
+    case "controller":
+      return {
+        result: "a controller answers",
+        advice: `this is the port of a controller, which serves no clients: correct it in ${ADVERTISED}`,
+      };
+    case "not-a-broker":
+      return {
+        result: "no broker answers",
+        advice:
+          "a program accepts the connection but does not answer like a broker: it may be another service, a port that expects TLS, or a load balancer or port forward without a broker behind it",
+      };
+    case "wrong-certificate-name":
+      return { result: "certificate for another name", advice: `have every name of ${ADVERTISED} in the certificate` };
+    case "unreachable":
+      return { result: REASON[found.code] ?? "not reachable", advice: adviceFor(found.code, at, reached) };
+  }
+}
+
+const REASON: { readonly [code: string]: string } = {
+  unresolved: "the name does not resolve",
+  refused: "refused",
+  "timed-out": "no answer in time",
+  unreachable: "no route",
+  reset: "connection reset",
+  untrusted: "TLS refused",
+};
+
+function adviceFor(code: string, at: Address, reached: Address): string {
+  if (code === "untrusted")
+    return "its certificate is not trusted here, although that of the bootstrap address is: have all brokers' certificates signed by the same authority, or add the other one to ssl.truststore.location";
+  const isSameHost = at.host === reached.host || (isLoopback(at.host) && isLoopback(reached.host));
+  if (isSameHost && at.port !== reached.port)
+    return `port ${reached.port} of the same machine answers: ${ADVERTISED} must name the port that clients connect to (of a NodePort, load balancer or container), not the one that the broker listens on`;
+  if (isLoopback(at.host))
+    return `${at.host} means the client's own machine, and no broker listens on that port here: set ${ADVERTISED} to a name or address that other machines can reach`;
+  if (isInternal(at.host))
+    return `this name or address exists only in the brokers' own network${isLoopback(reached.host) ? ", and a port forward leads to one broker only" : ""}: connect from inside, or through a listener for clients outside (in the chart: listeners.external.enabled, and --bootstrap with its port)`;
+  if (code === "unresolved")
+    return `add the name to the DNS that clients here use, or set ${ADVERTISED} to a name that they can resolve`;
+  if (code === "refused")
+    return `nothing listens there: the port in ${ADVERTISED} is not the one that is forwarded to the broker, or the broker has just stopped ("kontiki status" shows it)`;
+  return "packets do not arrive: check firewalls, security groups and network policies on the way, and whether the address can be routed from here";
+}
+
+/** Names that Kubernetes gives to pods and services, and names without a dot, which resolve in one network only. */
+function isInternal(host: string): boolean {
+  return /\.svc(\.|$)|\.local$/.test(host) || !/[.:]/.test(host);
+}
+
+/** The listener that advertises these addresses, if this user may see the settings of the broker. */
+async function listenerOf(
+  client: KafkaClient,
+  advertised: readonly (Address & { readonly id: number })[],
+): Promise<{ readonly listener: string | null; readonly isDialled: boolean }> {
+  const unknown = { listener: null, isDialled: false };
+  if (!client.speaks(DescribeConfigsRequest) || !(await client.may("describe-configs"))) return unknown;
+  const names = [ADVERTISED, "listeners"];
+  const ids = advertised.map(({ id }) => String(id));
+  const settings = await describeSettings(client, BROKER, ids, [...names, DIALLED_SETTING]);
+  const at = advertised.find((one) => (settings.get(String(one.id))?.size ?? 0) > 0); // a broker describes only itself
+  if (at === undefined) return unknown;
+  const own = settings.get(String(at.id));
+  const listeners = names.flatMap((name) => own?.get(name)?.split(",") ?? []).map((one) => one.trim());
+  const exact = listeners.find((one) => one.endsWith(`://${addressText(at)}`));
+  const open = listeners.find((one) => ["", "0.0.0.0", "[::]"].some((host) => one.endsWith(`://${host}:${at.port}`)));
+  return {
+    listener: (exact ?? open)?.split("://")[0]?.toUpperCase() ?? null,
+    isDialled: own?.get(DIALLED_SETTING) === "true" && exact === undefined && open !== undefined,
+  };
+}

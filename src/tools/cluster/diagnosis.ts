@@ -1,0 +1,174 @@
+/**
+ * What is wrong with a cluster and what mends it, for `kontiki status`, `kontiki top` and the console. In three steps, since the first two look at every partition and can be
+ * kept while nothing changes: `diskFindings`, `assess`, `diagnose`.
+ */
+import { counted } from "../../platform/base/counted.js";
+import type { DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
+import type { ClusterConnections, KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
+import type { QuorumAnswer } from "../../client/cluster/quorum.js";
+import { someNames } from "../../platform/format/text.js";
+import { describeMembers, laggingVoters, learnerNotes } from "../voters/members.js";
+import { brokerProblems, damagedReplicas, replicaKey } from "./broker-states.js";
+import { type BrokerInfo, brokerInfos } from "./brokers.js";
+import { deletedEarlyNotes, lossesByTopic, storedDefaultNotes } from "./deleted-early.js";
+import { diskNotes } from "./disk-notes.js";
+import { diskAdvice, diskProblems, diskStatuses, replicaTroubles } from "./disk-status.js";
+import { exposureNotes } from "./exposure-notes.js";
+import { clientImpact, damageReason, giveUpNotes, NO_ROOM, type UnhealthyPartition, whyUnhealthy } from "./health.js";
+import { INTERNAL, uncreatableTopics } from "./internal-topics.js";
+import type { Layout, Placement, TopicLayout } from "./layout.js";
+import { missingBrokerNotes } from "./status-text.js";
+
+export type DiskFindings = ReturnType<typeof diskFindings>;
+
+/** @param directories brokers whose disks are well may be left out */
+export function diskFindings(directories: ReadonlyMap<number, DescribeLogDirsResponse>) {
+  const [statuses, damaged] = [diskStatuses(directories), damagedReplicas(directories)];
+  const concernsReplicas = damaged.size > 0 || diskProblems(statuses).length > 0;
+  return {
+    statuses,
+    deletedEarly: statuses.flatMap(({ deletedEarly }) => deletedEarly),
+    notes: diskNotes(directories),
+    replicas: concernsReplicas ? { damaged, troubleOf: replicaTroubles(directories) } : null,
+  };
+}
+
+export interface Conditions {
+  readonly connections: ClusterConnections;
+  /** Brokers, by the metadata. */
+  readonly alive: readonly number[];
+  readonly hasQuorum: boolean;
+  readonly disks: DiskFindings;
+}
+
+export type Assessment = ReturnType<typeof assess>;
+
+export function assess(layout: Layout, conditions: Conditions) {
+  const { connections, alive, disks } = conditions;
+  const infos = brokerInfos(connections, { topics: layout, brokers: alive.map((nodeId) => ({ nodeId })) });
+  const brokers = infos.filter((one) => one.state !== "unregistered");
+  const unhealthy = unhealthyPartitions(layout, brokers, conditions);
+  const partitions = layout.reduce((sum, topic) => sum + topic.partitions.length, 0);
+  const reasons = unhealthy.map((one) => one.reason);
+  return {
+    layout,
+    disks,
+    infos,
+    brokers,
+    partitions,
+    unhealthy,
+    impact: reasons.length === 0 ? [] : [clientImpact(reasons, partitions)],
+    giveUp: giveUpNotes(unhealthy),
+    moving: layout.filter(({ moving }) => moving > 0),
+    internal: layout.map(({ name }) => name).filter((name) => INTERNAL.some(({ topic }) => topic === name)),
+  };
+}
+
+function unhealthyPartitions(
+  layout: Layout,
+  brokers: readonly BrokerInfo[],
+  { alive, hasQuorum, disks: { replicas: onDisks } }: Conditions,
+): readonly UnhealthyPartition[] {
+  const states = {
+    alive: new Set(alive),
+    silent: new Set(brokers.filter((one) => one.state === "not answering").map((one) => one.id)),
+    registered: new Set(brokers.map((one) => one.id)),
+    hasQuorum,
+  };
+  const judge = (topic: TopicLayout, one: Placement, partition: number) => {
+    const replicas = one.replicaNodes.filter((id) => !one.adding.includes(id)); // a replica that is still being copied is not missed
+    const damagedFrom = onDisks?.damaged.get(replicaKey(one.leaderId, topic.name, partition));
+    const troubleOn = (broker: number) => onDisks?.troubleOf(broker, topic, partition) ?? null;
+    const reasons = [
+      damagedFrom === undefined ? null : damageReason(damagedFrom, one),
+      whyUnhealthy({ ...one, replicaNodes: replicas }, { ...states, troubleOn }, topic.minIsr),
+      one.isrNodes.some((id) => troubleOn(id) === "no-room") ? NO_ROOM : null,
+    ];
+    return { minIsr: topic.minIsr, replicas, reason: reasons.filter((reason) => reason !== null).join("; ") };
+  };
+  const judged = new Map<Placement, ReturnType<typeof judge>>();
+  const unhealthy: UnhealthyPartition[] = [];
+  for (const topic of layout)
+    topic.partitions.forEach((one, partition) => {
+      let found = onDisks === null ? judged.get(one) : undefined;
+      if (found?.minIsr !== topic.minIsr) judged.set(one, (found = judge(topic, one, partition)));
+      const { replicas, reason } = found;
+      if (reason !== "")
+        unhealthy.push({ topic: topic.name, partition, leader: one.leaderId, isr: one.isrNodes, replicas, reason });
+    });
+  return unhealthy;
+}
+
+export type SettingFindings = Awaited<ReturnType<typeof settingFindings>>;
+
+/** What is wrong with the brokers' settings. */
+export async function settingFindings(clients: ReadonlyMap<number, KafkaClient>, { internal, brokers }: Assessment) {
+  return {
+    missing: await uncreatableTopics(clients, new Set(internal), brokers.length),
+    exposure: await exposureNotes(clients),
+    storedDefault: await storedDefaultNotes(clients),
+  };
+}
+
+interface Reports {
+  readonly answer: QuorumAnswer;
+  readonly states: ReadonlyMap<number, ReportedState>;
+  /** Why brokers that run were not admitted. */
+  readonly refused: ReadonlyMap<number, string>;
+  readonly settings: SettingFindings;
+  /** The command that brings back a broker, where `kontiki dev` runs the cluster. */
+  readonly revive: string | null;
+}
+
+export function diagnose(assessment: Assessment, { answer, states, refused, settings, revive }: Reports) {
+  const { layout, disks, infos, brokers, partitions } = assessment;
+  const { missing, exposure, storedDefault } = settings;
+  const quorum = answer.kind === "led" ? describeMembers(answer.quorum) : null;
+  const problems = [
+    ...brokerStateProblems(brokers, refused),
+    ...(answer.kind === "leaderless" ? [answer.why] : brokerProblems(states)), // without a leader, brokers report only that
+    ...(quorum === null ? [] : laggingVoters(quorum)),
+    ...diskProblems(disks.statuses),
+    ...assessment.impact,
+  ];
+  const notes = [
+    ...missingBrokerNotes(infos, layout, quorum, revive),
+    ...missing.map(({ stopped, advice }) => `${stopped}: ${advice}`),
+    ...assessment.moving.map(
+      ({ name, moving }) =>
+        `${counted(moving, "partition")} of ${name} ${moving === 1 ? "is" : "are"} moving to other brokers`,
+    ),
+    ...learnerNotes(quorum?.members ?? []),
+    ...deletedEarlyNotes(disks.deletedEarly),
+    ...storedDefault,
+    ...diskAdvice(disks.statuses),
+    ...assessment.giveUp,
+    ...disks.notes,
+    ...exposure,
+  ];
+  const shortened = lossesByTopic(disks.deletedEarly).map(({ topic }) => topic);
+  const caveats = [
+    ...missing.map((one) => one.stopped),
+    ...(shortened.length === 0 ? [] : [`records of ${someNames(shortened, 3)} were deleted early for lack of room`]),
+  ];
+  const but = caveats.length === 0 ? "" : `, but ${caveats.join(" and ")}`;
+  const healthy = `${counted(partitions, "partition")} of ${counted(layout.length, "topic")}, all healthy${but}`;
+  return { quorum, problems, notes, sentence: problems.length === 0 ? healthy : unhealthyText(problems) };
+}
+
+export const unhealthyText = (problems: readonly string[]): string => `not healthy: ${problems.join("; ")}`;
+
+/** Of a broker that is not admitted to its cluster, and knows nothing else about it. */
+export function outsideProblem({ nodeId, troubles }: ReportedState, quorum: QuorumAnswer): string {
+  const why = quorum.kind === "leaderless" ? quorum.why : troubles.join("; ");
+  return `broker ${nodeId} does not serve clients yet${why === "" ? "" : `: ${why}`}`;
+}
+
+function brokerStateProblems(brokers: readonly BrokerInfo[], refused: ReadonlyMap<number, string>): readonly string[] {
+  return brokers
+    .filter((one) => one.state !== "up")
+    .map(({ id, state }) => {
+      const why = refused.get(id);
+      return `broker ${id} is ${state}${why === undefined ? "" : `, though it runs${why === "" ? "" : `: ${why}`}`}`;
+    });
+}

@@ -1,0 +1,70 @@
+/** Parts of what `kontiki status` prints. */
+import { groupBy } from "../../platform/base/group-by.js";
+import { counted } from "../../platform/base/counted.js";
+import { table } from "../../platform/base/table.js";
+import { CHECK_ADVICE } from "../../client/cluster/advertised.js";
+import type { ReportedState } from "../../client/cluster/kafka-client.js";
+import type { QuorumInfo } from "../voters/members.js";
+import { type BrokerInfo, moveCommand, remainingReplicas, type Topics } from "./brokers.js";
+
+/** The active controller of a cluster on ZooKeeper, as most brokers of ours know it; other brokers name it in their metadata. Negative if none is known. */
+export function activeController(controllerId: number, states: ReadonlyMap<number, ReportedState>): number {
+  const votes = [...groupBy(states.values(), (one) => one.controllerId)].sort(([, a], [, b]) => b.length - a.length);
+  const [[known] = [controllerId]] = votes;
+  return known;
+}
+
+export function controllerText(controllerId: number, states: ReadonlyMap<number, ReportedState>): readonly string[] {
+  const known = activeController(controllerId, states);
+  if (known >= 0) return [`controller: broker ${known}`, ""];
+  return states.size === 0 ? [] : ["controller: none is known", ""];
+}
+
+export function quorumText(quorum: QuorumInfo | null): readonly string[] {
+  if (quorum === null) return ["quorum: no leader is known", ""];
+  const rows = quorum.members.map((one) => [
+    one.id,
+    one.role,
+    ...(one.caughtUpMsAgo === null && one.role !== "leader" ? ["-", "-"] : [one.end, one.lag]),
+    one.role === "leader"
+      ? "-"
+      : one.caughtUpMsAgo === null
+        ? "not since the election"
+        : `${(one.caughtUpMsAgo / 1000).toFixed(1)} s ago`,
+  ]);
+  return [
+    `quorum: leader ${quorum.leader}, term ${quorum.term}, committed ${quorum.committed}`,
+    table(["NODE", "ROLE", "END", "LAG", "CAUGHT UP"], rows),
+    "",
+  ];
+}
+
+/**
+ * What to do about brokers that are missing.
+ * @param revive the command that brings them back, where `kontiki dev` runs them
+ */
+export function missingBrokerNotes(
+  brokers: readonly BrokerInfo[],
+  topics: Topics,
+  quorum: QuorumInfo | null,
+  revive: string | null,
+): readonly string[] {
+  const up = brokers.filter((one) => one.state === "up").map((one) => one.id);
+  return brokers.flatMap(({ id, state, address }) => {
+    if (state === "not answering") return [`broker ${id} does not answer at ${address}: ${CHECK_ADVICE}`];
+    if (state === "down" && revive !== null) return [`broker ${id} is down: "${revive}" brings it back now`];
+    if (state === "down")
+      return [
+        `broker ${id} is down: start it again; if it runs, its log says what keeps it from the others, such as a certificate or a missing setting. Only where its disk is lost, start it with an empty one, which loses records that no other broker has; if it is gone for good, "kontiki brokers unregister ${id}" removes it`,
+      ];
+    if (state !== "unregistered") return [];
+    const [first, ...more] = remainingReplicas(topics, id);
+    if (first === undefined) return [];
+    const who = more.length === 0 ? `${first.topic} still has` : `${counted(more.length + 1, "topic")} still have`;
+    const others = more.length === 0 ? "" : `, and so on ("kontiki brokers unregister ${id}" lists them)`;
+    const votes = quorum?.members.some((one) => one.id === id && one.role === "voter")
+      ? `; "kontiki voters remove ${id}" removes it from the voters`
+      : "";
+    return [`broker ${id} was unregistered, and ${who} replicas on it: "${moveCommand(first, up)}"${others}${votes}`];
+  });
+}

@@ -1,0 +1,126 @@
+/** `kontiki status`: brokers, the quorum, and everything that is not healthy, with the reason. */
+import { table } from "../../platform/base/table.js";
+import { allAimedAt } from "../common/advice.js";
+import { connectAll, type KafkaClient, type ReportedState } from "../../client/cluster/kafka-client.js";
+import { askQuorum, waitForElection } from "../../client/cluster/quorum.js";
+import { type CommandResult, UNHEALTHY } from "../common/result.js";
+import { brokerStates, refusedBrokers } from "./broker-states.js";
+import { assess, diagnose, diskFindings, outsideProblem, settingFindings, unhealthyText } from "./diagnosis.js";
+import { disksOf } from "./disk-notes.js";
+import { disksText } from "./disk-status.js";
+import { isPassing, partitionsTable, reasonsTable } from "./health.js";
+import { readLayout } from "./layout.js";
+import { controllerText, quorumText } from "./status-text.js";
+
+/** How long problems that pass by themselves, as after a start, are looked at again before they are reported. */
+const SETTLE_MS = 1_500;
+const RETRY_MS = 100;
+
+interface StatusOptions {
+  /** A line for each unhealthy partition, rather than one for each reason. */
+  readonly all: boolean;
+  /** Shown while the command waits. */
+  readonly note?: (text: string) => void;
+  /** The command that brings back a broker, where `kontiki dev` runs the cluster. */
+  readonly revive?: string | null;
+  /** As it was typed, for the commands that notes advise. */
+  readonly bootstrap?: string;
+}
+
+export async function status(client: KafkaClient, options: StatusOptions = { all: false }): Promise<CommandResult> {
+  const { clock } = client.reach;
+  for (const untilMs = clock.nowMs() + SETTLE_MS; ; await clock.sleep(RETRY_MS)) {
+    const state = await client.reportedState();
+    const isOutside = state?.isServing === false;
+    const { result, mayPass } = isOutside ? await outsideCluster(client, state) : await look(client, options);
+    if (!mayPass || clock.nowMs() >= untilMs) return result;
+  }
+}
+
+interface Look {
+  readonly result: CommandResult;
+  readonly mayPass: boolean;
+}
+
+/** A broker that is not admitted to its cluster knows nothing else about it. */
+async function outsideCluster(client: KafkaClient, state: ReportedState): Promise<Look> {
+  const problem = outsideProblem(state, await askQuorum(client));
+  const data = {
+    clusterId: "",
+    healthy: false,
+    problems: [problem],
+    brokers: [],
+    quorum: null,
+    partitions: 0,
+    unhealthy: [],
+    disks: [],
+    notes: [],
+  };
+  return { result: { text: unhealthyText([problem]), data, exitCode: UNHEALTHY }, mayPass: true };
+}
+
+async function look(client: KafkaClient, options: StatusOptions): Promise<Look> {
+  const { all, note = () => undefined, revive = null, bootstrap } = options;
+  let isConnected = false;
+  const [connections, answer] = await Promise.all([
+    connectAll(client).finally(() => (isConnected = true)),
+    waitForElection(client, note).then((answer) => {
+      if (answer.kind === "leaderless" && !isConnected) note(answer.why); // nodes that are frozen delay the rest by seconds
+      return answer;
+    }),
+  ]);
+  const { clients, cluster } = connections;
+  try {
+    const { layout, metadata } = await readLayout(client, null);
+    const alive = metadata.brokers.map(({ nodeId }) => nodeId);
+    const down = cluster.brokers.filter(({ brokerId, isFenced }) => isFenced || !alive.includes(brokerId));
+    const [states, found, refused] = await Promise.all([
+      brokerStates(clients),
+      disksOf(clients).then(diskFindings),
+      refusedBrokers(client, down),
+    ]);
+    const assessment = assess(layout, { connections, alive, disks: found, hasQuorum: answer.kind !== "leaderless" });
+    const { brokers, partitions, unhealthy } = assessment;
+    const settings = await settingFindings(clients, assessment);
+    const diagnosis = diagnose(assessment, { answer, states, refused, settings, revive });
+    const { quorum, problems, sentence } = diagnosis;
+    const notes = diagnosis.notes.map((one) => (bootstrap === undefined ? one : allAimedAt(bootstrap, one)));
+    const disks = found.statuses;
+    const rows = brokers.map((one) => [one.id, one.address ?? "-", one.rack ?? "-", one.state]);
+    const text = [
+      `cluster ${cluster.clusterId}`,
+      "",
+      table(["BROKER", "ADDRESS", "RACK", "STATE"], rows),
+      "",
+      ...(answer.kind === "undescribed" ? controllerText(metadata.controllerId, states) : quorumText(quorum)),
+      ...disksText(disks),
+      sentence,
+      ...(unhealthy.length === 0
+        ? []
+        : all
+          ? ["", partitionsTable(unhealthy)]
+          : ["", reasonsTable(unhealthy), "use --all to list each partition"]),
+      ...notes.map((note) => `note: ${note}`),
+    ].join("\n");
+    const healthy = problems.length === 0;
+    const data = {
+      clusterId: cluster.clusterId,
+      healthy,
+      problems,
+      brokers,
+      quorum,
+      partitions,
+      unhealthy,
+      disks,
+      notes,
+    };
+    const mayPass =
+      !healthy &&
+      answer.kind !== "leaderless" &&
+      brokers.every((one) => one.state === "up" || refused.has(one.id)) &&
+      unhealthy.every(({ reason }) => isPassing(reason));
+    return { result: { text, data, exitCode: healthy ? 0 : UNHEALTHY }, mayPass };
+  } finally {
+    for (const one of clients.values()) one.close();
+  }
+}

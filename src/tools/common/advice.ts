@@ -1,0 +1,29 @@
+/** Commands that are given as advice, so that they work as they are copied. */
+import { isLoopback } from "../../node/addresses.js";
+import { addresses } from "../../cli/options.js";
+import { quoted } from "../../platform/format/text.js";
+
+/** Those of the default of --bootstrap-server. */
+export const DEFAULT_PORTS: readonly number[] = [9092, 9093, 9094];
+
+/** Words, of which some parts stand in single quotes, up to a `--` or the end. */
+const BEFORE_NAMES = /^(?:'[^']*'|\\.|(?! -- )[^'\\])*/s;
+
+/** A command about one topic, group or transaction. A name that begins with `-` comes last, after `--`. */
+export function commandOn(command: string, name: string, ...options: readonly string[]): string {
+  const words = name.startsWith("-") ? [...options, "--", quoted(name)] : [quoted(name), ...options];
+  return ["kontiki", command, ...words].join(" ");
+}
+
+/** The command with --bootstrap, unless it has one or finds this cluster without. */
+export function aimedAt(bootstrap: string, command: string): string {
+  const head = BEFORE_NAMES.exec(command)?.[0] ?? command;
+  const isDefault = addresses(bootstrap).every(({ host, port }) => isLoopback(host) && DEFAULT_PORTS.includes(port));
+  if (isDefault || / --(bootstrap|help)\b/.test(head.replaceAll(/\\.|'[^']*'/g, ""))) return command;
+  return `${head} --bootstrap ${quoted(bootstrap)}${command.slice(head.length)}`;
+}
+
+/** The same for each command that stands in double quotes in a sentence. */
+export function allAimedAt(bootstrap: string, text: string): string {
+  return text.replaceAll(/"(kontiki [^"]*)"/g, (_, command: string) => `"${aimedAt(bootstrap, command)}"`);
+}

@@ -1,0 +1,53 @@
+/** How many records go with a topic that is deleted, for the question before it and the result after it. */
+import { counted, thousands } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { table } from "../../platform/base/table.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { EARLIEST, LATEST, offsetsOf } from "../../client/cluster/leader-offsets.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+
+/** Also what `--json` prints. */
+export interface TopicLoss {
+  readonly topic: string;
+  readonly partitions: number;
+  /** Offsets from start to end. Compaction and transaction markers leave fewer records than that. */
+  readonly records: number;
+  /** Partitions whose leader did not answer: their records are not in `records`. */
+  readonly uncountedPartitions: number;
+}
+
+/** In the order of `topics`, without those that do not exist or that this user may not describe. */
+export async function countRecords(cluster: ClusterClient, topics: readonly string[]): Promise<readonly TopicLoss[]> {
+  if (topics.length === 0) return [];
+  const partitions = await cluster.leaders(topics);
+  const starts = await offsetsOf(cluster, partitions, () => EARLIEST);
+  const started = partitions.filter((one) => starts.has(partitionKey(one))); // a silent leader is waited for once
+  const ends = await offsetsOf(cluster, started, () => LATEST);
+  const byTopic = groupBy(partitions, ({ topic }) => topic);
+  return topics.flatMap((topic) => {
+    const keys = byTopic.get(topic)?.map(partitionKey);
+    if (keys === undefined) return [];
+    const counts = keys.map((key) => (ends.get(key) ?? NaN) - (starts.get(key) ?? NaN)).filter((one) => one >= 0);
+    const records = counts.reduce((sum, one) => sum + one, 0);
+    return [{ topic, partitions: keys.length, records, uncountedPartitions: keys.length - counts.length }];
+  });
+}
+
+/** `1,200 records`, and which partitions could not be counted. */
+export function lossText(losses: readonly Pick<TopicLoss, "records" | "uncountedPartitions">[]): string {
+  const records = losses.reduce((sum, one) => sum + one.records, 0);
+  const uncounted = losses.reduce((sum, one) => sum + one.uncountedPartitions, 0);
+  const known = counted(records, "record");
+  if (uncounted === 0) return known;
+  const unknown = `an unknown number of records in ${counted(uncounted, "partition")} whose leader does not answer`;
+  return records === 0 ? unknown : `${known}, and ${unknown}`;
+}
+
+export function lossTable(losses: readonly TopicLoss[]): string {
+  const figure = ({ records, uncountedPartitions }: TopicLoss) =>
+    uncountedPartitions === 0 ? thousands(records) : records === 0 ? "unknown" : `${thousands(records)} or more`;
+  return table(
+    ["TOPIC", "PARTITIONS", "RECORDS"],
+    losses.map((one) => [one.topic, one.partitions, { figure: figure(one) }]),
+  );
+}

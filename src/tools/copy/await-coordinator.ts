@@ -1,0 +1,37 @@
+/** A cluster with too few brokers cannot create its offsets topic. Brokers that have yet to register look the same, so the cause is named at once, and waited out all the same. */
+import { Retriable } from "../../client/cluster/kafka-client.js";
+import { coordinatorOf } from "../groups/coordinator.js";
+import type { Side } from "../../client/cluster/side.js";
+
+/** In the broker's message, which an error of `coordinatorOf` ends with. */
+const UNCREATABLE = /\(The topic of committed offsets cannot be created: (.*)\.\)$/;
+
+interface Advice {
+  readonly warn: (text: string) => void;
+  /** How to do without groups, as a clause. */
+  readonly wayOut: string;
+}
+
+/** @returns null once the group has a coordinator, or why the cluster can have none, if that has lasted for two minutes. @throws CliError for other causes */
+export async function awaitCoordinator(side: Side, group: string, { warn, wayOut }: Advice): Promise<string | null> {
+  const textOf = (error: unknown) => {
+    const cause = error instanceof Retriable ? UNCREATABLE.exec(error.message)?.[1] : undefined;
+    return cause === undefined ? null : `groups have no coordinator: ${cause}; or else ${wayOut}`;
+  };
+  let isSaid = false;
+  try {
+    await side.run((client) =>
+      coordinatorOf(client, group).catch((error: unknown) => {
+        const text = isSaid ? null : textOf(error);
+        if (text !== null) warn(`${text}. Waiting up to two minutes, in case brokers are still starting`);
+        isSaid ||= text !== null;
+        throw error;
+      }),
+    );
+    return null;
+  } catch (error) {
+    const text = textOf(error);
+    if (text === null) throw error;
+    return text;
+  }
+}

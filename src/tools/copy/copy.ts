@@ -1,0 +1,144 @@
+/**
+ * `kontiki copy`: brings topics from another cluster with the same offsets, then the offsets of their groups. The source is only read, and nothing is stored but the target's logs.
+ *
+ *   topics.ts ──▶ sizes.ts ──▶ create.ts ──▶ records.ts (partition.ts, resume.ts, batches.ts, room-gate.ts) ──▶ groups.ts ──▶ report.ts
+ */
+import { initCodecs } from "../../protocol/records/codecs.js";
+import { addressText } from "../../platform/world/address.js";
+import { adviceFor, allowedBy } from "../../client/cluster/missing-right.js";
+import { allAimedAt } from "../common/advice.js";
+import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { RoomVerdict } from "../disks/room.js";
+import { noteDuring, type ProgressLine } from "../../cli/output/live-line.js";
+import type { CommandResult } from "../common/result.js";
+import { quoted, someNames } from "../../platform/format/text.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { pressedTopics } from "./disk-survey.js";
+import { copyGroups } from "./groups.js";
+import { PartitionCopy } from "./partition.js";
+import { RecordsCopy } from "./records.js";
+import { arrivedText, planResult, progressText, resultOf } from "./report.js";
+import { Side } from "../../client/cluster/side.js";
+import { needsOf, roomForCopy } from "./sizes.js";
+import { newTopics, planTopics, prepareTopics, type TopicPlan } from "./topics.js";
+
+export interface CopyOptions {
+  /** Null: all but the internal ones. */
+  readonly topics: readonly string[] | null;
+  /** Null: all that have offsets in those topics. */
+  readonly groups: readonly string[] | null;
+  /** Of the topics that are created. */
+  readonly replicas?: number | undefined;
+  /** Goes on until it is stopped. */
+  readonly follow?: boolean | undefined;
+  /** The exit code is 1 unless the copy is complete. */
+  readonly final?: boolean | undefined;
+  readonly skipMissing?: boolean | undefined;
+  /** Groups that are further in the target are set back. */
+  readonly rewind?: boolean | undefined;
+  readonly dryRun?: boolean | undefined;
+  /** False: it begins although the source's sizes do not fit. */
+  readonly sizeCheck?: boolean | undefined;
+  /** Bytes per second. */
+  readonly throttle?: number | undefined;
+  readonly isStopped: () => boolean;
+}
+
+interface Clients {
+  readonly source: KafkaClient;
+  readonly target: KafkaClient;
+}
+
+export async function copy(
+  clients: Clients,
+  options: CopyOptions,
+  line: Pick<ProgressLine, "everyMs" | "note" | "warn">,
+): Promise<CommandResult> {
+  const { follow = false, final = false, skipMissing = false, throttle = null, isStopped } = options;
+  const { clock } = clients.target.reach;
+  const [source, target] = [new Side("source", clients.source), new Side("target", clients.target)];
+  const warn = (text: string) => line.warn(advised(clients, text));
+  const sides = { source, target, skipMissing, warn };
+  const beganMs = clock.nowMs();
+  const spentMs = () => clock.nowMs() - beganMs;
+  const during = <T>(work: Promise<T>, text: () => string) =>
+    noteDuring(work, clock, line, () => (spentMs() < line.everyMs ? null : text()));
+  try {
+    await initCodecs();
+    const plans = await during(planTopics(sides, options.topics, options.replicas ?? null), () => "checking topics");
+    const isChecked = options.sizeCheck !== false;
+    const needs =
+      isChecked || options.dryRun === true ? await during(needsOf(sides, plans), () => "looking for room") : null;
+    const room = needs !== null && isChecked ? withWayOut(await roomForCopy(target, needs)) : UNCHECKED;
+    if (room.is === "short" && options.dryRun !== true) throw new CliError(`nothing was copied: ${room.text}`);
+    if (room.is !== "enough" && isChecked) warn(room.text);
+    const wanted = { names: options.groups, rewind: options.rewind === true };
+    if (needs !== null && options.dryRun === true) {
+      const planned = wanted.rewind
+        ? await copyGroups(sides, { ...wanted, ends: openEnds(plans), dryRun: true })
+        : null;
+      return planResult(plans, needs, room, planned?.rewind ?? []);
+    }
+    const topics = await during(prepareTopics(sides, plans), () => "creating topics");
+    const partitions = topics.flatMap((topic) =>
+      Array.from({ length: topic.partitions }, (_, partition) => new PartitionCopy(topic, partition)),
+    );
+    const records = new RecordsCopy(sides, topics, partitions, { follow, throttle, isStopped });
+    await during(records.run(), () => progressText(partitions, spentMs(), follow));
+    const ends = new Map(partitions.map(({ key, end }) => [key, end]));
+    const copying = copyGroups(sides, { ...wanted, ends }).catch((error: unknown) => {
+      if (error instanceof CliError) error.message += `\n  ${arrivedText(partitions)}`;
+      throw error;
+    });
+    const { groups, rewind, hidden } = await during(copying, () => "copying the offsets of groups");
+    if (hidden[0] !== undefined)
+      warn(
+        `source: this user may not describe group ${someNames(hidden)}, so no offsets of theirs are copied; if ${hidden[0]} reads these topics${allowedBy(`--group ${quoted(hidden[0])} --operation describe`).replace(";", ",")}`,
+      );
+    const shared = groups.filter(({ type }) => type === "share").map(({ group }) => group);
+    if (shared.length > 0)
+      line.warn(
+        `of share group ${someNames(shared)} only the start offsets are copied: records beyond them come again, and "kontiki export" and "kontiki apply" bring the settings`,
+      );
+    const found = {
+      hiddenGroups: hidden,
+      newTopics: options.topics === null ? await newTopics(source, topics) : [],
+      pressed: await pressedTopics(
+        target,
+        topics.map(({ name }) => name),
+      ),
+    };
+    const outcome = { topics, partitions, groups, rewind, ...found, skipMissing, spentMs: spentMs() };
+    return resultOf(outcome, final || (isStopped() && !follow));
+  } catch (error) {
+    if (error instanceof CliError) error.message = advised(clients, error.message);
+    throw error;
+  } finally {
+    source.close();
+    target.close();
+  }
+}
+
+/** A dry run assumes that the copy will reach every committed offset. */
+function openEnds(plans: readonly TopicPlan[]): ReadonlyMap<string, number> {
+  const keys = plans.flatMap(({ name: topic, partitions }) =>
+    Array.from({ length: partitions }, (_, partition) => partitionKey({ topic, partition })),
+  );
+  return new Map(keys.map((key) => [key, Infinity]));
+}
+
+const UNCHECKED: RoomVerdict = { is: "unknown", text: "--no-size-check" };
+
+function withWayOut(room: RoomVerdict): RoomVerdict {
+  const wayOut =
+    "The size is that of the source's logs, with aborted records: --no-size-check copies as far as there is room";
+  return room.is === "short" ? { ...room, text: `${room.text}. ${wayOut}` } : room;
+}
+
+/** With two clusters, a command that is given as advice has to name its own, and the user there. */
+function advised(clients: Clients, text: string): string {
+  const { address, reach } = text.startsWith("source: ") ? clients.source : clients.target;
+  const login = reach.security?.sasl ?? null;
+  const aimed = allAimedAt(addressText(address), text);
+  return login !== null && "user" in login ? adviceFor(login.user, aimed) : aimed;
+}

@@ -1,0 +1,103 @@
+/** Creates a topic in the target, after the target has checked its settings. */
+import { counted } from "../../platform/base/counted.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { CreateTopicsRequest, CreateTopicsResponse } from "../../protocol/wire/messages/19-create-topics.js";
+import { allowedBy, errorOf, missingRight } from "../../client/cluster/missing-right.js";
+import { commandOn } from "../common/advice.js";
+import { CliError, Retriable } from "../../client/cluster/kafka-client.js";
+import type { Settings } from "../cluster/settings.js";
+import { ABOUT_RECORDS, settingsFor, type SourceSetting } from "./settings.js";
+import type { Side } from "../../client/cluster/side.js";
+
+const CREATE_MS = 25_000;
+
+export interface NewTopic {
+  readonly name: string;
+  readonly partitions: number;
+  readonly replicas: number;
+  readonly settings: readonly SourceSetting[];
+}
+
+class SettingRefused extends CliError {}
+
+/**
+ * Changes nothing.
+ *
+ * @param topic as the source has it. @param given null: as many replicas as in the source, and no fewer than the target's default
+ * @returns the topic as the target takes it, with all settings that will be in force; null if it exists
+ */
+export async function shapeTopic(
+  { target, warn }: { readonly target: Side; readonly warn: (text: string) => void },
+  topic: NewTopic,
+  given: number | null,
+): Promise<(NewTopic & { readonly inForce: Settings }) | null> {
+  const { name } = topic;
+  const usual = await ask(target, { ...topic, replicas: given ?? -1, settings: [] }, "validate");
+  if (usual === null) return null;
+  const defaults = new Map(usual.configs?.map((one) => [one.name, one.value]));
+  const { kept, leftOut, raised } = settingsFor(topic.settings, defaults);
+  const replicas = given ?? Math.max(usual.replicationFactor, Math.min(topic.replicas, target.brokers.length));
+  const { settings, refused } = await accepted(target, { ...topic, replicas, settings: kept });
+  if (leftOut.length > 0) warn(`${name} is created without ${leftOut.map((one) => one.name).join(", ")}`);
+  for (const one of raised)
+    warn(`${name} gets ${one.name}=${one.value}, the least that the target takes; the source has ${one.was}`);
+  for (const one of refused) warn(`${name} is created without ${one.name}=${one.value}, which the target refuses`);
+  if (given === null && replicas < topic.replicas)
+    warn(`${name} gets ${counted(replicas, "replica")}, not ${topic.replicas}: the target has no more brokers`);
+  const inForce = new Map([...defaults, ...settings.map((one) => [one.name, one.value] as const)]);
+  return { ...topic, replicas, settings, inForce };
+}
+
+/** @returns false if it exists */
+export async function createTopic(target: Side, topic: NewTopic): Promise<boolean> {
+  return (await ask(target, topic, "create")) !== null;
+}
+
+/** @throws CliError for a refused setting that decides which records are kept, since the default might delete some */
+async function accepted(target: Side, topic: NewTopic) {
+  const refusalOf = (settings: readonly SourceSetting[]) =>
+    ask(target, { ...topic, settings }, "validate").then(
+      () => null,
+      (error: unknown) => (error instanceof SettingRefused ? error : Promise.reject(error as Error)),
+    );
+  if ((await refusalOf(topic.settings)) === null) return { settings: topic.settings, refused: [] };
+  const [settings, refused]: [SourceSetting[], SourceSetting[]] = [[], []];
+  for (const one of topic.settings) {
+    const refusal = await refusalOf([...settings, one]);
+    if (refusal !== null && ABOUT_RECORDS.includes(one.name)) {
+      const command = commandOn("topics create", topic.name, `--partitions ${topic.partitions}`);
+      throw new CliError(
+        `${refusal.message}; create it with "${command}" and the settings that you want, and run this again`,
+      );
+    }
+    (refusal === null ? settings : refused).push(one);
+  }
+  return { settings, refused };
+}
+
+/** @returns null if it exists, perhaps by an attempt whose response was lost */
+function ask(target: Side, { name, partitions, replicas, settings }: NewTopic, mode: "validate" | "create") {
+  return target.run(async (client) => {
+    const configs = settings.map((one) => ({ name: one.name, value: one.value }));
+    const { topics } = await client.ask(CreateTopicsRequest, CreateTopicsResponse, {
+      topics: [{ name, numPartitions: partitions, replicationFactor: replicas, configs }],
+      timeoutMs: CREATE_MS,
+      validateOnly: mode === "validate",
+    });
+    const [result] = topics;
+    if (result === undefined) throw new Retriable(`no response for ${name}`);
+    const { errorCode, topicConfigErrorCode } = result;
+    if (errorName(errorCode) === "TOPIC_ALREADY_EXISTS") return null;
+    if (errorCode !== 0) {
+      const error = errorOf(`cannot create ${name}`, result, missingRight("CreateTopics", errorCode, name));
+      throw errorName(errorCode) === "INVALID_CONFIG" ? new SettingRefused(error.message) : error;
+    }
+    if (topicConfigErrorCode === 0) return result;
+    throw errorOf(name, { errorCode: topicConfigErrorCode }, describeAdvice(topicConfigErrorCode, name));
+  });
+}
+
+export const describeAdvice = (errorCode: number, topic: string): string =>
+  errorName(errorCode) === "TOPIC_AUTHORIZATION_FAILED"
+    ? allowedBy(`--topic ${topic} --operation describe-configs`)
+    : "";

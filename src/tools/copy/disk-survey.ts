@@ -1,0 +1,104 @@
+/** Looks at the disks of the cluster that a copy or a restore writes to, for disks/room.ts. */
+import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
+import { allowedBy, errorOf } from "../../client/cluster/missing-right.js";
+import { answered } from "../../client/cluster/faults.js";
+import { type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import { describeSettings, TOPIC, UNDER_PRESSURE } from "../cluster/settings.js";
+import {
+  type Incoming,
+  isDeletedEarly,
+  nearBytesOf,
+  roomFor,
+  type RoomVerdict,
+  type Survey,
+  type TargetDisk,
+} from "../disks/room.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+import type { Side } from "../../client/cluster/side.js";
+
+/** A connection of its own, since a broker answers in order and appends wait for their replicas. */
+const LANE = -1;
+const ABOUT_PRESSURE: readonly string[] = [UNDER_PRESSURE, "cleanup.policy", "retention.ms", "retention.bytes"];
+
+export const isOfCoordinator = (topic: string) =>
+  /^__(consumer_offsets|transaction_state|share_group_state)$/.test(topic);
+
+/** Before anything is changed. @param replaced topics that are deleted first */
+export async function checkRoom(
+  side: Side,
+  incoming: readonly Incoming[],
+  replaced: readonly string[] = [],
+): Promise<RoomVerdict> {
+  const bytes = incoming.reduce((sum, one) => sum + one.bytes, 0);
+  if (bytes === 0) return { is: "enough" };
+  await side.describe([]);
+  const { survey, silent } = await surveyDisks(side, bytes);
+  const verdict = roomFor(survey, incoming, replaced);
+  if (silent.length === 0 || "unknown" in survey) return verdict;
+  const text = `free disk space was not checked: broker ${silent.join(", ")} does not answer`;
+  return { is: "unknown", text: verdict.is === "short" ? `${text}; without it, ${verdict.text}` : text };
+}
+
+/**
+ * @param bytes the most that one disk is going to get: where they fit either way, the settings of its topics are not read
+ * @returns silent: brokers that are listed and do not answer
+ */
+export async function surveyDisks(
+  side: Side,
+  bytes: number,
+): Promise<{ readonly survey: Survey; readonly silent: readonly number[] }> {
+  const { brokers } = side;
+  const found = await Promise.all(
+    brokers.map((broker) =>
+      answered(
+        side.atBroker(broker, (client) => disksAt(client, broker, bytes), LANE),
+        Retriable,
+      ),
+    ),
+  );
+  const disks = found.flatMap((one) => (one !== null && "disks" in one ? one.disks : []));
+  const survey = found.find((one) => one !== null && "unknown" in one) ?? { disks };
+  return { survey, silent: brokers.filter((_, i) => found[i] === null) };
+}
+
+/** Those of these topics that are on a disk which deletes them under pressure now. */
+export async function pressedTopics(side: Side, names: readonly string[]): Promise<readonly string[]> {
+  const { survey } = await surveyDisks(side, 0);
+  const pressed = new Set("disks" in survey ? survey.disks.flatMap(({ atRisk }) => atRisk ?? []) : []);
+  return names.filter((name) => pressed.has(name));
+}
+
+async function disksAt(client: KafkaClient, broker: number, bytes: number): Promise<Survey> {
+  const unreported = { unknown: `broker ${broker} does not report the room on its disks` };
+  if (!client.speaks(DescribeLogDirsRequest)) return unreported;
+  if (!(await client.may("describe")))
+    return { unknown: `this user may not describe the cluster${allowedBy("--cluster --operation describe")}` };
+  const answer = await client.ask(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics: null });
+  if (answer.errorCode !== 0) return { unknown: errorOf(`the disks of broker ${broker}`, answer).message };
+  const disks: TargetDisk[] = [];
+  for (const { errorCode, logDir: folder, usableBytes, isCordoned, topics, ...rest } of answer.results) {
+    if (errorCode !== 0) continue; // a failed disk takes nothing
+    const [freeBytes, reserveBytes] = [Number(usableBytes), Number(rest.reserveBytes)];
+    if (freeBytes < 0 || reserveBytes < 0) return unreported;
+    const own = topics.filter(({ name }) => !/\.[0-9a-f]{32}-stray$/.test(name));
+    const replicas = own.flatMap(({ name: topic, partitions }) =>
+      partitions.map(
+        ({ partitionIndex: partition, partitionSize }) =>
+          [partitionKey({ topic, partition }), { topic, bytes: Number(partitionSize) }] as const,
+      ),
+    );
+    const names = own.map(({ name }) => name).filter((name) => !isOfCoordinator(name));
+    const atRisk = freeBytes - bytes >= nearBytesOf(reserveBytes) ? null : await atRiskOf(client, names);
+    disks.push({ broker, folder, freeBytes, reserveBytes, isCordoned, replicas: new Map(replicas), atRisk });
+  }
+  return { disks };
+}
+
+/** Asked at the disk's own broker, whose default may differ from the cluster's. A topic whose settings are hidden counts as at risk. */
+async function atRiskOf(client: KafkaClient, names: readonly string[]): Promise<readonly string[]> {
+  const settings = await describeSettings(client, TOPIC, names, ABOUT_PRESSURE);
+  return names.filter((name) => {
+    const own = settings.get(name);
+    return own === undefined || own.size === 0 || isDeletedEarly(own);
+  });
+}

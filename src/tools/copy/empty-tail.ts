@@ -1,0 +1,41 @@
+/**
+ * Tells a log whose last offsets have no batch from a source that is slow. Both answer a fetch with no bytes and no error.
+ *
+ *   empty tail   Kafka's cleaner could remove the last batches before an empty active segment (KAFKA-17076). The broker knows that at once.
+ *   slow         a read from tiered or remote storage is given up, when the fetch's wait ends (KAFKA-15776) or the broker's own `remote.fetch.max.wait.ms`.
+ *
+ * Taking the second for the first would drop records, so every doubt counts as slow.
+ */
+import { errorName } from "../../protocol/wire/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { describeConfigs, TOPIC } from "../cluster/settings.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { fetchStored, type Place, SLOW_READ_MS } from "./requests.js";
+
+/** Of Apache Kafka, Confluent and Redpanda. Apache Kafka does not compact such topics. */
+const TIERED: readonly string[] = ["remote.storage.enable", "confluent.tier.enable", "redpanda.remote.read"];
+const AT_ONCE_MS = SLOW_READ_MS / 5;
+
+/** @returns the high watermark, if no batch lies between the offset and it; else null. @throws CliError, Retriable */
+export async function emptyTailEnd(leader: KafkaClient, place: Place, offset: number): Promise<number | null> {
+  const settings = await describeConfigs(leader, TOPIC, place.topic, null);
+  if (settings.length === 0 || settings.some(({ name, value }) => TIERED.includes(name) && value === "true"))
+    return null;
+  const { clock } = leader.reach;
+  const probe = async (at: number) => {
+    const beganMs = clock.nowMs();
+    const { errorCode, records, highWatermark } = await fetchStored(leader, place, { offset: at, maxBytes: 1 });
+    const isNothing = (records?.length ?? 0) === 0 && clock.nowMs() - beganMs < AT_ONCE_MS;
+    return { isNothing, error: errorName(errorCode), end: Number(highWatermark) };
+  };
+  const first = await probe(offset);
+  if (!first.isNothing || first.error !== "NONE" || first.end <= offset) return null;
+  const last = await probe(first.end - 1); // the newest records are the last to leave the broker's own disk
+  if (!last.isNothing || (last.error !== "NONE" && last.error !== "OFFSET_OUT_OF_RANGE")) return null;
+  const again = await probe(offset); // with the same end: the log was not cut meanwhile
+  return again.isNothing && again.error === "NONE" && again.end === first.end ? first.end : null;
+}
+
+/** For a log that is not known to end there. */
+export const noRecordsText = (where: TopicPartition, offset: number): string =>
+  `${partitionKey(where)} has offsets from ${offset} on, and its leader sends no records for them; with tiered storage, raise remote.fetch.max.wait.ms there`;

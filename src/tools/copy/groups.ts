@@ -1,0 +1,245 @@
+/** Copies the offsets that groups have committed in the copied partitions, and the start offsets of share groups. They need no translation. */
+import { groupBy } from "../../platform/base/group-by.js";
+import { Semaphore } from "../../platform/base/semaphore.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { OffsetCommitRequest, OffsetCommitResponse } from "../../protocol/wire/messages/08-offset-commit.js";
+import { OffsetFetchRequest, OffsetFetchResponse } from "../../protocol/wire/messages/09-offset-fetch.js";
+import { DescribeGroupsRequest, DescribeGroupsResponse } from "../../protocol/wire/messages/15-describe-groups.js";
+import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/wire/messages/16-list-groups.js";
+import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
+import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import { withCoordinator } from "../groups/coordinator.js";
+import { isAbsent, type Membership, membershipOf } from "../groups/members.js";
+import { setStartOffsets, startOffsets } from "../groups/share-offsets.js";
+import { quoted } from "../../platform/format/text.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { awaitCoordinator } from "./await-coordinator.js";
+import type { Sides } from "./partition.js";
+import type { Side } from "../../client/cluster/side.js";
+
+const GROUPS_AT_ONCE = 8;
+const STABLE_SINCE = 7;
+const SEVERAL_GROUPS = 8;
+const TOPICS_BY_NAME = 9; // the last version that has names
+
+export interface Committed extends TopicPartition {
+  readonly offset: number;
+  readonly metadata: string | null;
+}
+
+export interface GroupOffset extends TopicPartition {
+  readonly source: number;
+  /** After the copy; null: none. */
+  readonly target: number | null;
+}
+
+export interface CopiedGroup {
+  readonly group: string;
+  /** Left out for the types that commit offsets. */
+  readonly type?: "share";
+  /**
+   * moved: it has members in the target, or is further there after it may have read there. ahead: it is further there, and nothing shows that it has.
+   * behind: the source has a later offset. active: it has members in the source.
+   */
+  readonly state: "copied" | "moved" | "ahead" | "behind" | "active";
+  readonly offsets: readonly GroupOffset[];
+}
+
+/** Never beyond the copied records, where a consumer would be reset, and never back, which would repeat records. @returns null: nothing to commit */
+export function offsetFor(source: number, { target, end }: { readonly target: number | null; readonly end: number }) {
+  const wanted = Math.min(source, end);
+  return target !== null && target >= wanted ? null : wanted;
+}
+
+/** A group's offset in the target, before and after --rewind; null: none. */
+export interface OffsetChange extends TopicPartition {
+  readonly group: string;
+  readonly old: number | null;
+  readonly new: number | null;
+}
+
+export const isSetBack = (change: OffsetChange): boolean => (change.new ?? Infinity) < (change.old ?? -1);
+
+export interface CopiedGroups {
+  readonly groups: readonly CopiedGroup[];
+  /** Empty without --rewind. */
+  readonly rewind: readonly OffsetChange[];
+  /** Listed by the source, whose user may not describe them: they may or may not read the copied topics. */
+  readonly hidden: readonly string[];
+}
+
+interface Wanted {
+  /** Null: all that have offsets there. */
+  readonly names: readonly string[] | null;
+  /** Of the copied partitions, by `partitionKey`. */
+  readonly ends: ReadonlyMap<string, number>;
+  /** Offsets also go back. */
+  readonly rewind: boolean;
+  /** Nothing is committed. */
+  readonly dryRun?: boolean;
+}
+
+type Both = Pick<Sides, "source" | "target" | "warn">;
+
+/** With DESCRIBE on the cluster, ListGroups also names the groups of others. */
+const isHidden = (error: unknown) =>
+  error instanceof CliError && /^source: .*GROUP_AUTHORIZATION_FAILED/s.test(error.message);
+
+export async function copyGroups(sides: Both, wanted: Wanted): Promise<CopiedGroups> {
+  const { names, rewind, dryRun = false } = wanted;
+  if (rewind && !dryRun) await copyGroups(sides, { ...wanted, dryRun: true }); // a refusal comes before any group is set back
+  const turns = new Semaphore(GROUPS_AT_ONCE);
+  const all = [...new Set(names ?? (await listGroups(sides.source)))].sort();
+  const orHidden = (error: unknown) => (names === null && isHidden(error) ? null : Promise.reject(error as Error));
+  let ready: Promise<void> | undefined; // one wait and one warning for all groups
+  const whenReady = (group: string) => (ready ??= requireCoordinator(sides, group));
+  const found = await Promise.all(
+    all.map((group) => turns.run(() => copyGroup(sides, group, wanted, whenReady).catch(orHidden))),
+  );
+  const copied = found.flatMap((one) => one?.copied ?? []);
+  const without = names === null ? undefined : copied.find(({ offsets }) => offsets.length === 0);
+  if (without !== undefined) throw new CliError(`source: group ${without.group} has no offsets in the copied topics`);
+  return {
+    groups: copied.filter(({ offsets }) => offsets.length > 0),
+    rewind: rewind ? found.flatMap((one) => one?.changes ?? []) : [],
+    hidden: all.filter((_, i) => found[i] === null),
+  };
+}
+
+async function requireCoordinator({ target, warn }: Both, group: string): Promise<void> {
+  const advice = { warn: (text: string) => warn(`target: ${text}`), wayOut: "--no-groups copies only the records" };
+  const cause = await awaitCoordinator(target, group, advice);
+  if (cause !== null) throw new CliError(`target: ${cause}`);
+}
+
+function listGroups(source: Side): Promise<readonly string[]> {
+  return source.run(async () => {
+    await source.describe([], 0);
+    const lists = source.brokers.map((broker) =>
+      source.atBroker(broker, async (client) => {
+        const answer = await client.ask(ListGroupsRequest, ListGroupsResponse, {});
+        if (answer.errorCode !== 0) throw errorOf(`groups of broker ${broker}`, answer);
+        return answer.groups.map((one) => one.groupId);
+      }),
+    );
+    return (await Promise.all(lists)).flat();
+  });
+}
+
+async function copyGroup(
+  { source, target, warn }: Both,
+  group: string,
+  { ends, rewind, dryRun = false }: Wanted,
+  whenReady: (group: string) => Promise<void>,
+): Promise<{ readonly copied: CopiedGroup; readonly changes: readonly OffsetChange[] }> {
+  const atCoordinator = <T>(side: Side, run: (coordinator: KafkaClient) => Promise<T>) =>
+    side.run((client) => withCoordinator(client, group, run));
+  const { membership, committed } = await atCoordinator(source, async (coordinator) => {
+    const membership = await membershipOf(coordinator, group); // first: a member commits as it leaves
+    const all = await offsetsOf(membership).read(coordinator, group);
+    return { membership, committed: all.filter((one) => ends.has(partitionKey(one))) };
+  });
+  if (committed.length === 0) return { copied: { group, state: "copied", offsets: [] }, changes: [] };
+  await whenReady(group);
+  const { read, write } = offsetsOf(membership);
+  let before: ReadonlyMap<string, number> | undefined; // of the first attempt, whose commit a retry may find
+  return atCoordinator(target, async (coordinator) => {
+    const there = await membershipOf(coordinator, group);
+    if (isOtherType(membership, there))
+      throw new CliError(
+        `group ${group} is a share group in only one of the clusters: delete it here, or name others with --group`,
+      );
+    const [isActive, isMoved] = [membership.members.length > 0, there.members.length > 0];
+    const own = new Map((await read(coordinator, group)).map((one) => [partitionKey(one), one.offset]));
+    if (rewind && isMoved)
+      throw new CliError(`group ${group} has members here, so it cannot be set back: stop them first`);
+    const commits = committed.flatMap((one) => {
+      const key = partitionKey(one);
+      const offset = offsetFor(one.offset, { target: rewind ? null : (own.get(key) ?? null), end: ends.get(key) ?? 0 });
+      return offset === null || offset === own.get(key) || isMoved ? [] : [{ ...one, offset }];
+    });
+    const isRetry = before !== undefined;
+    const old = (before ??= new Map(own));
+    for (const one of commits) own.set(partitionKey(one), one.offset);
+    const changes = committed.map(({ topic, partition }): OffsetChange => {
+      const key = partitionKey({ topic, partition });
+      return { group, topic, partition, old: old.get(key) ?? null, new: own.get(key) ?? null };
+    });
+    const back = changes.filter(isSetBack).map((one) => `${partitionKey(one)} from ${one.old} to ${one.new}`);
+    // This comes before the commit, since a copy that fails has no report.
+    if (back.length > 0 && !dryRun && !isRetry) warn(`setting group ${group} back: ${back.join(", ")}`);
+    if (commits.length > 0 && !dryRun) await write(coordinator, group, commits);
+    const offsets = committed.map(({ topic, partition, offset }): GroupOffset => {
+      return { topic, partition, source: offset, target: own.get(partitionKey({ topic, partition })) ?? null };
+    });
+    const isBehind = offsets.some((one) => one.source > (one.target ?? -1));
+    const further = offsets.filter((one) => one.source < (one.target ?? -1));
+    const isBeyondCopy = further.some((one) => (one.target ?? -1) > (ends.get(partitionKey(one)) ?? 0));
+    const mayHaveRead =
+      isMoved || (further.length > 0 && (isBeyondCopy || (await hadMembers(coordinator, group, there))));
+    const [first] = further;
+    const advice = mayHaveRead
+      ? "It may have read in the target, and keeps its offsets"
+      : `If it was set back in the source, run this again with --group ${quoted(group)} --rewind`;
+    if (first !== undefined && !isMoved)
+      warn(
+        `group ${group} is further in the target: at ${first.target} in ${partitionKey(first)}, and at ${first.source} in the source. ${advice}`,
+      );
+    const state = isActive ? "active" : isBehind ? "behind" : mayHaveRead ? "moved" : first ? "ahead" : "copied";
+    return { copied: { group, ...(membership.type === "share" && { type: "share" }), state, offsets }, changes };
+  });
+}
+
+/** A commit from outside makes a classic group without a protocol. A share group does not show it, so its own consumers are assumed. */
+async function hadMembers(coordinator: KafkaClient, group: string, { type }: Membership): Promise<boolean> {
+  if (type !== "classic") return true;
+  const { groups } = await coordinator.ask(DescribeGroupsRequest, DescribeGroupsResponse, { groups: [group] });
+  return groups.some(({ protocolType }) => protocolType !== "");
+}
+
+/** How a group of this type has its offsets read and written. */
+export function offsetsOf({ type }: { readonly type?: string }) {
+  return type === "share" ? { read: startOffsets, write: setStartOffsets } : { read: committedOf, write: commit };
+}
+
+/** Whether the group that is there cannot take the offsets of this one. */
+export function isOtherType({ type }: { readonly type?: string }, there: Membership): boolean {
+  return !isAbsent(there) && (type === "share") !== (there.type === "share");
+}
+
+/** Waits for transactions that are about to change them. */
+async function committedOf(coordinator: KafkaClient, groupId: string): Promise<readonly Committed[]> {
+  const question = (version: number) => ({
+    ...(version >= SEVERAL_GROUPS ? { groups: [{ groupId, topics: null }] } : { groupId, topics: null }),
+    requireStable: version >= STABLE_SINCE,
+  });
+  const answer = await coordinator.ask(OffsetFetchRequest, OffsetFetchResponse, question, TOPICS_BY_NAME);
+  const found = answer.groups[0] ?? answer;
+  const refusal = (errorCode: number) =>
+    errorOf(`offsets of ${groupId}`, { errorCode }, missingRight("OffsetFetch", errorCode, groupId));
+  if (found.errorCode !== 0) throw refusal(found.errorCode);
+  return found.topics.flatMap(({ name: topic, partitions }) =>
+    partitions.flatMap(({ partitionIndex: partition, committedOffset, metadata, errorCode }) => {
+      if (errorCode !== 0) throw refusal(errorCode);
+      return committedOffset < 0n ? [] : [{ topic, partition, offset: Number(committedOffset), metadata }];
+    }),
+  );
+}
+
+/** Without the source's leader epochs, by which a consumer would take the target's log for truncated. */
+export async function commit(coordinator: KafkaClient, groupId: string, changes: readonly Committed[]): Promise<void> {
+  const topics = [...groupBy(changes, (one) => one.topic)].map(([name, some]) => ({
+    name,
+    partitions: some.map((one) => ({
+      partitionIndex: one.partition,
+      committedOffset: BigInt(one.offset),
+      committedMetadata: one.metadata,
+    })),
+  }));
+  const request = { groupId, generationIdOrMemberEpoch: -1, memberId: "", topics };
+  const answer = await coordinator.ask(OffsetCommitRequest, OffsetCommitResponse, request, TOPICS_BY_NAME);
+  const refused = answer.topics.flatMap(({ partitions }) => partitions).find(({ errorCode }) => errorCode !== 0);
+  if (refused === undefined) return;
+  if (errorName(refused.errorCode) === "UNKNOWN_MEMBER_ID") throw new Retriable(`a member has joined ${groupId}`);
+  throw errorOf(`offsets of ${groupId}`, refused, missingRight("OffsetCommit", refused.errorCode, groupId));
+}

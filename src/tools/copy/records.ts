@@ -1,0 +1,266 @@
+/**
+ * Copies the records of all partitions, in rounds. A round looks up leaders, locates the partitions that need it, and runs a lane for each broker of the source:
+ *
+ *   fetch ──▶ pieces (batches.ts) ──▶ append at the target's leaders, while the next fetch is under way
+ *
+ * An error that may pass takes its partitions out of the round, and ends that soon. Each lane holds two responses at most.
+ */
+import { groupBy } from "../../platform/base/group-by.js";
+import { Semaphore } from "../../platform/base/semaphore.js";
+import type { Clock } from "../../platform/world/clock.js";
+import { CliError, Retriable } from "../../client/cluster/kafka-client.js";
+import { durationText } from "../../platform/format/text.js";
+import { pieceOf, type Piece, skip } from "./batches.js";
+import { emptyTailEnd, noRecordsText } from "./empty-tail.js";
+import type { PartitionCopy, Sides } from "./partition.js";
+import { appendCopied, fetchCommitted, fetchError, type Fetched, NoRoom } from "./requests.js";
+import { RoomGate, Stopped } from "./room-gate.js";
+import { checkUnchanged, type CopiedTopic } from "./topics.js";
+
+const ROUND_MS = 10_000;
+const RETRY_MS = 200;
+const FETCH_WAIT_MS = 250;
+const NOTE_MS = 5_000;
+const LOCATING_MAX = 32;
+/** Without --follow: longer than a node takes to restart. */
+const PATIENCE_MS = 120_000;
+
+export interface RecordsOptions {
+  readonly follow: boolean;
+  readonly isStopped: () => boolean;
+  /** Bytes per second, of all partitions together. */
+  readonly throttle: number | null;
+}
+
+type Sent = { readonly one: PartitionCopy; readonly piece: Piece };
+
+export class RecordsCopy {
+  readonly #clock: Clock;
+  readonly #gate: RoomGate;
+  #untilMs = 0;
+  /** A disk has held back an append in this round. */
+  #isWaiting = false;
+  #fault: string | null = null;
+  #notedFault: string | null = null;
+  #failure: { readonly error: unknown } | null = null;
+  /** When the bytes sent so far are within the throttle. */
+  #paidMs = 0;
+
+  constructor(
+    readonly sides: Sides,
+    readonly topics: readonly CopiedTopic[],
+    readonly partitions: readonly PartitionCopy[],
+    readonly options: RecordsOptions,
+  ) {
+    this.#clock = sides.target.first.reach.clock;
+    this.#gate = new RoomGate(sides.target, { warn: sides.warn, isStopped: options.isStopped });
+  }
+
+  /** Until each partition has reached its goal, or it is stopped. Then looks at both sides once more. @throws CliError */
+  async run(): Promise<void> {
+    const { follow, isStopped } = this.options;
+    const isOpen = (one: PartitionCopy) => follow || !one.isLocated || one.end < one.goal;
+    await this.#rounds(() => !isStopped() && this.partitions.some(isOpen), isOpen);
+    // A full disk may not take the offsets of groups either, and they would be retried for minutes.
+    if (isStopped() && this.partitions.some((one) => one.waitsFor > 0))
+      throw new Stopped(
+        "stopped while waiting for a disk, before the offsets of groups; the same command continues from here",
+      );
+    for (const one of this.partitions) one.isLocated = false;
+    await this.#rounds(
+      () => this.partitions.some((one) => !one.isLocated),
+      () => false,
+    );
+  }
+
+  async #rounds(goesOn: () => boolean, isOpen: (one: PartitionCopy) => boolean): Promise<void> {
+    const reached = () => this.partitions.reduce((sum, one) => sum + BigInt(one.end), 0n);
+    let [movedMs, soundMs] = [this.#clock.nowMs(), this.#clock.nowMs()];
+    while (goesOn()) {
+      const before = reached();
+      await this.#round(isOpen);
+      if (this.#failure !== null) throw this.#failure.error;
+      const nowMs = this.#clock.nowMs();
+      const isFollowing = this.options.follow && !this.options.isStopped();
+      if (isFollowing || reached() > before) movedMs = nowMs;
+      if (nowMs - movedMs >= PATIENCE_MS && goesOn())
+        throw new CliError(
+          `no progress for ${durationText(PATIENCE_MS)}: ${this.#fault ?? "the source sends no records"}; the same command continues from here`,
+        );
+      if (this.#fault === null) [soundMs, this.#notedFault] = [nowMs, null];
+      else if (!this.#isWaiting && nowMs - soundMs >= NOTE_MS && this.#notedFault !== this.#fault)
+        this.sides.warn(`${(this.#notedFault = this.#fault)}: trying again`);
+      if (this.#fault !== null) await this.#clock.sleep(Math.max(0, this.#untilMs - nowMs));
+    }
+  }
+
+  async #round(isOpen: (one: PartitionCopy) => boolean): Promise<void> {
+    const { source, target } = this.sides;
+    [this.#fault, this.#untilMs, this.#isWaiting] = [null, Infinity, false];
+    await this.#attempt([], async () => {
+      const names = this.topics.map(({ name }) => name);
+      await Promise.all([source.refresh(names, 0), target.refresh(names, 0)]);
+      checkUnchanged(this.sides, this.topics);
+    });
+    if (this.#failure !== null || this.#untilMs < Infinity) return;
+    const locating = new Semaphore(LOCATING_MAX);
+    const lost = this.partitions.filter((one) => !one.isLocated);
+    await Promise.all(lost.map((one) => locating.run(() => this.#attempt([one], () => one.locate(this.sides)))));
+    this.#untilMs = Math.min(this.#untilMs, this.#clock.nowMs() + ROUND_MS);
+    const waiting = new Set<PartitionCopy>(); // these are not fetched again until there is room
+    for (const one of this.partitions.filter((some) => some.waitsFor > 0 && isOpen(some))) {
+      const refusal = await this.#attempt([], () => this.#gate.check(one, one.waitsFor));
+      if (refusal === null) continue;
+      waiting.add(one);
+      this.#fail([], refusal);
+    }
+    const lanes = groupBy(
+      this.partitions.filter((one) => !waiting.has(one)),
+      (one) => source.leaderOf(one),
+    );
+    await Promise.all([...lanes].map(([leader, ones]) => this.#lane(leader, ones, isOpen)));
+  }
+
+  /** Fetches once at least, so that a partition with a lasting error does not stop the others. */
+  async #lane(leader: number, all: readonly PartitionCopy[], isOpen: (one: PartitionCopy) => boolean): Promise<void> {
+    const { follow, isStopped } = this.options;
+    const next = new Map(all.filter((one) => one.isLocated && isOpen(one)).map((one) => [one, one.end]));
+    let appending: Promise<unknown> = Promise.resolve();
+    do {
+      for (const [one, offset] of next) if (!one.isLocated || (!follow && offset >= one.goal)) next.delete(one);
+      if (next.size === 0 || this.#failure !== null || isStopped()) break;
+      const fetched = await this.#fetch(leader, next);
+      await appending;
+      if (fetched === "nothing") break;
+      const sent = fetched.filter(({ one }) => one.isLocated);
+      for (const { one, piece } of sent) {
+        next.delete(one); // to the end of the next fetch: a full response leaves out the last ones
+        next.set(one, piece.end);
+      }
+      const byLeader = groupBy(sent, ({ one }) => this.sides.target.leaderOf(one));
+      appending = Promise.all([...byLeader].map(([to, some]) => this.#append(to, some, leader)));
+      await this.#throttle(sent);
+    } while (this.#clock.nowMs() < this.#untilMs);
+    await appending;
+  }
+
+  /** @returns nothing: the source has records and does not send them */
+  async #fetch(leader: number, next: ReadonlyMap<PartitionCopy, number>): Promise<readonly Sent[] | "nothing"> {
+    const { throttle } = this.options;
+    const wanted = [...next].map(([one, offset]) => ({ ...one.inSource, offset }));
+    const behind = [...next].filter(([one, from]) => from < one.sourceStable);
+    const maxWaitMs = behind.length > 0 ? 0 : FETCH_WAIT_MS;
+    const limits = { maxWaitMs, ...(throttle !== null && { maxBytes: Math.min(throttle, 2 ** 20) }) };
+    const fetched = await this.#attempt([...next.keys()], () =>
+      this.sides.source.atBroker(leader, (client) => fetchCommitted(client, wanted, limits)),
+    );
+    const answers = [...(fetched?.values() ?? [])];
+    const [starved] = behind;
+    if (
+      starved !== undefined &&
+      answers.length > 0 &&
+      answers.every((one) => one.errorCode === 0 && (one.records?.length ?? 0) === 0)
+    )
+      return this.#passTail(leader, ...starved);
+    return [...next].flatMap(([one, from]) => {
+      const found = fetched?.get(one.key);
+      try {
+        const piece = found === undefined ? null : take(one, found, from);
+        return piece === null ? [] : [{ one, piece }];
+      } catch (error) {
+        if (error instanceof CliError) error.message = `source: ${error.message}`;
+        this.#fail([one], error);
+        return [];
+      }
+    });
+  }
+
+  async #passTail(leader: number, one: PartitionCopy, from: number): Promise<readonly Sent[] | "nothing"> {
+    const { source, warn } = this.sides;
+    const to = await this.#attempt([one], () =>
+      source.atBroker(leader, async (client) => {
+        const end = await emptyTailEnd(client, one.inSource, from);
+        if (end === null) throw new Retriable(noRecordsText(one, from));
+        return end;
+      }),
+    );
+    if (to === null) return "nothing";
+    warn(`${one.key}: the source has no records at its last offsets, ${from} to ${to - 1}`);
+    return [{ one, piece: skip({ from, to }, one.of.origin) }];
+  }
+
+  async #append(leader: number, all: readonly Sent[], lane: number): Promise<void> {
+    const admitted: (Sent & { readonly done: () => void })[] = [];
+    for (const { one, piece } of all) {
+      const done = await this.#attempt([one], () => this.#gate.admit(one, piece.batches.length));
+      if (done instanceof NoRoom) this.#hold({ one, piece }, done);
+      else if (done !== null) admitted.push({ one, piece, done });
+    }
+    if (admitted.length > 0) await this.#send(leader, admitted, lane);
+    for (const { done } of admitted) done();
+  }
+
+  #hold({ one, piece }: Sent, refusal: NoRoom): void {
+    one.waitsFor = piece.batches.length;
+    this.#fail([one], refusal);
+  }
+
+  async #send(leader: number, sent: readonly Sent[], lane: number): Promise<void> {
+    for (const { one, piece } of sent)
+      one.unconfirmed = { end: piece.end, records: piece.records, bytes: piece.batches.length };
+    const items = sent.map(({ one, piece }) => ({ ...one.inTarget, records: piece.batches }));
+    const outcomes = await this.#attempt(
+      sent.map(({ one }) => one),
+      () => this.sides.target.atBroker(leader, (client) => appendCopied(client, items), lane),
+    );
+    for (const [i, { one, piece }] of sent.entries()) {
+      const outcome = outcomes?.[i];
+      one.waitsFor = 0;
+      if (outcome instanceof NoRoom) this.#hold({ one, piece }, outcome);
+      else if (outcome instanceof CliError) this.#fail([one], outcome);
+      else if (outcome !== undefined) one.confirm(outcome.end);
+    }
+  }
+
+  async #throttle(sent: readonly Sent[]): Promise<void> {
+    const { throttle, isStopped } = this.options;
+    if (throttle === null) return;
+    const bytes = sent.reduce((sum, { piece }) => sum + piece.batches.length, 0);
+    const untilMs = (this.#paidMs = Math.max(this.#paidMs, this.#clock.nowMs()) + (1_000 * bytes) / throttle);
+    while (this.#clock.nowMs() < untilMs && !isStopped())
+      await this.#clock.sleep(Math.min(RETRY_MS, untilMs - this.#clock.nowMs()));
+  }
+
+  /** Never rejects, so that no work is left running. @returns null if it failed */
+  async #attempt<T>(ones: readonly PartitionCopy[], work: () => Promise<T>): Promise<T | null> {
+    try {
+      return this.#failure === null ? await work() : null;
+    } catch (error) {
+      this.#fail(ones, error);
+      return null;
+    }
+  }
+
+  #fail(ones: readonly PartitionCopy[], error: unknown): void {
+    for (const one of ones) one.isLocated = false;
+    if (error instanceof NoRoom) this.#gate.announce(error);
+    this.#isWaiting ||= error instanceof NoRoom;
+    if (error instanceof Retriable) this.#fault ??= error.message.replaceAll(/\s*\n\s*/g, " ");
+    else this.#failure ??= { error };
+    this.#untilMs = Math.min(this.#untilMs, this.#clock.nowMs() + RETRY_MS);
+  }
+}
+
+/** @throws CliError, Retriable */
+function take(one: PartitionCopy, fetched: Fetched, from: number): Piece | null {
+  const error = fetchError(one, fetched);
+  if (error !== null) throw error;
+  one.sourceStable = Math.max(one.sourceStable, Number(fetched.lastStableOffset));
+  one.sourceEnd = Math.max(one.sourceEnd, Number(fetched.highWatermark));
+  if (fetched.records === null) return null;
+  try {
+    return pieceOf(fetched.records, fetched.abortedTransactions ?? [], { from, origin: one.of.origin });
+  } catch (fault) {
+    throw fault instanceof CliError ? new CliError(`${one.key}: ${fault.message}`) : fault;
+  }
+}

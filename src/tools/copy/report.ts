@@ -1,0 +1,198 @@
+/** What a copy shows while it runs, and at its end. */
+import { counted, thousands } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { table } from "../../platform/base/table.js";
+import type { RoomVerdict } from "../disks/room.js";
+import type { CommandResult } from "../common/result.js";
+import { durationText, sizeText, someNames } from "../../platform/format/text.js";
+import { type CopiedGroup, isSetBack, type OffsetChange } from "./groups.js";
+import type { PartitionCopy } from "./partition.js";
+import type { Needs } from "./sizes.js";
+import type { CopiedTopic, TopicPlan } from "./topics.js";
+
+const sum = <T>(ones: readonly T[], of: (one: T) => number) => ones.reduce((total, one) => total + of(one), 0);
+const figure = (n: number) => ({ figure: thousands(n) });
+const behindOf = (one: PartitionCopy) => Math.max(0, one.sourceEnd - one.end);
+
+export function progressText(all: readonly PartitionCopy[], spentMs: number, follow: boolean): string {
+  const known = all.filter((one) => one.from !== null);
+  if (known.length < all.length) return `looking up offsets: ${known.length} of ${counted(all.length, "partition")}`;
+  const bytes = sum(all, (one) => one.bytes);
+  const records = sum(all, (one) => one.records);
+  const copied = `${counted(records, "record")}, ${sizeText(bytes)}, ${sizeText(Math.round((1_000 * bytes) / spentMs))}/s`;
+  if (follow) return `${copied}; ${counted(sum(all, behindOf), "offset")} behind`;
+  const done = sum(all, (one) => one.end - (one.from ?? 0));
+  const left = sum(all, (one) => Math.max(0, one.goal - one.end));
+  if (done === 0) return copied;
+  return `${Math.floor((100 * done) / (done + left))} %: ${copied}; ${durationText((spentMs * left) / done)} left`;
+}
+
+/** For a copy that fails at the offsets of groups, and so has no result. */
+export function arrivedText(all: readonly PartitionCopy[]): string {
+  const behind = sum(all, behindOf);
+  const records = thousands(sum(all, (one) => one.records));
+  const rest = behind === 0 ? "" : `, except for ${counted(behind, "offset")} at the source's end`;
+  return `the records have arrived (${records} in this run)${rest}; run it again for the offsets of groups`;
+}
+
+export interface Outcome {
+  readonly topics: readonly CopiedTopic[];
+  readonly partitions: readonly PartitionCopy[];
+  readonly groups: readonly CopiedGroup[];
+  readonly rewind: readonly OffsetChange[];
+  readonly hiddenGroups: readonly string[];
+  /** Of --all-topics: the source has got them since the copy began. */
+  readonly newTopics: readonly string[];
+  /** Copied topics on a disk that is so full that it deletes them under pressure. */
+  readonly pressed: readonly string[];
+  readonly skipMissing: boolean;
+  readonly spentMs: number;
+}
+
+/** @param mustBeComplete otherwise the exit code is 1 */
+export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResult {
+  const { groups, rewind, hiddenGroups, newTopics, skipMissing, spentMs } = outcome;
+  const topics = outcome.topics.map((topic) => {
+    const own = outcome.partitions.filter((one) => one.of === topic);
+    return {
+      topic: topic.name,
+      created: topic.isCreated,
+      records: sum(own, (one) => one.records),
+      bytes: sum(own, (one) => one.bytes),
+      behind: sum(own, behindOf),
+      missing: sum(own, (one) => one.missing + (skipMissing ? Math.max(0, one.start - one.sourceStart) : 0)),
+      partitions: own.map(({ partition, from, start, end, sourceStart, sourceEnd }) => ({
+        partition,
+        from,
+        start,
+        end,
+        sourceStart,
+        sourceEnd,
+      })),
+    };
+  });
+  const open = leftToDo(outcome);
+  const missing = sum(topics, (one) => one.missing);
+  const records = sum(topics, (one) => one.records);
+  const topicRows = topics.map((one) => [
+    one.topic,
+    one.partitions.length,
+    figure(one.records),
+    { figure: sizeText(one.bytes) },
+    figure(one.behind),
+  ]);
+  const groupRows = groups.map(({ group, offsets, state }) => [group, offsets.length, state]);
+  const expired = outcome.partitions.filter(({ loss }) => loss === "expired").map(({ key }) => key);
+  const exceptions = [
+    ...(missing === 0 ? [] : [`${counted(missing, "offset")} skipped`]),
+    ...(expired.length === 0
+      ? []
+      : [`records beyond the source's retention are already gone from ${someNames(expired)}`]),
+    ...(hiddenGroups.length === 0 ? [] : [`${counted(hiddenGroups.length, "group")} could not be read`]),
+  ];
+  const verdict =
+    open.length > 0
+      ? `not complete yet, run it again:\n${open.map((line) => `  ${line}`).join("\n")}`
+      : ["the target has all that the source has", ...exceptions].join("; ");
+  const parts = [
+    table(["TOPIC", "PARTITIONS", "RECORDS", "SIZE", "BEHIND"], topicRows),
+    ...(groups.length === 0 ? [] : [table(["GROUP", "OFFSETS", "STATE"], groupRows)]),
+    ...rewindText(rewind, "set back"),
+    `copied ${counted(records, "record")} in ${(spentMs / 1_000).toFixed(1)} s; ${verdict}`,
+  ];
+  return {
+    text: parts.join("\n\n"),
+    data: {
+      complete: open.length === 0,
+      records,
+      durationMs: Math.round(spentMs),
+      topics,
+      groups,
+      rewind,
+      hiddenGroups,
+      newTopics,
+      open,
+      expired,
+    },
+    exitCode: mustBeComplete && open.length > 0 ? 1 : 0,
+  };
+}
+
+function rewindText(changes: readonly OffsetChange[], verb: string): readonly string[] {
+  if (changes.length === 0) return [];
+  const cell = (offset: number | null) => ({ figure: String(offset ?? "-") });
+  const rows = changes.map((one) => [one.group, one.topic, one.partition, cell(one.old), cell(one.new)]);
+  const count = counted(changes.filter(isSetBack).length, "offset");
+  return [`${table(["GROUP", "TOPIC", "PARTITION", "OLD", "NEW"], rows)}\n${count} ${verb}`];
+}
+
+function leftToDo({ topics, partitions, groups, newTopics, pressed, skipMissing }: Outcome): readonly string[] {
+  const keys = (holds: (one: PartitionCopy) => boolean) => partitions.filter(holds).map(({ key }) => key);
+  const named = (state: CopiedGroup["state"]) => groups.filter((one) => one.state === state).map((one) => one.group);
+  const losses = [
+    [
+      "the target's retention has deleted records that the source has, or is about to; raise it or make room, and copy into a new topic, or accept that with --skip-missing:",
+      keys(({ loss }) => loss === "deleted" || loss === "expiring"),
+    ],
+    [
+      "a disk of the target is so full that it deletes records under pressure; make room, or accept that with --skip-missing:",
+      pressed,
+    ],
+    [
+      "the target compacts what the source keeps; copy into a new topic, or accept that with --skip-missing:",
+      topics.filter((one) => one.isCompactedOnlyThere).map(({ name }) => name),
+    ],
+  ] as const;
+  const lines = [
+    ["the source has more records in", keys((one) => one.end < one.sourceStable)],
+    ["an open transaction holds back records in", keys((one) => one.sourceStable < one.sourceEnd)],
+    ["the source has new topics:", newTopics],
+    ...(skipMissing ? [] : losses),
+    ["consumers still read from the source in", named("active")],
+    ["the source has later offsets for", named("behind")],
+    [
+      "these groups would skip records, since they are further in the target; set them back with --group and --rewind, or name only the others with --group:",
+      named("ahead"),
+    ],
+  ] as const;
+  return lines.filter(([, names]) => names.length > 0).map(([what, names]) => `${what} ${someNames(names)}`);
+}
+
+/** What --dry-run shows. */
+export function planResult(
+  plans: readonly TopicPlan[],
+  { incoming, behind }: Needs,
+  room: RoomVerdict,
+  rewind: readonly OffsetChange[],
+): CommandResult {
+  const byTopic = groupBy(incoming ?? [], ({ topic }) => topic);
+  const topics = plans.map(({ name, partitions, settings }) => ({
+    topic: name,
+    partitions,
+    exists: settings === null,
+    behind: behind.get(name) ?? null,
+    bytes: incoming && sum(byTopic.get(name) ?? [], (one) => one.bytes),
+  }));
+  const rows = topics.map((one) => [
+    one.topic,
+    one.partitions,
+    one.exists ? "exists" : "new",
+    one.behind === null ? { figure: "?" } : figure(one.behind),
+    { figure: one.bytes === null ? "?" : sizeText(one.bytes) },
+  ]);
+  const verdict = {
+    enough: "the target has room",
+    unknown: "the target's room is unknown",
+    short: "the copy would be refused",
+  }[room.is];
+  const why = room.is === "enough" ? null : room.text;
+  return {
+    text: [
+      table(["TOPIC", "PARTITIONS", "TARGET", "BEHIND", "SIZE"], rows),
+      ...rewindText(rewind, "would be set back"),
+      `nothing was changed; ${verdict}`,
+    ].join("\n\n"),
+    data: { dryRun: true, topics, rewind, room: room.is, why },
+    exitCode: room.is === "short" ? 1 : 0,
+  };
+}

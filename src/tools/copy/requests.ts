@@ -1,0 +1,152 @@
+/** The requests that read and append batches, each for several partitions of one broker. */
+import { groupBy } from "../../platform/base/group-by.js";
+import type { Uuid } from "../../platform/base/ids.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { AppendCopiedRequest, AppendCopiedResponse } from "../../protocol/wire/internal/append-copied.js";
+import { FetchRequest, FetchResponse } from "../../protocol/wire/messages/01-fetch.js";
+import { baseOffsetAt, splitBatches } from "../../protocol/records/batch.js";
+import { allowedBy, errorOf, missingRight, refusalOf } from "../../client/cluster/missing-right.js";
+import { commandOn } from "../common/advice.js";
+import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { REQUEST_MS } from "../../client/cluster/side.js";
+
+/** A response may be larger by one batch. */
+const RESPONSE_MAX_BYTES = 8 * 1024 * 1024;
+const PARTITION_LEAST_BYTES = 1024 * 1024;
+const REPLICATION_MS = REQUEST_MS - 5_000;
+/** Before Kafka 3.8 a fetch's wait also limits a read from tiered storage. A fetch that asks for no bytes at least waits for nothing else. */
+export const SLOW_READ_MS = REQUEST_MS - 5_000;
+
+export interface Place extends TopicPartition {
+  readonly topicId: Uuid;
+}
+
+export type Fetched = FetchResponse["responses"][number]["partitions"][number];
+
+/** Up to the last stable offset. @param limits.maxWaitMs for new records; with 0 it waits for a slow read instead. @returns by `partitionKey`; a broker that throttles leaves partitions out */
+export async function fetchCommitted(
+  client: KafkaClient,
+  wanted: readonly (Place & { readonly offset: number })[],
+  { maxWaitMs, maxBytes = RESPONSE_MAX_BYTES }: { readonly maxWaitMs: number; readonly maxBytes?: number },
+): Promise<ReadonlyMap<string, Fetched>> {
+  const partitionMaxBytes = Math.min(maxBytes, Math.max(PARTITION_LEAST_BYTES, Math.floor(maxBytes / wanted.length)));
+  const topics = [...groupBy(wanted, (one) => one.topic)].map(([topic, ones]) => ({
+    topic,
+    topicId: (ones[0] as Place).topicId, // no group is empty
+    partitions: ones.map(({ partition, offset }) => ({ partition, fetchOffset: BigInt(offset), partitionMaxBytes })),
+  }));
+  const answer = await client.ask(FetchRequest, FetchResponse, {
+    ...waitOf(maxWaitMs),
+    maxBytes,
+    isolationLevel: 1,
+    sessionEpoch: -1,
+    topics,
+    rackId: "",
+  });
+  if (answer.errorCode !== 0) throw errorOf("cannot fetch", answer);
+  if (answer.throttleTimeMs > 0) await client.reach.clock.sleep(answer.throttleTimeMs);
+  const names = new Map(topics.map(({ topic, topicId }) => [topicId, topic]));
+  return new Map(
+    answer.responses.flatMap(({ topic, topicId, partitions }) =>
+      partitions.map((one) => {
+        const where = { topic: topic || (names.get(topicId) ?? ""), partition: one.partitionIndex };
+        return [partitionKey(where), one] as const;
+      }),
+    ),
+  );
+}
+
+/** Of one partition, up to the high watermark: with aborted and open transactions. */
+export async function fetchStored(
+  client: KafkaClient,
+  { topic, topicId, partition }: Place,
+  wanted: { readonly offset: number; readonly maxBytes: number; readonly lastFetchedEpoch?: number },
+): Promise<Fetched> {
+  const { offset, maxBytes, lastFetchedEpoch = -1 } = wanted;
+  const partitions = [{ partition, fetchOffset: BigInt(offset), partitionMaxBytes: maxBytes, lastFetchedEpoch }];
+  const request = { ...waitOf(0), maxBytes, sessionEpoch: -1, topics: [{ topic, topicId, partitions }] };
+  const answer = await client.ask(FetchRequest, FetchResponse, { ...request, isolationLevel: 0, rackId: "" });
+  if (answer.errorCode !== 0) throw errorOf("cannot fetch", answer);
+  if (answer.throttleTimeMs > 0) await client.reach.clock.sleep(answer.throttleTimeMs);
+  const found = answer.responses[0]?.partitions[0];
+  if (found === undefined) throw new Retriable(`a quota withholds ${partitionKey({ topic, partition })}`);
+  return found;
+}
+
+const waitOf = (maxWaitMs: number) =>
+  maxWaitMs > 0 ? { maxWaitMs, minBytes: 1 } : { maxWaitMs: SLOW_READ_MS, minBytes: 0 };
+
+/** Null without an error. Retention may have moved the log's start, so an offset out of range is worth another look. */
+export function fetchError(where: TopicPartition, { errorCode }: Fetched): CliError | null {
+  if (errorCode === 0) return null;
+  const error = errorOf(partitionKey(where), { errorCode }, missingRight("Fetch", errorCode, where.topic));
+  return errorName(errorCode) === "OFFSET_OUT_OF_RANGE" ? new Retriable(error.message) : error;
+}
+
+export interface Extent {
+  readonly start: number;
+  readonly end: number;
+}
+
+/** The broker has closed the connection: it is going down, or does not know the API. */
+export class AppendUnanswered extends Retriable {}
+
+/** A disk has no room for an append, which was not carried out. */
+export class NoRoom extends Retriable {
+  /** @param disk names it, in words that do not change while it fills */
+  constructor(
+    readonly disk: string,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+/** @param sent `records` null: only asks. @returns for each the committed extent of its log afterwards, or why that is unknown */
+export async function appendCopied(
+  client: KafkaClient,
+  sent: readonly Sent[],
+): Promise<readonly (Extent | CliError)[]> {
+  const outcomes = [...(await appendOnce(client, sent))];
+  for (const [i, one] of sent.entries())
+    for (let rest = restOf(one.records, outcomes[i]); rest !== null; rest = restOf(rest, outcomes[i]))
+      outcomes.splice(i, 1, ...(await appendOnce(client, [{ ...one, records: rest }])));
+  return outcomes;
+}
+
+type Sent = Place & { readonly records: Uint8Array | null };
+
+/** A leader takes only the first batches where they begin many segments. @returns null if none is left, or none was taken */
+function restOf(records: Uint8Array | null, outcome: Extent | CliError | undefined): Uint8Array | null {
+  if (records === null || outcome === undefined || outcome instanceof CliError) return null;
+  const next = splitBatches(records).spans.find(({ position }) => baseOffsetAt(records, position) === outcome.end);
+  return next === undefined || next.position === 0 ? null : records.subarray(next.position);
+}
+
+async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<readonly (Extent | CliError)[]> {
+  const answer = await client.askOwn(AppendCopiedRequest, AppendCopiedResponse, {
+    timeoutMs: REPLICATION_MS,
+    partitions: sent.map(({ topicId, partition, records }) => ({ topicId, partition, records })),
+  });
+  if (answer === null) throw new AppendUnanswered("a broker has closed the connection");
+  if (answer.errorCode !== 0) throw refusalOf("cannot copy", answer);
+  if (answer.throttleTimeMs > 0) await client.reach.clock.sleep(answer.throttleTimeMs);
+  return sent.map((where, i) => {
+    const one = answer.partitions[i];
+    if (one === undefined) return new CliError(`target: the response lacks ${partitionKey(where)}`);
+    if (one.errorCode === 0) return { start: Number(one.logStartOffset), end: Number(one.logEndOffset) };
+    const name = errorName(one.errorCode);
+    const error = errorOf(`target: ${partitionKey(where)}`, one, adviceFor(name, where));
+    if (name === "KAFKA_STORAGE_ERROR" && one.errorMessage) return new NoRoom(one.errorMessage, error.message); // a failed disk has no message
+    return name === "OFFSET_OUT_OF_RANGE" ? new Retriable(error.message) : error;
+  });
+}
+
+function adviceFor(error: string, { topic, records }: Sent): string {
+  if (error === "TOPIC_AUTHORIZATION_FAILED") return allowedBy(`--topic ${topic} --operation write --operation alter`);
+  if ((error !== "MESSAGE_TOO_LARGE" && error !== "RECORD_LIST_TOO_LARGE") || records === null) return "";
+  const largest = splitBatches(records).spans.reduce((most, { bytes }) => Math.max(most, bytes), 0);
+  const setting = error === "MESSAGE_TOO_LARGE" ? "max.message.bytes" : "segment.bytes";
+  return `; raise it with "${commandOn("topics alter", topic, `--config ${setting}=${largest}`)}", and run this again`;
+}

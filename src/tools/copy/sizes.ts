@@ -1,0 +1,94 @@
+/** How many bytes a copy has yet to bring, and whether they fit into the target. */
+import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
+import { allowedBy } from "../../client/cluster/missing-right.js";
+import { positionOf, positions } from "../backup/leaders.js";
+import { partitionSizes } from "../../client/cluster/cluster-client.js";
+import { type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { Incoming, RoomVerdict } from "../disks/room.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { checkRoom } from "./disk-survey.js";
+import type { Extent } from "./requests.js";
+import type { Side } from "../../client/cluster/side.js";
+import type { TopicPlan } from "./topics.js";
+
+interface Both {
+  readonly source: Side;
+  readonly target: Side;
+}
+
+/** A partition without a leader does not hold up the others for longer. */
+const PATIENCE_MS = 10_000;
+
+export interface Needs {
+  /** Null: the sizes are unknown. */
+  readonly incoming: readonly Incoming[] | null;
+  /** Offsets that the target lacks, by topic; empty after a fault. */
+  readonly behind: ReadonlyMap<string, number>;
+  readonly fault?: string;
+}
+
+/** An estimate: it takes all offsets for equally large, and aborted records count. What lies in tiered storage does not. */
+export function bytesLeft(source: Extent & { readonly bytes: number }, targetEnd: number): number {
+  const left = source.end - Math.max(source.start, targetEnd);
+  return left <= 0 ? 0 : Math.ceil((source.bytes * left) / (source.end - source.start));
+}
+
+/** Changes nothing. */
+export function needsOf(both: Both, topics: readonly TopicPlan[]): Promise<Needs> {
+  return lookUp(both, topics).catch((error: unknown) => {
+    if (!(error instanceof Retriable)) throw error;
+    return { incoming: null, behind: new Map(), fault: error.message };
+  });
+}
+
+async function lookUp({ source, target }: Both, topics: readonly TopicPlan[]): Promise<Needs> {
+  const all = topics.flatMap((of) =>
+    Array.from({ length: of.partitions }, (_, partition) => ({ of, topic: of.name, partition })),
+  );
+  const atLeaders = <T>(side: Side, ones: readonly TopicPartition[], look: () => Promise<T>) =>
+    side.run(() => side.refresh([...new Set(ones.map(({ topic }) => topic))], 0).then(look), PATIENCE_MS);
+  const existing = all.filter(({ of }) => of.settings === null);
+  const targetEnds = await atLeaders(target, existing, () => positions(target, existing, "end"));
+  return atLeaders(source, all, async () => {
+    const [starts, ends] = [await positions(source, all, "start"), await positions(source, all, "end")];
+    const sizes = new Map<number, ReadonlyMap<string, number> | null>();
+    for (const leader of new Set(all.map((one) => source.leaderOf(one))))
+      sizes.set(leader, await source.atBroker(leader, (client) => sizesAt(client, null)));
+    const behind = new Map<string, number>();
+    const incoming = all.map(({ of, ...where }): Incoming => {
+      const [start, end] = [positionOf(starts, where).offset, positionOf(ends, where).offset];
+      const targetEnd = targetEnds.get(partitionKey(where))?.offset ?? 0;
+      const bytes = sizes.get(source.leaderOf(where))?.get(partitionKey(where)) ?? 0;
+      behind.set(of.name, (behind.get(of.name) ?? 0) + Math.max(0, end - Math.max(start, targetEnd)));
+      return {
+        ...where,
+        bytes: bytesLeft({ start, end, bytes }, targetEnd),
+        replicas: of.replicas,
+        isAtRisk: of.isAtRisk,
+      };
+    });
+    return { incoming: [...sizes.values()].includes(null) ? null : incoming, behind };
+  });
+}
+
+export async function roomForCopy(target: Side, { incoming, behind, fault }: Needs): Promise<RoomVerdict> {
+  if (incoming !== null) return checkRoom(target, incoming);
+  if (fault !== undefined) return { is: "unknown", text: `${fault}; the target's room is not checked in advance` };
+  if ([...behind.values()].every((offsets) => offsets === 0)) return { is: "enough" };
+  const advice = allowedBy("--cluster --operation describe");
+  return {
+    is: "unknown",
+    text: `source: it does not show the sizes of its topics, so the target's room is not checked in advance${advice}`,
+  };
+}
+
+/** @param only null: all. @returns by `partitionKey`; null if the broker does not show them to this user */
+export async function sizesAt(
+  broker: KafkaClient,
+  only: TopicPartition | null,
+): Promise<ReadonlyMap<string, number> | null> {
+  if (!broker.speaks(DescribeLogDirsRequest) || !(await broker.may("describe"))) return null;
+  const topics = only && [{ topic: only.topic, partitions: [only.partition] }];
+  const { errorCode, results } = await broker.ask(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics });
+  return errorCode === 0 && results.length > 0 ? partitionSizes(results) : null;
+}

@@ -1,0 +1,106 @@
+/** A partition that copied or restored batches are appended to. Each request is sent once. */
+import { errorName } from "../../protocol/wire/errors.js";
+import { DeleteRecordsRequest, DeleteRecordsResponse } from "../../protocol/wire/messages/21-delete-records.js";
+import { readBatchHeader, splitBatches, type BatchHeader } from "../../protocol/records/batch.js";
+import { allowedBy, errorOf } from "../../client/cluster/missing-right.js";
+import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { isCopied, skip, SPAN_MAX } from "./batches.js";
+import { appendCopied, fetchCommitted, fetchError, type Extent, NoRoom, type Place } from "./requests.js";
+import type { RoomGate } from "./room-gate.js";
+import type { Side } from "../../client/cluster/side.js";
+
+/** Each batch of so many offsets costs the target a segment. */
+const SKIP_MAX = 16 * SPAN_MAX;
+const LOOK_BYTES = 64 * 1024;
+const DELETE_MS = 10_000;
+
+export class TargetLog {
+  readonly key: string;
+
+  /** @param origin what its batches are marked with. @param gate appends wait at it for room, and end with Stopped */
+  constructor(
+    readonly side: Side,
+    readonly place: Place,
+    readonly origin: number,
+    readonly lane = 0,
+    readonly gate: RoomGate | null = null,
+  ) {
+    this.key = partitionKey(place);
+  }
+
+  #atLeader<T>(command: (leader: KafkaClient) => Promise<T>): Promise<T> {
+    return this.side.atLeader(this.place, command, this.lane);
+  }
+
+  /** Whether a batch of this origin ends with that offset. */
+  async isCopiedAt(offset: number, { start }: Extent): Promise<boolean> {
+    const [header] = offset < start ? [] : await this.#headers(offset);
+    return header !== undefined && header.lastOffset === offset && isCopied(header, this.origin);
+  }
+
+  /** Takes the offsets [from, to) without a record. */
+  async skip({ from, to }: { readonly from: number; readonly to: number }): Promise<void> {
+    for (let end = from; end < to; end += SKIP_MAX)
+      await this.append(skip({ from: end, to: Math.min(to, end + SKIP_MAX) }, this.origin).batches);
+  }
+
+  /** @param records null: only asks */
+  async append(records: Uint8Array | null): Promise<Extent> {
+    const { gate, place } = this;
+    const send = () =>
+      this.#atLeader(async (leader) => {
+        const [outcome = new Retriable("no response")] = await appendCopied(leader, [{ ...place, records }]);
+        if (outcome instanceof NoRoom) gate?.announce(outcome);
+        if (outcome instanceof CliError) throw outcome;
+        return outcome;
+      });
+    gate?.throwIfStopped();
+    return gate === null || records === null ? send() : gate.pass(place, records.length, send);
+  }
+
+  /** Of the target's first batches from this offset on; none within an open transaction, which is never ours. */
+  #headers(offset: number): Promise<readonly BatchHeader[]> {
+    return this.#atLeader(async (leader) => {
+      const limits = { maxWaitMs: 0, maxBytes: LOOK_BYTES };
+      const fetched = (await fetchCommitted(leader, [{ ...this.place, offset }], limits)).get(this.key);
+      const error = fetched === undefined ? null : fetchError(this.place, fetched);
+      if (error !== null) throw error;
+      if (fetched === undefined || fetched.highWatermark <= offset)
+        throw new Retriable(`${this.key} does not serve offset ${offset} yet`);
+      const bytes = fetched.records ?? new Uint8Array(0);
+      return splitBatches(bytes).spans.map(({ position }) => readBatchHeader(bytes, position));
+    });
+  }
+
+  async hasRecords(extent: Extent): Promise<boolean> {
+    return (await this.firstRecords(extent)) !== null;
+  }
+
+  /** The first batch with records; null: there is none; undefined: it is in an open transaction. */
+  async firstRecords({ start, end }: Extent): Promise<BatchHeader | null | undefined> {
+    for (let at = start; at < end;) {
+      const headers = await this.#headers(at);
+      const last = headers.at(-1);
+      const found = headers.find((one) => !one.control && one.recordCount > 0);
+      if (last === undefined || found !== undefined) return found;
+      at = last.lastOffset + 1;
+    }
+    return null;
+  }
+
+  /** Deletes no record, since there is none. Where it is refused the log begins with offsets that have none, which readers pass. */
+  raiseStart(to: number, warn: (text: string) => void): Promise<void> {
+    return this.#atLeader(async (leader) => {
+      const partitions = [{ partitionIndex: this.place.partition, offset: BigInt(to) }];
+      const request = { topics: [{ name: this.place.topic, partitions }], timeoutMs: DELETE_MS };
+      const { topics } = await leader.ask(DeleteRecordsRequest, DeleteRecordsResponse, request);
+      const { errorCode = 0 } = topics[0]?.partitions[0] ?? {};
+      const error = errorName(errorCode);
+      if (error === "NONE" || error === "POLICY_VIOLATION") return; // a topic that is only compacted
+      if (error !== "TOPIC_AUTHORIZATION_FAILED") throw errorOf(`the start of ${this.key}`, { errorCode });
+      const advice = allowedBy(`--topic ${this.place.topic} --operation delete`);
+      warn(`${this.key}: the target's earliest offset cannot be raised to ${to}${advice}`);
+    });
+  }
+}

@@ -1,0 +1,204 @@
+/** Before any record: checks that the target can take a copy, chooses the topics, and creates those that the target lacks. */
+import type { Uuid } from "../../platform/base/ids.js";
+import { counted } from "../../platform/base/counted.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { DescribeConfigsRequest, DescribeConfigsResponse } from "../../protocol/wire/messages/32-describe-configs.js";
+import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
+import { commandOn } from "../common/advice.js";
+import { CliError, NO_UUID, Retriable } from "../../client/cluster/kafka-client.js";
+import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
+import { type Settings, TOPIC } from "../cluster/settings.js";
+import { isDeletedEarly } from "../disks/room.js";
+import { originOf } from "./batches.js";
+import { createTopic, describeAdvice, shapeTopic } from "./create.js";
+import { isOfCoordinator } from "./disk-survey.js";
+import { appendCopied, AppendUnanswered } from "./requests.js";
+import { differences, type Retention, retentionOf, shorterRetention, type SourceSetting } from "./settings.js";
+import type { Side } from "../../client/cluster/side.js";
+
+/** The source of a setting that the topic has of its own. */
+const OWN = 1;
+
+export interface TopicPlan {
+  readonly name: string;
+  readonly partitions: number;
+  readonly replicas: number;
+  /** What it is created with; null: the target has it. */
+  readonly settings: readonly SourceSetting[] | null;
+  /** The target deletes its records under pressure. */
+  readonly isAtRisk: boolean;
+  readonly sourceRetention: Retention;
+  /** The target's limits, where they are below the source's; else Infinity. */
+  readonly shorterRetention: Retention;
+  /** The target compacts it, and the source does not. */
+  readonly isCompactedOnlyThere: boolean;
+}
+
+export interface CopiedTopic extends TopicPlan {
+  readonly sourceId: Uuid;
+  readonly targetId: Uuid;
+  /** What its batches are marked with. */
+  readonly origin: number;
+  readonly isCreated: boolean;
+}
+
+interface Both {
+  readonly source: Side;
+  readonly target: Side;
+  readonly warn: (text: string) => void;
+}
+
+/** Those of coordinators, and of other distributions' own services. */
+const isInternal = (name: string) => /^(__|_confluent)/.test(name);
+
+/** Changes nothing. @param names null: all but the internal ones. @param replicas null: as in the source, and no fewer than the target's default */
+export async function planTopics(
+  both: Both,
+  names: readonly string[] | null,
+  replicas: number | null,
+): Promise<readonly TopicPlan[]> {
+  const { source, target } = both;
+  const chosen = await chooseTopics(source, names);
+  const existing = new Set((await target.describe(null)).map(({ name }) => name));
+  if (source.clusterId !== null && source.clusterId === target.clusterId)
+    throw new CliError(`--from and --bootstrap name the same cluster, ${source.clusterId}`);
+  await checkTarget(target);
+  const plans: TopicPlan[] = [];
+  for (const topic of chosen) {
+    const settings = await settingsOf(source, topic.name);
+    const shaped = existing.has(topic.name) ? null : await shapeTopic(both, { ...topic, settings }, replicas);
+    if (shaped === null && !existing.has(topic.name)) await target.run(() => target.refresh([topic.name]));
+    plans.push(
+      shaped === null
+        ? await planExisting(both, topic, settings)
+        : { ...topic, replicas: shaped.replicas, settings: shaped.settings, ...keeping(settings, shaped.inForce) },
+    );
+  }
+  return plans;
+}
+
+/** Creates those that the target lacks. */
+export async function prepareTopics(both: Both, plans: readonly TopicPlan[]): Promise<readonly CopiedTopic[]> {
+  const { source, target } = both;
+  const ready: TopicPlan[] = [];
+  for (const plan of plans) {
+    const { name, settings } = plan;
+    const isAsPlanned = settings === null || (await createTopic(target, { ...plan, settings }));
+    if (!isAsPlanned) await target.run(() => target.refresh([name]));
+    ready.push(isAsPlanned ? plan : await planExisting(both, plan, await settingsOf(source, name)));
+  }
+  await target.run(() => target.refresh(plans.map(({ name }) => name)));
+  return ready.map((plan, i) => {
+    const sourceId = source.topicId(plan.name);
+    const origin = originOf(sourceId === NO_UUID ? `${source.clusterId} ${plan.name}` : sourceId);
+    return { ...plan, sourceId, targetId: target.topicId(plan.name), origin, isCreated: plans[i]?.settings !== null };
+  });
+}
+
+/** Those that --all-topics would choose now, and has not. */
+export async function newTopics(source: Side, known: readonly TopicPlan[]): Promise<readonly string[]> {
+  const names = new Set(known.map(({ name }) => name));
+  return (await source.describe(null)).flatMap(({ name }) =>
+    name === null || isInternal(name) || names.has(name) ? [] : name,
+  );
+}
+
+/** After a refresh of both sides. @throws CliError */
+export function checkUnchanged({ source, target }: Both, topics: readonly CopiedTopic[]): void {
+  for (const { name, partitions, sourceId, targetId } of topics) {
+    if (source.topicId(name) !== sourceId) throw new CliError(`source: topic ${name} was deleted during the copy`);
+    if (target.topicId(name) !== targetId) throw new CliError(`target: topic ${name} was deleted during the copy`);
+    if (source.partitionCount(name) > partitions) throw otherCount(name, source.partitionCount(name), partitions);
+  }
+}
+
+function otherCount(name: string, source: number, target: number): CliError {
+  const advice =
+    target < source
+      ? `run "${commandOn("topics alter", name, `--partitions ${source}`)}", and this again`
+      : "keys would go to other partitions";
+  return new CliError(`${name} has ${counted(source, "partition")} in the source, ${target} in the target: ${advice}`);
+}
+
+interface Chosen {
+  readonly name: string;
+  readonly partitions: number;
+  readonly replicas: number;
+}
+
+async function chooseTopics(source: Side, names: readonly string[] | null): Promise<readonly Chosen[]> {
+  const internal = names?.find(isOfCoordinator);
+  if (internal !== undefined)
+    throw new CliError(`${internal} is an internal topic: the offsets of groups come with the topics that they read`);
+  const chosen: Chosen[] = [];
+  for (const { name: given, errorCode, partitions } of await source.describe(names && [...new Set(names)])) {
+    const name = given ?? "";
+    if (names === null && isInternal(name)) continue;
+    if (errorName(errorCode) === "UNKNOWN_TOPIC_OR_PARTITION")
+      throw new CliError(
+        `source: topic ${name} does not exist${await source.run((one) => didYouMeanTopic(one, name))}`,
+      );
+    if (errorCode !== 0) throw errorOf(`source: ${name}`, { errorCode }, missingRight("Metadata", errorCode, name));
+    chosen.push({ name, partitions: partitions.length, replicas: partitions[0]?.replicaNodes.length ?? 1 });
+  }
+  if (chosen.length === 0) throw new CliError("source: there are no topics that this user may describe");
+  return chosen.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** A broker that answers the handshake and closes the connection at our request, twice in a row, does not know it. */
+export async function checkTarget(target: Side): Promise<void> {
+  await target.run(async (client) => {
+    if (client.broker.greeting.state === null)
+      throw new CliError(
+        "only Kontiki takes records at their own offsets, and its earlier builds do not: upgrade them; MirrorMaker copies to Apache Kafka",
+      );
+    await target.describe([], 0);
+    for (const broker of target.brokers) {
+      const isKnown = () =>
+        target
+          .atBroker(broker, (one) => appendCopied(one, []))
+          .then(
+            () => true,
+            (error: unknown) => (error instanceof AppendUnanswered ? false : Promise.reject(error as Error)),
+          );
+      if (!(await isKnown()) && !(await isKnown()))
+        throw new CliError(`broker ${broker} runs a build that cannot take a copy: upgrade it first`);
+    }
+  });
+}
+
+function settingsOf(side: Side, name: string): Promise<readonly SourceSetting[]> {
+  return side.run(async (client) => {
+    const { results } = await client.ask(DescribeConfigsRequest, DescribeConfigsResponse, {
+      resources: [{ resourceType: TOPIC, resourceName: name, configurationKeys: null }],
+    });
+    const [result] = results;
+    if (result === undefined) throw new Retriable(`no settings of ${name}`);
+    if (result.errorCode !== 0) throw errorOf(`settings of ${name}`, result, describeAdvice(result.errorCode, name));
+    return result.configs.map(({ name, value, configSource }) => ({ name, value, isOwn: configSource === OWN }));
+  });
+}
+
+async function planExisting(
+  { target, warn }: Both,
+  { name, partitions, replicas }: Chosen,
+  source: readonly SourceSetting[],
+): Promise<TopicPlan> {
+  if (target.partitionCount(name) !== partitions) throw otherCount(name, partitions, target.partitionCount(name));
+  const own = new Map((await settingsOf(target, name)).map((one) => [one.name, one.value]));
+  for (const one of differences(source, own))
+    warn(`${name} keeps its ${one.name}=${own.get(one.name)} in the target; the source has ${one.value}`);
+  return { name, partitions, replicas, settings: null, ...keeping(source, own) };
+}
+
+/** How the two sides keep its records. */
+function keeping(settings: readonly SourceSetting[], target: Settings) {
+  const source = new Map(settings.map((one) => [one.name, one.value]));
+  const compacts = (values: Settings) => values.get("cleanup.policy")?.includes("compact") === true;
+  return {
+    isAtRisk: isDeletedEarly(target),
+    sourceRetention: retentionOf(source),
+    shorterRetention: shorterRetention(source, target),
+    isCompactedOnlyThere: compacts(target) && !compacts(source),
+  };
+}

@@ -1,0 +1,77 @@
+/** The dead letters of one share group, as they are when a command begins. Later ones are left for the next run, so records that fail again make no loop. */
+import { initCodecs } from "../../protocol/records/codecs.js";
+import { commandOn } from "../common/advice.js";
+import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import { Side } from "../../client/cluster/side.js";
+import { ownSettings } from "../groups/settings.js";
+import { letterOf, type Letter } from "./letter.js";
+import { Logs } from "./logs.js";
+import { Progress, type Position } from "./progress.js";
+
+const TOPIC_SETTING = "errors.deadletterqueue.topic.name";
+
+/** A partition of the topic of dead letters. `offset` is its first letter that was not put back. */
+export interface LetterRange extends Position {
+  readonly partition: number;
+  readonly start: number;
+  readonly end: number;
+}
+
+export interface LetterBox {
+  readonly group: string;
+  readonly topic: string;
+  readonly ranges: readonly LetterRange[];
+  readonly logs: Logs;
+  readonly progress: Progress;
+}
+
+/** @param from the topic of dead letters, if it is not the one that the group names */
+export async function withLetterBox<T>(
+  client: KafkaClient,
+  { group, from }: { readonly group: string; readonly from: string | undefined },
+  run: (box: LetterBox) => Promise<T>,
+): Promise<T> {
+  await initCodecs();
+  const side = new Side("cluster", client);
+  try {
+    const topic = from ?? (await configuredTopic(client, group));
+    const logs = new Logs(side);
+    const count = await logs.partitionCount(topic);
+    if (count === 0)
+      throw new CliError(
+        `topic ${topic} for the dead letters of group ${group} does not exist; "kontiki topics create ${topic} --config errors.deadletterqueue.group.enable=true" creates it`,
+      );
+    const progress = new Progress(side, group, topic);
+    const positions = await progress.load();
+    const ranges: LetterRange[] = [];
+    for (let partition = 0; partition < count; partition++) {
+      const start = await logs.offset({ topic, partition }, "earliest");
+      const end = await logs.offset({ topic, partition }, "latest");
+      const { offset = start, ends = new Map<string, number>() } = positions.get(partition) ?? {};
+      ranges.push({ partition, start, end, offset: Math.min(end, Math.max(start, offset)), ends });
+    }
+    return await run({ group, topic, ranges, logs, progress });
+  } finally {
+    side.close();
+  }
+}
+
+export async function* lettersIn(
+  { logs, topic, group }: LetterBox,
+  { partition, offset, end }: Pick<LetterRange, "partition" | "offset" | "end">,
+): AsyncGenerator<Letter, void> {
+  for await (const records of logs.stretches({ topic, partition }, offset, end))
+    yield* records.flatMap((record) => letterOf(group, partition, record) ?? []);
+}
+
+async function configuredTopic(client: KafkaClient, group: string): Promise<string> {
+  const { settings, refused } = await ownSettings(client, [group]);
+  const topic = settings.get(group)?.get(TOPIC_SETTING) ?? "";
+  if (topic !== "") return topic;
+  throw (
+    refused.get(group) ??
+    new CliError(
+      `group ${group} has no dead letters, since its ${TOPIC_SETTING} is not set; "kontiki topics create dlq.NAME --config errors.deadletterqueue.group.enable=true" and then "${commandOn("groups alter", group, `--config ${TOPIC_SETTING}=dlq.NAME`)}" set it up, and --from TOPIC reads a topic that it had before`,
+    )
+  );
+}

@@ -1,0 +1,72 @@
+/** `kontiki dead-letters list`. */
+import { counted, thousands } from "../../platform/base/counted.js";
+import { table } from "../../platform/base/table.js";
+import { commandOn } from "../common/advice.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { timeText } from "../../cli/options.js";
+import type { ProgressLine } from "../../cli/output/live-line.js";
+import type { CommandResult } from "../common/result.js";
+import { textOrBase64 } from "../records/consume.js";
+import type { Letter } from "./letter.js";
+import { lettersIn, withLetterBox } from "./letter-box.js";
+
+/** Of a reason in the table. */
+const REASON_MAX = 80;
+
+export interface ListOptions {
+  readonly from?: string;
+  /** Also those that a redrive has passed. */
+  readonly all?: boolean;
+  readonly max: number;
+}
+
+export function listLetters(
+  client: KafkaClient,
+  group: string,
+  { from, all = false, max }: ListOptions,
+  line: Pick<ProgressLine, "show">,
+): Promise<CommandResult> {
+  return withLetterBox(client, { group, from }, async (box) => {
+    const { topic } = box;
+    const letters: Shown[] = [];
+    let total = 0;
+    for (const range of box.ranges) {
+      let taken = 0;
+      for await (const letter of lettersIn(box, all ? { ...range, offset: range.start } : range)) {
+        total++;
+        line.show(() => `${counted(total, "letter")} read`);
+        if (taken++ < max) letters.push(shown(letter, letter.record.offset < range.offset));
+      }
+      letters.sort((a, b) => a.timestamp - b.timestamp).splice(max);
+    }
+    const data = { group, topic, total, letters };
+    if (total === 0) return { text: `no dead letters of group ${group} ${all ? "are" : "wait"} in ${topic}`, data };
+    const head = ["TIME", "TOPIC", "PARTITION", "OFFSET", "DELIVERIES", ...(all ? ["STATE"] : []), "REASON"];
+    const rows = letters.map(({ timestamp, source, deliveryCount, redriven, reason, message }) => [
+      timeText(timestamp),
+      source.topic,
+      source.partition,
+      source.offset,
+      deliveryCount ?? "-",
+      ...(all ? [redriven ? "redriven" : "waiting"] : []),
+      shortened(reason ?? message ?? "-"),
+    ]);
+    const more = total > letters.length ? `, of which the oldest ${thousands(letters.length)} are shown (--max)` : "";
+    const advice = all
+      ? ""
+      : `; "${commandOn("dead-letters redrive", group, ...(from === undefined ? [] : ["--from", from]))}" puts them back`;
+    return { text: `${table(head, rows)}\n\n${counted(total, "dead letter")} in ${topic}${more}${advice}`, data };
+  });
+}
+
+type Shown = ReturnType<typeof shown>;
+
+function shown({ partition, record, ...told }: Letter, redriven: boolean) {
+  const { offset, timestamp, key, value } = record;
+  return { partition, offset, timestamp, ...told, redriven, key: textOrBase64(key), value: textOrBase64(value) };
+}
+
+function shortened(text: string): string {
+  const letters = [...text.replaceAll(/\s+/g, " ")];
+  return letters.length <= REASON_MAX ? letters.join("") : `${letters.slice(0, REASON_MAX - 1).join("")}…`;
+}

@@ -1,0 +1,142 @@
+/** Reads and appends records at the leaders of their partitions, with retries while leaders move. */
+import { errorName } from "../../protocol/wire/errors.js";
+import { ProduceRequest, ProduceResponse } from "../../protocol/wire/messages/00-produce.js";
+import { InitProducerIdRequest, InitProducerIdResponse } from "../../protocol/wire/messages/22-init-producer-id.js";
+import { isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
+import { readRecords, type RecordView } from "../../protocol/records/record.js";
+import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
+import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import { listOffsets } from "../../client/cluster/list-offsets.js";
+import { fetchStored } from "../copy/requests.js";
+import { REQUEST_MS, type Side } from "../../client/cluster/side.js";
+import { Lane, type Line, type Refused } from "../records/produce-lane.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+
+const READ_BYTES = 512 * 1024;
+const BATCH_MAX_BYTES = 512 * 1024;
+const ACKS_MS = REQUEST_MS - 5_000;
+
+/** The records of the offsets `from` up to `next`. */
+export interface Stretch {
+  readonly from: number;
+  readonly next: number;
+  readonly records: readonly RecordView[];
+}
+
+export class Logs {
+  readonly #lanes = new Map<string, Lane>();
+  #producer: Lane["producer"] | null = null;
+
+  constructor(readonly side: Side) {}
+
+  /** 0 if the topic does not exist. */
+  async partitionCount(topic: string): Promise<number> {
+    const [found] = await this.side.describe([topic]);
+    if (found === undefined || errorName(found.errorCode) === "UNKNOWN_TOPIC_OR_PARTITION") return 0;
+    if (found.errorCode !== 0) await this.side.run(() => this.side.refresh([topic]));
+    return this.side.partitionCount(topic);
+  }
+
+  offset(where: TopicPartition, which: "earliest" | "latest"): Promise<number> {
+    return this.#atLeader(where, (leader) => offsetAt(leader, where, which));
+  }
+
+  /** Whole batches, from the one that has this offset. What was deleted has no records; at the end `next` is Infinity. */
+  read(where: TopicPartition, from: number): Promise<Stretch> {
+    return this.#atLeader(where, async (leader) => {
+      const place = { ...where, topicId: this.side.topicId(where.topic) };
+      const fetched = await fetchStored(leader, place, { offset: from, maxBytes: READ_BYTES });
+      const { errorCode } = fetched;
+      if (errorName(errorCode) === "OFFSET_OUT_OF_RANGE") {
+        const start = await offsetAt(leader, where, "earliest");
+        return { from, next: from < start ? start : Infinity, records: [] };
+      }
+      if (errorCode !== 0) throw errorOf(partitionKey(where), fetched, missingRight("Fetch", errorCode, where.topic));
+      const stretch = stretchOf(where, from, fetched.records ?? new Uint8Array(0));
+      if (stretch.next > from) return stretch;
+      // A new leader serves less than what is committed at first, and then does not tell its end.
+      if ((await offsetAt(leader, where, "latest")) <= from) return { from, next: Infinity, records: [] };
+      throw new Retriable(`${partitionKey(where)} does not serve offset ${from} yet`);
+    });
+  }
+
+  async *stretches(where: TopicPartition, from: number, end: number): AsyncGenerator<readonly RecordView[], void> {
+    for (let at = from; at < end;) {
+      const { next, records } = await this.read(where, at);
+      yield records.filter(({ offset }) => offset < end);
+      at = next;
+    }
+  }
+
+  /** As an idempotent producer, with acks=all. @returns the first line that is refused: those behind it may be written or not */
+  async append(where: TopicPartition, lines: readonly Line[]): Promise<Refused | null> {
+    const lane = this.#lanes.get(partitionKey(where)) ?? new Lane(where.partition, await this.producer());
+    this.#lanes.set(partitionKey(where), lane);
+    lane.add(lines);
+    while (!lane.isEmpty) {
+      const [refused] = await this.#atLeader(where, (leader) => this.#send(leader, where, lane));
+      if (refused !== undefined) return refused;
+    }
+    return null;
+  }
+
+  async producer(): Promise<Lane["producer"]> {
+    return (this.#producer ??= await this.side.run(async (client) => {
+      const request = { transactionalId: null, transactionTimeoutMs: 0 };
+      const answer = await client.ask(InitProducerIdRequest, InitProducerIdResponse, request);
+      if (answer.errorCode !== 0) throw errorOf("cannot get a producer id; may this user write to the topic?", answer);
+      return { id: answer.producerId, epoch: answer.producerEpoch };
+    }));
+  }
+
+  async #send(leader: KafkaClient, where: TopicPartition, lane: Lane): Promise<readonly Refused[]> {
+    const { topic, partition } = where;
+    const partitionData = [{ index: partition, records: lane.next(BATCH_MAX_BYTES) }];
+    const answer = await leader.ask(ProduceRequest, ProduceResponse, {
+      transactionalId: null,
+      acks: -1,
+      timeoutMs: ACKS_MS,
+      topicData: [{ name: topic, topicId: this.side.topicId(topic), partitionData }],
+    });
+    if (answer.throttleTimeMs > 0) await leader.reach.clock.sleep(answer.throttleTimeMs);
+    const result = answer.responses[0]?.partitionResponses[0];
+    if (result === undefined) throw new Retriable(`the response lacks ${partitionKey(where)}`);
+    const error = errorName(result.errorCode);
+    if (error === "NONE" || error === "DUPLICATE_SEQUENCE_NUMBER") {
+      lane.acknowledged();
+      return [];
+    }
+    const failure = errorOf(partitionKey(where), result, missingRight("Produce", result.errorCode, topic));
+    const wrong = result.recordErrors.map((one) => ({ index: one.batchIndex, message: one.batchIndexErrorMessage }));
+    const refused = failure instanceof Retriable ? null : lane.refused({ error, message: result.errorMessage, wrong });
+    if (refused === null) throw failure;
+    return refused;
+  }
+
+  #atLeader<T>(where: TopicPartition, command: (leader: KafkaClient) => Promise<T>): Promise<T> {
+    let isStale = this.side.leaderOf(where) < 0;
+    return this.side.run(async () => {
+      if (isStale) await this.side.refresh([where.topic]);
+      isStale = true;
+      return this.side.atLeader(where, command);
+    });
+  }
+}
+
+async function offsetAt(leader: KafkaClient, { topic, partition }: TopicPartition, which: "earliest" | "latest") {
+  const offset = (await listOffsets(leader, topic, [partition], which)).get(partition);
+  if (offset === undefined) throw new Retriable(`the response lacks ${partitionKey({ topic, partition })}`);
+  return offset;
+}
+
+function stretchOf(where: TopicPartition, from: number, bytes: Uint8Array): Stretch {
+  let next = from;
+  const records = splitBatches(bytes).spans.flatMap(({ position, bytes: size }) => {
+    const header = readBatchHeader(bytes, position);
+    if (!isIntact(bytes, position, size))
+      throw new CliError(`${partitionKey(where)}: the batch at offset ${header.baseOffset} is corrupt`);
+    next = header.lastOffset + 1;
+    return header.control ? [] : readRecords(bytes.subarray(position, position + size));
+  });
+  return { from, next, records: records.filter(({ offset }) => offset >= from) };
+}

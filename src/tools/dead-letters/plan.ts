@@ -1,0 +1,107 @@
+/** What a redrive will do, and what its user has to know first. */
+import { counted } from "../../platform/base/counted.js";
+import { Semaphore } from "../../platform/base/semaphore.js";
+import { answered } from "../../client/cluster/faults.js";
+import { CliError } from "../../client/cluster/kafka-client.js";
+import { describeSettings, TOPIC } from "../cluster/settings.js";
+import { lookUpGroup } from "../groups/coordinator.js";
+import { ownersOf } from "../groups/members.js";
+import { allGroups } from "../groups/show.js";
+import type { ProgressLine } from "../../cli/output/live-line.js";
+import { someNames } from "../../platform/format/text.js";
+import { partitionOf } from "../../client/cluster/topic-partition.js";
+import { lettersIn, type LetterBox } from "./letter-box.js";
+
+const GROUPS_AT_ONCE = 8;
+
+export interface Choice {
+  /** One topic for all records, in place of those that they came from. */
+  readonly to?: string;
+  /** The source topics whose letters count. None: those that the group reads. */
+  readonly topics: readonly string[];
+}
+
+export interface Plan {
+  /** Letters that wait, by source topic. */
+  readonly waiting: ReadonlyMap<string, number>;
+  readonly sources: ReadonlySet<string>;
+  /** The number of partitions of each topic that is written. */
+  readonly targets: ReadonlyMap<string, number>;
+  /** Each needs the user's consent. */
+  readonly warnings: readonly string[];
+}
+
+/** @throws CliError */
+export async function planRedrive(
+  box: LetterBox,
+  { to, topics }: Choice,
+  line: Pick<ProgressLine, "show">,
+): Promise<Plan> {
+  const waiting = new Map<string, number>();
+  let total = 0;
+  for (const range of box.ranges)
+    for await (const { source } of lettersIn(box, range)) {
+      waiting.set(source.topic, (waiting.get(source.topic) ?? 0) + 1);
+      total++;
+      line.show(() => `${counted(total, "letter")} read`);
+    }
+  if (total === 0) return { waiting, sources: new Set(), targets: new Map(), warnings: [] };
+  const own = await topicsOf(box, box.group);
+  const sources = new Set(
+    [...waiting.keys()].filter((one) => (topics.length > 0 ? topics.includes(one) : own.has(one))),
+  );
+  const others = [...waiting.keys()].filter((one) => !sources.has(one));
+  // A forged letter must not make this user's rights read or write a topic of the forger's choice.
+  if (others.length > 0 && topics.length === 0)
+    throw new CliError(
+      `letters in ${box.topic} name ${someNames(others)}, where group ${box.group} has no offsets. Name each topic whose records may be put back with --topic`,
+    );
+  const warnings = others.map(
+    (one) => `${counted(waiting.get(one) ?? 0, "letter")} of topic ${one} will be passed over, also by later runs`,
+  );
+  const targets = new Map<string, number>();
+  for (const topic of to === undefined ? sources : [to]) {
+    if (topic === box.topic) throw new CliError(`records cannot be put back into ${topic}, which has the dead letters`);
+    const count = await box.logs.partitionCount(topic);
+    if (count === 0) throw new CliError(`topic ${topic} does not exist: create it, or name another one with --to`);
+    targets.set(topic, count);
+    if (to !== undefined && !own.has(to))
+      warnings.push(`group ${box.group} has not read ${to} so far: it may not get these records`);
+  }
+  return { waiting, sources, targets, warnings: [...warnings, ...(await sideEffects(box, [...targets.keys()]))] };
+}
+
+/** A record that is put back is a new record, for everybody who reads its topic. */
+async function sideEffects(box: LetterBox, targets: readonly string[]): Promise<readonly string[]> {
+  const { side } = box.logs;
+  const { groups, silence } = await side.run(allGroups);
+  const limit = new Semaphore(GROUPS_AT_ONCE);
+  const readers = await Promise.all(
+    groups
+      .filter(({ group }) => group !== box.group)
+      .map(async ({ group }) => ({ group, topics: await limit.run(() => answered(topicsOf(box, group))) })),
+  );
+  const policies = await side.run((client) => describeSettings(client, TOPIC, targets, ["cleanup.policy"]));
+  const unknown = readers.filter(({ topics }) => topics === null).map(({ group }) => group);
+  return [
+    ...targets.flatMap((topic) => {
+      const names = readers.filter(({ topics }) => topics?.has(topic)).map(({ group }) => group);
+      const isCompacted = policies.get(topic)?.get("cleanup.policy")?.includes("compact") === true;
+      return [
+        ...(names.length > 0
+          ? [
+              `other groups read ${topic}, and will get these records too: ${someNames(names)}. --to names a topic that only ${box.group} reads`,
+            ]
+          : []),
+        ...(isCompacted ? [`${topic} is compacted: each record will replace newer values of its key`] : []),
+      ];
+    }),
+    ...(unknown.length > 0 ? [`it is not known what these groups read: ${someNames(unknown)}`] : []),
+    ...(silence === null ? [] : [silence]),
+  ];
+}
+
+async function topicsOf({ logs }: LetterBox, group: string): Promise<ReadonlySet<string>> {
+  const { membership, committed } = await logs.side.run((client) => lookUpGroup(client, group));
+  return new Set([...committed.keys(), ...ownersOf(membership).keys()].map((key) => partitionOf(key).topic));
+}

@@ -1,0 +1,199 @@
+/** Puts back the records of one partition of dead letters, in chunks: note the ends of their partitions, append, move on (progress.ts). */
+import { crc32c } from "../../platform/base/crc32c.js";
+import { partitionOfKey } from "../../protocol/wire/hashes.js";
+import { CliError } from "../../client/cluster/errors.js";
+import type { Line } from "../records/produce-lane.js";
+import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
+import { headerText, type Letter } from "./letter.js";
+import { lettersIn, type LetterBox, type LetterRange } from "./letter-box.js";
+import type { Original, Originals } from "./originals.js";
+import type { Plan } from "./plan.js";
+
+/** Added to each record: the group that it is meant for, so that others can skip it, and its letter as `topic-partition@offset`. */
+export const REDRIVE_HEADERS = { group: "kontiki.redrive.group", letter: "kontiki.redrive.letter" } as const;
+
+/** The names of a chunk's partitions have to fit into the metadata of a commit, twice after an interruption. */
+const CHUNK_MAX = { letters: 1_000, bytes: 8 * 1024 * 1024, nameChars: 1_500 };
+/** Records that are remembered, to recognise a second letter for one. */
+const SEEN_MAX = 1_000_000;
+/** Lost records that are named in the result. */
+const NAMED_MAX = 1_000;
+
+export class Tally {
+  putBack = 0;
+  /** Of these: from the letter's copy, without their headers. */
+  fromCopy = 0;
+  /** Letters for a record that has been put back. */
+  repeated = 0;
+  passedOver = 0;
+  /** Neither in their source nor in their letter. */
+  gone = 0;
+  readonly goneRecords: Letter["source"][] = [];
+
+  get letters(): number {
+    return this.putBack + this.repeated + this.passedOver + this.gone;
+  }
+}
+
+export interface Run {
+  readonly box: LetterBox;
+  readonly plan: Plan;
+  readonly originals: Originals;
+  readonly tally: Tally;
+  /** The topics that get records. */
+  readonly targets: Set<string>;
+  /** By `partitionKey` of the source: records whose letters this run has dealt with. */
+  readonly passed: Map<string, number>;
+  readonly to: string | undefined;
+  /** Records to put back. */
+  readonly max: number;
+  readonly dryRun: boolean;
+  onProgress(): void;
+}
+
+export class PutBack {
+  /** By `partitionKey` of the target. A line's number is the offset of its letter. */
+  #chunk = new Map<string, Line[]>();
+  #size = { letters: 0, bytes: 0, nameChars: 0 };
+  /** All letters below it are done. */
+  #offset: number;
+  /** Letters that an interrupted run has put back, and the last of them. */
+  readonly #arrived = new Set<number>();
+  #lastArrived = -1;
+  readonly #seen = new Set<string>();
+
+  constructor(
+    readonly run: Run,
+    readonly range: LetterRange,
+  ) {
+    this.#offset = range.offset;
+  }
+
+  async all(): Promise<void> {
+    const { box, tally, max } = this.run;
+    let next = this.range.end;
+    if (this.#offset === next) return;
+    await this.#findArrived();
+    for await (const letter of lettersIn(box, this.range)) {
+      const { offset } = letter.record;
+      if (tally.putBack >= max) {
+        next = offset;
+        break;
+      }
+      const { letters, bytes, nameChars } = this.#size;
+      if (letters >= CHUNK_MAX.letters || bytes >= CHUNK_MAX.bytes || nameChars >= CHUNK_MAX.nameChars)
+        await this.#flush(offset);
+      await this.#take(letter);
+      this.run.onProgress();
+    }
+    await this.#flush(next);
+  }
+
+  async #findArrived(): Promise<void> {
+    const { logs, group } = this.run.box;
+    const prefix = this.#markOf("");
+    for (const [key, from] of this.range.ends) {
+      const where = partitionOf(key);
+      if (where.partition >= (await logs.partitionCount(where.topic))) continue;
+      for await (const records of logs.stretches(where, from, await logs.offset(where, "latest")))
+        for (const record of records) {
+          const mark = headerText(record, REDRIVE_HEADERS.letter);
+          if (mark?.startsWith(prefix) !== true || headerText(record, REDRIVE_HEADERS.group) !== group) continue;
+          const offset = Number(mark.slice(prefix.length));
+          this.#arrived.add(offset);
+          if (offset > this.#lastArrived) this.#lastArrived = offset;
+        }
+    }
+  }
+
+  async #take(letter: Letter): Promise<void> {
+    const { plan, originals, tally, passed } = this.run;
+    if (!plan.sources.has(letter.source.topic)) return void tally.passedOver++;
+    const identity = identityOf(letter);
+    const isRepeated = this.#seen.has(identity) || this.#arrived.has(letter.record.offset);
+    const source = partitionKey(letter.source);
+    if (!this.#seen.has(identity)) passed.set(source, (passed.get(source) ?? 0) + 1);
+    if (this.#seen.size >= SEEN_MAX) this.#seen.clear();
+    this.#seen.add(identity);
+    if (isRepeated) return void tally.repeated++;
+    const original = await originals.of(letter);
+    if (original === null) {
+      if (tally.gone++ < NAMED_MAX) tally.goneRecords.push(letter.source);
+      return;
+    }
+    tally.putBack++;
+    if (original.from === "copy") tally.fromCopy++;
+    this.#add(letter, original);
+  }
+
+  /** Bytes are copied, so that a chunk does not keep all that was read for it. */
+  #add({ source, record: { offset } }: Letter, original: Original): void {
+    const { box, plan, to } = this.run;
+    const copy = (bytes: Uint8Array | null) => {
+      this.#size.bytes += bytes?.length ?? 0;
+      return bytes && Buffer.from(bytes);
+    };
+    const headers = [
+      ...original.headers
+        .filter(({ key }) => key !== REDRIVE_HEADERS.group && key !== REDRIVE_HEADERS.letter)
+        .map(({ key, value }) => ({ key, value: copy(value) })),
+      { key: REDRIVE_HEADERS.group, value: Buffer.from(box.group) },
+      { key: REDRIVE_HEADERS.letter, value: Buffer.from(this.#markOf(String(offset))) },
+    ];
+    const timestamp = box.logs.side.first.reach.clock.wallMs(); // or retention might delete it at once
+    const record = { key: copy(original.key), value: copy(original.value), headers, timestamp };
+    const topic = to ?? source.topic;
+    this.run.targets.add(topic);
+    const count = plan.targets.get(topic) ?? 1;
+    const isByKey = topic !== source.topic || source.partition >= count;
+    const partition = isByKey && record.key !== null ? partitionOfKey(record.key, count) : source.partition % count;
+    const key = partitionKey({ topic, partition });
+    const lines = this.#chunk.get(key) ?? [];
+    if (lines.length === 0) this.#size.nameChars += `${key}@${Number.MAX_SAFE_INTEGER} `.length;
+    this.#chunk.set(key, lines);
+    lines.push({ number: offset, record });
+    this.#size.letters++;
+  }
+
+  /** @param next the first letter that is not in the chunk */
+  async #flush(next: number): Promise<void> {
+    const { logs } = this.run.box;
+    const chunk = [...this.#chunk].map(([key, lines]) => ({ key, where: partitionOf(key), lines }));
+    this.#chunk = new Map();
+    this.#size = { letters: 0, bytes: 0, nameChars: 0 };
+    if (this.run.dryRun) return;
+    if (chunk.length > 0) {
+      await this.#save(
+        await Promise.all(chunk.map(async ({ key, where }) => [key, await logs.offset(where, "latest")] as const)),
+      );
+      // All have ended before a failure is reported, so that the next run finds what they have written.
+      const appended = await Promise.allSettled(chunk.map(({ where, lines }) => logs.append(where, lines)));
+      for (const [i, one] of appended.entries()) {
+        if (one.status === "rejected") throw one.reason;
+        if (one.value !== null)
+          throw new CliError(
+            `${chunk[i]?.key} refuses the record of letter ${this.#markOf(String(one.value.line))}: ${one.value.reason}`,
+          );
+      }
+    }
+    this.#offset = next;
+    await this.#save([]);
+  }
+
+  /** The ends of an interrupted run are kept until all that it has put back is passed. */
+  async #save(ends: readonly (readonly [string, number])[]): Promise<void> {
+    const { progress, logs } = this.run.box;
+    const earlier = this.#offset <= this.#lastArrived ? this.range.ends : [];
+    const position = { offset: this.#offset, ends: new Map([...ends, ...earlier]) };
+    await progress.save(this.range.partition, position, `run-${(await logs.producer()).id}`);
+  }
+
+  #markOf(offset: string): string {
+    return `${partitionKey({ topic: this.run.box.topic, partition: this.range.partition })}@${offset}`;
+  }
+}
+
+/** With the copy, since a topic that was made again has other records at the same offsets. */
+function identityOf({ source, record: { key, value } }: Letter): string {
+  return `${partitionKey(source)}@${source.offset} ${key && crc32c(key)} ${value && crc32c(value)}`;
+}

@@ -1,0 +1,105 @@
+/** `kontiki dead-letters redrive`: appends the records of a group's dead letters to their topics again, or to another one. */
+import { counted, thousands } from "../../platform/base/counted.js";
+import { commandOn } from "../common/advice.js";
+import { answered } from "../../client/cluster/faults.js";
+import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import { withCoordinator } from "../groups/coordinator.js";
+import { sharePositions } from "../groups/share-offsets.js";
+import type { Ask } from "../../cli/output/confirm.js";
+import type { ProgressLine } from "../../cli/output/live-line.js";
+import type { CommandResult } from "../common/result.js";
+import { someNames } from "../../platform/format/text.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { dismiss } from "./dismiss.js";
+import { withLetterBox } from "./letter-box.js";
+import { Originals } from "./originals.js";
+import { planRedrive, type Choice } from "./plan.js";
+import { PutBack, Tally } from "./put-back.js";
+
+export interface RedriveOptions extends Choice {
+  readonly from?: string;
+  readonly max?: number;
+  readonly dryRun: boolean;
+  /** Only asked if there are warnings. */
+  readonly ask: Ask;
+}
+
+/** Exits with 1 if a record is gone. */
+export async function redrive(
+  client: KafkaClient,
+  group: string,
+  options: RedriveOptions,
+  line: Pick<ProgressLine, "show" | "warn">,
+): Promise<CommandResult> {
+  const { from, to, max = Infinity, dryRun } = options;
+  // Before the letters are looked at, so that all that are counted here are among them.
+  const before = dryRun ? null : await answered(withCoordinator(client, group, (at) => sharePositions(at, group)));
+  return withLetterBox(client, { group, from }, async (box) => {
+    const plan = await planRedrive(box, options, line);
+    const { warnings } = plan;
+    const total = [...plan.waiting.values()].reduce((sum, count) => sum + count, 0);
+    const warned = warnings.map((one) => `note: ${one}`);
+    const question = `Put back ${counted(Math.min(total, max), "dead letter")} of group ${group}?`;
+    for (const warning of dryRun ? [] : warnings) line.warn(warning);
+    if (!dryRun && warnings.length > 0 && !(await options.ask(question))) throw new CliError("nothing was put back");
+    const tally = new Tally();
+    const onProgress = () => line.show(() => `${thousands(tally.letters)} of ${counted(total, "letter")}`);
+    const [written, passed] = [new Set<string>(), new Map<string, number>()];
+    const run = {
+      box,
+      plan,
+      originals: new Originals(box.logs),
+      tally,
+      targets: written,
+      passed,
+      to,
+      max,
+      dryRun,
+      onProgress,
+    };
+    try {
+      for (const range of box.ranges) if (total > 0 && tally.putBack < max) await new PutBack(run, range).all();
+    } catch (error) {
+      if (error instanceof CliError && !dryRun) error.message += "\nRun it again to continue where it has stopped.";
+      throw error;
+    }
+    const left = Math.max(0, total - tally.letters);
+    const isAll = left === 0 && from === undefined;
+    try {
+      await dismiss(client, group, before ?? [], (where, { lettered }) => ({
+        lettered: isAll ? lettered : Math.min(lettered, passed.get(partitionKey(where)) ?? 0),
+        dropped: 0,
+      }));
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      line.warn(
+        `these records count as given up until "${commandOn("dead-letters dismiss", group)}": ${error.message}`,
+      );
+    }
+    const targets = [...plan.targets.keys()].filter((one) => written.has(one));
+    const data = { group, topic: box.topic, dryRun, targets, ...tally, left, warnings };
+    const lines =
+      total === 0 ? [`no dead letters of group ${group} wait in ${box.topic}`] : summary(tally, targets, dryRun);
+    if (left > 0) lines.push(`${counted(left, "letter")} left for the next run`);
+    return { text: [...lines, ...(dryRun ? warned : [])].join("\n"), data, exitCode: tally.gone > 0 ? 1 : 0 };
+  });
+}
+
+function summary(
+  { putBack, fromCopy, repeated, passedOver, gone, goneRecords }: Tally,
+  targets: readonly string[],
+  dryRun: boolean,
+): string[] {
+  const into = targets.length === 0 ? "" : ` into ${someNames(targets)}`;
+  const lost = someNames(goneRecords.map((one) => `${partitionKey(one)}@${one.offset}`));
+  const notes: readonly (readonly [number, string])[] = [
+    [fromCopy, `${counted(fromCopy, "record")} from the letter's copy, without headers: no longer in the source topic`],
+    [repeated, `${counted(repeated, "letter")} skipped: the record is put back already`],
+    [passedOver, `${counted(passedOver, "letter")} of other topics passed over`],
+    [gone, `${counted(gone, "record")} gone, since neither the source topic nor the letter has a copy: ${lost}`],
+  ];
+  return [
+    `${dryRun ? "would put" : "put"} ${counted(putBack, "record")} back${into}`,
+    ...notes.flatMap(([count, text]) => (count > 0 ? [text] : [])),
+  ];
+}

@@ -1,0 +1,207 @@
+/** `kontiki topics move --disk`: the replicas of a topic go to another disk of their brokers while clients write and read it. */
+import { counted } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { errorCode } from "../../protocol/wire/errors.js";
+import {
+  AlterReplicaLogDirsRequest,
+  AlterReplicaLogDirsResponse,
+} from "../../protocol/wire/messages/34-alter-replica-log-dirs.js";
+import { refusalOf } from "../../client/cluster/missing-right.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import { accepted } from "../cluster/topics.js";
+import { gather } from "../../client/cluster/gather.js";
+import type { ProgressLine } from "../../cli/output/live-line.js";
+import type { CommandResult } from "../common/result.js";
+import { named, quoted, sizeText } from "../../platform/format/text.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { bytesOf, diskNamed, disksOf, type BrokerDisk } from "./disks.js";
+import { CopyProgress } from "./progress.js";
+
+const LOOK_MS = 250;
+
+export interface DiskMoveOptions extends Pick<ProgressLine, "everyMs" | "note" | "warn"> {
+  readonly folder: string;
+  /** Null: all that hold the topic. */
+  readonly brokers: readonly number[] | null;
+  /** Null: all. */
+  readonly partitions: readonly number[] | null;
+  /** Bytes per second on each broker; null: no limit. */
+  readonly throttle: number | null;
+  readonly wait: boolean;
+}
+
+/** The replicas of the topic that one broker is to have in one folder. */
+interface BrokerMove {
+  readonly broker: number;
+  readonly folder: string;
+  readonly topic: string;
+  readonly partitions: readonly number[];
+}
+
+export async function moveToDisk(client: KafkaClient, name: string, options: DiskMoveOptions): Promise<CommandResult> {
+  await accepted(client, name, `cannot move topic ${name}`, (await client.metadata([name])).topics[0], "Metadata");
+  return withClusterClient(client, async (cluster) => {
+    const { folder, wait, throttle } = options;
+    await cluster.leaders([]); // learns the brokers' addresses
+    const held = chosen(await partitionsByBroker(cluster, name), name, options);
+    const moves = await gather(held, async ([broker, partitions]) => {
+      const move = { broker, folder, topic: name, partitions };
+      return [checked(move, await mustAnswer(cluster, broker, (one) => disksOf(one, broker, [move])))];
+    });
+    for (const move of moves) await mustAnswer(cluster, move.broker, (one) => submit(one, move, throttle));
+    if (wait) await waitForMoves(cluster, moves, options);
+    const count = moves.reduce((sum, { partitions }) => sum + partitions.length, 0);
+    const brokers = named("broker", [...held.keys()]);
+    return {
+      text: wait
+        ? `${counted(count, "replica")} of ${name} ${count === 1 ? "is" : "are"} in ${folder} on ${brokers}`
+        : `${name} is moving to ${folder} on ${brokers}: "kontiki disks list" shows how far it is, "kontiki topics move ${quoted(name)} --cancel" cancels the rest`,
+      data: {
+        name,
+        done: wait,
+        replicas: moves.flatMap((one) =>
+          one.partitions.map((partition) => ({ partition, broker: one.broker, folder: one.folder })),
+        ),
+      },
+    };
+  });
+}
+
+/** Leaves each replica of the topic that is moving between disks where it is. @returns those replicas */
+export async function cancelDiskMoves(cluster: ClusterClient, topic: string) {
+  await cluster.leaders([]);
+  return gather(await partitionsByBroker(cluster, topic), async ([broker, all]) => {
+    const cancel = async (client: KafkaClient) => {
+      const disks = await disksOf(client, broker, [{ topic, partitions: all }]);
+      const moving = new Set(disks.flatMap(({ arriving }) => arriving.map(({ partition }) => partition)));
+      return gather(disks, async ({ folder, replicas }) => {
+        const partitions = replicas.map(({ partition }) => partition).filter((partition) => moving.has(partition));
+        if (partitions.length > 0) await submit(client, { broker, folder, topic, partitions }, null);
+        return partitions.map((partition) => ({ partition, broker, folder }));
+      });
+    };
+    return (await cluster.atBroker(broker, cancel)) ?? [];
+  });
+}
+
+/** In the order of ids. None of a topic that does not exist. */
+async function partitionsByBroker(cluster: ClusterClient, topic: string): Promise<ReadonlyMap<number, number[]>> {
+  const { topics } = await cluster.run((client) => client.metadata([topic]));
+  const replicas = (topics[0]?.partitions ?? [])
+    .flatMap(({ partitionIndex: partition, replicaNodes }) => replicaNodes.map((broker) => ({ broker, partition })))
+    .sort((a, b) => a.broker - b.broker || a.partition - b.partition);
+  const groups = groupBy(replicas, ({ broker }) => broker);
+  return new Map(Array.from(groups, ([broker, some]) => [broker, some.map(({ partition }) => partition)]));
+}
+
+/** @throws CliError */
+function chosen(
+  held: ReadonlyMap<number, readonly number[]>,
+  topic: string,
+  { brokers, partitions }: DiskMoveOptions,
+): ReadonlyMap<number, readonly number[]> {
+  const all = new Set([...held.values()].flat());
+  const unknown = partitions?.find((partition) => !all.has(partition));
+  if (unknown !== undefined)
+    throw new CliError(`${topic} has no partition ${unknown}; it has ${counted(all.size, "partition")}, from 0 on`);
+  const wanted = new Set(partitions ?? all);
+  const some = [...held]
+    .map(([broker, its]) => [broker, its.filter((partition) => wanted.has(partition))] as const)
+    .filter(([, its]) => its.length > 0);
+  const ids = some.map(([broker]) => broker);
+  const idle = brokers?.find((broker) => !ids.includes(broker));
+  if (idle !== undefined)
+    throw new CliError(
+      `broker ${idle} has no replica of ${partitions === null ? topic : "these partitions"}: they are on ${named("broker", ids)}`,
+    );
+  return new Map(some.filter(([broker]) => brokers?.includes(broker) ?? true));
+}
+
+/** Before any broker begins. @returns the move with the folder as its broker spells it. @throws CliError */
+function checked(move: BrokerMove, disks: readonly BrokerDisk[]): BrokerMove {
+  const { broker, topic } = move;
+  const target = diskNamed(disks, broker, move.folder);
+  const { folder, failure, cordoned, freeBytes } = target;
+  const elsewhere = disks.flatMap((disk) => (disk === target ? [] : disk.replicas));
+  const bytes = bytesOf(elsewhere) - bytesOf(target.arriving);
+  const refuse = (why: string) => new CliError(`cannot move ${topic} to ${folder} on broker ${broker}: ${why}`);
+  if (failure !== null) throw refuse(`that disk has failed (${failure})`);
+  if (cordoned && elsewhere.length > 0) throw refuse("it is in cordoned.log.dirs");
+  if (bytes > (freeBytes ?? Infinity))
+    throw refuse(`${sizeText(bytes)} do not fit into ${sizeText(freeBytes ?? 0)}; move fewer with --partition`);
+  return { ...move, folder };
+}
+
+async function mustAnswer<T>(cluster: ClusterClient, id: number, ask: (client: KafkaClient) => Promise<T>): Promise<T> {
+  const answer = await cluster.atBroker(id, ask);
+  if (answer === null) throw new CliError(`broker ${id} is down or does not answer: name the others with --broker`);
+  return answer;
+}
+
+/** A broker that has not created a replica yet creates it in that folder. */
+const IGNORED: readonly number[] = [errorCode("NONE"), errorCode("REPLICA_NOT_AVAILABLE")];
+
+async function submit(client: KafkaClient, move: BrokerMove, throttle: number | null): Promise<void> {
+  const { broker, folder: path, topic, partitions } = move;
+  const { results } = await client.ask(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, {
+    dirs: [{ path, topics: [{ name: topic, partitions }] }],
+    bytesPerSecond: BigInt(throttle ?? -1),
+  });
+  const wrong = results.flatMap((one) => one.partitions).find((one) => !IGNORED.includes(one.errorCode));
+  if (wrong === undefined) return;
+  const what = `cannot move ${partitionKey({ topic, partition: wrong.partitionIndex })} on broker ${broker}`;
+  throw refusalOf(what, wrong, "AlterReplicaLogDirs");
+}
+
+/** A broker that restarts resumes its moves, but has forgotten their throttle. @throws CliError when all have ended, and one has failed */
+async function waitForMoves(cluster: ClusterClient, moves: readonly BrokerMove[], options: DiskMoveOptions) {
+  const progress = new CopyProgress(cluster.clock, options);
+  const silent = new Set<number>();
+  for (let failedBefore = false; ; await cluster.clock.sleep(LOOK_MS)) {
+    if (silent.size > 0) await cluster.leaders([]);
+    const held = await partitionsByBroker(cluster, moves[0]?.topic ?? "");
+    const states = await gather(moves, async (move) => {
+      const { broker } = move;
+      const assigned = new Set(held.get(broker));
+      const partitions = move.partitions.filter((partition) => assigned.has(partition)); // the others are deleted or on another broker
+      const disks = await cluster.atBroker(broker, (one) => disksOf(one, broker, [move]));
+      const found = statesOf({ ...move, partitions }, disks ?? []);
+      const moving = found.filter(({ state }) => state === "moving").map(({ partition }) => partition);
+      if (disks === null) progress.blocked(`waiting for broker ${broker}, which does not answer`);
+      if (disks === null) silent.add(broker);
+      else if (moving.length > 0 && silent.delete(broker))
+        await cluster.atBroker(broker, (one) => submit(one, { ...move, partitions: moving }, options.throttle));
+      return found;
+    });
+    const failure = states.find(({ failure }) => failure !== null)?.failure ?? null;
+    const moved = states.filter(({ state }) => state === "moved").length;
+    const count = `${moved} of ${counted(states.length, "replica")} moved`;
+    const isOver = states.every(({ state }) => state === "moved" || state === "failed");
+    if (isOver && failure === null) return;
+    if (isOver && failedBefore) throw new CliError(`${failure}; ${count}`);
+    failedBefore = isOver; // a broker does not describe all its disks at one moment
+    const copiedBytes = states.reduce((sum, one) => sum + one.copiedBytes, 0);
+    if (progress.isDue) progress.show(count, { copiedBytes, bytes: states.reduce((sum, one) => sum + one.bytes, 0) });
+  }
+}
+
+function statesOf({ broker, folder, topic, partitions }: BrokerMove, disks: readonly BrokerDisk[]) {
+  const originals = new Map(disks.flatMap((disk) => disk.replicas.map((one) => [one.partition, { ...one, disk }])));
+  const copies = new Map(disks.find((disk) => disk.folder === folder)?.arriving.map((one) => [one.partition, one]));
+  const broken = disks.find(({ failure }) => failure !== null);
+  return partitions.map((partition) => {
+    const [original, copy] = [originals.get(partition), copies.get(partition)];
+    const bytes = original?.bytes ?? 0;
+    const known = { partition, bytes, copiedBytes: copy?.bytes ?? 0, failure: null };
+    if (original?.disk.folder === folder) return { ...known, state: "moved", copiedBytes: bytes } as const;
+    if (copy !== undefined) return { ...known, state: "moving" } as const;
+    if (original === undefined && broken === undefined) return { ...known, state: "not open" } as const;
+    const why =
+      original === undefined
+        ? `the disk of ${broken?.folder} has failed`
+        : (original.moveFailure ?? "another command has cancelled the move or changed it");
+    const failure = `broker ${broker} has not moved ${partitionKey({ topic, partition })}: ${why}`;
+    return { ...known, state: "failed", failure } as const;
+  });
+}

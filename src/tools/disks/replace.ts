@@ -1,0 +1,97 @@
+/** `kontiki disks replace`: a broker uses the empty disk in the folder of a failed one, and fetches its replicas again. */
+import { counted } from "../../platform/base/counted.js";
+import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "../../protocol/wire/internal/replace-log-dir.js";
+import { refusalOf } from "../../client/cluster/missing-right.js";
+import { type ClusterClient, partitionSizes, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { ProgressLine } from "../../cli/output/live-line.js";
+import { UNHEALTHY, type CommandResult } from "../common/result.js";
+import { someNames } from "../../platform/format/text.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { diskNamed, disksOf } from "./disks.js";
+import { CopyProgress } from "./progress.js";
+
+const LOOK_MS = 500;
+
+export interface ReplaceOptions extends Pick<ProgressLine, "everyMs" | "note" | "warn"> {
+  readonly broker: number;
+  readonly folder: string;
+  readonly wait: boolean;
+}
+
+export function replaceDisk(client: KafkaClient, options: ReplaceOptions): Promise<CommandResult> {
+  const { broker, wait } = options;
+  return withClusterClient(client, async (cluster) => {
+    await cluster.leaders([]); // learns the brokers' addresses
+    const replaced = await cluster.atBroker(broker, (one) => replace(one, options));
+    if (replaced === null)
+      throw new CliError(`broker ${broker} is down, does not answer or does not exist: see "kontiki brokers list"`);
+    const { folder, replicas, leaderless } = replaced;
+    const stuck = wait ? await waitUntilInSync(cluster, replicas, { ...options, folder }) : [];
+    const waiting = [...leaderless, ...stuck];
+    const count = replicas.length - stuck.length;
+    const lines = [
+      `broker ${broker} uses the new disk in ${folder}: ${counted(count, "replica")} ${count === 1 ? "is" : "are"} ${wait ? "in sync again" : 'being fetched again; "kontiki status" shows when all are in sync'}`,
+    ];
+    if (waiting.length > 0)
+      lines.push(
+        `no leader to fetch from: ${someNames(waiting.map(partitionKey))}. Start the other brokers that have them; where the failed disk had the last copy, see "kontiki topics give-up --help"`,
+      );
+    return {
+      text: lines.join("\n"),
+      data: { broker, folder, done: wait && waiting.length === 0, replicas, leaderless: waiting },
+      exitCode: waiting.length === 0 ? 0 : UNHEALTHY,
+    };
+  });
+}
+
+async function replace(client: KafkaClient, { broker, folder: given }: ReplaceOptions) {
+  const { folder } = diskNamed(await disksOf(client, broker, []), broker, given);
+  const answer = await client.askOwn(ReplaceLogDirRequest, ReplaceLogDirResponse, { path: folder });
+  const what = `cannot replace ${folder} of broker ${broker}`;
+  if (answer === null)
+    throw new CliError(`${what}: it runs an older build or Apache Kafka, and takes a new disk when it is restarted`);
+  if (answer.errorCode !== 0) throw refusalOf(what, answer, "AlterReplicaLogDirs"); // which needs the same right
+  return { folder, replicas: answer.replicas, leaderless: answer.leaderless };
+}
+
+/** @returns those that have lost their leader meanwhile. @throws CliError if the new disk fails too */
+async function waitUntilInSync(
+  cluster: ClusterClient,
+  replicas: readonly TopicPartition[],
+  options: ReplaceOptions,
+): Promise<readonly TopicPartition[]> {
+  const { broker, folder } = options;
+  const ours = new Set(replicas.map(partitionKey));
+  const progress = new CopyProgress(cluster.clock, options);
+  for (; ; await cluster.clock.sleep(LOOK_MS)) {
+    await cluster.leaders([]); // a broker that registers again is not listed for a moment
+    const disks = await cluster.atBroker(broker, (one) => disksOf(one, broker));
+    const disk = disks?.find((one) => one.folder === folder);
+    if (disk?.state === "failed") throw new CliError(`the new disk in ${folder} has failed too: ${disk.failure}`);
+    const held = new Map(disks?.flatMap((one) => one.replicas).map((one) => [partitionKey(one), one.bytes]));
+    // Another broker's metadata may be from before the replicas left the ISR.
+    const own = await cluster.atBroker(broker, (one) => one.metadata(null));
+    const { topics } = own ?? (await cluster.run((client) => client.metadata(null)));
+    const states = topics
+      .flatMap(({ name, partitions }) =>
+        partitions.map((one) => ({ ...one, topic: name ?? "", partition: one.partitionIndex })),
+      )
+      .filter((one) => ours.has(partitionKey(one)) && one.replicaNodes.includes(broker));
+    const behind = states.filter((one) => !one.isrNodes.includes(broker) || !held.has(partitionKey(one)));
+    if (behind.every(({ leaderId }) => leaderId < 0) && (disks !== null || behind.length === 0))
+      return behind.map(({ topic, partition }) => ({ topic, partition }));
+    if (disks === null) progress.blocked(`waiting for broker ${broker}, which does not answer`);
+    else if (disk?.state === "full") progress.blocked(`waiting for room in ${folder}, which is full`);
+    if (!progress.isDue) continue;
+    const leaders = [...new Set(behind.map(({ leaderId }) => leaderId))];
+    const sizes = partitionSizes((await Promise.all(leaders.map((id) => cluster.directories(id)))).flat());
+    const keys = states.map(partitionKey);
+    const copiedBytes = keys.reduce((sum, key) => sum + (held.get(key) ?? 0), 0);
+    const bytes = keys.reduce((sum, key) => sum + Math.max(held.get(key) ?? 0, sizes.get(key) ?? 0), 0);
+    progress.show(`${states.length - behind.length} of ${counted(states.length, "replica")} in sync`, {
+      copiedBytes,
+      bytes,
+    });
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * Decides whether the records of a copy or a restore fit into a cluster. Pure; copy/disk-survey.ts looks at the disks.
+ *
+ * A disk may be filled up to its reserve. If it has a topic that is deleted under pressure, it may only be filled up to where that deleting begins.
+ */
+import { counted } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { type Settings, UNDER_PRESSURE } from "../cluster/settings.js";
+import { sizeText, someNames } from "../../platform/format/text.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+
+/** Brokers take a retention of ten years to mean for ever. */
+const FOR_EVER_MS = 3_650 * 86_400_000;
+/** Of the reserve. A broker leaves a level only with so much more, and indexes take room beside the records. */
+const MARGIN = 1 / 8;
+
+/** With less free than this, a broker may delete under pressure. A test compares it with the broker's own rule. */
+export const nearBytesOf = (reserveBytes: number): number => Math.ceil(reserveBytes * (2 + MARGIN));
+
+export interface TargetDisk {
+  readonly broker: number;
+  readonly folder: string;
+  readonly freeBytes: number;
+  readonly reserveBytes: number;
+  /** Takes no new partitions. */
+  readonly isCordoned: boolean;
+  /** By `partitionKey`. */
+  readonly replicas: ReadonlyMap<string, { readonly topic: string; readonly bytes: number }>;
+  /** Its topics that are deleted under pressure, or whose settings this user may not see. Null: not looked up, since there is room either way. */
+  readonly atRisk: readonly string[] | null;
+}
+
+/** `unknown`: why there are no disks to look at. */
+export type Survey = { readonly disks: readonly TargetDisk[] } | { readonly unknown: string };
+
+export interface Incoming extends TopicPartition {
+  /** Still to be written, to each replica. */
+  readonly bytes: number;
+  /** Only counts if the partition does not exist yet, or is replaced. */
+  readonly replicas: number;
+  /** Its topic is going to be deleted under pressure: see `isDeletedEarly`. */
+  readonly isAtRisk: boolean;
+}
+
+export type RoomVerdict =
+  | { readonly is: "enough" }
+  /** The command goes on, and shows the text as a note. */
+  | { readonly is: "unknown"; readonly text: string }
+  | { readonly is: "short"; readonly text: string };
+
+/** @param settings all that are in force for a topic */
+export function isDeletedEarly(settings: Settings): boolean {
+  const retentionMs = Number(settings.get("retention.ms") ?? -1);
+  return (
+    settings.get(UNDER_PRESSURE) === "delete" &&
+    settings.get("cleanup.policy") === "delete" &&
+    retentionMs >= 0 &&
+    retentionMs < FOR_EVER_MS &&
+    Number(settings.get("retention.bytes") ?? -1) < 0
+  );
+}
+
+/** The bytes that may still be written to it; negative if it is beyond its limit. */
+export function roomOf({ freeBytes, reserveBytes, atRisk }: TargetDisk): number {
+  return freeBytes - (atRisk?.length === 0 ? Math.ceil(reserveBytes * (1 + MARGIN)) : nearBytesOf(reserveBytes));
+}
+
+/**
+ * Partitions that exist count on their disks. The controller has yet to place the others, so they are only refused if no placement can hold them.
+ *
+ * @param replaced topics that are deleted first, which frees their bytes
+ */
+export function roomFor(survey: Survey, incoming: readonly Incoming[], replaced: readonly string[] = []): RoomVerdict {
+  const wanted = incoming.filter(({ bytes }) => bytes > 0);
+  if (wanted.length === 0) return { is: "enough" };
+  if ("unknown" in survey) return { is: "unknown", text: `free disk space was not checked: ${survey.unknown}` };
+  const disks = survey.disks.map((disk) => without(disk, new Set(replaced)));
+  const placed = new Set(disks.flatMap(({ replicas }) => [...replicas.keys()]));
+  const byKey = new Map(wanted.map((one) => [partitionKey(one), one]));
+  const left: TargetDisk[] = [];
+  for (const found of disks) {
+    const own = [...found.replicas.keys()].flatMap((key) => byKey.get(key) ?? []);
+    const [disk, bytes] = [withRisksOf(own, found), sum(own, (one) => one.bytes)];
+    if (bytes > 0 && bytes > roomOf(disk)) return { is: "short", text: shortText(disk, bytes) };
+    if (!disk.isCordoned) left.push({ ...disk, freeBytes: disk.freeBytes - bytes });
+  }
+  const unplaced = wanted.filter((one) => !placed.has(partitionKey(one)));
+  return unplaced.length === 0 ? { is: "enough" } : roomForUnplaced(left, unplaced);
+}
+
+function roomForUnplaced(found: readonly TargetDisk[], unplaced: readonly Incoming[]): RoomVerdict {
+  // Which disks get the topics that are deleted under pressure is only known if all are such, or there is one disk.
+  const disks =
+    unplaced.every((one) => one.isAtRisk) || found.length === 1
+      ? found.map((one) => withRisksOf(unplaced, one))
+      : found;
+  const brokers = [...groupBy(disks, ({ broker }) => broker).values()].map((own) =>
+    own.map((one) => Math.max(0, roomOf(one))),
+  );
+  const replicasOf = (one: Incoming) => Math.min(one.replicas, Math.max(1, brokers.length));
+  const [once, all] = [sum(unplaced, (one) => one.bytes), sum(unplaced, (one) => one.bytes * replicasOf(one))];
+  const usable = sum(brokers, (rooms) => Math.min(once, sum(rooms, Number))); // a broker has one replica of a partition at most
+  const [only] = disks;
+  if (all > usable && only !== undefined && disks.length === 1) return { is: "short", text: shortText(only, all) };
+  const names = someNames(disks.map((one) => `${one.folder} of broker ${one.broker} has ${roomText(one)}`));
+  const short = (what: string) =>
+    ({
+      is: "short",
+      text: `not enough room for ${what}: ${names || "no disk takes new partitions"}${remedy(disks)}`,
+    }) as const;
+  if (all > usable) return short(`${sizeText(once)}, which is ${sizeText(all)} with all replicas`);
+  const fits = (one: Incoming) =>
+    brokers.filter((rooms) => rooms.some((room) => room >= one.bytes)).length >= replicasOf(one);
+  const large = unplaced.find((one) => !fits(one));
+  if (large === undefined) return { is: "enough" };
+  return short(`${counted(replicasOf(large), "replica")} of ${partitionKey(large)} with ${sizeText(large.bytes)}`);
+}
+
+/** Names the disk, what limits it, and what makes room. */
+export function shortText(disk: TargetDisk, bytes: number): string {
+  return `not enough room for ${sizeText(bytes)}: disk ${disk.folder} of broker ${disk.broker} has ${roomText(disk)}${remedy([disk])}`;
+}
+
+function roomText(disk: TargetDisk): string {
+  const limit = disk.atRisk?.length === 0 ? "it reaches its reserve" : "it deletes records under pressure";
+  return `${sizeText(Math.max(0, roomOf(disk)))} left before ${limit}`;
+}
+
+function remedy(disks: readonly TargetDisk[]): string {
+  const atRisk = [...new Set(disks.flatMap((disk) => disk.atRisk ?? []))].sort();
+  const risk = atRisk.length === 0 ? "" : ` (${someNames(atRisk)} may lose records, by ${UNDER_PRESSURE}=delete)`;
+  return `${risk}; enlarge the disk, or make room: "kontiki topics list --size" shows what takes it`;
+}
+
+function without(disk: TargetDisk, topics: ReadonlySet<string>): TargetDisk {
+  if (topics.size === 0) return disk;
+  const freed = sum([...disk.replicas.values()], ({ topic, bytes }) => (topics.has(topic) ? bytes : 0));
+  return {
+    ...disk,
+    freeBytes: disk.freeBytes + freed,
+    replicas: new Map([...disk.replicas].filter(([, { topic }]) => !topics.has(topic))),
+    atRisk: disk.atRisk?.filter((topic) => !topics.has(topic)) ?? null,
+  };
+}
+
+function withRisksOf(incoming: readonly Incoming[], disk: TargetDisk): TargetDisk {
+  const added = incoming.flatMap(({ topic, isAtRisk }) => (isAtRisk ? topic : []));
+  return added.length === 0 ? disk : { ...disk, atRisk: [...new Set([...(disk.atRisk ?? []), ...added])] };
+}
+
+function sum<T>(ones: readonly T[], of: (one: T) => number): number {
+  return ones.reduce((total, one) => total + of(one), 0);
+}

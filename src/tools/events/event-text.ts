@@ -1,0 +1,220 @@
+/** Events as sentences for people. They begin in lower case and have no full stop, like the lines of `kontiki status`. */
+import { counted, thousands } from "../../platform/base/counted.js";
+import type {
+  ClusterEvent,
+  EventSource,
+  NodeEvent,
+  PartitionEvent,
+  Reach,
+  ReplicaCause,
+} from "../../platform/base/events.js";
+import { durationText, named, sizeText, someNames } from "../../platform/format/text.js";
+
+/** Without the partitions that it concerns: see `partitionsText`. */
+export function eventText(event: ClusterEvent): string {
+  return "topics" in event ? ofPartitions(event) : ofNode(event);
+}
+
+/** `orders-3`, `orders-3, orders-5`, `1,500 partitions of orders, payments`; "" for an event of a node. */
+export function partitionsText(event: ClusterEvent): string {
+  if (!("topics" in event)) return "";
+  const { topics, unlisted } = event;
+  const count = topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
+  const names = someNames(
+    topics.map(({ topic }) => topic),
+    3,
+  );
+  if (count === 0) return names;
+  if (count + unlisted <= 3)
+    return topics.flatMap(({ topic, partitions }) => partitions.map((index) => `${topic}-${index}`)).join(", ");
+  return `${counted(count + unlisted, "partition")}${unlisted > 0 ? ", among them some" : ""} of ${names}`;
+}
+
+const UNANSWERED: { readonly [reach in Exclude<Reach, "answered">]: string } = {
+  refused: "its port refuses connections, so its process is gone",
+  silent: "its port accepts connections and nothing answers, so it is frozen or too busy",
+  unreachable: "it cannot be reached, so it is cut off or its machine is down",
+  declined: "it runs an older build, or does not accept the asked broker",
+};
+
+/** One sentence for each node whose events are missing. */
+export function missingTexts(sources: readonly EventSource[]): readonly string[] {
+  const texts = new Map<number, string>();
+  for (const { node, reach } of sources)
+    if (reach !== "answered" && !texts.has(node)) texts.set(node, `node ${node} did not answer: ${UNANSWERED[reach]}`);
+  return [...texts.values()];
+}
+
+function ofNode(event: NodeEvent): string {
+  const node = `node ${event.node}`;
+  switch (event.kind) {
+    case "node-started":
+      return `${node} started${event.wasClean ? " after a clean stop" : ""}`;
+    case "node-paused":
+      return `${node} did not run for ${span(event.forMs)}: it was frozen, or too busy`;
+    case "controller-lost":
+      return `${node} lost its session with the controller`;
+    case "controller-found":
+      return `${node} has a session with the controller again, after ${span(event.afterMs)}`;
+    case "leader-unreachable":
+      return `${node} cannot fetch from node ${event.leader} (${event.fault})`;
+    case "leader-reached":
+      return `${node} fetches from node ${event.leader} again`;
+    case "disk-slow":
+      return `the disk of ${node} took ${span(event.tookMs)} for a sync`;
+    case "disk-stalled":
+      return `the disk of ${node} has not responded for ${span(event.silentMs)}`;
+    case "disk-responds":
+      return `the disk of ${node} responds again`;
+    case "disk-full":
+      return `the disk of ${node} is full: ${event.path} has ${sizeText(event.freeBytes)} free, and a reserve of ${sizeText(event.reserveBytes)}`;
+    case "disk-has-room":
+      return `the disk of ${node} has room again: ${event.path} has ${sizeText(event.freeBytes)} free`;
+    case "disk-failed":
+      return `a disk of ${node} failed: ${event.path} is offline`;
+    case "disk-replaced":
+      return `${node} has an empty disk in place of the failed one at ${event.path}`;
+    case "quorum-leader-lost":
+      return event.leader === event.node
+        ? `${node} stopped leading the quorum in term ${event.term}, and knows no other leader`
+        : `${node} lost the quorum's leader of term ${event.term}, node ${event.leader}`;
+    case "quorum-leader-found":
+      return `${node} knows node ${event.leader} as the quorum's leader in term ${event.term}, after ${span(event.afterMs)} without one`;
+    case "controller-elected":
+      return `${node} became the active controller in term ${event.term}`;
+    case "controller-resigned":
+      return `${node} is no longer the active controller`;
+    case "broker-registered":
+      return `${node} registered${event.isRestart ? " after a restart" : ""}`;
+    case "broker-unfenced":
+      return `${node} joined: it serves clients and may lead`;
+    case "broker-fenced":
+      return `${node} was fenced${why(event)}`;
+    case "broker-drained":
+      return `others lead in place of ${node}${why(event)}`;
+    case "broker-resumed":
+      return `${node} may lead again`;
+    default:
+      return `${node}: ${kindOf(event)}`;
+  }
+}
+
+function why({ kind, cause, silentMs }: Extract<NodeEvent, { cause: string }>): string {
+  if (cause === "silence")
+    return silentMs === undefined ? ": it gave no sign" : ` after ${span(silentMs)} without a sign`;
+  if (cause === "refused") return ": its connection broke and its port refuses, so its process is gone";
+  if (cause === "session-expired") return ": its session with ZooKeeper ended";
+  if (cause === "disk-stalled") return ": its disk does not respond";
+  if (cause === "stopped") return kind === "broker-drained" ? ": it is stopping" : ": it has stopped on request";
+  if (cause === "restarted") return ": it has restarted";
+  return cause === "data-lost" ? ": it reported damaged or missing logs" : "";
+}
+
+function ofPartitions(event: PartitionEvent): string {
+  const by = `node ${event.by}`;
+  switch (event.kind) {
+    case "topic-created":
+      return "the topic was created";
+    case "topic-deleted":
+      return "the topic was deleted";
+    case "leader-elected":
+      return elected(event);
+    case "leader-lost": {
+      const { eligible, previous, cause } = event;
+      const awaited = eligible.length === 0 ? "all its replicas" : eligible.map((id) => `node ${id}`).join(" or ");
+      return `no leader, since ${became(previous, cause)} and no other replica can lead: it waits for ${awaited}`;
+    }
+    case "isr-shrank":
+      return `node ${event.replica} left the in-sync replicas (${event.inSync} left), since ${became(null, event.cause)}`;
+    case "isr-grew":
+      return `node ${event.replica} joined the in-sync replicas (now ${event.inSync})`;
+    case "replicas-changed":
+      return `the replicas are now on ${named("node", event.replicas)}`;
+    case "replica-lagged":
+      return `node ${event.replica} fell ${span(event.behindMs)} behind the leader: ${lagCause(event)}`;
+    case "damage-found": {
+      const others =
+        event.hasOtherCopy === null
+          ? ""
+          : event.hasOtherCopy
+            ? ": another replica has it"
+            : ": no other replica is in sync";
+      return `${by} found a damaged record at offset ${thousands(event.offset)}${others}`;
+    }
+    case "damage-refetched":
+      return `${by} set its damaged records aside, and fetches them again from offset ${thousands(event.offset)}`;
+    case "records-given-up":
+      return `${offsets(event.from, event.to)} given up as lost`;
+    case "log-truncated":
+      return `${by} cut its log from offset ${thousands(event.from)} back to ${thousands(event.to)}, where it differs from the leader's`;
+    case "log-start-moved":
+      return `${offsets(event.from, event.to)} deleted on ${by} ${deletionCause(event)}`;
+    default:
+      return kindOf(event);
+  }
+}
+
+type Of<Kind> = Extract<PartitionEvent, { kind: Kind }>;
+
+function elected({ leader, previous, cause, from }: Of<"leader-elected">): string {
+  const how =
+    from === "unclean"
+      ? "; it was not in sync, so records may be lost"
+      : from === "elr"
+        ? "; it was not in sync, but has all committed records"
+        : "";
+  if (cause === "preferred") return `node ${leader} was elected in place of node ${previous}, as the preferred replica`;
+  if (cause === "leaderless") return `node ${leader} was elected, after a time without a leader${how}`;
+  return `node ${leader} was elected, since ${became(previous, cause)}${how}`;
+}
+
+/** @param id null: "it" */
+function became(id: number | null, cause: ReplicaCause | "lagging"): string {
+  const node = id === null ? "it" : `node ${id}`;
+  const its = (what: string) => (id === null ? `its ${what}` : `the ${what} of ${node}`);
+  const texts: { readonly [one in typeof cause]: string } = {
+    refused: `${its("process")} was gone`,
+    silence: `${node} gave no sign`,
+    "session-expired": `${node} lost its session with ZooKeeper`,
+    stopped: `${node} was stopped`,
+    restarted: `${node} restarted`,
+    "data-lost": `${node} reported damaged or missing logs`,
+    "disk-stalled": `${its("disk")} did not respond`,
+    "disk-full": `${its("disk")} was full`,
+    "disk-failed": `${its("disk")} failed`,
+    reassigned: `${its("replica")} was moved`,
+    lagging: `${node} fell behind`,
+    unknown: `${node} was fenced or stopping`,
+  };
+  return texts[cause] ?? `${node} dropped out (${cause})`;
+}
+
+function lagCause({ behindMs, unfetchedMs, diskMs }: Of<"replica-lagged">): string {
+  if (diskMs !== undefined) return `its disk took ${span(diskMs)}`;
+  return unfetchedMs * 2 >= behindMs
+    ? `it had not fetched for ${span(unfetchedMs)}`
+    : "it fetches more slowly than records arrive";
+}
+
+function deletionCause({ cause, limit = 0 }: Of<"log-start-moved">): string {
+  if (cause === "retention.ms") return `by retention.ms (${span(limit)})`;
+  if (cause === "retention.bytes") return `by retention.bytes (${sizeText(limit)})`;
+  return cause === "disk-pressure" ? "before their time, since its disk was nearly full" : "on request (DeleteRecords)";
+}
+
+function offsets(from: number, end: number): string {
+  return end - from === 1
+    ? `offset ${thousands(from)} was`
+    : `offsets ${thousands(from)} to ${thousands(end - 1)} were`;
+}
+
+/** `40 ms`, `0.7 s`, `4 s`, `5 min`. */
+function span(ms: number): string {
+  if (ms < 100) return `${Math.round(ms)} ms`;
+  return ms < 10_000 ? `${Math.round(ms / 100) / 10} s` : durationText(ms);
+}
+
+/** Of a newer build. */
+function kindOf(event: { readonly kind: string }): string {
+  return event.kind.replaceAll("-", " ");
+}

@@ -1,0 +1,236 @@
+/** From the facts of a group to findings: first what keeps it from its records, then what keeps its members from working, then how fast they work. */
+import { counted, thousands } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import type { Finding } from "../../protocol/reports/explanation.js";
+import { commandOn } from "../common/advice.js";
+import { someNames } from "../../platform/format/text.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { diagnoseMembers, lagLines, lagOf, totalLag } from "./diagnose-members.js";
+import { damage, diagnosePartition, noQuorum, openTransaction, unreadable } from "./diagnose-partition.js";
+import { frequentRebalances, lastRebalance, rebalanceNow, stopsAll } from "./diagnose-rebalances.js";
+import { concerns } from "./diagnose-replica.js";
+import { diagnoseQueue, givenUp } from "./diagnose-queue.js";
+import { type GroupFacts, PATIENCE_MS, type Reading } from "./facts.js";
+import { ago, gravestFirst, pastEvent, records, remedy, someLines, sumOf } from "./words.js";
+
+/** Of partitions without a leader: a few brokers are the cause for all. */
+const UNSERVED_MAX = 100;
+/** A group whose offsets were committed so lately is in use. */
+const IN_USE_MS = 900_000;
+
+/** The finding that matters most comes first; there is always one. */
+export function diagnoseGroup(facts: GroupFacts): readonly [Finding, ...Finding[]] {
+  const { group, cluster, membership, readings } = facts;
+  if (membership === null) return withoutCoordinator(facts);
+  const unserved = readings.filter(({ offsets }) => offsets === null);
+  const looked = [...unserved.slice(0, UNSERVED_MAX), ...readings.filter(({ offsets }) => offsets !== null)];
+  const obstacles = new Map(looked.map((one) => [one, obstacleOf(facts, one)]));
+  const free = readings.filter((one) => obstacles.get(one) === null);
+  const isIdle = membership.members.length === 0 || stopsAll(membership);
+  const isShared = membership.type === "share";
+  const findings = gravestFirst([
+    ...heldUp(
+      group,
+      [...obstacles.values()].filter((one) => one !== null),
+    ),
+    overtaken(facts),
+    beyondEnd(facts),
+    noMembers(facts),
+    rebalanceNow(facts),
+    frequentRebalances(facts),
+    ...(isShared
+      ? diagnoseQueue(facts, free)
+      : isIdle
+        ? []
+        : [...diagnoseMembers(facts, free), unassigned(facts, free)]),
+    givenUp(facts),
+  ]);
+  const isStuck = unserved.length > 0;
+  const effect = `${group} ${isStuck ? "cannot read all its partitions" : "would stop if a broker failed"}`;
+  const quorum = cluster.noQuorum === null ? [] : [noQuorum(cluster, effect, isStuck ? "error" : "warning")];
+  const [first = healthy(facts), ...rest] = [...quorum, ...findings];
+  return [first, ...rest];
+}
+
+function withoutCoordinator({ group, cluster, noCoordinator }: GroupFacts): readonly [Finding, ...Finding[]] {
+  const effect = `${group} has no coordinator that answers`;
+  if (cluster.noQuorum !== null) return [noQuorum(cluster, effect, "error")];
+  const [found] = noCoordinator?.partition == null ? [] : diagnosePartition(cluster, noCoordinator.partition);
+  if (found !== undefined && found.cause !== "healthy")
+    return [{ ...found, severity: "error", summary: `${effect}: ${found.summary}` }];
+  const evidence = noCoordinator === null ? [] : [noCoordinator.why];
+  const remedies = [
+    remedy("a coordinator moves within seconds; if this lasts, see what else is wrong", "kontiki status"),
+  ];
+  return [{ cause: "no-coordinator", severity: "error", summary: effect, brief: "no coordinator", evidence, remedies }];
+}
+
+/** What stops the group in this partition, however well its members work. */
+function obstacleOf({ cluster }: GroupFacts, reading: Reading): Finding | null {
+  const { offsets, committed, damagedFrom } = reading;
+  if (offsets === null) return unreadable(cluster, reading);
+  const position = Math.max(committed ?? 0, offsets.start);
+  const where =
+    committed === null ? "it has committed nothing there" : `it has committed offset ${thousands(committed)}`;
+  // Some clients do not commit past the marker of the transaction before.
+  const isAtStable = position === offsets.stable || (position === offsets.stable - 1 && committed !== null);
+  const found =
+    (damagedFrom !== null && position <= damagedFrom ? damage(cluster, reading) : null) ??
+    (isAtStable ? openTransaction(cluster, reading) : null);
+  return found && { ...found, evidence: [where, ...found.evidence] };
+}
+
+/** One finding for all partitions with the same obstacle. */
+function heldUp(group: string, obstacles: readonly Finding[]): readonly Finding[] {
+  return [...groupBy(obstacles, ({ cause }) => cause).values()].flatMap(([first, ...others]) => {
+    if (first === undefined) return [];
+    const evidence = [...first.evidence, ...someLines(others.map(({ summary }) => summary))];
+    return { ...first, summary: `${group} is held up: ${first.summary}`, evidence };
+  });
+}
+
+function overtaken({ group, cluster, readings }: GroupFacts): Finding | null {
+  const lostIn = ({ committed, offsets }: Reading) =>
+    committed === null || offsets === null ? 0 : Math.max(0, offsets.start - committed);
+  const passed = readings.filter((one) => lostIn(one) > 0).sort((a, b) => lostIn(b) - lostIn(a));
+  const [worst] = passed;
+  if (worst === undefined) return null;
+  const lost = sumOf(passed, lostIn);
+  const deletion = cluster.events
+    .filter((one) => concerns(one, worst))
+    .findLast((one) => one.kind === "log-start-moved");
+  const by = {
+    "retention.ms": "retention",
+    "retention.bytes": "retention",
+    "disk-pressure": "a disk that was nearly full",
+    "delete-records": "a request to delete records",
+  }[deletion?.cause ?? "retention.ms"];
+  const setting = deletion?.cause === "retention.bytes" ? "retention.bytes=BYTES" : "retention.ms=MILLISECONDS";
+  return {
+    cause: "retention-overtook",
+    severity: "error",
+    summary: `${group} has lost ${records(lost)} that it had not committed, since ${deletion === undefined ? "the start of the log" : by} overtook it`,
+    brief: `${records(lost)} deleted before it read them`,
+    evidence: [
+      ...someLines(
+        passed.map(
+          (one) =>
+            `${partitionKey(one)} begins at offset ${thousands(one.offsets?.start ?? 0)}, and the group is at ${thousands(one.committed ?? 0)}`,
+        ),
+      ),
+      ...(deletion === undefined ? [] : [pastEvent(deletion, cluster.nowMs)]),
+    ],
+    remedies: [
+      remedy(
+        "with auto.offset.reset=latest its consumers skip the remaining records too: stop them, and move the group to the first that is left",
+        commandOn(
+          "groups reset",
+          group,
+          `--topic ${worst.topic}:${passed
+            .filter(({ topic }) => topic === worst.topic)
+            .map((one) => one.partition)
+            .join(",")} --to earliest`,
+        ),
+      ),
+      ...(by === "retention"
+        ? [remedy("keep records longer", commandOn("topics alter", worst.topic, `--config ${setting}`))]
+        : []),
+    ],
+  };
+}
+
+function beyondEnd({ group, readings }: GroupFacts): Finding | null {
+  const ahead = readings.filter(({ committed, offsets }) => offsets !== null && (committed ?? 0) > offsets.end);
+  if (ahead.length === 0) return null;
+  return {
+    cause: "offset-beyond-end",
+    severity: "warning",
+    summary: `${group} has committed offsets beyond the end of ${someNames(ahead.map(partitionKey), 3)}`,
+    brief: "offsets beyond the end",
+    evidence: someLines(
+      ahead.map(
+        (one) =>
+          `${partitionKey(one)} ends at offset ${thousands(one.offsets?.end ?? 0)}, and the group is at ${thousands(one.committed ?? 0)}`,
+      ),
+    ),
+    remedies: [
+      remedy("see where it stands, stop its consumers, and reset these offsets", commandOn("groups describe", group)),
+    ],
+  };
+}
+
+function noMembers(facts: GroupFacts): Finding | null {
+  const { group, cluster, membership, history, readings } = facts;
+  const lag = totalLag(readings);
+  if (membership?.members.length !== 0 || lag === 0) return null;
+  const commitMs = history?.lastCommitMs ?? null;
+  const emptiedMs = history?.rebalances[0]?.causes.at(-1)?.atMs ?? history?.sinceMs ?? Infinity;
+  const isOutsider = commitMs !== null && commitMs > emptiedMs;
+  const isInUse = isOutsider && cluster.nowMs - commitMs < IN_USE_MS;
+  const outsider = ", by a client that is no member: a reset, or consumers that assign partitions themselves";
+  return {
+    cause: "no-members",
+    severity: "warning",
+    summary: `${group} lags by ${records(lag)}, and has no members`,
+    brief: "no members",
+    evidence: [
+      ...lastRebalance(facts),
+      ...(commitMs === null
+        ? []
+        : [`offsets were last committed ${ago(commitMs, cluster.nowMs)}${isOutsider ? outsider : ""}`]),
+      ...lagLines(readings),
+    ],
+    remedies: [
+      remedy("start its consumers; if they run, their logs say why they do not join"),
+      isInUse
+        ? remedy(
+            "those that assign partitions themselves, as Flink's do, never join: see whether its offsets rise",
+            commandOn("groups describe", group),
+          )
+        : remedy("or, if nobody needs the group any more, delete it", commandOn("groups delete", group, "--dry-run")),
+    ],
+  };
+}
+
+function unassigned({ group, membership }: GroupFacts, readings: readonly Reading[]): Finding | null {
+  const left = readings.filter((one) => one.owner === null && lagOf(one) > 0);
+  if (left.length === 0 || membership?.state !== "Stable") return null;
+  const topics = someNames([...new Set(left.map(({ topic }) => topic))], 3);
+  return {
+    cause: "unassigned",
+    severity: "warning",
+    summary: `${group} lags by ${records(totalLag(left))} in partitions of ${topics} that no member is assigned`,
+    brief: `no member reads ${topics}`,
+    evidence: lagLines(left),
+    remedies: [
+      remedy(
+        `subscribe its consumers to ${topics} again; offsets of a topic that it no longer reads expire by themselves`,
+      ),
+    ],
+  };
+}
+
+function healthy(facts: GroupFacts): Finding {
+  const { group, membership, readings } = facts;
+  const members = membership?.members.length ?? 0;
+  const lag = totalLag(readings);
+  const uncommitted = readings.filter(({ committed }) => committed === null).length;
+  const who = members === 0 ? "no members" : counted(members, "member");
+  const how =
+    lag === 0
+      ? "no lag"
+      : `a lag of ${records(lag)}, no more than arrive between its commits or in ${PATIENCE_MS / 1_000} s`;
+  return {
+    cause: "healthy",
+    severity: "ok",
+    summary: `${group} is healthy: it has ${who}, and ${how}`,
+    brief: lag === 0 ? "no lag" : "it keeps up",
+    evidence: [
+      ...(uncommitted === 0
+        ? []
+        : [`it has committed nothing in ${uncommitted} of ${counted(readings.length, "partition")}`]),
+      ...lastRebalance(facts),
+    ],
+    remedies: [],
+  };
+}

@@ -1,0 +1,282 @@
+/**
+ * Why a stable group is behind where nothing is in its way. What a member consumes is known from its commits, what arrives from the timestamps of the newest records.
+ * Lag alone says nothing, since clients commit every few seconds: a member is behind once records have waited for longer than that explains.
+ */
+import { counted, thousands } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import type { Cause, Finding, Remedy } from "../../protocol/reports/explanation.js";
+import type { MemberActivity } from "../../protocol/reports/rebalances.js";
+import { commandOn } from "../common/advice.js";
+import { durationText, someNames } from "../../platform/format/text.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { heartbeatText, isSilent, REVIVE_MEMBER } from "./diagnose-rebalances.js";
+import { type GroupFacts, PATIENCE_MS, type Reading } from "./facts.js";
+import { ago, rateText, records, remedy, someLines, sumOf } from "./words.js";
+
+/** A member that needs longer for its lag is behind, however young the records are. */
+const BACKLOG_MS = 60_000;
+/** For a member whose interval is not known yet: Kafka Streams commits every 30 s, Connect every 60 s. */
+const RARE_COMMITS_MS = 70_000;
+
+/** Without the marker behind a transaction, which some clients never commit. */
+export const lagOf = ({ lag, mayHaveMarkers }: Reading): number => (lag === 1 && mayHaveMarkers ? 0 : (lag ?? 0));
+
+export const totalLag = (readings: readonly Reading[]): number => sumOf(readings, lagOf);
+
+/** Records that the group could read, and that are older than PATIENCE_MS. */
+export function overdueOf(reading: Reading): number {
+  const { offsets, committed, recentFrom } = reading;
+  if (offsets === null || committed === null) return 0;
+  const readableEnd = committed <= offsets.stable ? offsets.stable : offsets.end;
+  const overdue = Math.min(recentFrom ?? readableEnd, readableEnd) - Math.max(committed, offsets.start);
+  return Math.max(0, Math.min(lagOf(reading), overdue));
+}
+
+const arrivalsOf = ({ arriving }: Reading): number => arriving;
+
+export function lagLines(readings: readonly Reading[]): readonly string[] {
+  const lagging = readings.filter((one) => lagOf(one) > 0).sort((a, b) => lagOf(b) - lagOf(a));
+  return someLines(
+    lagging.map(
+      (one) => `${partitionKey(one)}: lag ${thousands(lagOf(one))}, at offset ${thousands(one.committed ?? 0)}`,
+    ),
+  );
+}
+
+/** A member with its partitions. Rates are records a second. */
+interface Load {
+  readonly name: string;
+  readonly activity: MemberActivity | null;
+  readonly readings: readonly Reading[];
+  readonly lag: number;
+  readonly arriving: number;
+  readonly consuming: number | null;
+  /** Since its offsets last rose. */
+  readonly idleMs: number;
+  readonly state: "keeps-up" | "silent" | "uncommitted" | "stuck" | "behind";
+}
+
+function loadOf(
+  readings: readonly Reading[],
+  activity: MemberActivity | null,
+  { history, cluster: { nowMs } }: GroupFacts,
+): Load {
+  const owner = readings[0]?.owner;
+  const [lag, overdue] = [totalLag(readings), sumOf(readings, overdueOf)];
+  const consuming = activity?.recordsPerSecond ?? null;
+  const intervalMs = activity?.commitIntervalMs ?? 0;
+  // Its partitions may be as new as the last rebalance.
+  const sinceMs = Math.max(
+    activity?.lastProgressMs ?? 0,
+    activity?.sinceMs ?? nowMs,
+    history?.rebalances[0]?.startedMs ?? 0,
+  );
+  const isIdle = nowMs - sinceMs > Math.max(PATIENCE_MS, 2 * intervalMs);
+  const commitsInPlace = (activity?.lastCommitMs ?? 0) > sinceMs;
+  const mayCommitRarely = intervalMs === 0 && !commitsInPlace && nowMs - sinceMs < RARE_COMMITS_MS;
+  const betweenCommits = intervalMs > PATIENCE_MS / 2 ? (1.5 * (consuming ?? 0) * intervalMs) / 1_000 : 0;
+  const isBehind =
+    overdue > betweenCommits || (consuming !== null && (lag - betweenCommits) * 1_000 > consuming * BACKLOG_MS);
+  const isUnread = ({ committed, offsets }: Reading) =>
+    committed === null && offsets !== null && offsets.stable > offsets.start;
+  const state = (): Load["state"] => {
+    if (activity !== null && isSilent(activity, nowMs)) return "silent";
+    if (isIdle && overdue > 0 && !mayCommitRarely) return "stuck";
+    if (isIdle && activity?.lastCommitMs === null && readings.some(isUnread)) return "uncommitted";
+    return isBehind ? "behind" : "keeps-up";
+  };
+  const idleMs = nowMs - (activity?.lastProgressMs ?? activity?.sinceMs ?? nowMs);
+  return {
+    name: owner?.name ?? "",
+    activity,
+    readings,
+    lag,
+    arriving: sumOf(readings, arrivalsOf),
+    consuming,
+    idleMs,
+    state: state(),
+  };
+}
+
+export function diagnoseMembers(facts: GroupFacts, readings: readonly Reading[]): readonly (Finding | null)[] {
+  const activities = new Map(facts.history?.members.map((one) => [one.memberId, one]));
+  const owned = groupBy(
+    readings.filter(({ owner }) => owner !== null),
+    ({ owner }) => owner?.id ?? "",
+  );
+  const loads = [...owned]
+    .map(([id, some]) => loadOf(some, activities.get(id) ?? null, facts))
+    .sort((a, b) => b.lag - a.lag);
+  const inState = (wanted: Load["state"]) => loads.filter(({ state }) => state === wanted);
+  return [
+    silent(facts, inState("silent")),
+    stuck(facts, inState("stuck")),
+    behind(facts, inState("behind"), inState("keeps-up")),
+    uncommitted(facts, inState("uncommitted")),
+  ];
+}
+
+const namesOf = (loads: readonly Load[]): string =>
+  someNames(
+    loads.map(({ name }) => name),
+    2,
+  );
+const lagsBy = ({ group, readings }: GroupFacts): string => `${group} lags by ${records(totalLag(readings))}`;
+
+function memberLine({ name, activity, readings, lag, consuming, state }: Load, nowMs: number): string {
+  const holds = `${name} has ${someNames(readings.map(partitionKey), 3)}: lag ${thousands(lag)}`;
+  if (activity === null) return holds;
+  const commit = activity.lastCommitMs === null ? "no commit yet" : `last commit ${ago(activity.lastCommitMs, nowMs)}`;
+  const rate = consuming === null || state === "stuck" || state === "silent" ? [] : [rateText(consuming)];
+  return [holds, ...rate, commit, heartbeatText(activity, nowMs)].join(", ");
+}
+
+function finding(
+  { cluster }: GroupFacts,
+  cause: Cause,
+  loads: readonly Load[],
+  {
+    summary,
+    brief,
+    more = [],
+    remedies,
+  }: Pick<Finding, "summary" | "brief" | "remedies"> & { readonly more?: readonly string[] },
+): Finding {
+  const evidence = [...someLines(loads.map((one) => memberLine(one, cluster.nowMs))), ...more];
+  return { cause, severity: "warning", summary, brief, evidence, remedies };
+}
+
+function silent(facts: GroupFacts, loads: readonly Load[]): Finding | null {
+  const activity = loads[0]?.activity;
+  if (activity == null) return null;
+  const silentMs = facts.cluster.nowMs - (activity.lastHeartbeatMs ?? activity.sinceMs);
+  return finding(facts, "silent-member", loads, {
+    summary: `${facts.group} has partitions that nobody reads, since ${namesOf(loads)} sent no heartbeat for ${durationText(silentMs)}`,
+    brief: `${namesOf(loads)}: no heartbeat`,
+    more: [`the session of ${loads[0]?.name} ends in ${durationText(activity.removedInMs ?? 0)}`],
+    remedies: [REVIVE_MEMBER],
+  });
+}
+
+function stuck(facts: GroupFacts, loads: readonly Load[]): Finding | null {
+  const [worst] = loads;
+  const at = worst?.readings.toSorted((a, b) => overdueOf(b) - overdueOf(a))[0];
+  if (worst === undefined || at === undefined) return null;
+  const offset = Math.max(at.committed ?? 0, at.offsets?.start ?? 0);
+  const isNew = worst.activity?.commitIntervalMs === null;
+  return finding(facts, "stuck-member", loads, {
+    summary: `${lagsBy(facts)}, since ${namesOf(loads)} ${loads.length === 1 ? "has" : "have"} committed no progress for ${durationText(worst.idleMs)}`,
+    brief: `${namesOf(loads)}: no progress for ${durationText(worst.idleMs)}`,
+    more: isNew ? ["how often it usually commits is not known yet"] : [],
+    remedies: [
+      remedy(
+        "see its log: it may be blocked, paused, slow in a large batch, or fail at one record again and again. This is the first that it has not committed",
+        commandOn("consume", at.topic, `--partition ${at.partition} --from ${offset} --max 1`),
+      ),
+    ],
+  });
+}
+
+function uncommitted(facts: GroupFacts, loads: readonly Load[]): Finding | null {
+  if (loads.length === 0) return null;
+  return finding(facts, "no-commits", loads, {
+    summary: `${facts.group} has an unknown lag, since ${namesOf(loads)} committed nothing in ${durationText(loads[0]?.idleMs ?? 0)}`,
+    brief: "nothing committed",
+    remedies: [
+      remedy("see its log: it may have begun at the end, keep its offsets elsewhere, or be stuck at its first records"),
+    ],
+  });
+}
+
+function behind(facts: GroupFacts, loads: readonly Load[], others: readonly Load[]): Finding | null {
+  if (loads.length === 0) return null;
+  const measured = loads.filter(({ consuming }) => consuming !== null);
+  if (measured.length === 0)
+    return finding(facts, "lagging", loads, {
+      summary: `${lagsBy(facts)}, and ${namesOf(loads.slice(0, 1))} is furthest behind; how fast it reads is not known`,
+      brief: `most at ${namesOf(loads.slice(0, 1))}`,
+      more: [arrivalsText(loads)],
+      remedies: [
+        remedy(
+          facts.history === null
+            ? "compare its offsets over time"
+            : "ask again after two commits, or compare its offsets",
+          commandOn("groups describe", facts.group),
+        ),
+      ],
+    });
+  return slowMembers(facts, measured, others) ?? outpaced(facts, measured, others);
+}
+
+const consumed = (loads: readonly Load[]): number => sumOf(loads, ({ consuming }) => consuming ?? 0);
+const arrived = (loads: readonly Load[]): number => sumOf(loads, ({ arriving }) => arriving);
+
+const arrivalsText = (loads: readonly Load[]): string =>
+  `${rateText(arrived(loads))} have lately arrived in the partitions that lag`;
+
+/** Those that are behind, and read clearly less than another member does. */
+function slowMembers(facts: GroupFacts, loads: readonly Load[], others: readonly Load[]): Finding | null {
+  const [best] = [...loads, ...others].sort((a, b) => (b.consuming ?? 0) - (a.consuming ?? 0));
+  const share = best?.state === "behind" ? 0.5 : 0.8; // one that keeps up could read more
+  const slow = loads.filter(({ consuming }) => (consuming ?? 0) < (best?.consuming ?? 0) * share);
+  if (best === undefined || slow.length === 0) return null;
+  const is = slow.length === 1 ? "is" : "are";
+  return finding(facts, "slow-member", [...slow, best], {
+    summary: `${lagsBy(facts)}, since ${namesOf(slow)} ${is} slow: ${rateText(slow[0]?.consuming ?? 0)}, where ${best.name} reads ${rateText(best.consuming ?? 0)}`,
+    brief: `${namesOf(slow)} ${is} slow`,
+    remedies: [
+      remedy(
+        "see what that consumer waits for: its machine, its log, or what it calls for each record. If it is stopped, the others take over",
+      ),
+    ],
+  });
+}
+
+function outpaced(facts: GroupFacts, loads: readonly Load[], others: readonly Load[]): Finding {
+  const losing = loads.filter(({ arriving, consuming }) => arriving >= (consuming ?? 0));
+  if (losing.length === 0) {
+    const leftMs = Math.max(...loads.map((one) => (one.lag * 1_000) / ((one.consuming ?? 0) - one.arriving)));
+    const who =
+      others.length === 0 ? "and is" : `and only ${namesOf(loads)} ${loads.length === 1 ? "is" : "are"} still`;
+    return finding(facts, "catching-up", [...loads, ...others], {
+      summary: `${lagsBy(facts)}, ${who} catching up: about ${durationText(leftMs)} to go at ${rateText(consumed(loads))}`,
+      brief: `catching up, ${durationText(leftMs)} to go`,
+      more: [arrivalsText(loads)],
+      remedies: leftMs > BACKLOG_MS ? [moreReaders(facts)] : [],
+    });
+  }
+  const rates = `${rateText(arrived(losing))} arrive, and ${rateText(consumed(losing))} are read`;
+  const [hottest] = losing.flatMap(({ readings }) => readings).sort((a, b) => arrivalsOf(b) - arrivalsOf(a));
+  const isHot =
+    hottest !== undefined &&
+    others.length > 0 &&
+    arrivalsOf(hottest) > Math.max(2 * consumed(others), 0.8 * arrived(losing));
+  if (isHot)
+    return finding(facts, "hot-partition", losing, {
+      summary: `${lagsBy(facts)}, since ${partitionKey(hottest)} gets most of the records: ${rates}`,
+      brief: `${partitionKey(hottest)} gets most records`,
+      more: [arrivalsText(losing), `${counted(others.length, "other member")} without such a lag`],
+      remedies: [
+        remedy("spread the keys of its producers: more consumers do not help, since one reads the whole partition"),
+      ],
+    });
+  return finding(facts, "producers-faster", losing, {
+    summary: `${lagsBy(facts)}, since producers are faster than ${losing.length === 1 ? namesOf(losing) : `${losing.length} of its members`}: ${rates}`,
+    brief: "producers are faster",
+    more: [arrivalsText(losing)],
+    remedies: [moreReaders(facts)],
+  });
+}
+
+function moreReaders({ membership, readings }: GroupFacts): Remedy {
+  const members = membership?.members.length ?? 0;
+  const [[topic, partitions] = ["", []]] = [...groupBy(readings, (one) => one.topic)].sort(
+    ([, a], [, b]) => totalLag(b) - totalLag(a),
+  );
+  if (members < partitions.length)
+    return remedy(`start more consumers: it has ${members}, and ${topic} has work for ${partitions.length}`);
+  return remedy(
+    "make its consumers faster, or add partitions and then consumers. That cannot be undone, changes which partition a key goes to, and breaks the state of Kafka Streams",
+    commandOn("topics alter", topic, `--partitions ${2 * partitions.length}`),
+  );
+}

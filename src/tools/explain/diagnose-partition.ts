@@ -1,0 +1,258 @@
+/** From the facts of a partition to findings. */
+import { counted, thousands } from "../../platform/base/counted.js";
+import type { Cause, Finding, Remedy, Severity } from "../../protocol/reports/explanation.js";
+import { commandOn } from "../common/advice.js";
+import { damageReason } from "../cluster/health.js";
+import { durationText, named } from "../../platform/format/text.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { concerns, replicaTrouble, type Trouble } from "./diagnose-replica.js";
+import { type ClusterFacts, type PartitionFacts, PATIENCE_MS } from "./facts.js";
+import { gravestFirst, pastEvent, records, remedy } from "./words.js";
+
+const MAY_BE_LOST: ReadonlySet<Cause> = new Set(["broker-killed", "broker-down", "disk-failed"] as const);
+
+/** The finding that matters most comes first; there is always one. */
+export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFacts): readonly [Finding, ...Finding[]] {
+  const { leader, isr } = partition;
+  const troubles = troublesOf(cluster, partition);
+  const unread = unreadable(cluster, partition);
+  const others = [...troubles].flatMap(([id, trouble]) => {
+    if (unread?.brief === trouble.clause) return [];
+    if (leader < 0) return [because(partition, "lacks a replica", trouble, "warning")];
+    const isInSync = isr.includes(id);
+    if (isInSync && trouble.cause === "disk-full") return [because(partition, "takes no records", trouble, "error")];
+    if (!isInSync) return [because(partition, `has ${inSyncText(partition)}`, trouble, "warning")];
+    const effect = trouble.cause === "disk-slow" ? "may delay producers" : "has an in-sync replica in trouble";
+    return [because(partition, effect, trouble, "warning")];
+  });
+  const findings = gravestFirst([
+    unread,
+    damage(cluster, partition),
+    unread?.cause === "too-few-replicas" ? null : tooFewReplicas(partition, troubles),
+    ...others,
+    openTransaction(cluster, partition),
+  ]);
+  const stuck = leader < 0 || isr.some((id) => cluster.brokers.get(id)?.reach !== "answered");
+  const effect =
+    unread !== null
+      ? "gets no new leader"
+      : stuck
+        ? "cannot be written with acks=all"
+        : "would stop if a broker failed";
+  const [first = healthy(cluster, partition), ...rest] = [
+    ...(cluster.noQuorum === null
+      ? []
+      : [noQuorum(cluster, `${partitionKey(partition)} ${effect}`, stuck ? "error" : "warning")]),
+    ...findings,
+  ];
+  return [{ ...first, evidence: [placeText(partition), ...first.evidence] }, ...rest];
+}
+
+function troublesOf(cluster: ClusterFacts, partition: PartitionFacts): ReadonlyMap<number, Trouble> {
+  return new Map(
+    partition.replicas.flatMap((id) => {
+      const trouble = replicaTrouble(cluster, partition, id);
+      const isCopied = partition.adding.includes(id) && trouble?.cause === "replica-behind";
+      return trouble === null || isCopied ? [] : [[id, trouble] as const];
+    }),
+  );
+}
+
+function because(
+  partition: PartitionFacts,
+  effect: string,
+  { clause, ...trouble }: Trouble,
+  severity: Severity,
+): Finding {
+  return { ...trouble, severity, summary: `${partitionKey(partition)} ${effect}, since ${clause}`, brief: clause };
+}
+
+const inSyncText = ({ isr, replicas }: PartitionFacts): string =>
+  `${isr.length} of ${counted(replicas.length, "replica")} in sync`;
+
+function placeText({ leader, isr, replicas, offsets }: PartitionFacts): string {
+  const range =
+    offsets === null
+      ? ""
+      : offsets.start === offsets.end
+        ? `; empty, at offset ${thousands(offsets.end)}`
+        : `; offsets ${thousands(offsets.start)} to ${thousands(offsets.end - 1)}`;
+  const led = leader < 0 ? "no leader" : `broker ${leader} leads; in sync: ${named("broker", isr)}`;
+  const copies = replicas.length === 1 ? "its only replica is" : `its ${replicas.length} replicas are`;
+  return `${led}; ${copies} on ${named("broker", replicas)}${range}`;
+}
+
+/** @param effect begins with the name of the partition or group */
+export function noQuorum(cluster: ClusterFacts, effect: string, severity: Severity): Finding {
+  const { noQuorum: why, isOnZooKeeper, revive } = cluster;
+  const brief = isOnZooKeeper ? "the cluster has no controller that works" : "the cluster has no quorum";
+  return {
+    cause: "no-quorum",
+    severity,
+    summary: `${effect}, since ${brief}`,
+    brief,
+    evidence: why === null ? [] : [why],
+    remedies: [
+      isOnZooKeeper
+        ? remedy("see that most ZooKeeper servers run, and that the brokers reach them", "kontiki status")
+        : remedy(
+            "start or reconnect the missing controllers, on their disks: a majority is enough",
+            revive ?? "kontiki status",
+          ),
+    ],
+  };
+}
+
+/** Why there is no leader, or it does not answer; null if it does. */
+export function unreadable(cluster: ClusterFacts, partition: PartitionFacts): Finding | null {
+  const { leader, offsets } = partition;
+  if (leader < 0) return leaderless(cluster, partition);
+  const trouble = replicaTrouble(cluster, partition, leader);
+  if (offsets !== null && trouble?.cause !== "broker-cut-off") return null;
+  if (trouble !== null) return because(partition, "has no leader that serves it", trouble, "error");
+  // A new leader tells no offsets until its high watermark has moved, which takes min.insync.replicas.
+  return (
+    tooFewReplicas(partition, troublesOf(cluster, partition)) ??
+    notYet(`${partitionKey(partition)} is not served by its leader yet`, [`broker ${leader} does not tell its offsets`])
+  );
+}
+
+function leaderless(cluster: ClusterFacts, partition: PartitionFacts): Finding {
+  const eligible = [...partition.isr, ...partition.elr];
+  const troubles = (eligible.length > 0 ? eligible : partition.replicas).flatMap(
+    (id) => replicaTrouble(cluster, partition, id) ?? [],
+  );
+  const [trouble] = troubles;
+  if (trouble === undefined) return notYet(`${partitionKey(partition)} has no leader yet, though its brokers run`, []);
+  const holders =
+    partition.replicas.length === 1
+      ? "with one replica, no other broker can take over"
+      : eligible.length === 0
+        ? "no replica is known to have all acknowledged records, so it waits for all of them"
+        : eligible.length === 1
+          ? `only ${named("broker", eligible)} has all acknowledged records`
+          : `${named("broker", eligible)} have all acknowledged records: one of them is enough`;
+  const mayBeLost = troubles.every(({ cause }) => MAY_BE_LOST.has(cause));
+  const remedies = [...troubles.flatMap((one) => one.remedies), ...(mayBeLost ? [giveUp(cluster, partition)] : [])];
+  const evidence = [holders, ...trouble.evidence];
+  return because(partition, "has no leader", { ...trouble, evidence, remedies }, "error");
+}
+
+function notYet(summary: string, evidence: readonly string[]): Finding {
+  const remedies = [remedy("an election takes a moment; if this lasts, see what else is wrong", "kontiki status")];
+  return { cause: "no-leader", severity: "error", summary, brief: "no leader yet", evidence, remedies };
+}
+
+/** Steps in a sentence, and no command to copy. Nothing can be given up while a replica's broker is down and still registered. */
+function giveUp({ brokers }: ClusterFacts, { topic, partition, replicas }: PartitionFacts): Remedy {
+  const down = replicas.filter((id) => brokers.get(id)?.isFenced === true || brokers.get(id)?.reach === "refused");
+  const steps = [
+    ...down.map(
+      (id) => `if broker ${id} will never come back, "kontiki brokers unregister ${id}" removes it from the cluster`,
+    ),
+    `"${commandOn("topics give-up", `${topic}:${partition}`, "--dry-run")}" shows what is lost`,
+    "the same without --dry-run gives it up",
+  ];
+  return remedy(
+    `the last resort, which loses records, only if the last complete copy is lost for good: ${steps.join("; then ")}`,
+  );
+}
+
+export function damage(cluster: ClusterFacts, partition: PartitionFacts): Finding | null {
+  const { damagedFrom, isr, leader } = partition;
+  if (damagedFrom === null) return null;
+  const found = cluster.events.findLast((one) => concerns(one, partition) && one.kind === "damage-found");
+  return {
+    cause: "damaged-record",
+    severity: "error",
+    summary: `${partitionKey(partition)} cannot be read at offset ${thousands(damagedFrom)}, since a record is damaged on the disk of broker ${leader}`,
+    brief: `a damaged record in ${partitionKey(partition)}`,
+    evidence: [damageReason(damagedFrom, { isrNodes: isr }), ...(found ? [pastEvent(found, cluster.nowMs)] : [])],
+    remedies:
+      isr.length > 1
+        ? [remedy(`wait: another replica takes over. Then check the disk of broker ${leader}`)]
+        : [
+            ...(partition.replicas.length > 1 ? [remedy("bring back another replica, which may have the record")] : []),
+            giveUp(cluster, partition),
+          ],
+  };
+}
+
+function tooFewReplicas(partition: PartitionFacts, troubles: ReadonlyMap<number, Trouble>): Finding | null {
+  const { topic, leader, isr, replicas, minIsr } = partition;
+  if (leader < 0 || minIsr === null || isr.length >= Math.min(minIsr, replicas.length)) return null;
+  const missing = [...troubles].filter(([id]) => !isr.includes(id)).map(([, trouble]) => trouble);
+  const why = missing.length === 0 ? "" : `: ${missing.map(({ clause }) => clause).join(", and ")}`;
+  return {
+    cause: "too-few-replicas",
+    severity: "error",
+    summary: `${partitionKey(partition)} refuses writes with acks=all, since too few replicas are in sync${why}`,
+    brief: "too few replicas in sync",
+    evidence: [`it has ${inSyncText(partition)}, and min.insync.replicas is ${minIsr}`],
+    remedies: [
+      ...missing.flatMap(({ remedies }) => remedies),
+      remedy(
+        "or take writes with fewer copies, and set it back afterwards: acknowledged records are lost if those copies fail",
+        commandOn("topics alter", topic, `--config min.insync.replicas=${isr.length}`),
+      ),
+    ],
+  };
+}
+
+/** Null for one that is young, or whose age is unknown. */
+export function openTransaction({ nowMs }: ClusterFacts, partition: PartitionFacts): Finding | null {
+  const { offsets, transaction, topic, partition: index } = partition;
+  if (offsets === null || transaction === null || nowMs - transaction.sinceMs < PATIENCE_MS) return null;
+  const { transactionalId: id, producerId, sinceMs, timeoutMs, hangs } = transaction;
+  const whose = id === null ? `a transaction of producer ${producerId}` : `transaction ${id}`;
+  const age = `${id === null ? "at least " : ""}${durationText(nowMs - sinceMs)}`;
+  return {
+    cause: "open-transaction",
+    severity: hangs ? "error" : "warning",
+    summary: `${partitionKey(partition)} stops read_committed consumers at offset ${thousands(offsets.stable)}, since ${whose} has been open for ${age}`,
+    brief: `${whose} is open for ${age}`,
+    evidence: [
+      `${records(offsets.end - offsets.stable)} from the last stable offset on are held back`,
+      ...(timeoutMs === null
+        ? []
+        : [`its coordinator aborts it in ${durationText(sinceMs + timeoutMs - nowMs)}, by its timeout`]),
+      ...(hangs ? ["no coordinator lists it, so it will not end by itself"] : []),
+    ],
+    remedies: [
+      id !== null
+        ? remedy(
+            "wait if its producer runs, or will resume it as Flink does. Only if not, abort it, which loses its records",
+            commandOn("transactions abort", id),
+          )
+        : hangs
+          ? remedy(
+              "abort it",
+              `kontiki transactions abort --topic ${topic} --partition ${index} --start-offset ${offsets.stable}`,
+            )
+          : remedy(
+              "find its producer, as a user who may describe it",
+              `kontiki transactions list --producer-id ${producerId}`,
+            ),
+    ],
+  };
+}
+
+function healthy({ events, nowMs }: ClusterFacts, partition: PartitionFacts): Finding {
+  const { leader, isr, adding, offsets } = partition;
+  const last = events.findLast((one) => concerns(one, partition));
+  const copies = isr.length === 1 ? "as its only replica" : `and ${isr.length} replicas are in sync`;
+  return {
+    cause: "healthy",
+    severity: "ok",
+    summary: `${partitionKey(partition)} is healthy: broker ${leader} leads, ${copies}`,
+    brief: "healthy",
+    evidence: [
+      ...(adding.length === 0 ? [] : [`it is being copied to ${named("broker", adding)}`]),
+      ...(offsets !== null && offsets.stable < offsets.end
+        ? [`a transaction is open from offset ${thousands(offsets.stable)} on`]
+        : []),
+      ...(last === undefined ? [] : [`last change, ${pastEvent(last, nowMs)}`]),
+    ],
+    remedies: [],
+  };
+}

@@ -1,0 +1,147 @@
+/** What holds up a share group: dead letters that cannot be written, records that fail, records that are held for long. And what it has given up on. */
+import { thousands } from "../../platform/base/counted.js";
+import { openGivenUp } from "../../protocol/wire/internal/given-up.js";
+import type { Finding, Remedy } from "../../protocol/reports/explanation.js";
+import { commandOn } from "../common/advice.js";
+import { givenUpText, sumGivenUp } from "../groups/given-up.js";
+import { durationText } from "../../platform/format/text.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { lagLines, overdueOf, totalLag } from "./diagnose-members.js";
+import { type GroupFacts, type InFlight, PATIENCE_MS, type Reading } from "./facts.js";
+import { ago, records, remedy, someLines, sumOf } from "./words.js";
+
+/** One failure is what retries are for. */
+const FAILURES_LEAST = 2;
+
+type Range = InFlight["ranges"][number] & { readonly of: Reading };
+
+export function diagnoseQueue(facts: GroupFacts, readings: readonly Reading[]): readonly (Finding | null)[] {
+  const ranges = readings.flatMap((of) => of.inFlight?.ranges.map((one) => ({ ...one, of })) ?? []);
+  const findings = [blockedLetters(facts, readings), failing(facts, ranges), held(facts, ranges)];
+  return findings.some((one) => one !== null) ? findings : [lagging(facts, readings)];
+}
+
+/** A warning, since a group may reject records on purpose. It lasts until they are put back or dismissed. */
+export function givenUp({ group, cluster, readings }: GroupFacts): Finding | null {
+  const total = sumGivenUp(readings);
+  if (total.count === 0) return null;
+  const some = readings
+    .flatMap(({ givenUp: counts, ...where }) => (counts == null ? [] : [{ where, counts, open: openGivenUp(counts) }]))
+    .filter(({ open }) => open.count > 0)
+    .sort((a, b) => b.counts.lastMs - a.counts.lastMs);
+  const dropped = some.find(({ open }) => open.dropped > 0);
+  const lettered = [
+    remedy("see why they have failed", commandOn("dead-letters list", group)),
+    remedy("once that is mended, put them back", commandOn("dead-letters redrive", group)),
+  ];
+  return {
+    cause: "records-given-up",
+    severity: "warning",
+    summary: `${group} has given up on ${givenUpText(total)}`,
+    brief: `${records(total.count)} given up`,
+    evidence: someLines(
+      some.map(
+        ({ where, counts, open }) =>
+          `${partitionKey(where)}: ${givenUpText(open)}; the last ${ago(counts.lastMs, cluster.nowMs)}`,
+      ),
+    ),
+    remedies: [
+      ...(total.lettered > 0 ? lettered : []),
+      ...(dropped === undefined ? [] : droppedRemedies(group, dropped.where, dropped.counts.droppedOffset)),
+      remedy("or accept it, and count from 0 again", commandOn("dead-letters dismiss", group)),
+    ],
+  };
+}
+
+function droppedRemedies(group: string, where: Omit<Reading, "givenUp">, offset: number): readonly Remedy[] {
+  const { topic, partition, offsets } = where;
+  if (offset < (offsets?.start ?? 0)) return [];
+  return [
+    remedy(
+      "records without a letter stay in their topic until its retention; the logs of its consumers say why they failed. This is the last",
+      commandOn("consume", topic, `--partition ${partition} --from ${offset} --max 1`),
+    ),
+    remedy(
+      "to have them again, with all that was done since, stop its consumers and move the group back; --to also takes a time",
+      commandOn("groups reset", group, `--topic ${topic}:${partition} --to earliest --dry-run`),
+    ),
+  ];
+}
+
+const countOf = (ranges: readonly Range[]): number => sumOf(ranges, ({ first, last }) => last - first + 1);
+
+const rangeText = ({ of, first, last }: Range): string =>
+  `${partitionKey(of)}, ${first === last ? `offset ${thousands(first)}` : `offsets ${thousands(first)} to ${thousands(last)}`}`;
+
+function blockedLetters({ group }: GroupFacts, readings: readonly Reading[]): Finding | null {
+  const blocked = readings.filter(({ inFlight }) => inFlight?.deadLetterObstacle != null);
+  if (blocked.length === 0) return null;
+  return {
+    cause: "dead-letters-blocked",
+    severity: "error",
+    summary: `${group} is held up, since its dead letters cannot be written: ${blocked[0]?.inFlight?.deadLetterObstacle}`,
+    brief: "dead letters are blocked",
+    evidence: lagLines(blocked),
+    remedies: [
+      remedy("mend that; the failed records are kept until then. This shows them", commandOn("groups describe", group)),
+    ],
+  };
+}
+
+function failing({ group }: GroupFacts, ranges: readonly Range[]): Finding | null {
+  const failed = ranges.filter(({ failures }) => failures >= FAILURES_LEAST).sort((a, b) => b.failures - a.failures);
+  const [worst] = failed;
+  if (worst === undefined) return null;
+  return {
+    cause: "records-failing",
+    severity: "warning",
+    summary: `${group} has ${records(countOf(failed))} whose delivery keeps failing`,
+    brief: `${records(countOf(failed))} failing`,
+    evidence: someLines(
+      failed.map(
+        (one) => `${rangeText(one)}: ${one.failures} of ${one.of.inFlight?.deliveryLimit} deliveries have failed`,
+      ),
+    ),
+    remedies: [
+      remedy(
+        "the logs of its consumers say why they release it, or let its lock expire. This is the record",
+        commandOn("consume", worst.of.topic, `--partition ${worst.of.partition} --from ${worst.first} --max 1`),
+      ),
+    ],
+  };
+}
+
+function held({ group }: GroupFacts, ranges: readonly Range[]): Finding | null {
+  const long = ranges
+    .flatMap((one) => (one.holder !== null && one.holder.heldMs >= PATIENCE_MS ? [{ ...one, ...one.holder }] : []))
+    .sort((a, b) => b.heldMs - a.heldMs);
+  const [worst] = long;
+  if (worst === undefined) return null;
+  const own = long.filter(({ member }) => member === worst.member);
+  return {
+    cause: "records-held",
+    severity: "warning",
+    summary: `${group} waits for ${worst.member}, which has held ${records(countOf(own))} for up to ${durationText(worst.heldMs)}`,
+    brief: `${worst.member} holds records`,
+    evidence: someLines(
+      long.map(
+        (one) =>
+          `${rangeText(one)}: held by ${one.member} for ${durationText(one.heldMs)}; the lock ends in ${durationText(one.lockLeftMs)} unless it is renewed`,
+      ),
+    ),
+    remedies: [remedy("unless its jobs take that long, see its log; once it is stopped, others get these records")],
+  };
+}
+
+function lagging({ group, membership }: GroupFacts, readings: readonly Reading[]): Finding | null {
+  const overdue = sumOf(readings, overdueOf);
+  if (overdue === 0 || membership?.members.length === 0) return null;
+  return {
+    cause: "lagging",
+    severity: "warning",
+    summary: `${group} lags by ${records(totalLag(readings))}, of which ${thousands(overdue)} have waited for more than ${PATIENCE_MS / 1_000} s`,
+    brief: "records wait for its members",
+    evidence: lagLines(readings),
+    remedies: [remedy("start more consumers: in a share group several can read one partition")],
+  };
+}

@@ -1,0 +1,123 @@
+/** A rebalance that lasts, and rebalances that keep coming. */
+import { counted } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import type { Finding, Remedy } from "../../protocol/reports/explanation.js";
+import type { MemberActivity, Rebalance, RebalanceReason } from "../../protocol/reports/rebalances.js";
+import type { Membership } from "../groups/members.js";
+import { durationText, someNames } from "../../platform/format/text.js";
+import { type GroupFacts, PATIENCE_MS } from "./facts.js";
+import { AWAITED_TEXTS } from "./rebalances.js";
+import { ago, remedy, someLines } from "./words.js";
+
+/** So many within this time are too many. Members that join are not counted: that is how a group starts. */
+const OFTEN = { count: 5, withinMs: 300_000 };
+
+export const SHORTER_POLLS = remedy(
+  "it takes too long between two polls: find what blocks it in its log, or lower max.poll.records",
+);
+export const REVIVE_MEMBER = remedy(
+  "restart it, or give it CPU and network; the others take over once its session has ended",
+);
+
+const REMEDIES: { readonly [reason in RebalanceReason]?: Remedy } = {
+  "session-timeout": remedy("members pause for longer than session.timeout.ms, or crash: see their logs, or raise it"),
+  "rebalance-timeout": SHORTER_POLLS,
+  left: remedy(
+    "members that exceed max.poll.interval.ms leave by themselves: lower max.poll.records. Those that restart keep their partitions with group.instance.id",
+  ),
+  "subscription-changed": remedy("give applications with different topics a group.id each"),
+};
+
+/** In a rebalance of the classic protocol the coordinator knows no assignment. */
+export const stopsAll = ({ state }: Membership): boolean =>
+  state === "PreparingRebalance" || state === "CompletingRebalance";
+
+/** For longer than any heartbeat interval that its session allows. */
+export function isSilent({ lastHeartbeatMs, sinceMs, removedInMs }: MemberActivity, nowMs: number): boolean {
+  const silentMs = nowMs - (lastHeartbeatMs ?? sinceMs);
+  return removedInMs !== null && silentMs > Math.min(PATIENCE_MS, Math.max(removedInMs, 1_000));
+}
+
+export function heartbeatText({ lastHeartbeatMs, sinceMs }: MemberActivity, nowMs: number): string {
+  return lastHeartbeatMs === null
+    ? `no heartbeat since the coordinator took over ${ago(sinceMs, nowMs)}`
+    : `last heartbeat ${ago(lastHeartbeatMs, nowMs)}`;
+}
+
+export function rebalanceText({ causes, causesLeftOut, tookMs, members, waitedFor }: Rebalance): string {
+  const [first, ...later] = causes.map(({ text }) => text);
+  const more = later.length - Math.min(later.length, 2) + causesLeftOut;
+  const then =
+    later.length === 0
+      ? ""
+      : `; then ${more === 0 ? "" : `${counted(more, "more change")}, `}${later.slice(-2).join(", ")}`;
+  const took =
+    tookMs === null
+      ? "it still lasts"
+      : `took ${tookMs < 10_000 ? `${(tookMs / 1_000).toFixed(1)} s` : durationText(tookMs)}`;
+  return `${first ?? ""}${then} (${took}${waitedFor === null ? "" : `, waiting for ${waitedFor}`}; ${counted(members, "member")})`;
+}
+
+/** As evidence. */
+export function lastRebalance({ history, cluster }: GroupFacts): readonly string[] {
+  const last = history?.rebalances[0];
+  return last === undefined ? [] : [`last rebalance, ${ago(last.startedMs, cluster.nowMs)}: ${rebalanceText(last)}`];
+}
+
+export function rebalanceNow(facts: GroupFacts): Finding | null {
+  const { group, membership, history, cluster } = facts;
+  if (membership === null || !(stopsAll(membership) || /^(Assigning|Reconciling)$/.test(membership.state ?? "")))
+    return null;
+  const { nowMs } = cluster;
+  const awaited = (history?.members ?? []).flatMap((one) =>
+    one.awaited === null ? [] : [{ ...one, awaited: one.awaited }],
+  );
+  const open = history?.rebalances.find(({ tookMs }) => tookMs === null);
+  // With the newer protocols the others work on, and each member learns of its partitions by its next heartbeat.
+  const isUsual =
+    open !== undefined && nowMs - open.startedMs < PATIENCE_MS && awaited.every((one) => one.awaited === "heartbeat");
+  if (isUsual && !stopsAll(membership)) return null;
+  const first = awaited.find((one) => one.awaited !== "heartbeat") ?? awaited[0];
+  const alike = awaited.filter((one) => one.awaited === first?.awaited);
+  const names = someNames(
+    alike.map(({ member }) => member),
+    2,
+  );
+  const lasting =
+    open === undefined ? "is rebalancing" : `has been rebalancing for ${durationText(nowMs - open.startedMs)}`;
+  const lines = alike.map((one) => {
+    const leftMs = Math.min(one.dueInMs ?? Infinity, isSilent(one, nowMs) ? (one.removedInMs ?? Infinity) : Infinity);
+    return `${one.member}: ${heartbeatText(one, nowMs)}${leftMs === Infinity ? "" : `; it is removed in ${durationText(leftMs)} at the latest`}`;
+  });
+  const isLong = open === undefined || nowMs - open.startedMs >= PATIENCE_MS;
+  return {
+    cause: "rebalance-waits",
+    severity: "warning",
+    summary: `${group} ${lasting}${first === undefined ? "" : `, and waits for ${names} to ${AWAITED_TEXTS[first.awaited]}`}`,
+    brief: first === undefined ? "rebalancing" : `a rebalance waits for ${names}`,
+    evidence: [`its state is ${membership.state}`, ...lastRebalance(facts), ...someLines(lines)],
+    remedies: [
+      first !== undefined && (isSilent(first, nowMs) || first.awaited === "return")
+        ? REVIVE_MEMBER
+        : first !== undefined && isLong
+          ? SHORTER_POLLS
+          : remedy("a rebalance takes a few seconds; if this one lasts, ask again"),
+    ],
+  };
+}
+
+export function frequentRebalances({ group, history, cluster: { nowMs } }: GroupFacts): Finding | null {
+  const recent = (history?.rebalances ?? []).filter(({ startedMs }) => nowMs - startedMs <= OFTEN.withinMs);
+  const causes = recent.flatMap((one) => one.causes.find(({ reason }) => reason !== "joined") ?? []);
+  const [usual = []] = [...groupBy(causes, ({ reason }) => reason).values()].sort((a, b) => b.length - a.length);
+  const [last] = usual;
+  if (last === undefined || usual.length < OFTEN.count) return null;
+  return {
+    cause: "rebalances-often",
+    severity: "warning",
+    summary: `${group} has rebalanced ${recent.length} times in ${durationText(nowMs - (recent.at(-1)?.startedMs ?? nowMs))}, ${usual.length} times for the same reason: ${last.text}`,
+    brief: "it keeps rebalancing",
+    evidence: someLines(usual.map(({ atMs, text }) => `${ago(atMs, nowMs)}: ${text}`)),
+    remedies: [REMEDIES[last.reason] ?? remedy("the logs of its members say why they ask for it")],
+  };
+}

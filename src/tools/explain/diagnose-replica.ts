@@ -1,0 +1,227 @@
+/** What is wrong with one replica of a partition, and so with its broker. A cause is named only where two sources agree on it, or the broker says so itself. */
+import type { ClusterEvent, NodeEvent, PartitionEvent } from "../../platform/base/events.js";
+import type { Cause, Remedy } from "../../protocol/reports/explanation.js";
+import { diskAdvice, diskProblems } from "../cluster/disk-status.js";
+import { durationText, sizeText } from "../../platform/format/text.js";
+import type { TopicPartition } from "../../client/cluster/topic-partition.js";
+import type { BrokerFacts, ClusterFacts, PartitionFacts } from "./facts.js";
+import { pastEvent, remedy } from "./words.js";
+
+/** For so long after a slow sync a disk counts as slow. */
+const SLOW_DISK_MS = 30_000;
+const SILENT_DISK_MS = 1_000;
+
+export interface Trouble {
+  readonly cause: Cause;
+  /** To follow "since": "broker 2 is frozen". */
+  readonly clause: string;
+  readonly evidence: readonly string[];
+  readonly remedies: readonly Remedy[];
+}
+
+export function concerns(event: ClusterEvent, { topic, partition }: TopicPartition): event is PartitionEvent {
+  const isMeant = (one: PartitionEvent["topics"][number]) =>
+    one.topic === topic && (one.partitions.length === 0 || one.partitions.includes(partition));
+  return "topics" in event && event.topics.some(isMeant);
+}
+
+/** Null for a replica that is in sync, on a broker that is well. */
+export function replicaTrouble(cluster: ClusterFacts, partition: PartitionFacts, id: number): Trouble | null {
+  const broker = cluster.brokers.get(id);
+  if (broker === undefined)
+    return {
+      cause: "broker-down",
+      clause: `broker ${id} is down`,
+      evidence: [`the cluster does not list broker ${id}`],
+      remedies: [startAgain(cluster, id)],
+    };
+  const own = cluster.events.filter((one): one is NodeEvent => !("topics" in one) && one.node === id);
+  const replica = { cluster, partition, broker, own, departure: departureOf(cluster, partition, id, own) };
+  if (broker.reach !== "answered") return unanswered(replica);
+  return diskTrouble(replica) ?? apart(replica) ?? slowDisk(replica) ?? behind(replica);
+}
+
+interface Replica {
+  readonly cluster: ClusterFacts;
+  readonly partition: PartitionFacts;
+  readonly broker: BrokerFacts;
+  /** The events of its node. */
+  readonly own: readonly NodeEvent[];
+  /** The events by which the controller took it out, unless it has come back since. */
+  readonly departure: readonly Departure[];
+}
+
+type Departure = Extract<ClusterEvent, { readonly cause: string }>;
+
+/** Who may not see the events of nodes finds the cause in those of the partition. */
+function departureOf({ events }: ClusterFacts, partition: PartitionFacts, id: number, own: readonly NodeEvent[]) {
+  const back = own.findLastIndex(({ kind }) => kind === "broker-unfenced" || kind === "broker-resumed");
+  const out = own.slice(back + 1).filter((one) => one.kind === "broker-fenced" || one.kind === "broker-drained");
+  if (own.length > 0 || (partition.leader >= 0 && partition.isr.includes(id))) return out;
+  const last = events
+    .filter((one) => concerns(one, partition))
+    .findLast((one) => ("replica" in one && one.replica === id) || ("previous" in one && one.previous === id));
+  const hasLeft = last?.kind === "isr-shrank" || last?.kind === "leader-lost" || last?.kind === "leader-elected";
+  return hasLeft ? [last] : [];
+}
+
+const FROM_HERE = {
+  refused: "refuses connections",
+  silent: "accepts connections, and does not answer",
+  unreachable: "cannot be reached from here",
+} as const;
+
+const BY_PEER = {
+  answered: "it answers the other brokers",
+  declined: "it answers the other brokers",
+  refused: "it refuses connections of the other brokers",
+  silent: "it does not answer the other brokers",
+  unreachable: "the other brokers cannot reach it",
+} as const;
+
+const isHeard = ({ byPeer }: BrokerFacts): boolean | null =>
+  byPeer === null ? null : byPeer.reach === "answered" || byPeer.reach === "declined";
+
+const wasFor = ({ departure }: Replica, ...causes: readonly Departure["cause"][]): boolean =>
+  departure.some(({ cause }) => causes.includes(cause));
+
+function seenByOthers({ broker, departure, cluster }: Replica): readonly string[] {
+  return [
+    ...(broker.byPeer === null ? [] : [BY_PEER[broker.byPeer.reach]]),
+    ...departure.slice(-2).map((one) => pastEvent(one, cluster.nowMs)),
+    ...(departure.length === 0 && broker.isFenced ? ["the controller has fenced it"] : []),
+  ];
+}
+
+function unanswered(replica: Replica): Trouble {
+  const { cluster, partition, broker } = replica;
+  const { id, reach, byPeer } = broker;
+  const name = `broker ${id}`;
+  const fromHere = `${name} at ${broker.address} ${FROM_HERE[reach === "answered" ? "unreachable" : reach]}`;
+  const evidence =
+    reach === "refused" && byPeer?.reach === "refused"
+      ? [`${fromHere}, from here and from the other brokers`, ...seenByOthers(replica).slice(1)]
+      : [fromHere, ...seenByOthers(replica)];
+  const isOut = broker.isFenced || !partition.isr.includes(id) || replica.departure.length > 0;
+  if (isHeard(broker) ?? !(isOut || cluster.noQuorum !== null)) {
+    const remedies = [remedy("see whether clients on this machine are sent to a wrong address", "kontiki check")];
+    return { cause: "broker-unreachable", clause: `${name} does not answer this machine`, evidence, remedies };
+  }
+  const remedies = [startAgain(cluster, id)];
+  if (wasFor(replica, "stopped")) return { cause: "broker-stopped", clause: `${name} was stopped`, evidence, remedies };
+  const isGone = (byPeer?.reach ?? reach) === "refused" || reach === "refused";
+  if (isGone && wasFor(replica, "refused", "silence", "session-expired"))
+    return { cause: "broker-killed", clause: `${name} was killed or has crashed`, evidence, remedies };
+  if (isGone) return { cause: "broker-down", clause: `${name} is down`, evidence, remedies };
+  if (reach === "silent")
+    return {
+      cause: "broker-frozen",
+      clause: `${name} is frozen`,
+      evidence,
+      remedies: [remedy(`resume or restart ${name}: its process or machine is paused, swapping, or out of CPU`)],
+    };
+  return {
+    cause: "broker-down",
+    clause: `${name} is down or cut off`,
+    evidence,
+    remedies: [remedy(`check the machine of ${name}, and its network`)],
+  };
+}
+
+function startAgain({ revive }: ClusterFacts, id: number): Remedy {
+  return remedy(`start broker ${id} again, on its disk; if it has crashed, the last line of its log says why`, revive);
+}
+
+function diskTrouble({ broker: { id, disks }, partition }: Replica): Trouble | null {
+  const trouble = partition.diskTroubles.get(id);
+  if (trouble === undefined) return null;
+  const isFull = trouble === "no-room";
+  const meant = disks.filter(({ state }) => (isFull ? state === "reserve" || state === "none" : state === "failed"));
+  const sizes = meant.map(
+    (one) =>
+      `${sizeText(one.freeBytes)} of ${sizeText(one.totalBytes)} are free, and logs take ${sizeText(one.logBytes)}`,
+  );
+  return {
+    cause: isFull ? "disk-full" : "disk-failed",
+    clause: `the disk of broker ${id} ${isFull ? "is full" : "has failed"}`,
+    evidence: [...diskProblems(meant), ...(isFull ? sizes : [])],
+    remedies: diskAdvice(meant).map((text) => remedy(text)),
+  };
+}
+
+/** It answers clients, and is not with the others. */
+function apart(replica: Replica): Trouble | null {
+  const { cluster, broker } = replica;
+  const { id, state } = broker;
+  const name = `broker ${id}`;
+  const says = (state?.troubles ?? []).map((text) => `${name} says: ${text}`);
+  const silentMs = broker.byPeer?.state?.diskSilentMs ?? 0;
+  if (silentMs >= SILENT_DISK_MS || says.some((text) => text.includes("its disk has not responded")))
+    return slow(id, "hangs", [
+      ...(says.length > 0 ? says : [`it has not responded for ${durationText(silentMs)}`]),
+      ...replica.departure.map((one) => pastEvent(one, cluster.nowMs)),
+    ]);
+  const evidence = [`${name} answers clients at ${broker.address}`, ...says, ...seenByOthers(replica)];
+  if (state?.isServing === false)
+    return {
+      cause: "broker-starting",
+      clause: `${name} runs, but has not joined the cluster yet`,
+      evidence: says,
+      remedies: [remedy("wait for it; if that lasts, its log says what it waits for", "kontiki status")],
+    };
+  if (wasFor(replica, "stopped"))
+    return { cause: "broker-stopped", clause: `${name} is stopping`, evidence, remedies: [startAgain(cluster, id)] };
+  const lacksController = state !== null && state.controllerId < 0 && cluster.noQuorum === null;
+  const isOut = broker.isFenced || wasFor(replica, "silence", "session-expired");
+  const signs = [lacksController, isOut, isHeard(broker) === false].filter(Boolean).length;
+  return signs < 2 ? null : cutOff(id, "the other nodes", evidence);
+}
+
+function slowDisk(replica: Replica): Trouble | null {
+  const { cluster, broker, own } = replica;
+  const recent = own.filter(({ kind, atMs }) => kind === "disk-slow" && cluster.nowMs - atMs < SLOW_DISK_MS);
+  const events = [...recent.slice(-3), ...(wasFor(replica, "disk-stalled") ? replica.departure : [])];
+  const evidence = events.map((one) => pastEvent(one, cluster.nowMs));
+  return events.length === 0 ? null : slow(broker.id, "is slow", evidence);
+}
+
+function behind({ cluster, partition, broker: { id }, own }: Replica): Trouble | null {
+  if (partition.isr.includes(id) || partition.leader < 0) return null;
+  const past = cluster.events
+    .filter((one) => concerns(one, partition))
+    .filter((one) => "replica" in one && one.replica === id);
+  const since = past.slice(past.findLastIndex(({ kind }) => kind === "isr-grew") + 1);
+  const evidence = [
+    `broker ${id} answers, and is not in sync`,
+    ...since.slice(-2).map((one) => pastEvent(one, cluster.nowMs)),
+  ];
+  const lagged = since.findLast((one) => one.kind === "replica-lagged");
+  const link = own.findLast(
+    (one) => (one.kind === "leader-unreachable" || one.kind === "leader-reached") && one.leader === partition.leader,
+  );
+  if (lagged !== undefined && link?.kind === "leader-unreachable" && link.atMs >= lagged.atMs - lagged.unfetchedMs)
+    return cutOff(id, `the leader, broker ${partition.leader}`, [...evidence, pastEvent(link, cluster.nowMs)]);
+  return {
+    cause: "replica-behind",
+    clause: `broker ${id} is behind`,
+    evidence,
+    remedies: [
+      remedy("wait while it copies what it has missed; if it stays behind, see what delays it", "kontiki trace slow"),
+    ],
+  };
+}
+
+function slow(id: number, how: "hangs" | "is slow", evidence: readonly string[]): Trouble {
+  const remedies = [
+    remedy(
+      `check the disk of broker ${id}, and what else uses it; this shows which requests still wait for a disk or a follower`,
+      "kontiki trace slow",
+    ),
+  ];
+  return { cause: "disk-slow", clause: `the disk of broker ${id} ${how}`, evidence, remedies };
+}
+
+function cutOff(id: number, from: string, evidence: readonly string[]): Trouble {
+  const remedies = [remedy(`check the network and firewalls between broker ${id} and ${from}; it rejoins by itself`)];
+  return { cause: "broker-cut-off", clause: `broker ${id} is cut off from ${from}`, evidence, remedies };
+}

@@ -1,0 +1,122 @@
+/**
+ * The door of `explain/`: why a partition or a group is as it is, for `kontiki explain` and the console.
+ *
+ *   survey.ts, gather-*.ts ──▶ facts.ts ──▶ diagnose-*.ts, timeline.ts ──▶ protocol/reports/explanation.ts ──▶ text.ts
+ *   ask, with short deadlines   plain data    pure; claim no more than the facts show
+ */
+import { counted } from "../../platform/base/counted.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import type { Explanation, LagReason } from "../../protocol/reports/explanation.js";
+import type { Rebalances } from "../../protocol/reports/rebalances.js";
+import { refusalOf } from "../../client/cluster/missing-right.js";
+import { answered } from "../../client/cluster/faults.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
+import { UnknownTopic } from "../../client/cluster/topic-leaders.js";
+import { gather } from "../../client/cluster/gather.js";
+import { withCoordinator } from "../groups/coordinator.js";
+import { unknownGroup } from "../groups/show.js";
+import type { TopicPartition } from "../../client/cluster/topic-partition.js";
+import { diagnoseGroup } from "./diagnose-group.js";
+import { lagOf } from "./diagnose-members.js";
+import { diagnosePartition } from "./diagnose-partition.js";
+import { groupFacts, UnknownGroup } from "./gather-group.js";
+import { inspect, locate } from "./gather-partitions.js";
+import { rebalancesAt } from "./rebalances.js";
+import { Survey } from "./survey.js";
+import { eventEntries, rebalanceEntries } from "./timeline.js";
+
+const LAG_REASONS_MAX = 5;
+/** Partitions of a group whose events are shown. */
+const TIMELINE_PARTITIONS_MAX = 100;
+
+export interface ExplainOptions {
+  /** The command that brings back a broker, where `kontiki dev` runs the cluster. */
+  readonly revive?: string | null;
+}
+
+/** @throws UnknownTopic, also for a partition that the topic does not have; CliError */
+export async function explainPartition(
+  client: KafkaClient,
+  { topic, partition }: TopicPartition,
+  { revive = null }: ExplainOptions = {},
+): Promise<Explanation> {
+  const survey = await Survey.open(client);
+  const metadata = await survey.ask("guide", (guide) => guide.metadata([topic], "with-rights"));
+  const [described] = metadata.topics;
+  const error = errorName(described?.errorCode ?? 0);
+  if (described === undefined || error === "UNKNOWN_TOPIC_OR_PARTITION" || error === "INVALID_TOPIC_EXCEPTION") {
+    const near = await didYouMeanTopic(client, topic);
+    throw new UnknownTopic(`topic ${topic} does not exist${near || ";"} "kontiki topics list" shows all topics`);
+  }
+  if (error !== "NONE") throw refusalOf(topic, described, "Metadata", topic);
+  const located = await locate(survey, metadata, (one) => one.partition === partition);
+  const events = located.map(() => ({ topic, partition }));
+  const { cluster, partitions } = await inspect(survey, { metadata, partitions: located, events, revive });
+  const [facts] = partitions;
+  if (facts === undefined) {
+    const { length } = described.partitions;
+    throw new UnknownTopic(
+      `${topic} has no partition ${partition}: it has ${counted(length, "partition")}, counted from 0`,
+    );
+  }
+  const [first, ...also] = diagnosePartition(cluster, facts);
+  const timeline = eventEntries(cluster.events, partitions);
+  const subject = { kind: "partition", topic, partition } as const;
+  return { subject, atMs: cluster.nowMs, ...first, also, timeline, unknown: [...survey.unknown] };
+}
+
+/** @throws UnknownGroup, CliError */
+export async function explainGroup(
+  client: KafkaClient,
+  group: string,
+  { revive = null }: ExplainOptions = {},
+): Promise<Explanation> {
+  const survey = await Survey.open(client);
+  const facts = await groupFacts(survey, group, { revive, withTimeline: true }).catch(async (error: unknown) => {
+    if (!(error instanceof UnknownGroup) || !survey.isWhole) throw error;
+    throw new UnknownGroup((await unknownGroup(client, group)).message);
+  });
+  const { cluster, readings, noCoordinator, history } = facts;
+  const [first, ...also] = diagnoseGroup(facts);
+  const troubled =
+    noCoordinator?.partition == null
+      ? readings.filter(
+          (one) => one.offsets === null || lagOf(one) > 0 || (one.committed ?? Infinity) < one.offsets.start,
+        )
+      : [noCoordinator.partition];
+  const events = first.cause === "healthy" ? [] : cluster.events;
+  const timeline = [
+    ...eventEntries(events, troubled.slice(0, TIMELINE_PARTITIONS_MAX), "named"),
+    ...rebalanceEntries(history),
+  ].sort((a, b) => a.atMs - b.atMs);
+  return {
+    subject: { kind: "group", group },
+    atMs: cluster.nowMs,
+    ...first,
+    also,
+    timeline,
+    unknown: [...survey.unknown],
+  };
+}
+
+/** For the first five of these groups. One that cannot be explained is left out. */
+export async function lagReasons(
+  client: KafkaClient,
+  groups: readonly string[],
+): Promise<ReadonlyMap<string, LagReason>> {
+  if (groups.length === 0) return new Map();
+  const survey = await Survey.open(client);
+  const found = await gather(groups.slice(0, LAG_REASONS_MAX), async (group) => {
+    const facts = await answered(groupFacts(survey, group, { revive: null, withTimeline: false }));
+    if (facts === null) return [];
+    const [{ cause, severity, summary, brief }] = diagnoseGroup(facts);
+    return [[group, { cause, severity, summary, brief }] as const];
+  });
+  return new Map(found);
+}
+
+/** Null where the coordinator does not tell, or there is no such group. @throws CliError */
+export function groupRebalances(client: KafkaClient, group: string): Promise<Rebalances | null> {
+  return withCoordinator(client, group, (coordinator) => rebalancesAt(coordinator, group));
+}

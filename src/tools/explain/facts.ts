@@ -1,0 +1,112 @@
+/** What is gathered before anything is concluded: plain data, in which null stands for unknown. */
+import type { GivenUp } from "../../protocol/wire/internal/given-up.js";
+import type { ClusterEvent, EventSource } from "../../platform/base/events.js";
+import type { Rebalances } from "../../protocol/reports/rebalances.js";
+import type { ReportedState } from "../../client/cluster/kafka-client.js";
+import type { DiskStatus, ReplicaTrouble } from "../cluster/disk-status.js";
+import type { Member, Membership } from "../groups/members.js";
+import type { TopicPartition } from "../../client/cluster/topic-partition.js";
+
+/** Twice the interval at which clients commit by default: a record or transaction that is younger has not waited. */
+export const PATIENCE_MS = 10_000;
+
+export interface BrokerFacts {
+  readonly id: number;
+  readonly address: string;
+  readonly isFenced: boolean;
+  /** From this machine. silent: it accepts connections, and does not answer. */
+  readonly reach: "answered" | "refused" | "silent" | "unreachable";
+  /** What it says of itself. */
+  readonly state: ReportedState | null;
+  /** How it answers the broker that was asked for events. */
+  readonly byPeer: EventSource | null;
+  readonly disks: readonly DiskStatus[];
+}
+
+export interface ClusterFacts {
+  readonly nowMs: number;
+  readonly brokers: ReadonlyMap<number, BrokerFacts>;
+  /** Why there is no active controller; null if there is one, as far as is known. */
+  readonly noQuorum: string | null;
+  readonly isOnZooKeeper: boolean;
+  /** The oldest first. */
+  readonly events: readonly ClusterEvent[];
+  /** The command that brings back a broker, where `kontiki dev` runs the cluster. */
+  readonly revive: string | null;
+}
+
+export interface Offsets {
+  readonly start: number;
+  /** Where read_committed consumers stop. */
+  readonly stable: number;
+  readonly end: number;
+}
+
+export interface TransactionFacts {
+  readonly producerId: number;
+  readonly transactionalId: string | null;
+  /** Its start; without a transactional id its last write. */
+  readonly sinceMs: number;
+  readonly timeoutMs: number | null;
+  /** No coordinator knows it. */
+  readonly hangs: boolean;
+}
+
+export interface PartitionFacts extends TopicPartition {
+  /** -1: none. */
+  readonly leader: number;
+  readonly isr: readonly number[];
+  readonly replicas: readonly number[];
+  /** Without a leader: the replicas outside the ISR that may lead as well (KIP-966). */
+  readonly elr: readonly number[];
+  readonly offsets: Offsets | null;
+  /** Replicas that a reassignment is still copying. */
+  readonly adding: readonly number[];
+  readonly minIsr: number | null;
+  /** The first offset that the leader cannot read. */
+  readonly damagedFrom: number | null;
+  /** By broker. */
+  readonly diskTroubles: ReadonlyMap<number, ReplicaTrouble>;
+  /** The one that holds the last stable offset. */
+  readonly transaction: TransactionFacts | null;
+}
+
+/** A partition as a group reads it. */
+export interface Reading extends PartitionFacts {
+  /** Of a share group: its start offset. */
+  readonly committed: number | null;
+  readonly lag: number | null;
+  readonly owner: Member | null;
+  /** The first record that is younger than PATIENCE_MS by its timestamp, or the end. */
+  readonly recentFrom: number | null;
+  /** Records a second: by these timestamps, or where none is that young, by watching the end for a moment. */
+  readonly arriving: number;
+  /** False if no producer of transactions has written here, whose markers count as lag. */
+  readonly mayHaveMarkers: boolean;
+  readonly inFlight: InFlight | null;
+  /** Of a share group. */
+  readonly givenUp?: GivenUp | null;
+}
+
+/** Of a share group. */
+export interface InFlight {
+  readonly deliveryLimit: number;
+  readonly deadLetterObstacle: string | null;
+  readonly ranges: readonly {
+    readonly first: number;
+    readonly last: number;
+    readonly failures: number;
+    readonly holder: { readonly member: string; readonly heldMs: number; readonly lockLeftMs: number } | null;
+  }[];
+}
+
+export interface GroupFacts {
+  readonly group: string;
+  readonly cluster: ClusterFacts;
+  /** Null where no coordinator has answered. */
+  readonly membership: Membership | null;
+  /** Why none has, and the partition of __consumer_offsets that has the group. */
+  readonly noCoordinator: { readonly why: string; readonly partition: PartitionFacts | null } | null;
+  readonly history: Rebalances | null;
+  readonly readings: readonly Reading[];
+}

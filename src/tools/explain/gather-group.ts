@@ -1,0 +1,251 @@
+/** The facts of a group: members, offsets and history from its coordinator, the rest from the leaders of its partitions. */
+import { counted } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { coordinatorPartition } from "../../protocol/wire/hashes.js";
+import { DescribeHeldRequest, DescribeHeldResponse } from "../../protocol/wire/internal/describe-held.js";
+import {
+  DescribeProducersRequest,
+  DescribeProducersResponse,
+} from "../../protocol/wire/messages/61-describe-producers.js";
+import type { EventFilter } from "../../platform/base/events.js";
+import { isAuthorized } from "../../client/cluster/authorized-operations.js";
+import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import { retryFor } from "../../client/cluster/retry.js";
+import { visibleTopics } from "../../client/cluster/similar-names.js";
+import { committedOffsets, coordinatorOf } from "../groups/coordinator.js";
+import { isAbsent, type Member, memberName, membershipOf, ownersOf } from "../groups/members.js";
+import { type SharePosition, sharePositions } from "../groups/share-offsets.js";
+import { progress } from "../groups/show.js";
+import { gather } from "../../client/cluster/gather.js";
+import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
+import { type GroupFacts, type InFlight, PATIENCE_MS, type Reading } from "./facts.js";
+import { inspect, LATEST, locate, type Located, offsetsAt } from "./gather-partitions.js";
+import { rebalancesAt } from "./rebalances.js";
+import type { Survey } from "./survey.js";
+
+const OFFSETS_TOPIC = "__consumer_offsets";
+/** For a coordinator that is moving. */
+const RETRY = { forMs: 1_000, everyMs: 200 };
+/** Of the partitions that lag or have no leader: so many are searched by time, and so many inspected. */
+const TIMED_MAX = 1_000;
+const INSPECTED_MAX = 100;
+const EVENT_TOPICS_MAX = 3;
+const WATCH_MS = 1_000;
+
+export class UnknownGroup extends CliError {}
+
+export interface GroupOptions {
+  readonly revive: string | null;
+  /** False: events only where a partition has no leader that answers. */
+  readonly withTimeline: boolean;
+}
+
+/** @throws UnknownGroup, CliError without the right to describe it */
+export async function groupFacts(survey: Survey, group: string, options: GroupOptions): Promise<GroupFacts> {
+  const asked = retryFor(survey.first.reach.clock, RETRY, () => fromCoordinator(survey, group)).catch(
+    (error: unknown) => {
+      if (error instanceof Retriable) return error;
+      throw error;
+    },
+  );
+  const [found] = await Promise.all([asked, survey.noQuorum()]);
+  if (found instanceof Retriable) return withoutCoordinator(survey, group, found.message, options);
+  const { membership, positions, history } = found;
+  const owners = ownersOf(membership);
+  const keys = new Set([...positions.keys(), ...owners.keys()]);
+  if (keys.size === 0 && isAbsent(membership)) throw new UnknownGroup(`group ${group} does not exist`);
+  if (history === null && survey.guide.state !== null)
+    survey.unknown.add("the coordinator tells no rebalances, heartbeats or commits: it may run an older build");
+
+  const metadata = await survey.ask("guide", async (guide) => {
+    // Members name all their topics, also those that this user may not see.
+    const [stored, all] = [topicsOf(positions.keys()), topicsOf(keys)];
+    const visible = all.size === stored.size ? [...all] : (await visibleTopics(guide)).filter((name) => all.has(name));
+    return guide.metadata(visible, "with-rights");
+  });
+  const located = await locate(survey, metadata, (place) => keys.has(partitionKey(place)));
+  const progressOf = (one: Located) => {
+    const { offset = null, lag = null } = positions.get(partitionKey(one)) ?? {};
+    const logLag = progress(offset, one.offsets).lag;
+    return { committed: offset, lag: logLag === null ? null : Math.min(logLag, lag ?? logLag) };
+  };
+  const weight = (one: Located) => {
+    const { committed, lag } = progressOf(one);
+    if (one.offsets === null) return Number.MAX_SAFE_INTEGER;
+    return committed === null
+      ? one.offsets.end - one.offsets.stable
+      : (lag ?? 0) + Math.max(0, one.offsets.start - committed);
+  };
+  const troubled = located.filter((one) => weight(one) > 0).sort((a, b) => weight(b) - weight(a));
+  if (troubled.length > INSPECTED_MAX && options.withTimeline)
+    survey.unknown.add(
+      `of ${counted(troubled.length, "partition")} that lag, only the worst ${INSPECTED_MAX} were inspected`,
+    );
+
+  const withEvents = troubled.filter((one) => options.withTimeline || one.offsets === null);
+  const events = [...new Set(withEvents.map((one) => one.topic))]
+    .slice(0, EVENT_TOPICS_MAX)
+    .map((topic) => ({ topic }));
+  const hasRates = history?.members.some(({ recordsPerSecond }) => recordsPerSecond !== null) === true;
+  const nowMs = history?.nowMs ?? survey.first.reach.clock.wallMs();
+  const [inspected, read] = await Promise.all([
+    inspect(survey, { ...options, metadata, partitions: troubled.slice(0, INSPECTED_MAX), events }),
+    gather(
+      groupBy(troubled.slice(0, TIMED_MAX), (one) => one.leader),
+      async ([leader, led]) => {
+        const nearEnd = led.filter((one) => progressOf(one).lag === 1);
+        const shared = membership.type === "share" ? group : null;
+        return (await survey.at(leader, (at) => fromLeader(at, led, { nowMs, nearEnd, shared, hasRates }))) ?? [];
+      },
+    ),
+  ]);
+  const details = new Map(inspected.partitions.map((one) => [partitionKey(one), one]));
+  const ofLeaders = new Map(read);
+  const untimed = new Set(troubled.slice(TIMED_MAX)); // their records count as recent
+  const readings = located.map((one): Reading => {
+    const key = partitionKey(one);
+    return {
+      ...(details.get(key) ?? one),
+      ...progressOf(one),
+      givenUp: positions.get(key)?.givenUp ?? null,
+      owner: owners.get(key)?.at(-1) ?? null,
+      ...(ofLeaders.get(key) ?? {
+        recentFrom: untimed.has(one) ? 0 : null,
+        arriving: 0,
+        mayHaveMarkers: true,
+        inFlight: null,
+      }),
+    };
+  });
+  return { group, cluster: { ...inspected.cluster, nowMs }, membership, noCoordinator: null, history, readings };
+}
+
+const topicsOf = (keys: Iterable<string>) => new Set(Array.from(keys, (key) => partitionOf(key).topic));
+
+async function fromCoordinator(survey: Survey, group: string) {
+  const { nodeId } = await survey.ask("guide", (guide) => coordinatorOf(guide, group));
+  return survey.ask(nodeId, async (at) => {
+    const membership = await membershipOf(at, group);
+    const positions = new Map<string, Pick<SharePosition, "offset"> & Partial<SharePosition>>(
+      membership.type === "share"
+        ? (await sharePositions(at, group)).map((one) => [partitionKey(one), one])
+        : [...(await committedOffsets(at, group))].map(([key, offset]) => [
+            key,
+            { offset: offset < 0 ? null : offset },
+          ]),
+    );
+    const history = await rebalancesAt(at, group);
+    const nameOf = distinctNames(membership.members);
+    return {
+      positions,
+      membership: {
+        ...membership,
+        members: membership.members.map((one) => ({ ...one, name: nameOf(one.id, one.name) })),
+      },
+      history: history && {
+        ...history,
+        members: history.members.map((one) => ({ ...one, member: nameOf(one.memberId, one.member) })),
+      },
+    };
+  });
+}
+
+/** Members with the same client id on one machine are told apart by the end of their member id, which their logs show. */
+function distinctNames(members: readonly Member[]): (memberId: string, name: string) => string {
+  const alike = groupBy(members, ({ name }) => name);
+  return (memberId, name) => ((alike.get(name)?.length ?? 0) > 1 ? `${name} (…${memberId.slice(-6)})` : name);
+}
+
+async function withoutCoordinator(
+  survey: Survey,
+  group: string,
+  why: string,
+  { revive }: GroupOptions,
+): Promise<GroupFacts> {
+  const names = survey.maySeeCluster ? [OFFSETS_TOPIC] : [];
+  const metadata = await survey.ask("guide", (guide) => guide.metadata(names, "with-rights"));
+  const count = metadata.topics[0]?.partitions.length ?? 0;
+  const partitions = await locate(survey, metadata, (one) => one.partition === coordinatorPartition(group, count));
+  const events = partitions.map(({ topic, partition }): EventFilter => ({ topic, partition }));
+  const { cluster, partitions: inspected } = await inspect(survey, { revive, metadata, partitions, events });
+  const partition = inspected[0] ?? null;
+  return { group, cluster, membership: null, noCoordinator: { why, partition }, history: null, readings: [] };
+}
+
+interface LeaderQuestion {
+  readonly nowMs: number;
+  /** Partitions whose lag may be the marker of a transaction. */
+  readonly nearEnd: readonly Located[];
+  /** The group, if it is a share group. */
+  readonly shared: string | null;
+  /** The rates of members are known, so that those of producers matter. */
+  readonly hasRates: boolean;
+}
+
+async function fromLeader(
+  leader: KafkaClient,
+  led: readonly Located[],
+  { nowMs, nearEnd, shared, hasRates }: LeaderQuestion,
+) {
+  const recent = await offsetsAt(leader, led, nowMs - PATIENCE_MS);
+  const old = led.filter((one) => hasRates && recent.get(partitionKey(one)) === -1);
+  const watched = old.length === 0 ? null : await growthOf(leader, old);
+  const plain = await withoutTransactions(leader, nearEnd);
+  const held = shared === null ? null : await inFlightAt(leader, shared);
+  return led.map((one) => {
+    const key = partitionKey(one);
+    const [from, end] = [recent.get(key), one.offsets?.end];
+    const recentFrom = from === undefined || end === undefined ? null : from < 0 ? end : Math.min(from, end);
+    const arriving = watched?.get(key) ?? (((end ?? 0) - (recentFrom ?? end ?? 0)) * 1_000) / PATIENCE_MS;
+    return [key, { recentFrom, arriving, mayHaveMarkers: !plain.has(key), inFlight: held?.get(key) ?? null }] as const;
+  });
+}
+
+/** Records a second. For producers that write old timestamps, as in a replay. */
+async function growthOf(leader: KafkaClient, partitions: readonly Located[]): Promise<ReadonlyMap<string, number>> {
+  const before = await offsetsAt(leader, partitions, LATEST);
+  await leader.reach.clock.sleep(WATCH_MS);
+  const after = await offsetsAt(leader, partitions, LATEST);
+  return new Map([...after].map(([key, end]) => [key, ((end - (before.get(key) ?? end)) * 1_000) / WATCH_MS]));
+}
+
+/** Those of which no producer has ended a transaction. */
+async function withoutTransactions(leader: KafkaClient, partitions: readonly Located[]): Promise<ReadonlySet<string>> {
+  const readable = partitions.filter(({ rights }) => isAuthorized(rights, "read"));
+  if (readable.length === 0 || !leader.speaks(DescribeProducersRequest)) return new Set();
+  const { topics } = await leader.ask(DescribeProducersRequest, DescribeProducersResponse, {
+    topics: [...groupBy(readable, (one) => one.topic)].map(([name, some]) => ({
+      name,
+      partitionIndexes: some.map((one) => one.partition),
+    })),
+  });
+  return new Set(
+    topics.flatMap(({ name: topic, partitions: described }) =>
+      described
+        .filter(
+          (one) => one.errorCode === 0 && one.activeProducers.every(({ coordinatorEpoch }) => coordinatorEpoch < 0),
+        )
+        .map((one) => partitionKey({ topic, partition: one.partitionIndex })),
+    ),
+  );
+}
+
+async function inFlightAt(leader: KafkaClient, groupId: string): Promise<ReadonlyMap<string, InFlight>> {
+  const isKontiki = leader.broker.greeting.state !== null;
+  const answer = isKontiki ? await leader.askOwn(DescribeHeldRequest, DescribeHeldResponse, { groupId }) : null;
+  return new Map(
+    answer?.partitions.map(({ deliveryLimit, deadLetterObstacle, ...one }) => {
+      const ranges = one.ranges.map(({ firstOffset, lastOffset, state, deliveryCount, heldMs, lockLeftMs, ...by }) => {
+        const member = memberName({ clientId: by.clientId, clientHost: by.host });
+        const holder = state === "held" ? { member, heldMs, lockLeftMs } : null;
+        return {
+          first: Number(firstOffset),
+          last: Number(lastOffset),
+          failures: deliveryCount - (holder ? 1 : 0),
+          holder,
+        };
+      });
+      return [partitionKey(one), { deliveryLimit, deadLetterObstacle, ranges }];
+    }),
+  );
+}

@@ -1,0 +1,67 @@
+/** Whose transaction holds the last stable offset of a partition, and since when. */
+import { groupBy } from "../../platform/base/group-by.js";
+import { isAuthorized } from "../../client/cluster/authorized-operations.js";
+import { withConnections } from "../../client/cluster/kafka-client.js";
+import { gather } from "../../client/cluster/gather.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { describeTransactions, isOpen, transactionsAt } from "../transactions/coordinated.js";
+import { hangingTransactions, type OpenTransaction, openTransactions } from "../transactions/open-in-partitions.js";
+import { type TransactionFacts } from "./facts.js";
+import type { Located } from "./gather-partitions.js";
+import type { Survey } from "./survey.js";
+
+/** By partition. */
+export async function holdingTransactions(
+  survey: Survey,
+  partitions: readonly Located[],
+): Promise<ReadonlyMap<string, TransactionFacts>> {
+  const held = partitions.filter(({ offsets }) => offsets !== null && offsets.stable < offsets.end);
+  const readable = held.filter(({ rights }) => isAuthorized(rights, "read"));
+  if (readable.length < held.length)
+    survey.unknown.add("whose transaction is open is not shown without READ on the topic");
+  const open = await gather(
+    groupBy(readable, (one) => one.leader),
+    async ([leader, led]) => (await survey.at(leader, (at) => openTransactions(new Map([[leader, at]]), led))) ?? [],
+  );
+  const oldest = [...groupBy(open, partitionKey).values()].flatMap((some) => some.slice(0, 1));
+  if (oldest.length === 0) return new Map();
+
+  const producerId = [...new Set(oldest.map((one) => one.producerId))];
+  const coordinated = await gather(survey.probes.keys(), async (id) => {
+    const found = await survey.at(id, async (at) => {
+      const listed = await transactionsAt(at, id, { producerId });
+      return describeTransactions(new Map([[id, at]]), listed.filter(isOpen));
+    });
+    return found ?? [];
+  });
+  const knownOf = (one: OpenTransaction) =>
+    coordinated.find(
+      (of) => of.producerId === one.producerId && of.partitions.some((at) => partitionKey(at) === partitionKey(one)),
+    );
+  const hanging = await hangingAmong(
+    survey,
+    oldest.filter((one) => knownOf(one) === undefined),
+  );
+  return new Map(
+    oldest.map((one) => {
+      const known = knownOf(one);
+      const facts = {
+        producerId: one.producerId,
+        transactionalId: known?.transactionalId ?? null,
+        sinceMs: known?.startedMs ?? one.lastWriteMs,
+        timeoutMs: known?.timeoutMs ?? null,
+        hangs: hanging.has(partitionKey(one)),
+      };
+      return [partitionKey(one), facts];
+    }),
+  );
+}
+
+/** Only for an administrator, and if all brokers answer: coordinators leave out the transactions that a user may not see. */
+async function hangingAmong(survey: Survey, suspects: readonly OpenTransaction[]): Promise<ReadonlySet<string>> {
+  if (suspects.length === 0 || !survey.isWhole || !(await survey.first.may("alter"))) return new Set();
+  const found = await survey.at("guide", (guide) =>
+    withConnections(guide, (connections) => hangingTransactions(guide, connections, suspects)),
+  );
+  return new Set(found?.map(partitionKey));
+}

@@ -1,0 +1,162 @@
+/** `kontiki topics give-up`: asks brokers and coordinators what is lost, shows it, and gives it up once that is confirmed. */
+import { errorName } from "../../protocol/wire/errors.js";
+import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "../../protocol/wire/internal/give-up-partition.js";
+import { addressText } from "../../platform/world/address.js";
+import { refusalOf } from "../../client/cluster/missing-right.js";
+import { answered } from "../../client/cluster/faults.js";
+import {
+  CliError,
+  type ClusterConnections,
+  KafkaClient,
+  Retriable,
+  withConnections,
+} from "../../client/cluster/kafka-client.js";
+import { retryFor, retryWhileMoving } from "../../client/cluster/retry.js";
+import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
+import { gather } from "../../client/cluster/gather.js";
+import { lookUpGroup } from "../groups/coordinator.js";
+import { allGroups } from "../groups/show.js";
+import type { Ask } from "../../cli/output/confirm.js";
+import type { CommandResult } from "../common/result.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { describeTransactions, isOpen, listTransactions } from "../transactions/coordinated.js";
+import { type Facts, type Plan, planGiveUp } from "./plan.js";
+import { doneText, hangingLines, planText } from "./text.js";
+
+/** A leader reads each damaged segment, and writes it again. */
+const REQUEST_MS = 600_000;
+const SETTLING = { forMs: 10_000, everyMs: 200 };
+
+export interface GiveUpOptions {
+  readonly firstOffset: number | null;
+  /** Null: only shows what is lost. */
+  readonly ask: Ask | null;
+}
+
+/** Nothing is given up unless all these partitions can be. */
+export async function giveUp(
+  client: KafkaClient,
+  partitions: readonly TopicPartition[],
+  { firstOffset, ask }: GiveUpOptions,
+): Promise<CommandResult> {
+  const patient = await KafkaClient.connect(client.reach, [client.address], REQUEST_MS);
+  return withConnections(patient, async (connections) => {
+    const all = await factsOf(client, connections, partitions);
+    const plans = all.map((facts) => planGiveUp(facts, firstOffset));
+    const shown = plans.map((plan) => [planText(plan), ...hangingLines(plan)].join("\n")).join("\n\n");
+    if (ask === null) return { text: `${shown}\n\nnothing was changed`, data: { isGivenUp: false, partitions: plans } };
+    if (!(await ask(`${shown}\n\nThis cannot be undone.`))) throw new CliError("not confirmed: nothing was changed");
+    const lines: string[] = [];
+    const done: object[] = [];
+    for (const [i, plan] of plans.entries()) {
+      const broker = connections.clients.get(plan.keep ?? -1) ?? patient;
+      const replan = async () =>
+        planGiveUp({ ...(all[i] as Facts), ...(await copiesOf(connections, plan)) }, firstOffset);
+      const after = await (i === 0 ? carryOut(broker, plan) : carryOutIfSame(broker, plan, replan)).catch(
+        (error: unknown) => {
+          throw error instanceof CliError ? new CliError([...lines, error.message].join("\n")) : error;
+        },
+      );
+      lines.push(doneText(plan, after));
+      done.push({ ...plan, after });
+    }
+    return { text: lines.join("\n"), data: { isGivenUp: true, partitions: done } };
+  }).finally(() => patient.close());
+}
+
+/** Giving up one partition may make its broker register again, which touches its others: they are looked at again, and given up if no more is lost than was confirmed. */
+function carryOutIfSame(broker: KafkaClient, confirmed: Plan, replan: () => Promise<Plan>) {
+  const lossOf = ({ keep, lostFrom, damaged, replicas }: Plan) => JSON.stringify([keep, lostFrom, damaged, replicas]);
+  return retryFor(broker.reach.clock, SETTLING, async () => {
+    try {
+      const now = await replan();
+      if (lossOf(now) === lossOf(confirmed)) return await carryOut(broker, now);
+    } catch (error) {
+      throw error instanceof CliError ? new Retriable(error.message) : error;
+    }
+    throw new Retriable(`cannot give up ${partitionKey(confirmed)}: it has changed since it was shown`);
+  });
+}
+
+async function carryOut(broker: KafkaClient, plan: Plan) {
+  const { topic, partition, partitionEpoch } = plan;
+  const { leader, replicas } = await request(broker, {
+    ...{ topic, partition, partitionEpoch },
+    keep: plan.keep ?? -1,
+    firstNewOffset: BigInt(plan.firstNewOffset ?? 0),
+    damagedOffsets: BigInt(plan.damaged.reduce((sum, { base, next }) => sum + next - base, 0)),
+  });
+  return { leader, replicas: replicas.map((one) => one.broker) };
+}
+
+async function request(broker: KafkaClient, value: TopicPartition & Partial<GiveUpPartitionRequest>) {
+  const what = `cannot give up ${partitionKey(value)}`;
+  const answer = await broker.askOwn(GiveUpPartitionRequest, GiveUpPartitionResponse, value);
+  if (answer === null) {
+    const advice =
+      value.partitionEpoch === undefined
+        ? "if it runs an older version, upgrade it"
+        : "see with --dry-run whether it was done";
+    throw new CliError(`${what}: ${addressText(broker.address)} has closed the connection; ${advice}`);
+  }
+  const error = errorName(answer.errorCode);
+  if (error === "UNKNOWN_TOPIC_OR_PARTITION")
+    throw new CliError(`${what}: it does not exist${await didYouMeanTopic(broker, value.topic)}`);
+  if (error === "POLICY_VIOLATION") throw new CliError(`${what}: ${answer.errorMessage}`);
+  if (error !== "NONE") throw refusalOf(what, answer, "CreateAcls"); // it needs the same right
+  return answer;
+}
+
+async function factsOf(
+  client: KafkaClient,
+  connections: ClusterConnections,
+  partitions: readonly TopicPartition[],
+): Promise<readonly Facts[]> {
+  const found: Pick<Facts, "topic" | "partition" | "state" | "copies">[] = [];
+  for (const which of partitions) found.push({ ...which, ...(await copiesOf(connections, which)) });
+  const { topics } = await client.metadata([...new Set(partitions.map(({ topic }) => topic))]);
+  const internal = new Set(topics.filter((one) => one.isInternal).map((one) => one.name));
+  const hasClients = partitions.some(({ topic }) => !internal.has(topic));
+  const groups = hasClients ? await answered(committedByGroups(client)) : null;
+  const open = hasClients ? await answered(openTransactions(client, connections)) : null;
+  return found.map((one) => {
+    const key = partitionKey(one);
+    return {
+      ...one,
+      isInternal: internal.has(one.topic),
+      groups:
+        groups?.flatMap(({ group, committed }) => {
+          const at = committed.get(key);
+          return at === undefined ? [] : [{ group, committed: at }];
+        }) ?? null,
+      transactions:
+        open
+          ?.filter((its) => its.partitions.some((place) => partitionKey(place) === key))
+          .map((its) => its.transactionalId) ?? null,
+    };
+  });
+}
+
+/** Every broker is asked: one of an older build could get a replica, and would give out lost offsets again. */
+async function copiesOf({ clients, cluster }: ClusterConnections, { topic, partition }: TopicPartition) {
+  const which = { topic, partition };
+  const silent = cluster.brokers.find(({ brokerId, isFenced }) => !isFenced && !clients.has(brokerId));
+  if (silent !== undefined)
+    throw new CliError(`cannot give up ${partitionKey(which)}: broker ${silent.brokerId} is up and does not answer`);
+  const answers = await gather(clients, async ([id, broker]) => [[id, await request(broker, which)] as const]);
+  const state = answers[0]?.[1];
+  if (state === undefined || answers.some(([, one]) => one.partitionEpoch !== state.partitionEpoch))
+    throw new CliError(`cannot give up ${partitionKey(which)}: it is changing just now; try again`);
+  return { state, copies: new Map(answers.flatMap(([id, { copies }]) => copies.map((copy) => [id, copy] as const))) };
+}
+
+async function committedByGroups(client: KafkaClient) {
+  const { groups } = await allGroups(client);
+  return gather(groups, async ({ group }) => [{ group, committed: (await lookUpGroup(client, group)).committed }]);
+}
+
+function openTransactions(client: KafkaClient, connections: ClusterConnections) {
+  return retryWhileMoving(client, async () =>
+    describeTransactions(connections.clients, (await listTransactions(connections)).filter(isOpen)),
+  );
+}

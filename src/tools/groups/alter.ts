@@ -1,0 +1,42 @@
+/** `kontiki groups alter`: changes the settings of a group, which need not exist yet. Values are read as in a cluster's file. */
+import { table } from "../../platform/base/table.js";
+import { readSetting } from "../cluster-file/settings.js";
+import { amountText } from "../cluster-file/units.js";
+import { attempt, Mistake } from "../cluster-file/yaml.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { CliError, UsageError } from "../../client/cluster/errors.js";
+import type { CommandResult } from "../common/result.js";
+import { changeSettings, ownSettings } from "./settings.js";
+
+export interface AlterGroupOptions {
+  readonly config?: readonly (readonly [name: string, value: string])[];
+  readonly removeConfig?: readonly string[];
+}
+
+/** Shows the group's own settings afterwards, also where nothing is changed. */
+export async function alterGroup(
+  client: KafkaClient,
+  group: string,
+  { config = [], removeConfig = [] }: AlterGroupOptions,
+): Promise<CommandResult> {
+  const changes = [...config, ...removeConfig.map((name) => [name, "default"] as const)].map(([key, text]) => {
+    const setting = attempt(() => readSetting("group", { line: 1, key, value: { kind: "text", line: 1, text } }));
+    if (setting instanceof Mistake) throw new UsageError(setting.message);
+    return [setting.name, setting.value] as const;
+  });
+  const { settings, refused } = await ownSettings(client, [group]);
+  for (const refusal of refused.values()) throw refusal;
+  const refusal = await changeSettings(client, group, changes);
+  if (refusal !== null) throw new CliError(refusal);
+  return settingsResult(group, new Map([...(settings.get(group) ?? []), ...changes]));
+}
+
+/** @param settings null: not set */
+export function settingsResult(group: string, settings: ReadonlyMap<string, string | null>) {
+  const own = [...settings]
+    .flatMap(([name, value]) => (value === null ? [] : [[name, value] as const]))
+    .sort(([a], [b]) => (a < b ? -1 : 1));
+  const rows = own.map(([name, value]) => [name, amountText(name, value)]);
+  const text = own.length === 0 ? `group ${group} has no settings of its own` : table(["SETTING", "VALUE"], rows);
+  return { text, data: { group, config: Object.fromEntries(own) } };
+}

@@ -1,0 +1,21 @@
+/** What a share group has given up on and nobody has dealt with, in sum and in words. */
+import { counted, thousands } from "../../platform/base/counted.js";
+import { type GivenUp, openGivenUp } from "../../protocol/wire/internal/given-up.js";
+
+export type OpenGivenUp = ReturnType<typeof openGivenUp>;
+
+export function sumGivenUp(partitions: readonly { readonly givenUp?: GivenUp | null }[]): OpenGivenUp {
+  const open = partitions.map(({ givenUp }) => openGivenUp(givenUp ?? undefined));
+  const sum = (of: keyof OpenGivenUp) => open.reduce((total, one) => total + one[of], 0);
+  return { lettered: sum("lettered"), dropped: sum("dropped"), count: sum("count") };
+}
+
+/** `5 records, with dead letters`. */
+export function givenUpText({ lettered, dropped, count }: OpenGivenUp): string {
+  const letters = count === 1 ? "a dead letter" : "dead letters";
+  const how =
+    lettered > 0 && dropped > 0
+      ? `${thousands(lettered)} with dead letters and ${thousands(dropped)} without`
+      : `${lettered > 0 ? "with" : "without"} ${letters}`;
+  return `${counted(count, "record")}, ${how}`;
+}

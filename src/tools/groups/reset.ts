@@ -1,0 +1,239 @@
+/** `kontiki groups reset`: changes the committed offsets of a group, or the start offsets of a share group. It must have no members, which would commit their own offsets over these. */
+import { groupBy } from "../../platform/base/group-by.js";
+import { counted } from "../../platform/base/counted.js";
+import { table } from "../../platform/base/table.js";
+import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
+import { OffsetCommitRequest, OffsetCommitResponse } from "../../protocol/wire/messages/08-offset-commit.js";
+import { OffsetDeleteRequest, OffsetDeleteResponse } from "../../protocol/wire/messages/47-offset-delete.js";
+import type { Infer } from "../../protocol/wire/schema.js";
+import { errorOf, missingRight, type Refusal } from "../../client/cluster/missing-right.js";
+import { commandOn } from "../common/advice.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UnknownTopic } from "../../client/cluster/topic-leaders.js";
+import { CliError } from "../../client/cluster/errors.js";
+import { timeOf, timeText, type StartAt } from "../../cli/options.js";
+import type { Ask } from "../../cli/output/confirm.js";
+import type { CommandResult } from "../common/result.js";
+import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
+import { boundsOf, type Bounds } from "./bounds.js";
+import { lookUpGroup, withCoordinator } from "./coordinator.js";
+import { isAbsent, type Membership } from "./members.js";
+import { askedOffset, resetOffset, type Change, type Goal, type TopicChoice, type Wanted } from "./reset-plan.js";
+import { deleteStartOffsets, setStartOffsets } from "./share-offsets.js";
+import { unknownGroup } from "./show.js";
+
+export interface ResetOptions {
+  readonly goal: { readonly to: StartAt } | { readonly shift: number } | { readonly wanted: Wanted };
+  /** None: all that the group has committed. */
+  readonly topics: readonly TopicChoice[];
+  /** It is a share group, or is created as one. */
+  readonly share?: boolean;
+  readonly dryRun: boolean;
+  /** Shown all changes before one is made. */
+  readonly ask: Ask;
+  readonly note: (text: string) => void;
+}
+
+export async function resetGroup(client: KafkaClient, group: string, options: ResetOptions): Promise<CommandResult> {
+  const { membership, committed } = await lookUpGroup(client, group);
+  refuseMembers(group, membership, options.dryRun ? "" : "; nothing was changed");
+  const isNew = isAbsent(membership) && committed.size === 0;
+  const isShare = isNew ? options.share === true : membership.type === "share";
+  if (options.share === true && !isShare) throw new CliError(`group ${group} is no share group; nothing was changed`);
+  if (isNew && options.topics.length === 0 && !("wanted" in options.goal)) throw await unknownGroup(client, group);
+  const changes = await planned(client, committed, options);
+  if (changes.length === 0)
+    throw new CliError(`group ${group} has no committed offsets; name a --topic to commit some`);
+  const rows = changes.map((one) => [one.topic, one.partition, one.before ?? "-", one.after ?? "-", one.lag ?? "-"]);
+  const shown = table(["TOPIC", "PARTITION", "BEFORE", "AFTER", "LAG AFTER"], rows);
+  const data = {
+    group,
+    changed: !options.dryRun,
+    partitions: changes.map(({ topic, partition, before, after }) => ({ topic, partition, before, after })),
+  };
+  // The same start offset is a change too: what was done beyond it comes again.
+  const moved = changes.filter((one) => one.before !== one.after || (isShare && one.after !== null));
+  const forgotten = isShare ? forgottenTopics(changes, committed) : [];
+  const many = counted(moved.length, "partition");
+  const cut = changes.filter((one) => one.cutFrom !== null);
+  if (cut.length > 0) options.note(cutText(cut));
+  if (options.dryRun) return { text: `${shown}\n${many} of ${group} would change; nothing was changed`, data };
+  if (moved.length === 0) {
+    const text = `${shown}\ngroup ${group} has these offsets already; nothing was changed`;
+    return { text, data: { ...data, changed: false } };
+  }
+  const creates = isNew ? `There is no group ${group}: this creates it${isShare ? " as a share group" : ""}.\n` : "";
+  const again = isShare && !isNew ? " Every record from there on is delivered again, also if it was done." : "";
+  if (!(await options.ask(`${shown}\n\n${creates}Group ${group} is going to continue at AFTER in ${many}.${again}`)))
+    throw new CliError("nothing was changed");
+  await (isShare ? restart(client, group, changes, forgotten) : commit(client, group, changes));
+  const undo = `"${commandOn("groups reset", group, "--undo FILE")}", with the table above or the output of --json in FILE, ${isShare ? "brings the start offsets back" : "undoes it"}`;
+  return { text: `reset ${many} of ${group}; ${undo}`, data };
+}
+
+/** @throws CliError */
+export function refuseMembers(group: string, { members }: Membership, after: string): void {
+  if (members.length === 0) return;
+  const named = [...new Set(members.map(({ name }) => name))].slice(0, 5).join(", ");
+  throw new CliError(
+    `group ${group} has ${counted(members.length, "member")} (${named}): stop its consumers first, and wait until their session has ended if they were killed${after}`,
+  );
+}
+
+interface PlannedChange extends Change {
+  readonly lag: number | null;
+  /** The offset that was asked for, where the partition does not have it. */
+  readonly cutFrom: number | null;
+}
+
+const NAMED = 3;
+
+function cutText(cut: readonly PlannedChange[]): string {
+  const named = cut
+    .slice(0, NAMED)
+    .map((one) => `${partitionKey(one)} has no offset ${one.cutFrom}, and gets ${one.after}`);
+  const more = cut.length > NAMED ? `; ${counted(cut.length - NAMED, "other partition")} likewise` : "";
+  return `${named.join("; ")}${more}: the nearest that exists`;
+}
+
+async function planned(
+  client: KafkaClient,
+  committed: ReadonlyMap<string, number>,
+  { goal, topics, note }: ResetOptions,
+): Promise<readonly PlannedChange[]> {
+  const known = [...("wanted" in goal ? goal.wanted : committed).keys()].map(partitionOf);
+  const own = [...groupBy(known, (one) => one.topic)].map(([topic, ones]) => {
+    return { topic, partitions: ones.map((one) => one.partition) };
+  });
+  const choices = topics.length > 0 && !("wanted" in goal) ? topics : own;
+  const { clock } = client.reach;
+  const found = new Map<TopicChoice, ReadonlyMap<number, Bounds>>();
+  const findBounds = async (sinceMs: number | null) => {
+    for (const choice of choices) {
+      try {
+        found.set(choice, await boundsOf(client, choice.topic, choice.partitions, sinceMs));
+      } catch (error) {
+        if (!(error instanceof UnknownTopic) || topics.length > 0) throw error;
+        note(`topic ${choice.topic} no longer exists: its offsets stay as they are`);
+      }
+    }
+  };
+  const to = "to" in goal ? goal.to : null;
+  const sinceMs = typeof to !== "object" || to === null ? null : "agoMs" in to ? clock.wallMs() - to.agoMs : to.sinceMs;
+  await findBounds(sinceMs);
+  let since = sinceMs;
+  if (typeof to === "number" && timeOf(to) !== null && ![...found.values()].some((ones) => hasOffset(ones, to)))
+    await findBounds((since = timeOf(to))); // as "consume --from" reads such a number
+  if (since !== null) note(`the first records since ${timeText(since)}`);
+  return choices.flatMap((choice) => {
+    const bounds = found.get(choice);
+    if (bounds === undefined) return [];
+    const missing = (choice.partitions ?? []).filter((one) => !bounds.has(one));
+    if (missing.length > 0)
+      throw new CliError(
+        `partition ${missing.join(", ")} of ${choice.topic} does not exist or has no leader: "kontiki topics describe ${choice.topic}" shows which; nothing was changed`,
+      );
+    return [...bounds]
+      .sort(([a], [b]) => a - b)
+      .map(([partition, one]): PlannedChange => {
+        const place = { topic: choice.topic, partition };
+        const before = committed.get(partitionKey(place)) ?? null;
+        const plain = goalOf(goal, since, partitionKey(place));
+        if (plain === null) return { ...place, before, after: null, lag: null, cutFrom: null };
+        const after = resetOffset(plain, one, before);
+        const asked = askedOffset(plain, before);
+        return { ...place, before, after, lag: one.end - after, cutFrom: asked === after ? null : asked };
+      });
+  });
+}
+
+const hasOffset = (ones: ReadonlyMap<number, Bounds>, offset: number) =>
+  [...ones.values()].some(({ end }) => end >= offset);
+
+/** Null: the committed offset is to be deleted. */
+function goalOf(goal: ResetOptions["goal"], sinceMs: number | null, key: string): Goal | null {
+  if ("shift" in goal) return goal;
+  if ("wanted" in goal) {
+    const offset = goal.wanted.get(key) ?? null;
+    return offset === null ? null : { offset };
+  }
+  if (goal.to === "beginning") return "earliest";
+  if (goal.to === "latest") return "latest";
+  return sinceMs !== null || typeof goal.to !== "number" ? "since" : { offset: goal.to };
+}
+
+/** A share group loses its offsets only in whole topics. @throws CliError where that would take others along */
+function forgottenTopics(changes: readonly Change[], committed: ReadonlyMap<string, number>): readonly string[] {
+  const topics = new Set(changes.filter((one) => one.after === null && one.before !== null).map((one) => one.topic));
+  const named = new Set(changes.map(partitionKey));
+  const other = [...committed.keys()].find((key) => topics.has(partitionOf(key).topic) && !named.has(key));
+  if (other === undefined) return [...topics];
+  throw new CliError(
+    `a share group can only lose the offsets of a whole topic, and the file leaves out ${other}: use --to; nothing was changed`,
+  );
+}
+
+function restart(client: KafkaClient, group: string, changes: readonly Change[], forgotten: readonly string[]) {
+  const offsets = changes.flatMap(({ topic, partition, after }) =>
+    after === null ? [] : { topic, partition, offset: after },
+  );
+  return withCoordinator(client, group, async (coordinator) => {
+    if (forgotten.length > 0) await deleteStartOffsets(coordinator, group, forgotten);
+    if (offsets.length > 0) await setStartOffsets(coordinator, group, offsets);
+  });
+}
+
+/** Errors of a coordinator whose group has members. */
+const JOINED: ReadonlySet<ErrorName> = new Set<ErrorName>([
+  "UNKNOWN_MEMBER_ID",
+  "ILLEGAL_GENERATION",
+  "STALE_MEMBER_EPOCH",
+  "REBALANCE_IN_PROGRESS",
+  "NON_EMPTY_GROUP",
+  "GROUP_SUBSCRIBED_TO_TOPIC",
+]);
+const TOPICS_BY_NAME = 9; // the last version that has names
+
+async function commit(client: KafkaClient, group: string, changes: readonly Change[]): Promise<void> {
+  const byTopic = <P>(ones: readonly Change[], partitionOf: (one: Change) => P) =>
+    [...groupBy(ones, (one) => one.topic)].map(([name, some]) => ({ name, partitions: some.map(partitionOf) }));
+  const kept = changes.filter((one) => one.after !== null);
+  const deleted = changes.filter((one) => one.after === null && one.before !== null);
+  await withCoordinator(client, group, async (coordinator) => {
+    if (kept.length > 0) {
+      const topics = byTopic(kept, (one) => ({
+        partitionIndex: one.partition,
+        committedOffset: BigInt(one.after ?? 0),
+      }));
+      const answer = await coordinator.ask(
+        OffsetCommitRequest,
+        OffsetCommitResponse,
+        { groupId: group, generationIdOrMemberEpoch: -1, memberId: "", topics },
+        TOPICS_BY_NAME,
+      );
+      refuseErrors(group, "OffsetCommit", answer.topics);
+    }
+    if (deleted.length === 0) return;
+    const topics = byTopic(deleted, (one) => ({ partitionIndex: one.partition }));
+    const answer = await coordinator.ask(OffsetDeleteRequest, OffsetDeleteResponse, { groupId: group, topics });
+    if (answer.errorCode !== 0) throw refusal(group, "OffsetDelete", answer, group);
+    refuseErrors(group, "OffsetDelete", answer.topics);
+  });
+}
+
+type Api = "OffsetCommit" | "OffsetDelete";
+
+function refuseErrors(group: string, api: Api, topics: Infer<typeof OffsetDeleteResponse>["topics"]): void {
+  for (const { name, partitions } of topics)
+    for (const one of partitions)
+      if (one.errorCode !== 0) throw refusal(group, api, one, `${name}-${one.partitionIndex}`, name);
+}
+
+function refusal(group: string, api: Api, { errorCode }: Refusal, what: string, topic = ""): CliError {
+  if (JOINED.has(errorName(errorCode)))
+    return new CliError(
+      `the offsets of group ${group} are unchanged, since a member has joined: stop its consumers first`,
+    );
+  const right = missingRight("Fetch", errorCode, topic) + missingRight(api, errorCode, group); // at most one of them
+  return errorOf(`cannot reset ${what}`, { errorCode }, right);
+}

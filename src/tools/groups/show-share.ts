@@ -1,0 +1,159 @@
+/** `kontiki groups describe` for a share group: its progress from the coordinator, and what is in flight from the partitions' leaders. */
+import { counted } from "../../platform/base/counted.js";
+import { type Cell, table } from "../../platform/base/table.js";
+import { DescribeHeldRequest, DescribeHeldResponse } from "../../protocol/wire/internal/describe-held.js";
+import { openGivenUp } from "../../protocol/wire/internal/given-up.js";
+import { commandOn } from "../common/advice.js";
+import { answered } from "../../client/cluster/faults.js";
+import { type KafkaClient, withConnections } from "../../client/cluster/kafka-client.js";
+import { gather } from "../../client/cluster/gather.js";
+import type { CommandResult } from "../common/result.js";
+import { durationText, named, someNames } from "../../platform/format/text.js";
+import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
+import { knownBounds } from "./bounds.js";
+import { withCoordinator } from "./coordinator.js";
+import { givenUpText, type OpenGivenUp, sumGivenUp } from "./given-up.js";
+import { type Membership, memberName, ownersOf } from "./members.js";
+import { sharePositions } from "./share-offsets.js";
+
+/** Rows of the second table; --json has all. */
+const RANGES_SHOWN = 20;
+
+type Held = DescribeHeldResponse["partitions"][number];
+
+export async function describeShareGroup(
+  client: KafkaClient,
+  group: string,
+  membership: Membership,
+): Promise<CommandResult> {
+  const stored = await withCoordinator(client, group, (at) => sharePositions(at, group));
+  const positions = new Map(stored.map((one) => [partitionKey(one), one]));
+  const owners = ownersOf(membership);
+  const places = [...new Set([...positions.keys(), ...owners.keys()])].map(partitionOf).sort(byPartition);
+  const [bounds, inFlight] = await Promise.all([knownBounds(client, places), heldAtLeaders(client, group)]);
+  const partitions = places.map((place) => {
+    const key = partitionKey(place);
+    const [position, held, log] = [positions.get(key), inFlight.partitions.get(key), bounds.get(key)];
+    const ranges = held?.ranges.map(rangeOf) ?? (inFlight.unknown === null ? [] : null);
+    const isUnloaded = held === undefined && ranges !== null && (position?.lag ?? 0) > 0; // nothing is held, but some may have failed
+    const count = (...states: readonly string[]) =>
+      ranges?.reduce((sum, one) => sum + (states.includes(one.state) ? one.last - one.first + 1 : 0), 0) ?? null;
+    const startOffset = held === undefined ? (position?.offset ?? null) : Number(held.startOffset);
+    const lag = held === undefined ? (position?.lag ?? null) : Number(held.lag);
+    return {
+      ...place,
+      startOffset,
+      start: log?.start ?? null,
+      end: log?.end ?? null,
+      lag: lag === null || log === undefined ? lag : Math.min(lag, log.end - log.start), // without deleted records
+      held: count("held"),
+      waiting: isUnloaded ? null : count("waiting", "archiving"),
+      givenUp: position?.givenUp == null ? null : openGivenUp(position.givenUp),
+      deliveryLimit: held?.deliveryLimit ?? null,
+      deadLetterObstacle: held?.deadLetterObstacle ?? null,
+      members: (owners.get(key) ?? []).map(({ name }) => name),
+      ranges,
+    };
+  });
+  const rows = partitions.map((one) => [
+    ...[one.topic, one.partition, one.startOffset ?? "-", one.end ?? "-", one.lag ?? "-"],
+    ...[one.held ?? "-", one.waiting ?? "-", one.members.length, one.givenUp?.count ?? "-"],
+  ]);
+  const { state, members } = membership;
+  const unread = partitions.filter(({ startOffset }) => startOffset === null).length;
+  const unloaded = partitions.filter(({ held, waiting }) => held !== null && waiting === null).map(partitionKey);
+  const notes = [
+    ...givenUpNotes(group, sumGivenUp(stored)),
+    ...(unloaded.length === 0
+      ? []
+      : [`what has failed in ${someNames(unloaded)} is unknown until a member fetches there`]),
+    ...[...new Set(partitions.flatMap((one) => one.deadLetterObstacle ?? []))].map(
+      (why) => `dead letters are not written: ${why}`,
+    ),
+    ...(inFlight.unknown === null ? [] : [inFlight.unknown]),
+    ...(unread === 0
+      ? []
+      : [
+          `no start offset is stored for ${counted(unread, "partition")}: the group's share.auto.offset.reset decides it`,
+        ]),
+  ];
+  const text = [
+    `${group}  ${state ?? "members unknown"}  share group, ${counted(members.length, "member")}`,
+    table(["TOPIC", "PARTITION", "START OFFSET", "END", "LAG", "HELD", "WAITING", "MEMBERS", "GIVEN UP"], rows),
+    ...rangesText(partitions),
+    ...(notes.length === 0 ? [] : ["", ...notes.map((one) => `note: ${one}`)]),
+  ].join("\n");
+  const listed = members.map(({ id, name }) => ({ id, member: name }));
+  return { text, data: { group, type: "share", state, members: listed, partitions } };
+}
+
+function givenUpNotes(group: string, open: OpenGivenUp): readonly string[] {
+  if (open.count === 0) return [];
+  const advice =
+    open.dropped === 0
+      ? `"${commandOn("dead-letters list", group)}" shows them`
+      : `"${commandOn("explain group", group)}" says what to do`;
+  return [`the group has given up on ${givenUpText(open)}; ${advice}`];
+}
+
+export function rangeOf(one: Held["ranges"][number]) {
+  const isHeld = one.state === "held";
+  return {
+    first: Number(one.firstOffset),
+    last: Number(one.lastOffset),
+    state: one.state,
+    deliveryCount: one.deliveryCount,
+    failures: one.deliveryCount - (isHeld ? 1 : 0),
+    memberId: isHeld ? one.memberId : null,
+    member: isHeld ? memberName({ clientId: one.clientId, clientHost: one.host }) : null,
+    heldMs: isHeld ? one.heldMs : null,
+    lockLeftMs: isHeld ? one.lockLeftMs : null,
+  };
+}
+
+interface Shown {
+  readonly topic: string;
+  readonly partition: number;
+  readonly deliveryLimit: number | null;
+  readonly ranges: readonly ReturnType<typeof rangeOf>[] | null;
+}
+
+/** What has failed most, and then what is held longest, comes first. */
+function rangesText(partitions: readonly Shown[]): readonly string[] {
+  const all = partitions
+    .flatMap((of) => (of.ranges ?? []).map((one) => ({ of, ...one })))
+    .sort((a, b) => b.failures - a.failures || (b.heldMs ?? 0) - (a.heldMs ?? 0));
+  if (all.length === 0) return [];
+  const time = (ms: number | null): Cell =>
+    ms === null ? "-" : { figure: ms < 10_000 ? `${(ms / 1_000).toFixed(1)} s` : durationText(ms) };
+  const rows = all
+    .slice(0, RANGES_SHOWN)
+    .map(({ of, first, last, ...one }) => [
+      ...[of.topic, of.partition, { figure: first === last ? `${first}` : `${first}-${last}` }, one.state],
+      ...[{ figure: `${one.failures} of ${of.deliveryLimit}` }, time(one.heldMs), time(one.lockLeftMs)],
+      one.member === null ? "-" : `${one.member} ${one.memberId}`,
+    ]);
+  const head = ["TOPIC", "PARTITION", "OFFSETS", "STATE", "FAILED", "HELD FOR", "LOCK LEFT", "MEMBER"];
+  const more = all.length - rows.length;
+  return ["", table(head, rows), ...(more > 0 ? [`and ${more} more; --json has all`] : [])];
+}
+
+/** `unknown`: why a partition that is left out may hold something all the same. */
+function heldAtLeaders(client: KafkaClient, groupId: string) {
+  return withConnections(client, async ({ clients, cluster }) => {
+    const isKontiki = [...clients.values()].some(({ broker }) => broker.greeting.state !== null);
+    const silent = new Set(cluster.brokers.filter((one) => !one.isFenced).map((one) => one.brokerId));
+    const found = await gather(isKontiki ? clients : [], async ([id, broker]) => {
+      const answer = await answered(broker.askOwn(DescribeHeldRequest, DescribeHeldResponse, { groupId }));
+      if (answer === null || answer.errorCode !== 0) return [];
+      silent.delete(id);
+      return answer.partitions;
+    });
+    const unknown = !isKontiki
+      ? "only Kontiki's brokers tell what is held"
+      : silent.size > 0
+        ? `what is held at ${named("broker", [...silent])} is unknown: "kontiki status" shows the state of each`
+        : null;
+    return { partitions: new Map(found.map((one) => [partitionKey(one), one])), unknown };
+  });
+}

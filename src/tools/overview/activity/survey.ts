@@ -1,0 +1,168 @@
+/** The health of all partitions, or of one topic's. The facts come from summaries where brokers have them; the judgement is that of `kontiki status`. */
+import { groupBy } from "../../../platform/base/group-by.js";
+import type { DescribeActivityResponse } from "../../../protocol/wire/internal/describe-activity.js";
+import type { DescribeLogDirsResponse } from "../../../protocol/wire/messages/35-describe-log-dirs.js";
+import type { Trouble } from "../../../protocol/reports/overview.js";
+import type { PartitionHealth } from "../../../protocol/reports/topics.js";
+import { Retriable } from "../../../client/cluster/kafka-client.js";
+import { askQuorum, type QuorumAnswer } from "../../../client/cluster/quorum.js";
+import { assess, type Assessment, type DiskFindings, diskFindings } from "../../cluster/diagnosis.js";
+import { disksOf } from "../../cluster/disk-notes.js";
+import { healthOf } from "../../cluster/health.js";
+import { type Layout, type Placement, readLayout } from "../../cluster/layout.js";
+import { gather } from "../../../client/cluster/gather.js";
+import type { Loaded } from "./kept.js";
+import { answeredWithin, type Answers, COSTS, type Question, type Visit } from "./visit.js";
+
+/** Brokers answer DescribeQuorum within 900 ms. */
+const QUORUM_MS = 2_000;
+/** CPU time in ms for a partition: in a summary; in Metadata, or for a replica in DescribeLogDirs. */
+const PARTITION_COSTS = { summary: 0.003, listed: 0.015 } as const;
+const NAMED_PARTITIONS = 5;
+
+/** The best first. */
+export const HEALTHS: readonly PartitionHealth[] = ["healthy", "degraded", "impaired", "offline"];
+
+export interface Census {
+  readonly assessment: Assessment;
+  /** The worst first. */
+  readonly troubles: readonly Trouble[];
+  /** Those with partitions that are not healthy. */
+  readonly topics: ReadonlyMap<string, { readonly health: PartitionHealth; readonly unhealthy: number }>;
+  /** How many partitions each broker leads. */
+  readonly leaders: ReadonlyMap<number, number>;
+}
+
+export interface Survey extends Census {
+  readonly quorum: QuorumAnswer;
+  /** With the disks, and what else was asked. */
+  readonly answers: Answers;
+}
+
+/** @param topic null: all. @param also asked of each broker in the same request */
+export async function survey(visit: Visit, topic: string | null, also: Question = {}): Promise<Survey> {
+  const { client, memory, cluster } = visit;
+  visit.spend(2 * COSTS.request);
+  const [told, answers] = await Promise.all([
+    answeredWithin(visit.clock, QUORUM_MS, askQuorum(client)),
+    visit.ask({ ...also, wantsDisks: true, topics: topic === null ? null : [topic] }),
+  ]);
+  visit.spend(answers.costMs);
+  if (told === null) visit.note("the metadata quorum does not answer");
+  const quorum = told ?? { kind: "undescribed", why: "it does not answer" };
+  const layout = await layoutOf(visit, topic);
+  const disks = await disksOfCluster(visit, answers);
+  const connections = await visit.connections;
+  const alive = cluster.brokers.filter(({ isFenced }) => !isFenced).map(({ brokerId }) => brokerId);
+  const hasQuorum = quorum.kind !== "leaderless";
+  const key = JSON.stringify([cluster.brokers, await visit.key(), hasQuorum]);
+  const known = memory.census?.key === key ? memory.census.value : null;
+  const isSame = known?.assessment.layout === layout && known.assessment.disks === disks;
+  const census = isSame ? known : censusOf(assess(layout, { connections, alive, hasQuorum, disks }));
+  if (topic === null) memory.census = { key, value: census };
+  return { ...census, quorum, answers };
+}
+
+async function layoutOf(visit: Visit, topic: string | null): Promise<Layout> {
+  if (topic === null) {
+    const key = JSON.stringify(visit.cluster.brokers);
+    const what = "the states of partitions are";
+    return (await visit.kept(visit.memory.layout, what, key, (before) => loadLayout(visit, null, before))).topics;
+  }
+  const { value, costMs } = await loadLayout(visit, [topic], null);
+  visit.spend(costMs);
+  return value.topics;
+}
+
+interface KnownLayout {
+  readonly position: bigint;
+  readonly topics: Layout;
+}
+
+/** From the client's own broker if it can be, like the list of brokers. */
+async function loadLayout(
+  visit: Visit,
+  topics: readonly string[] | null,
+  before: KnownLayout | null,
+): Promise<Loaded<KnownLayout>> {
+  const { clients } = await visit.connections;
+  const own = visit.client.broker.greeting.state?.nodeId ?? -1;
+  const to = clients.has(own) ? [own] : [...clients.keys()].slice(0, 1);
+  const asked = await visit.ask({ wantsLayout: true, topics, knownPosition: before?.position ?? -1n }, to);
+  if (asked.isPartial) throw new Retriable(`broker ${to.join()} does not answer`);
+  const [answer] = asked.answers.values();
+  const [sent] = answer?.layout ?? [];
+  if (answer !== undefined && sent === undefined && before !== null) return { value: before, costMs: 0 };
+  const layout = sent === undefined ? (await readLayout(visit.client, topics)).layout : unpacked(sent);
+  const partitions = layout.reduce((sum, one) => sum + one.partitions.length, 0);
+  return {
+    value: { position: sent?.position ?? -1n, topics: layout },
+    costMs: layout.length * COSTS.row + partitions * PARTITION_COSTS[sent === undefined ? "listed" : "summary"],
+  };
+}
+
+function unpacked({ topics, placements }: DescribeActivityResponse["layout"][number]): Layout {
+  return topics.map(({ name, isInternal, minIsr, partitions }) => ({
+    name,
+    isInternal,
+    minIsr,
+    moving: partitions.reduce((sum, index) => sum + (placements[index]?.isMoving === true ? 1 : 0), 0),
+    partitions: partitions.map((index) => placements[index] as Placement), // the broker has numbered them
+  }));
+}
+
+const WELL = diskFindings(new Map());
+
+/** Only a broker whose disks have something to tell is asked for the list of its replicas. */
+async function disksOfCluster(visit: Visit, { answers, others }: Answers): Promise<DiskFindings> {
+  const { memory } = visit;
+  const shown = [...answers].filter(([, { disks }]) => disks.length > 0).map(([id]) => id);
+  const noted = await visit.kept(memory.diskNotes, null, shown.join(), async () => {
+    const checked = await visit.ask({ wantsDisks: true, checksDisks: true }, shown);
+    const value = [...checked.answers].filter(([, one]) => one.hasDiskNotes).map(([id]) => id);
+    return { value, costMs: checked.costMs * 2 }; // with the names in its folders
+  });
+  const statesOf = (id: number) => answers.get(id)?.disks.map(({ state }) => state) ?? [];
+  const ids = [
+    ...shown.filter((id) => noted.includes(id) || statesOf(id).some((state) => state !== "ample")),
+    ...others.keys(),
+  ].sort((a, b) => a - b);
+  if (ids.length === 0) return WELL;
+  const { clients } = await visit.connections;
+  return visit.kept(memory.disks, null, JSON.stringify(ids.map((id) => [id, statesOf(id)])), async () => {
+    const asked = [...clients].filter(([id]) => ids.includes(id)).sort(([a], [b]) => a - b);
+    const found = await gather(asked, async (one) => [...((await visit.at(one[0], disksOf(new Map([one])))) ?? [])]);
+    const replicas = found.reduce((sum, [, answer]) => sum + replicasIn(answer), 0);
+    return { value: diskFindings(new Map(found)), costMs: replicas * PARTITION_COSTS.listed };
+  });
+}
+
+const replicasIn = ({ results }: DescribeLogDirsResponse): number =>
+  results.flatMap(({ topics }) => topics).reduce((sum, { partitions }) => sum + partitions.length, 0);
+
+function censusOf(assessment: Assessment): Census {
+  const { internal } = assessment;
+  const rank = (health: PartitionHealth) => HEALTHS.indexOf(health);
+  const reasons = [...groupBy(assessment.unhealthy, ({ reason }) => reason)]
+    .map(([reason, ones]) => ({ reason, health: healthOf(reason), ones }))
+    .sort((a, b) => rank(b.health) - rank(a.health) || b.ones.length - a.ones.length);
+  const topics = new Map<string, { health: PartitionHealth; unhealthy: number }>();
+  for (const { health, ones } of reasons)
+    for (const { topic } of ones) {
+      const known = topics.get(topic);
+      if (known === undefined) topics.set(topic, { health, unhealthy: 1 });
+      else known.unhealthy++;
+    }
+  const leaders = new Map<number, number>();
+  for (const { partitions } of assessment.layout)
+    for (const { leaderId } of partitions) leaders.set(leaderId, (leaders.get(leaderId) ?? 0) + 1);
+  const troubles = reasons.map(({ reason, health, ones }) => {
+    const first = (isInternal: boolean) =>
+      ones.filter(({ topic }) => internal.includes(topic) === isInternal).slice(0, NAMED_PARTITIONS);
+    const partitions = [...first(false), ...first(true)]
+      .slice(0, NAMED_PARTITIONS)
+      .map(({ topic, partition }) => ({ topic, partition }));
+    return { reason, health, count: ones.length, partitions };
+  });
+  return { assessment, troubles, topics, leaders };
+}

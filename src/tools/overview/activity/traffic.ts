@@ -1,0 +1,59 @@
+/** The traffic of all brokers together. */
+import { SPANS, spanStartMs, type Span } from "../../../platform/base/history.js";
+import type { DescribeActivityResponse } from "../../../protocol/wire/internal/describe-activity.js";
+import type { Flows, Traffic } from "../../../protocol/reports/live.js";
+import { named } from "../../../platform/format/text.js";
+import type { Answers, Visit } from "./visit.js";
+
+type Sent = DescribeActivityResponse["traffic"][number];
+
+export const flows = <T>(of: (flow: keyof Flows<T>) => T): Flows<T> => ({
+  bytesIn: of("bytesIn"),
+  bytesOut: of("bytesOut"),
+  recordsIn: of("recordsIn"),
+  recordsOut: of("recordsOut"),
+});
+
+/** Amounts by step, as a broker has them at its own time. */
+export interface Steps {
+  readonly nowMs: number;
+  readonly values: readonly number[];
+}
+
+/** For the span that ends at `nowMs`. A broker may be in the step before; one whose clock is further off counts as if it were. */
+export function sumOfSteps(all: readonly Steps[], span: Span, nowMs: number): readonly number[] {
+  const behind = (one: Steps) => (spanStartMs(span, one.nowMs) < spanStartMs(span, nowMs) ? 1 : 0);
+  return Array.from({ length: span.steps }, (_, i) =>
+    all.reduce((sum, one) => sum + (one.values[i + behind(one)] ?? 0), 0),
+  );
+}
+
+/** One kind of amount in the answers to `wantsTraffic`. */
+export function stepsOf({ answers }: Answers, kind: keyof Flows<number> | "markers"): readonly Steps[] {
+  return [...answers.values()].flatMap(({ nowMs, traffic }) => traffic.map((one) => ({ nowMs, values: one[kind] })));
+}
+
+/** Null if no broker reports it. */
+export function trafficOf(visit: Visit, asked: Answers, span: Span): Traffic | null {
+  const answers = [...asked.answers.values()];
+  const sent: readonly Sent[] = answers.flatMap(({ traffic }) => traffic);
+  if (sent.length === 0) return null;
+  if (asked.others.size > 0)
+    visit.note(`traffic and sizes at ${named("broker", [...asked.others.keys()])} are missing until an upgrade`);
+  const nowMs = Math.max(...answers.map((one) => one.nowMs));
+  const sinceMs = Math.min(...sent.map((one) => one.sinceMs));
+  const [startMs, { stepMs }] = [spanStartMs(span, nowMs), span];
+  const now = flows((flow) => rounded(sent.reduce((sum, { rates }) => sum + (rates[0]?.[flow] ?? 0), 0)));
+  const history = flows((flow) => {
+    const values = sumOfSteps(stepsOf(asked, flow), span, nowMs).map((amount, i) => {
+      const [fromMs, toMs] = [startMs + i * stepMs, startMs + (i + 1) * stepMs];
+      const countedMs = Math.min(toMs, nowMs) - Math.max(fromMs, sinceMs);
+      if (toMs > nowMs && countedMs < SPANS["5m"].stepMs) return now[flow]; // too short for a rate of its own
+      return countedMs <= 0 ? null : rounded((amount * 1_000) / Math.max(countedMs, SPANS["5m"].stepMs));
+    });
+    return { startMs, stepMs, values };
+  });
+  return { now, history };
+}
+
+export const rounded = (rate: number): number => Math.round(rate * 100) / 100;

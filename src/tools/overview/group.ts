@@ -1,0 +1,172 @@
+/** One group: its members, and its lag by partition and over time. */
+import { groupBy } from "../../platform/base/group-by.js";
+import { SPANS } from "../../platform/base/history.js";
+import type {
+  GroupPartitionRow,
+  GroupPartitionSort,
+  GroupQuery,
+  GroupView,
+  MemberRow,
+} from "../../protocol/reports/groups.js";
+import type { Series, Span } from "../../protocol/reports/live.js";
+import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import { committedOffsets, coordinatorOf } from "../groups/coordinator.js";
+import { isAbsent, type Member, type Membership, membershipOf, ownersOf } from "../groups/members.js";
+import { progress } from "../groups/show.js";
+import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
+import { shareState } from "./activity/deliveries.js";
+import { lagSeries } from "./activity/lag-history.js";
+import { NAMED_TOPICS, sumOfKnown } from "./activity/lags.js";
+import { loadLogs, type Logs } from "./activity/logs.js";
+import type { ViewMemory } from "./activity/memory.js";
+import { stepsOf, sumOfSteps } from "./activity/traffic.js";
+import { COSTS, type Visit, visiting } from "./activity/visit.js";
+import { largest, matcher, pageOf, type SortKey } from "./paging.js";
+
+const LIMITS = { members: 200, held: 100, owners: 5 } as const;
+const HIDDEN_MS = 10 * 60_000;
+
+export const GROUP_PARTITION_SORTS: { readonly [sort in GroupPartitionSort]: SortKey<GroupPartitionRow> } = {
+  lag: ({ lag }) => largest(lag),
+  partition: ({ topic, partition }) => `${topic} ${String(partition).padStart(10, "0")}`,
+  member: ({ members }) => members[0] ?? null,
+};
+
+export class UnknownGroup extends CliError {}
+
+/** @throws UnknownGroup; Retriable while its coordinator does not answer; CliError without the right to describe it */
+export async function groupView(
+  client: KafkaClient,
+  memory: ViewMemory,
+  name: string,
+  query: GroupQuery = {},
+): Promise<GroupView> {
+  const { nodeId: coordinator } = await coordinatorOf(client, name);
+  return visiting(client, memory, async (visit) => {
+    const at = (await visit.connections).clients.get(coordinator);
+    const found = at === undefined ? null : await visit.at(coordinator, readGroup(visit, at, name));
+    if (found === null)
+      throw new Retriable(`broker ${coordinator}, the coordinator of group ${name}, does not answer or is loading`);
+    const { membership, committed, share } = found;
+    const owners = ownersOf(membership);
+    const places = [...new Set([...committed.keys(), ...owners.keys()])].map(partitionOf).sort(byPartition);
+    if (places.length === 0 && isAbsent(membership)) throw new UnknownGroup(`group ${name} does not exist`);
+    const logs = await loadLogs(visit, [...new Set(places.map(({ topic }) => topic))]);
+    visit.spend(logs.costMs + 4 * COSTS.request + (places.length + membership.members.length) * 3 * COSTS.row);
+    const rows = places
+      .filter((place) => committed.has(partitionKey(place)) || logs.value.has(place.topic)) // members name hidden topics too
+      .map((place): GroupPartitionRow => {
+        const key = partitionKey(place);
+        const bounds = logs.value.get(place.topic)?.bounds(place.partition) ?? null;
+        const offset = committed.get(key) ?? -1;
+        const state = progress(offset < 0 ? null : offset, bounds);
+        const members = (owners.get(key) ?? []).slice(0, LIMITS.owners).map((one) => one.name);
+        const undone = share?.lags.get(key) ?? null;
+        return {
+          ...place,
+          ...state,
+          lag: undone === null ? state.lag : Math.min(undone, state.lag ?? undone),
+          members,
+        };
+      });
+    const topics = [...new Set(rows.map(({ topic }) => topic))];
+    const lag = sumOfKnown(rows.map((one) => one.lag));
+    const matches = matcher(query);
+    const listed = rows.filter(({ topic, members }) => matches(topic) || members.some(matches));
+    return {
+      group: {
+        name,
+        type: membership.type,
+        state: isAbsent(membership) ? "Empty" : (membership.state ?? ""),
+        coordinator,
+        members: membership.members.length,
+        topics: topics.slice(0, NAMED_TOPICS),
+        topicCount: topics.length,
+        lag,
+        ...(share !== null && share.givenUp > 0 && { givenUp: share.givenUp }),
+      },
+      lagHistory: await lagHistory(visit, { name, rows, lag }, logs.value, query.span ?? "1h"),
+      members: memberRows(membership.members, rows),
+      partitions: pageOf(listed, GROUP_PARTITION_SORTS[query.sort ?? "lag"], query),
+      share: share?.deliveries ?? null,
+    };
+  });
+}
+
+async function readGroup(visit: Visit, coordinator: KafkaClient, name: string) {
+  const membership = await visibleMembers(visit, coordinator, name);
+  const share = membership.type === "share" ? await shareState(visit, coordinator, name) : null;
+  return { membership, share, committed: share?.starts ?? (await committedOffsets(coordinator, name)) };
+}
+
+/** Brokers do not describe the members of a newer kind of group to a user who may not describe all its topics. */
+async function visibleMembers(visit: Visit, coordinator: KafkaClient, group: string): Promise<Membership> {
+  const { memory, clock } = visit;
+  if (memory.hidden?.group !== group || memory.hidden.untilMs < clock.nowMs())
+    try {
+      return await membershipOf(coordinator, group);
+    } catch (error) {
+      if (!(error instanceof CliError) || !error.message.includes("TOPIC_AUTHORIZATION_FAILED")) throw error;
+      memory.hidden = { group, untilMs: clock.nowMs() + HIDDEN_MS };
+    }
+  visit.note("the members are not shown: the group reads topics that this user may not describe");
+  const [sent] = [...(await visit.ask({ wantsGroups: true, group })).answers.values()].flatMap(({ groups }) =>
+    groups.filter(({ type }) => type !== ""),
+  );
+  const type = (["share", "streams"] as const).find((one) => one === sent?.type) ?? "consumer";
+  return { type, state: sent?.state ?? "Unknown", members: [] };
+}
+
+function memberRows(members: readonly Member[], rows: readonly GroupPartitionRow[]): readonly MemberRow[] {
+  const shown = new Map(rows.map((one) => [partitionKey(one), one]));
+  const all = members.map(({ id, name, partitions, tasks = null }): MemberRow => {
+    const held = partitions.flatMap((one) => shown.get(partitionKey(one)) ?? []).sort(byPartition);
+    const holds = Array.from(
+      groupBy(held.slice(0, LIMITS.held), ({ topic }) => topic),
+      ([topic, some]) => ({ topic, partitions: some.map(({ partition }) => partition) }),
+    );
+    return { id, name, partitionCount: held.length, holds, lag: sumOfKnown(held.map(({ lag }) => lag)), tasks };
+  });
+  all.sort((a, b) => (`${a.name} ${a.id}` < `${b.name} ${b.id}` ? -1 : 1));
+  return pageOf(all, ({ lag }) => largest(lag), { limit: LIMITS.members }).rows;
+}
+
+interface Measured {
+  readonly name: string;
+  readonly rows: readonly GroupPartitionRow[];
+  readonly lag: number | null;
+}
+
+/** The progress of a share group is spread over the brokers that store its state. */
+async function lagHistory(visit: Visit, group: Measured, logs: Logs, spanName: Span): Promise<Series> {
+  const { name, lag } = group;
+  const span = SPANS[spanName];
+  const read = group.rows.filter(({ committed }) => committed !== null);
+  const topics = [...new Set(read.map(({ topic }) => topic))];
+  const asked = await visit.ask({ wantsTraffic: true, wantsGroups: true, group: name, topics, span: spanName });
+  visit.spend(asked.costMs);
+  const times = Array.from(asked.answers.values(), (one) => one.nowMs);
+  const nowMs = times.length === 0 ? visit.clock.wallMs() : Math.max(...times);
+  const isWhole = read.every((one) => one.lag !== null);
+  const parts = [...asked.answers.values()].flatMap((answer) =>
+    answer.groups.filter((one) => one.topics.length > 0).map((one) => ({ ...one, nowMs: answer.nowMs })),
+  );
+  const covered = parts.flatMap((one) => (one.progress.length > 0 ? one.topics : [])).flatMap((one) => one.partitions);
+  const since = [...parts.map((one) => one.progressSinceMs), ...topics.map((one) => logs.get(one)?.ledSinceMs ?? 0)];
+  const moves = {
+    sinceMs: since.reduce((a, b) => Math.max(a, b), 0),
+    appended: sumOfSteps([...stepsOf(asked, "recordsIn"), ...stepsOf(asked, "markers")], span, nowMs),
+    committed: sumOfSteps(
+      parts.map((one) => ({ nowMs: one.nowMs, values: one.progress })),
+      span,
+      nowMs,
+    ),
+  };
+  const isCounted = isWhole && !asked.isPartial && covered.length >= read.length;
+  return lagSeries(
+    { lag, nowMs },
+    span,
+    isCounted ? moves : null,
+    visit.memory.lagSamples.add(name, nowMs, isWhole ? lag : null),
+  );
+}

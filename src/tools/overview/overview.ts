@@ -1,0 +1,149 @@
+/** The cluster at a glance. */
+import { SPANS } from "../../platform/base/history.js";
+import { DescribeQuorumRequest } from "../../protocol/wire/messages/55-describe-quorum.js";
+import type { Coordination, NodeRow, Overview, OverviewQuery } from "../../protocol/reports/overview.js";
+import { addressText } from "../../platform/world/address.js";
+import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
+import { askQuorum } from "../../client/cluster/quorum.js";
+import { refusedBrokers } from "../cluster/broker-states.js";
+import { diagnose, outsideProblem, settingFindings, unhealthyText } from "../cluster/diagnosis.js";
+import { activeController } from "../cluster/status-text.js";
+import { reviveAdvice } from "../../cli/dev/revive.js";
+import { activityText, type QuorumInfo } from "../voters/members.js";
+import { groupLags, undoneOf } from "./activity/lags.js";
+import type { ViewMemory } from "./activity/memory.js";
+import { withReasons } from "./activity/reasons.js";
+import { survey, type Survey } from "./activity/survey.js";
+import { rounded, trafficOf } from "./activity/traffic.js";
+import { type Visit, visiting } from "./activity/visit.js";
+import { largest, pageOf, ROW_COST_MS } from "./paging.js";
+
+const LAGGING_MAX = 5;
+const TROUBLES_MAX = 10;
+const OUTSIDE_POLL_MS = 2_000;
+const UNKNOWN: Coordination = { kind: "unknown", leader: null, term: null, text: "the controller is not known" };
+
+export async function overview(
+  client: KafkaClient,
+  memory: ViewMemory,
+  { span = "1h", quick = false }: OverviewQuery = {},
+): Promise<Overview> {
+  const { state } = client.broker.greeting;
+  if (state?.isServing === false) return outsideCluster(client, state);
+  return visiting(client, memory, async (visit) => {
+    const down = visit.cluster.brokers.filter(({ isFenced }) => isFenced);
+    const [seen, refused, revive] = await Promise.all([
+      survey(visit, null, { wantsTraffic: true, span }),
+      refusedBrokers(client, down),
+      down.length === 0 ? null : reviveAdvice(addressText(client.address)),
+    ]);
+    const { assessment, troubles } = seen;
+    const { clients } = await visit.connections;
+    const states = new Map<number, ReportedState>();
+    for (const [id, { broker }] of clients) if (broker.greeting.state !== null) states.set(id, broker.greeting.state);
+    const key = JSON.stringify([await visit.key(), assessment.brokers.length, assessment.internal]);
+    const settings = await visit.kept(memory.settings, null, key, async () => {
+      const value = await settingFindings(clients, assessment);
+      return { value, costMs: 0, isPartial: [...clients.values()].some(({ ended }) => ended) };
+    });
+    const { quorum, problems, sentence, notes } = diagnose(assessment, {
+      answer: seen.quorum,
+      states,
+      refused,
+      settings,
+      revive,
+    });
+    const groups = await groupLags(visit);
+    const lagging = groups.filter(({ row }) => (undoneOf(row) ?? 0) > 0);
+    visit.spend(lagging.length * ROW_COST_MS);
+    const count = (health: string) => troubles.reduce((sum, one) => sum + (one.health === health ? one.count : 0), 0);
+    const coordination = coordinationOf(visit, seen, states);
+    return {
+      clusterId: visit.cluster.clusterId,
+      verdict: { healthy: problems.length === 0, sentence, notes },
+      nodes: nodeRows(seen, quorum, coordination),
+      coordination,
+      topics: assessment.layout.length,
+      partitions: {
+        total: assessment.partitions,
+        healthy: assessment.partitions - assessment.unhealthy.length,
+        degraded: count("degraded"),
+        impaired: count("impaired"),
+        offline: count("offline"),
+      },
+      troubles: troubles.slice(0, TROUBLES_MAX),
+      traffic: trafficOf(visit, seen.answers, SPANS[span]),
+      groups: groups.length,
+      lag: lagging.reduce((sum, { row }) => sum + (row.lag ?? 0), 0),
+      lagging: await withReasons(
+        visit,
+        pageOf(lagging, ({ row }) => largest(undoneOf(row)), { limit: LAGGING_MAX }).rows,
+        {
+          quick,
+        },
+      ),
+    };
+  });
+}
+
+async function outsideCluster(client: KafkaClient, state: ReportedState): Promise<Overview> {
+  const sentence = unhealthyText([outsideProblem(state, await askQuorum(client))]);
+  return {
+    atMs: client.reach.clock.wallMs(),
+    nextMs: OUTSIDE_POLL_MS,
+    gaps: ["this broker knows nothing of its cluster yet"],
+    clusterId: "",
+    verdict: { healthy: false, sentence, notes: [] },
+    nodes: [],
+    coordination: UNKNOWN,
+    topics: 0,
+    partitions: { total: 0, healthy: 0, degraded: 0, impaired: 0, offline: 0 },
+    troubles: [],
+    traffic: null,
+    groups: 0,
+    lag: 0,
+    lagging: [],
+  };
+}
+
+function coordinationOf(visit: Visit, { quorum }: Survey, states: ReadonlyMap<number, ReportedState>): Coordination {
+  if (quorum.kind === "leaderless")
+    return { kind: "quorum", leader: null, term: null, text: "the quorum has no leader" };
+  if (quorum.kind === "led") {
+    const { leaderId: leader, leaderEpoch: term } = quorum.quorum;
+    return { kind: "quorum", leader, term, text: `node ${leader} leads the quorum in term ${term}` };
+  }
+  if (visit.client.speaks(DescribeQuorumRequest)) return UNKNOWN;
+  const leader = activeController(visit.cluster.controllerId, states);
+  return leader < 0
+    ? { kind: "zookeeper", leader: null, term: null, text: "no broker is the controller" }
+    : { kind: "zookeeper", leader, term: null, text: `broker ${leader} is the controller` };
+}
+
+function nodeRows(seen: Survey, quorum: QuorumInfo | null, { kind, leader }: Coordination): readonly NodeRow[] {
+  const { infos } = seen.assessment;
+  const members = quorum?.members ?? [];
+  const ids = new Set([...infos, ...members].map(({ id }) => id));
+  return [...ids]
+    .sort((a, b) => a - b)
+    .map((id) => {
+      const [broker, member] = [infos.find((one) => one.id === id), members.find((one) => one.id === id)];
+      const answer = seen.answers.answers.get(id);
+      const disks = answer?.disks.filter(({ state }) => state !== "failed") ?? [];
+      const bytes = (of: "totalBytes" | "freeBytes") => disks.reduce((sum, one) => sum + one[of], 0);
+      const rates = answer?.traffic[0]?.rates[0];
+      return {
+        id,
+        state: broker?.state ?? null,
+        address: broker?.address ?? null,
+        rack: broker?.rack ?? null,
+        role: member?.role ?? (kind === "zookeeper" && id === leader ? "leader" : null),
+        activity: member === undefined ? null : activityText(member, members),
+        leaders: seen.leaders.get(id) ?? 0,
+        replicas: broker?.replicas ?? 0,
+        disk: disks.length === 0 ? null : { totalBytes: bytes("totalBytes"), freeBytes: bytes("freeBytes") },
+        bytesIn: rates === undefined ? null : rounded(rates.bytesIn),
+        bytesOut: rates === undefined ? null : rounded(rates.bytesOut),
+      };
+    });
+}

@@ -1,0 +1,63 @@
+/** The coordinator of a live cluster. One broker asks the controllers or ZooKeeper, and every other broker reports on itself; no leader is needed for either. */
+import { errorName } from "../../protocol/wire/errors.js";
+import {
+  DescribeCoordinationRequest,
+  DescribeCoordinationResponse,
+} from "../../protocol/wire/internal/describe-coordination.js";
+import { joinBrokers } from "../../console/drawings/join-reports.js";
+import type { BrokerReport } from "../../protocol/reports/coordinator-report.js";
+import type { QuorumView } from "../../protocol/reports/quorum.js";
+import { answered } from "../../client/cluster/faults.js";
+import { type Address, CliError, KafkaClient } from "../../client/cluster/kafka-client.js";
+
+/** For each other broker, which responds from memory. */
+const BROKER_MS = 700;
+/** As many as the pictures show. */
+const BROKERS_MAX = 9;
+
+const NOT_ALLOWED = "The quorum is shown only to users who may DESCRIBE the cluster.";
+const OLDER_BUILD = "The broker that was asked runs a build that does not report terms and votes.";
+
+export async function quorumView(client: KafkaClient): Promise<QuorumView> {
+  const { clock } = client.reach;
+  const nothing = (why: string): QuorumView => ({ atMs: clock.wallMs(), moment: null, lanes: [], notes: [why] });
+  if (!(await client.may("describe"))) return nothing(NOT_ALLOWED);
+  const { brokers } = await client.metadata([]);
+  const own = (await client.reportedState())?.nodeId;
+  const asked = brokers.toSorted((a, b) => a.nodeId - b.nodeId).slice(0, BROKERS_MAX);
+  const [first, others] = await Promise.all([
+    ask(client, true),
+    Promise.all(
+      asked
+        .filter(({ nodeId }) => nodeId !== own)
+        .map(async (one) => [one.nodeId, await askOther(client, one)] as const),
+    ),
+  ]);
+  if (first === null) return nothing(OLDER_BUILD);
+  const { moment, lanes } = joinBrokers(first, new Map(others));
+  const parts = moment.kind === "raft" ? [...moment.nodes, ...moment.brokers] : moment.brokers;
+  const notes = [
+    ...(parts.some(({ absence }) => absence === "silent")
+      ? [
+          `“No answer”: broker ${first.id} or the console got none in time. The node may be frozen, cut off, or run an older build.`,
+        ]
+      : []),
+    ...(moment.kind === "zookeeper"
+      ? ["ZooKeeper is shown as far as the brokers’ connections show it: they do not say which server leads."]
+      : []),
+  ];
+  return { atMs: clock.wallMs(), moment, lanes, notes };
+}
+
+/** Null from an older build. */
+async function ask(client: KafkaClient, asksCoordinator: boolean): Promise<BrokerReport | null> {
+  const answer = await client.askOwn(DescribeCoordinationRequest, DescribeCoordinationResponse, { asksCoordinator });
+  if (answer !== null && answer.errorCode !== 0)
+    throw new CliError(`cannot describe the coordinator: ${errorName(answer.errorCode)}`);
+  return answer?.report == null ? null : (JSON.parse(Buffer.from(answer.report).toString()) as BrokerReport); // a broker of ours wrote it
+}
+
+async function askOther({ reach }: KafkaClient, address: Address): Promise<BrokerReport | null> {
+  const broker = await answered(KafkaClient.connect(reach, [address], BROKER_MS));
+  return broker === null ? null : answered(ask(broker, false)).finally(() => broker.close());
+}

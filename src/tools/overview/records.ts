@@ -1,0 +1,187 @@
+/**
+ * The records of a topic, in steps of bounded time and memory. A cursor holds a place in each partition.
+ *
+ *   extents.ts ──▶ merge.ts ──▶ partition-scan.ts ──▶ scan-batch.ts ──▶ shown.ts
+ *   where to begin  whose turn   what to fetch          what matches      as plain data
+ *
+ * A search by key reads every partition: producers with other partitioners, or from before partitions were added, put a key elsewhere.
+ */
+import { Semaphore } from "../../platform/base/semaphore.js";
+import { initCodecs } from "../../protocol/records/codecs.js";
+import type { Direction, NewRecords, RecordsQuery, RecordsStep, ShownRecord } from "../../protocol/reports/records.js";
+import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
+import { UsageError } from "../../client/cluster/errors.js";
+import { INT32_MOST, startAt, wholeNumber } from "../../cli/options.js";
+import { type Cursor, cursorText, type Place, readCursor } from "./records/cursor.js";
+import { beginnings, type Extent, extentsOf, heldNotes, withBounds } from "./records/extents.js";
+import { Merge } from "./records/merge.js";
+import { searchOf } from "./records/search.js";
+import { IN_LIST, shownRecord, WHOLE } from "./records/shown.js";
+import { LATEST, TopicReader } from "./records/topic-reader.js";
+import { typed } from "./typed.js";
+
+export const RECORDS_MAX = 100;
+/** Between looks for new records; a millisecond for each partition where that is longer. */
+const LOOK_MS = 250;
+
+/** A step may hold some 70 MiB of batches, outside any limit of the heap. So only a few of one user's steps read at once. */
+export class StepTurns extends Semaphore {
+  constructor(atOnce = 3) {
+    super(atOnce);
+  }
+}
+
+export interface StepOptions {
+  /** Null: where the query begins. */
+  readonly cursor: string | null;
+  /** From 1 to RECORDS_MAX. */
+  readonly most: number;
+  /** Left out: the default of merge.ts. */
+  readonly stepBytes?: number;
+  readonly turns?: StepTurns;
+}
+
+/** @throws UsageError, UnknownTopic, CliError where the user may not read the topic */
+export async function recordsStep(
+  client: KafkaClient,
+  query: RecordsQuery,
+  options: StepOptions,
+): Promise<RecordsStep> {
+  const from = typed("from", query.from, startAt) ?? "latest";
+  const matches = searchOf(query);
+  return withReader(client, query, async (reader, partitions) => {
+    const cursor = options.cursor === null ? null : readCursor(options.cursor, reader.leaders.topicId);
+    const direction = cursor?.direction ?? (from === "latest" ? "older" : "newer");
+    const extents = await extentsOf(reader, partitions);
+    const unplaced = [...extents].filter(([partition]) => (cursor?.places[partition] ?? null) === null);
+    const first = await beginnings(reader, new Map(unplaced), from);
+    const places = new Map<number, Place>();
+    for (const [partition, extent] of extents) {
+      if (reader.failed.has(partition)) continue;
+      const { at, bound } = cursor?.places[partition] ?? { at: first.get(partition) ?? 0, bound: -Infinity };
+      places.set(partition, { at: within(extent, at), bound });
+    }
+    const merge = new Merge(reader, direction, matches, options.most, options.stepBytes);
+    let behind = 0;
+    for (const [partition, place] of await withBounds(reader, direction, places, extents)) {
+      const { start = 0, end = 0 } = extents.get(partition) ?? {};
+      merge.add(partition, place, direction === "older" ? start : end);
+      behind += direction === "older" ? end - place.at : place.at - start;
+    }
+    const hits = await inTurn(merge, options.turns);
+    const { left, scans } = merge;
+    const reached = new Map(scans.map((one) => [one.partition, one.place]));
+    const held = await heldNotes(reader, extents);
+    return {
+      direction,
+      records: hits.map((hit) => shownRecord(hit, IN_LIST)),
+      next: left === 0 ? null : cursorText(movedTo(reader, direction, cursor, reached)),
+      back: cursorText(turned(movedTo(reader, direction, cursor, places))),
+      searched: scans.reduce((sum, { begin, place }) => sum + Math.abs(place.at - begin.at), 0),
+      ...{ left, behind },
+      notes: [...reader.notes, ...merge.notes, ...held],
+    };
+  });
+}
+
+/** Waits up to `waitMs` for records after the cursor, and reads the newest of them: what a step cannot hold is skipped, so that a reader never falls behind. */
+export async function newRecords(
+  client: KafkaClient,
+  query: RecordsQuery,
+  options: StepOptions & { readonly cursor: string; readonly waitMs: number },
+): Promise<NewRecords> {
+  const matches = searchOf(query);
+  return withReader(client, query, async (reader, partitions) => {
+    const { clock } = client.reach;
+    const cursor = readCursor(options.cursor, reader.leaders.topicId);
+    const lookMs = Math.max(LOOK_MS, partitions.length);
+    for (const untilMs = clock.nowMs() + options.waitMs; clock.nowMs() < untilMs; await clock.sleep(lookMs)) {
+      const ends = await reader.offsets(partitions, LATEST);
+      if ([...ends].some(([partition, { offset }]) => offset !== cursor.places[partition]?.at)) break;
+      if (reader.failed.size > 0) {
+        await clock.sleep(lookMs); // the next call finds the new leaders
+        break;
+      }
+    }
+    const extents = await extentsOf(reader, partitions);
+    const merge = new Merge(reader, "older", matches, options.most, options.stepBytes);
+    for (const [partition, extent] of extents) {
+      const isAdded = partition >= cursor.places.length;
+      const seen = cursor.places[partition]?.at ?? (isAdded ? extent.start : extent.end);
+      merge.add(partition, { at: extent.end, bound: -Infinity }, within(extent, seen));
+    }
+    const hits = await inTurn(merge, options.turns);
+    // A partition that has failed is read again from where it was, unless some of its records are shown.
+    const shown = new Set(hits.map(({ partition }) => partition));
+    const read = merge.scans.filter(({ partition }) => !reader.failed.has(partition) || shown.has(partition));
+    // Where transactions keep ending, one that is open is no news.
+    const still = [...extents].filter(([partition, { end }]) => end === cursor.places[partition]?.at);
+    return {
+      records: hits.map((hit) => shownRecord(hit, IN_LIST)),
+      next: cursorText(movedTo(reader, "newer", cursor, new Map(read.map((one) => [one.partition, one.begin])))),
+      skipped: read.reduce((sum, { place, stop }) => sum + place.at - stop, 0),
+      notes: [...reader.notes, ...merge.notes, ...(await heldNotes(reader, new Map(still)))],
+    };
+  });
+}
+
+/** One record, uncut. @throws CliError where it is gone */
+export function wholeRecord(
+  client: KafkaClient,
+  topic: string,
+  partition: number,
+  offset: number,
+  turns?: StepTurns,
+): Promise<ShownRecord> {
+  return withReader(client, { topic, partition: String(partition), uncommitted: true }, async (reader) => {
+    const extent = (await extentsOf(reader, [partition])).get(partition);
+    const merge = new Merge(reader, "newer", null, 1);
+    if (extent !== undefined && offset >= extent.start && offset < extent.end)
+      merge.add(partition, { at: offset, bound: -Infinity }, offset + 1);
+    const [hit] = await inTurn(merge, turns);
+    if (hit !== undefined) return shownRecord(hit, WHOLE);
+    const gone = `partition ${partition} of ${topic} has no record at offset ${offset}: retention or compaction may have removed it`;
+    throw new CliError([...reader.notes, ...merge.notes][0] ?? gone);
+  });
+}
+
+async function withReader<T>(
+  client: KafkaClient,
+  query: Pick<RecordsQuery, "topic" | "partition" | "uncommitted">,
+  run: (reader: TopicReader, partitions: readonly number[]) => Promise<T>,
+): Promise<T> {
+  const one = typed("partition", query.partition, (text) => wholeNumber(text, [0, INT32_MOST]));
+  await initCodecs();
+  const leaders = new TopicLeaders(client, query.topic, "Fetch");
+  try {
+    await leaders.refresh();
+    const all = leaders.partitions.map(({ index }) => index);
+    if (one !== null && !all.includes(one))
+      throw new UsageError(`${query.topic} has no partition ${one}: it has ${all.length}, numbered from 0`);
+    return await run(new TopicReader(leaders, !query.uncommitted), one === null ? all : [one]);
+  } finally {
+    leaders.close();
+  }
+}
+
+const inTurn = (merge: Merge, turns = new StepTurns()) => turns.run(() => merge.run());
+
+const within = ({ start, end }: Extent, at: number): number => Math.min(Math.max(at, start), end);
+
+/** Partitions that were not read keep their place. */
+function movedTo(
+  { leaders }: TopicReader,
+  direction: Direction,
+  before: Cursor | null,
+  moved: ReadonlyMap<number, Place>,
+): Cursor {
+  const places = leaders.partitions.map(({ index }) => moved.get(index) ?? before?.places[index] ?? null);
+  return { direction, topicId: leaders.topicId, places };
+}
+
+/** Bounds hold in one direction only. */
+function turned({ direction, topicId, places }: Cursor): Cursor {
+  const unbounded = places.map((one) => (one === null ? null : { at: one.at, bound: -Infinity }));
+  return { direction: direction === "older" ? "newer" : "older", topicId, places: unbounded };
+}

@@ -1,0 +1,86 @@
+/** The offsets that the partitions of a topic have, and where a query begins in them. */
+import { counted } from "../../../platform/base/counted.js";
+import type { Direction } from "../../../protocol/reports/records.js";
+import { type StartAt, timeOf } from "../../../cli/options.js";
+import { someNames } from "../../../platform/format/text.js";
+import type { Place } from "./cursor.js";
+import { rankOf } from "./scan-batch.js";
+import { EARLIEST, LATEST, MAX_TIMESTAMP, type TopicReader } from "./topic-reader.js";
+
+/** So many partitions are simply fetched to learn whose turn it is. */
+const FEW_PARTITIONS = 32;
+
+export interface Extent {
+  readonly start: number;
+  readonly end: number;
+  /** Offsets after `end`, which an open transaction holds back. */
+  readonly held: number;
+}
+
+export type Extents = ReadonlyMap<number, Extent>;
+
+/** Without the partitions that have failed. */
+export async function extentsOf(reader: TopicReader, partitions: readonly number[]): Promise<Extents> {
+  const starts = await reader.offsets(partitions, EARLIEST);
+  const ends = await reader.offsets(partitions, LATEST);
+  const all = reader.isCommitted ? await reader.offsets(partitions, LATEST, { isCommitted: false }) : ends;
+  const extents = new Map<number, Extent>();
+  for (const partition of partitions) {
+    const [start, end, last] = [starts, ends, all].map((found) => found.get(partition)?.offset);
+    if (start === undefined || end === undefined || last === undefined) continue;
+    extents.set(partition, { start: Math.min(start, end), end, held: last - end });
+  }
+  return extents;
+}
+
+/** Records may have arrived between the two requests: a transaction holds a partition back only if its stable end has stayed. */
+export async function heldNotes(reader: TopicReader, extents: Extents): Promise<readonly string[]> {
+  const suspects = [...extents].filter(([, { held }]) => held > 0);
+  const partitions = suspects.map(([partition]) => partition);
+  const ends = await reader.offsets(partitions, LATEST, { isOptional: true });
+  const held = suspects.filter(([partition, { end }]) => ends.get(partition)?.offset === end);
+  if (held.length === 0) return [];
+  const count = held.reduce((sum, [, one]) => sum + one.held, 0);
+  const names = someNames(held.map(([partition]) => String(partition)));
+  const where = `partition${held.length === 1 ? "" : "s"} ${names}`;
+  return [`An open transaction holds back ${counted(count, "offset")} of ${where}: "Uncommitted too" shows them.`];
+}
+
+/** Where `from` lies in each partition. A number that is no offset of any, but may be a time, is read as a time, as "kontiki consume" does. */
+export async function beginnings(reader: TopicReader, extents: Extents, from: StartAt): Promise<Map<number, number>> {
+  const each = (at: (extent: Extent, partition: number) => number) =>
+    new Map([...extents].map(([partition, extent]) => [partition, at(extent, partition)]));
+  if (typeof from === "string") return each(({ start, end }) => (from === "beginning" ? start : end));
+  const { clock } = reader.leaders.first.reach;
+  let sinceMs: number | null;
+  if (typeof from === "number") {
+    sinceMs = [...extents.values()].some(({ end }) => end >= from) ? null : timeOf(from);
+    if (sinceMs === null) return each(() => from);
+  } else sinceMs = "agoMs" in from ? clock.wallMs() - from.agoMs : from.sinceMs;
+  const found = await reader.offsets([...extents.keys()], Math.max(0, Math.floor(sinceMs)));
+  return each(({ end }, partition) => {
+    const offset = found.get(partition)?.offset ?? -1;
+    return offset < 0 ? end : offset;
+  });
+}
+
+/** Among many partitions, the brokers' time indexes tell which come first, so that a page fetches few of them. */
+export async function withBounds(
+  reader: TopicReader,
+  direction: Direction,
+  places: ReadonlyMap<number, Place>,
+  extents: Extents,
+): Promise<ReadonlyMap<number, Place>> {
+  const isOlder = direction === "older";
+  const unknown = [...places].filter(([partition, { at, bound }]) => {
+    const { start = 0, end = 0 } = extents.get(partition) ?? {};
+    return bound === -Infinity && (isOlder ? at > start : at === start && at < end);
+  });
+  if (unknown.length <= FEW_PARTITIONS) return places;
+  const partitions = unknown.map(([partition]) => partition);
+  const found = await reader.offsets(partitions, isOlder ? MAX_TIMESTAMP : 0, { isOptional: true });
+  const bounded = unknown.map(([partition, { at }]): [number, Place] => {
+    return [partition, { at, bound: rankOf(direction, found.get(partition)?.timestamp ?? -1) }];
+  });
+  return new Map([...places, ...bounded]);
+}

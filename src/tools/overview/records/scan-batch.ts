@@ -1,0 +1,75 @@
+/**
+ * The matching records of one batch, in the order of a direction.
+ *
+ * Partitions are merged by rank. A record's rank is its timestamp, negated towards older records, but never less than that of a record before it: clocks of producers differ,
+ * and a partition is always shown in the order of its offsets.
+ */
+import type { BatchHeader } from "../../../protocol/records/batch.js";
+import { RecordCursor } from "../../../protocol/records/record.js";
+import type { Direction } from "../../../protocol/reports/records.js";
+import type { Place } from "./cursor.js";
+import type { Matches } from "./search.js";
+
+export interface Hit {
+  readonly batch: BatchHeader;
+  readonly offset: number;
+  readonly timestamp: number;
+  /** The record as it is encoded in its batch. */
+  readonly bytes: Uint8Array;
+  rank: number;
+}
+
+export interface BatchScan extends Place {
+  readonly direction: Direction;
+  /** Where the scan of the partition ends. */
+  readonly stop: number;
+  readonly matches: Matches | null;
+  /** At least 1. */
+  readonly most: number;
+}
+
+export interface Scanned extends Place {
+  readonly hits: readonly Hit[];
+}
+
+/** A record without a timestamp stays with the one before it. */
+export function rankOf(direction: Direction, timestamp: number): number {
+  return timestamp < 0 ? -Infinity : direction === "older" ? -timestamp : timestamp;
+}
+
+/** @param section the batch's records, decompressed. @throws RecordFault */
+export function scanBatch(batch: BatchHeader, section: Uint8Array, scan: BatchScan): Scanned {
+  const { direction, matches, most } = scan;
+  const [from, end] = direction === "older" ? [scan.stop, scan.at] : [scan.at, scan.stop];
+  const record = new RecordCursor(section, batch.recordCount);
+  let hits: Hit[] = [];
+  // The highest rank among the records that come after the last hit in the scan's direction.
+  let rest = -Infinity;
+  while (record.next()) {
+    const offset = batch.baseOffset + record.offsetDelta;
+    if (offset < from || offset >= end) continue;
+    const timestamp = batch.logAppendTime ? batch.maxTimestamp : batch.baseTimestamp + record.timestampDelta;
+    const rank = rankOf(direction, timestamp);
+    const last = hits.at(-1);
+    if (matches === null || matches(record)) {
+      const bytes = section.subarray(record.recordAt, record.recordEnd);
+      hits.push({ batch, offset, timestamp, bytes, rank: direction === "newer" ? Math.max(rank, rest) : rank });
+      if (direction === "newer" && hits.length === most) break;
+      if (hits.length > 2 * most) hits = hits.slice(-most);
+    } else if (direction === "older" && last !== undefined) last.rank = Math.max(last.rank, rank);
+    else rest = Math.max(rest, rank);
+  }
+  if (direction === "older") hits = hits.slice(-most).reverse();
+  let { bound } = scan;
+  for (const hit of hits) bound = hit.rank = Math.max(bound, hit.rank);
+  const last = hits[most - 1];
+  if (last !== undefined) return { hits, bound, at: direction === "older" ? last.offset : last.offset + 1 };
+  return { hits, bound: Math.max(bound, rest), at: beyond(batch, scan) };
+}
+
+/** The place after the whole batch. */
+export function beyond(batch: BatchHeader, { direction, at, stop }: Pick<BatchScan, "direction" | "at" | "stop">) {
+  return direction === "older"
+    ? Math.max(stop, Math.min(at, batch.baseOffset))
+    : Math.min(stop, Math.max(at, batch.lastOffset + 1));
+}

@@ -1,0 +1,43 @@
+/** A record as plain data, cut to a size that a list can hold. */
+import { CODECS } from "../../../protocol/records/batch.js";
+import { RecordCursor } from "../../../protocol/records/record.js";
+import type { ShownBytes, ShownRecord } from "../../../protocol/reports/records.js";
+import { textOrBase64 } from "../../records/consume.js";
+import type { PartitionHit } from "./merge.js";
+import { HEADERS_MAX } from "./search.js";
+
+interface Limits {
+  readonly keyBytes: number;
+  readonly valueBytes: number;
+  readonly headers: number;
+  /** Of its name, and of its value. */
+  readonly headerBytes: number;
+}
+
+export const IN_LIST: Limits = { keyBytes: 1 << 10, valueBytes: 16 << 10, headers: 32, headerBytes: 512 };
+export const WHOLE: Limits = { keyBytes: Infinity, valueBytes: Infinity, headers: HEADERS_MAX, headerBytes: Infinity };
+
+export function shownRecord({ partition, offset, timestamp, batch, bytes }: PartitionHit, limits: Limits): ShownRecord {
+  const record = new RecordCursor(bytes, 1);
+  record.next();
+  const [key, value] = [shownBytes(record.key(), limits.keyBytes), shownBytes(record.value(), limits.valueBytes)];
+  const some = record.headers(limits.headers).filter((one) => one.key.length <= limits.headerBytes);
+  const headers = some.map((one) => ({ key: one.key, value: shownBytes(one.value, limits.headerBytes) }));
+  const parts = [key, value, ...headers.map((one) => one.value)];
+  return {
+    ...{ partition, offset, timestamp, key, value, headers },
+    isAppendTime: batch.logAppendTime,
+    codec: CODECS[batch.codec] ?? "unknown",
+    isTransactional: batch.transactional,
+    headerCount: record.headerCount,
+    isCut: headers.length < record.headerCount || parts.some((one) => one?.isCut === true),
+  };
+}
+
+function shownBytes(bytes: Uint8Array | null, maxBytes: number): ShownBytes | null {
+  if (bytes === null) return null;
+  let end = Math.min(bytes.length, maxBytes);
+  // Text that is cut within a character would be no text any more.
+  for (let back = 0; back < 3 && ((bytes[end] ?? 0) & 0xc0) === 0x80; back++) end--;
+  return { data: textOrBase64(bytes.subarray(0, end)) ?? "", bytes: bytes.length, isCut: end < bytes.length };
+}

@@ -1,0 +1,177 @@
+/** The consumer of `kontiki perf`: fetches from the leaders, in no group, and looks only at the headers of batches. */
+import { BufferPool } from "../../platform/base/buffer-pool.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { FetchRequest, FetchResponse } from "../../protocol/wire/messages/01-fetch.js";
+import { type BatchHeader, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
+import { CliError } from "../../client/cluster/errors.js";
+import type { Leaders, Range } from "./leaders.js";
+import { GIVE_UP_MS, type Link, Links, RETRY_MS } from "./links.js";
+import { Pump } from "./pump.js";
+import type { Ending, Tally } from "./tally.js";
+
+/** As Kafka's consumers have them, but for a smaller response. */
+const FETCH = { maxWaitMs: 500, minBytes: 1, maxBytes: 15 * 2 ** 20 };
+const PARTITION_BYTES = 2 ** 20;
+const MEMORY = { keepMaxBytes: 128 * 2 ** 20, largestBytes: 16 * 2 ** 20 };
+
+export interface Consumption {
+  readonly tally: Tally;
+  /** The batch is lent until this returns. */
+  onBatch(batch: Uint8Array, header: BatchHeader, nowMs: number): void;
+  /** Of a fetch that has brought records. */
+  onFetched?(tookMs: number): void;
+  /** Why nothing more is to be fetched; null while something is. */
+  ending(nowMs: number): Ending | null;
+  /** Fetches in flight are not waited for. */
+  isStopped(): boolean;
+}
+
+interface Cursor {
+  readonly partition: number;
+  offset: number;
+  readonly start: number;
+  readonly end: number;
+  /** Infinity while a fetch is in flight. */
+  atMs: number;
+  /** Since when its fetches have brought nothing that it waits for. */
+  stuckMs: number | null;
+}
+
+export class Consumer {
+  readonly links: Links;
+  readonly #memory = new BufferPool(MEMORY);
+  readonly #cursors: ReadonlyMap<number, Cursor>;
+  #inFlight = 0;
+
+  /** @param ranges what to read of each partition; an end of Infinity follows it */
+  constructor(leaders: Leaders, connections: number, ranges: ReadonlyMap<number, Range>) {
+    const reach = { ...leaders.reach, memory: this.#memory };
+    this.links = new Links(leaders, { connections, inFlight: 1 }, reach);
+    this.#cursors = new Map(
+      [...ranges].map(([partition, { start, end }]) => [
+        partition,
+        { partition, offset: start, start, end, atMs: 0, stuckMs: null },
+      ]),
+    );
+  }
+
+  /** Between two runs. */
+  rewind(): void {
+    for (const cursor of this.#cursors.values()) cursor.offset = cursor.start;
+  }
+
+  /** @throws CliError */
+  run(of: Consumption): Promise<Ending> {
+    const pump: Pump = new Pump(this.links.reach.clock, (nowMs) => this.#step(pump, of, nowMs));
+    return pump.done;
+  }
+
+  #step(pump: Pump, of: Consumption, nowMs: number): number | Ending {
+    const { links } = this;
+    if (of.isStopped()) return "stopped";
+    links.mend(nowMs);
+    const open = [...this.#cursors.values()].filter(({ offset, end }) => offset < end);
+    const ending = of.ending(nowMs) ?? (open.length === 0 ? "end" : null);
+    if (ending !== null) return this.#inFlight === 0 ? ending : Infinity;
+    for (const cursor of open) {
+      if (cursor.atMs <= nowMs && cursor.end < Infinity) cursor.stuckMs ??= nowMs;
+      if (nowMs - (cursor.stuckMs ?? nowMs) > GIVE_UP_MS)
+        throw new CliError(
+          `no record of partition ${cursor.partition} within ${GIVE_UP_MS / 1_000} s: ${of.tally.trouble ?? 'see "kontiki status"'}`,
+        );
+    }
+    for (const [broker, led] of links.leaders.byBroker) {
+      const idle = led
+        .flatMap((partition) => this.#cursors.get(partition) ?? [])
+        .filter(({ offset, end, atMs }) => offset < end && atMs <= nowMs)
+        .sort((a, b) => a.atMs - b.atMs); // a full response leaves out the last ones
+      const share = Math.ceil(led.length / links.limits.connections);
+      for (let link = links.free(broker, nowMs); link !== null && idle.length > 0; link = links.free(broker, nowMs))
+        this.#fetch(pump, of, link, idle.splice(0, share));
+    }
+    return Infinity;
+  }
+
+  #fetch(pump: Pump, of: Consumption, link: Link, cursors: readonly Cursor[]): void {
+    const { links } = this;
+    const { clock } = links.reach;
+    const { topic, topicId } = links.leaders;
+    const sentMs = clock.nowMs();
+    const partitions = cursors.map(({ partition, offset }) => ({
+      partition,
+      fetchOffset: BigInt(offset),
+      partitionMaxBytes: PARTITION_BYTES,
+    }));
+    const request = link.client.ask(FetchRequest, FetchResponse, {
+      ...FETCH,
+      topics: [{ topic, topicId, partitions }],
+    });
+    const land = (atMs: number) => {
+      this.#inFlight--;
+      for (const cursor of cursors) cursor.atMs = atMs;
+    };
+    this.#inFlight++;
+    for (const cursor of cursors) cursor.atMs = Infinity;
+    pump.follow(
+      links.track(link, { partitions: cursors.map((one) => one.partition), tally: of.tally }, request),
+      (response) => {
+        land(sentMs);
+        this.#onResponse(of, response, cursors, sentMs);
+      },
+      (error) => {
+        land(clock.nowMs() + RETRY_MS);
+        links.noteLoss(error, of.tally);
+        of.tally.retries += cursors.length;
+      },
+    );
+  }
+
+  #onResponse(of: Consumption, response: FetchResponse, asked: readonly Cursor[], sentMs: number): void {
+    const nowMs = this.links.reach.clock.nowMs();
+    if (response.errorCode !== 0) for (const cursor of asked) this.#onError(of, cursor, response, nowMs);
+    let filled: Uint8Array | null = null;
+    for (const one of response.responses[0]?.partitions ?? []) {
+      const cursor = this.#cursors.get(one.partitionIndex);
+      if (cursor === undefined) continue;
+      if (one.errorCode !== 0) this.#onError(of, cursor, one, nowMs);
+      else if (one.records !== null && one.records.length > 0) read(of, cursor, (filled = one.records), nowMs);
+    }
+    if (filled === null) return;
+    of.onFetched?.(nowMs - sentMs);
+    if (this.#memory.lent(filled)) this.#memory.give(new Uint8Array(filled.buffer));
+  }
+
+  #onError({ tally }: Consumption, cursor: Cursor, refusal: { readonly errorCode: number }, nowMs: number): void {
+    cursor.atMs = nowMs + RETRY_MS;
+    tally.retries++;
+    if (errorName(refusal.errorCode) !== "OFFSET_OUT_OF_RANGE")
+      return this.links.noteRefusal("Fetch", cursor.partition, refusal, tally);
+    tally.noteError("OFFSET_OUT_OF_RANGE", `partition ${cursor.partition} no longer has offset ${cursor.offset}`);
+    const { leaders } = this.links;
+    cursor.atMs = Infinity; // retention has overtaken it, or a new leader has less
+    leaders
+      .ranges(() => false)
+      .then(
+        (ranges) => {
+          const { start = 0, end = 0 } = ranges.get(cursor.partition) ?? {};
+          cursor.offset = Math.max(start, Math.min(cursor.offset, end));
+          cursor.atMs = nowMs;
+        },
+        (error: CliError) => (leaders.failure = error),
+      );
+  }
+}
+
+function read(of: Consumption, cursor: Cursor, records: Uint8Array, nowMs: number): void {
+  const { spans, end } = splitBatches(records);
+  if (spans.length === 0 && end.reason !== "incomplete")
+    throw new CliError(`partition ${cursor.partition} has no batch of format 2 at offset ${cursor.offset}`);
+  for (const { position, bytes } of spans) {
+    const header = readBatchHeader(records, position);
+    if (cursor.offset >= cursor.end || header.lastOffset < cursor.offset) continue;
+    cursor.offset = header.lastOffset + 1;
+    cursor.stuckMs = null;
+    cursor.atMs = nowMs;
+    if (!header.control) of.onBatch(records.subarray(position, position + bytes), header, nowMs);
+  }
+}

@@ -1,0 +1,134 @@
+/** The connections of a producer or a consumer: some to each leader, opened in the background and again after a loss. */
+import { isRetriable } from "../../client/connection/retriable.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { errorOf, missingRight, type Refusal } from "../../client/cluster/missing-right.js";
+import { answered } from "../../client/cluster/faults.js";
+import { CliError, KafkaClient, type Reach, Retriable } from "../../client/cluster/kafka-client.js";
+import type { Leaders } from "./leaders.js";
+import type { Tally } from "./tally.js";
+
+/** Of a request, and of a partition's attempts together. */
+export const GIVE_UP_MS = 30_000;
+export const RETRY_MS = 50;
+/** A request that takes longer may be at a frozen broker. */
+const SUSPECT_MS = 1_000;
+
+export interface Link {
+  readonly client: KafkaClient;
+  /** Oldest first. */
+  readonly inFlight: { readonly sentMs: number; readonly partitions: readonly number[] }[];
+  /** A quota is exceeded until then (KIP-219). */
+  quietUntilMs: number;
+}
+
+export class Links {
+  readonly #open = new Map<number, Link[]>();
+  /** When a broker may be dialled again. */
+  readonly #dialAtMs = new Map<number, number>();
+  #isClosed = false;
+
+  constructor(
+    readonly leaders: Leaders,
+    readonly limits: { readonly connections: number; readonly inFlight: number },
+    readonly reach: Reach = leaders.reach,
+  ) {}
+
+  /** Before a test, so that no handshake is measured. */
+  async open(): Promise<void> {
+    await Promise.all([...this.leaders.byBroker.keys()].map((broker) => this.#dial(broker)));
+  }
+
+  /** The least busy connection to a broker, if it has room for a request. */
+  free(broker: number, nowMs: number): Link | null {
+    let best: Link | null = null;
+    for (const link of this.#open.get(broker) ?? [])
+      if (link.inFlight.length < (best?.inFlight.length ?? this.limits.inFlight))
+        if (!link.client.ended && link.quietUntilMs <= nowMs) best = link;
+    return best;
+  }
+
+  /** Replaces lost connections, and drops those that wait for a broker that leads no longer. @throws CliError if nothing can help */
+  mend(nowMs: number): void {
+    const { leaders } = this;
+    if (leaders.failure !== null) throw leaders.failure;
+    for (const [broker, links] of this.#open)
+      for (const { client, inFlight } of links) {
+        const [oldest] = inFlight;
+        if (oldest === undefined || nowMs - oldest.sentMs < SUSPECT_MS) continue;
+        leaders.doubt();
+        const led = leaders.byBroker.get(broker) ?? [];
+        if (!oldest.partitions.some((one) => led.includes(one))) client.broker.connection.close();
+      }
+    for (const broker of leaders.byBroker.keys()) {
+      if (this.#lacking(broker) === 0) continue;
+      leaders.doubt();
+      if (nowMs >= (this.#dialAtMs.get(broker) ?? 0))
+        this.#dial(broker).catch((error: CliError) => (leaders.failure = error));
+    }
+  }
+
+  /** Keeps count of a request until its outcome. */
+  async track<T extends { readonly throttleTimeMs: number }>(
+    link: Link,
+    { partitions, tally }: { readonly partitions: readonly number[]; readonly tally: Tally },
+    request: Promise<T>,
+  ): Promise<T> {
+    const { clock } = this.reach;
+    link.inFlight.push({ sentMs: clock.nowMs(), partitions });
+    try {
+      const response = await request;
+      if (response.throttleTimeMs > 0) {
+        tally.throttled++;
+        tally.throttledMs += response.throttleTimeMs;
+        link.quietUntilMs = clock.nowMs() + response.throttleTimeMs;
+      }
+      return response;
+    } finally {
+      link.inFlight.shift();
+    }
+  }
+
+  /** Counts a lost request. @throws the error, unless a retry may help */
+  noteLoss(error: unknown, tally: Tally): void {
+    if (!(error instanceof Retriable)) throw error;
+    tally.noteError("connection lost", error.message);
+    this.leaders.doubt();
+  }
+
+  /** Counts the error of a partition. @throws CliError unless a retry may help */
+  noteRefusal(api: "Produce" | "Fetch", partition: number, refusal: Refusal, tally: Tally): void {
+    const { topic } = this.leaders;
+    const name = errorName(refusal.errorCode);
+    const advice = /^(MESSAGE|RECORD_LIST)_TOO_LARGE$/.test(name)
+      ? "; lower --batch-size or --size, or raise the topic's max.message.bytes (--config)"
+      : missingRight(api, refusal.errorCode, topic);
+    const { message } = errorOf(`partition ${partition} of ${topic}`, refusal, advice);
+    tally.noteError(name, message);
+    if (!isRetriable(name)) throw new CliError(message);
+    this.leaders.doubt();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const { client } of [...this.#open.values()].flat()) client.broker.connection.close();
+  }
+
+  #lacking(broker: number): number {
+    const links = this.#open.get(broker) ?? [];
+    return links.reduce((lacking, { client }) => lacking - (client.ended ? 0 : 1), this.limits.connections);
+  }
+
+  async #dial(broker: number): Promise<void> {
+    const address = this.leaders.addressOf(broker);
+    if (address === undefined) return;
+    this.#dialAtMs.set(broker, Infinity);
+    const dial = async () => {
+      const client = await answered(KafkaClient.connect(this.reach, [address], GIVE_UP_MS), Retriable);
+      if (client === null || this.#isClosed) return client?.close();
+      const others = (this.#open.get(broker) ?? []).filter((link) => !link.client.ended);
+      this.#open.set(broker, [...others, { client, inFlight: [], quietUntilMs: 0 }]);
+    };
+    await Promise.all(Array.from({ length: this.#lacking(broker) }, dial));
+    if (!this.#isClosed) this.#dialAtMs.set(broker, this.reach.clock.nowMs() + RETRY_MS);
+  }
+}

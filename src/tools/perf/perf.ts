@@ -1,0 +1,165 @@
+/**
+ * `kontiki perf`: measures any Kafka cluster from where it is run.
+ *
+ *     plan ──▶ topic ──▶ tests: warm-up, measured phase ──▶ report ──▶ the topic is removed
+ *                          schedule ─▶ producer ─┐
+ *                                      consumer ─┴─ links ── leaders
+ */
+import { thousands } from "../../platform/base/counted.js";
+import { initCodecs } from "../../protocol/records/codecs.js";
+import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { ProgressLine } from "../../cli/output/live-line.js";
+import type { CommandResult } from "../common/result.js";
+import { sizeText } from "../../platform/format/text.js";
+import { Leaders } from "./leaders.js";
+import type { PerfOptions, TestName } from "./options.js";
+import { type Phase, type Plan, planOf, type TestPlan, WARM_UP_SHARE } from "./plan.js";
+import { msText, perfReport } from "./report.js";
+import { resultOf, type TestResult } from "./result.js";
+import { type Ending, Tally } from "./tally.js";
+import { type Bench, consumeTest, endToEndTest, produceTest, type Test } from "./tests.js";
+import { chooseTopic, create, freeBytes, remove, type Topic } from "./topic.js";
+
+const PROGRESS_MS = 250;
+const PINGS = 5;
+
+export interface Surroundings {
+  readonly line: Pick<ProgressLine, "show" | "warn">;
+  /** True from Ctrl-C on. */
+  readonly isStopped: () => boolean;
+  /** How long this thread has worked so far. */
+  readonly busyMs: () => number;
+  /** Called before a topic is created that is to be removed again. */
+  readonly onTemporary?: (topic: string) => void;
+}
+
+/** @throws CliError if nothing could be measured */
+export async function perf(client: KafkaClient, options: PerfOptions, around: Surroundings): Promise<CommandResult> {
+  await initCodecs();
+  const topic = await chooseTopic(client, options);
+  const produces = options.tests.includes("produce") || (topic.isOwn && options.tests.includes("consume"));
+  const writes = produces || options.tests.includes("end-to-end");
+  const plan = planOf(options, writes ? await freeBytes(client) : null, produces);
+  const roundTripMs = await roundTrip(client);
+  const leaders = new Leaders(client, topic.name);
+  const run = new Run({ leaders, options, isStopped: around.isStopped }, topic, around);
+  let isToRemove = false;
+  let failure: CliError | null = null;
+  let leftBecause: string | null = null;
+  try {
+    if (topic.isOwn && !around.isStopped()) {
+      if (options.keep !== true) around.onTemporary?.(topic.name);
+      await create(client, topic, options).catch((error: unknown) => {
+        isToRemove = error instanceof Retriable && options.topic === undefined; // a name that was given may be another's by now
+        throw error;
+      });
+      isToRemove = options.keep !== true;
+    }
+    await run.all(plan, produces);
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    if (!around.isStopped()) failure = error;
+  } finally {
+    if (isToRemove) leftBecause = await remove(leaders);
+    leaders.close();
+  }
+  const left =
+    leftBecause === null ? null : `${leftBecause}; "kontiki topics delete ${topic.name}" removes the temporary topic`;
+  if (failure !== null && run.results.every((one) => one.records === 0))
+    throw new CliError(left === null ? failure.message : `${failure.message}\n  ${left}`);
+  return perfReport({
+    topic: { ...topic, isRemoved: isToRemove && left === null },
+    options,
+    limitBytes: writes ? plan.limitBytes : 0,
+    roundTripMs,
+    results: run.results,
+    isStopped: around.isStopped(),
+    failures: [failure?.message ?? null, left].filter((one) => one !== null),
+  });
+}
+
+/** The shortest of some small requests. */
+async function roundTrip(client: KafkaClient): Promise<number> {
+  const { clock } = client.reach;
+  let leastMs = Infinity;
+  for (let i = 0; i < PINGS; i++) {
+    const sentMs = clock.nowMs();
+    await client.metadata([]);
+    leastMs = Math.min(leastMs, clock.nowMs() - sentMs);
+  }
+  return leastMs;
+}
+
+class Run {
+  readonly results: TestResult[] = [];
+
+  constructor(
+    readonly bench: Bench,
+    readonly topic: Topic,
+    readonly around: Surroundings,
+  ) {}
+
+  async all(plan: Plan, produces: boolean): Promise<void> {
+    const { bench } = this;
+    const { leaders, options, isStopped } = bench;
+    if (produces && !isStopped()) {
+      await leaders.ranges(isStopped); // a new topic's leaders take a moment
+      await this.#test("produce", plan.produce, await produceTest(bench));
+    }
+    if (options.tests.includes("consume") && !isStopped()) {
+      const ranges = await leaders.ranges(isStopped);
+      const stored = [...ranges.values()].reduce((sum, { start, end }) => sum + end - start, 0);
+      if (stored === 0) throw new CliError(`topic ${leaders.topic} has no records to consume`);
+      const { warmUp, measured } = plan.consume;
+      const records = Math.min(warmUp.records, Math.floor(stored * WARM_UP_SHARE));
+      await this.#test("consume", { warmUp: { ...warmUp, records }, measured }, await consumeTest(bench, ranges));
+    }
+    if (options.tests.includes("end-to-end") && !isStopped())
+      await this.#test("end-to-end", plan.endToEnd, await endToEndTest(bench, await leaders.ranges(isStopped)));
+  }
+
+  async #test(name: TestName, { warmUp, measured }: TestPlan, test: Test): Promise<void> {
+    const { leaders, options, isStopped } = this.bench;
+    const { clock } = leaders.reach;
+    try {
+      if (warmUp.records > 0) await this.#phase(`${name}: warming up`, test, warmUp, new Tally());
+      if (isStopped()) return;
+      const tally = new Tally();
+      const [beganMs, busyMs, changes] = [clock.nowMs(), this.around.busyMs(), leaders.changes];
+      let ending: Ending = "failed";
+      try {
+        ending = await this.#phase(name, test, measured, tally);
+      } finally {
+        const tookMs = clock.nowMs() - beganMs;
+        const size = name !== "consume" || this.topic.isOwn ? options.size : null;
+        const busy = (this.around.busyMs() - busyMs) / tookMs;
+        const leaderChanges = leaders.changes - changes;
+        if (options.tests.includes(name))
+          this.results.push(resultOf(name, measured, tally, { ending, tookMs, size, busy, leaderChanges }));
+      }
+    } finally {
+      test.close();
+    }
+  }
+
+  async #phase(title: string, test: Test, phase: Phase, tally: Tally): Promise<Ending> {
+    const { clock } = this.bench.leaders.reach;
+    const beganMs = clock.nowMs();
+    const show = () => {
+      if (!this.bench.isStopped()) this.around.line.show(() => progressText(title, tally, clock.nowMs() - beganMs));
+      timer = clock.after(PROGRESS_MS, show);
+    };
+    let timer = clock.after(PROGRESS_MS, show);
+    return test.run(phase, tally).finally(() => timer.cancel());
+  }
+}
+
+function progressText(title: string, { records, wireBytes, latency, retries }: Tally, ms: number): string {
+  const p99 = latency.percentiles()?.p99;
+  return [
+    `${title}, ${Math.floor(ms / 1_000)} s: ${thousands(Math.round((records * 1_000) / ms))} records/s`,
+    `${sizeText((wireBytes * 1_000) / ms)}/s`,
+    ...(p99 === undefined ? [] : [`p99 ${msText(p99)} ms`]),
+    ...(retries === 0 ? [] : [`${thousands(retries)} retries`]),
+  ].join(", ");
+}

@@ -1,0 +1,145 @@
+/**
+ * `kontiki brokers drain`: moves all replicas off brokers that are about to be removed, while clients write and read them.
+ *
+ *     look ──▶ refuse, or ──▶ cordon ──▶ move, some at a time ──▶ look again: is something left?
+ *
+ * All state is in the cluster itself, so an interrupted command continues when it is run again.
+ */
+import { beforeOf, cancelReassignment, reassign, type ReassignOptions } from "./reassign.js";
+import { type ClusterClient, type ClusterState, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { counted } from "../../platform/base/counted.js";
+import { CliError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { BROKER, brokerConfigs } from "../cluster/settings.js";
+import { alterSettings, clearThrottles, type SettingChange } from "./throttle.js";
+import { type Move, planDrain } from "./placement.js";
+import { named, someNames } from "../../platform/format/text.js";
+import type { CommandResult } from "../common/result.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+
+export interface DrainOptions extends ReassignOptions {
+  /** Cancels the moves in progress, and lets these brokers get new replicas again. */
+  readonly cancel?: boolean;
+}
+
+const CORDONED = "cordoned.log.dirs";
+/** Where a setting comes from, as the protocol numbers it. */
+const OWN_FILE = 4;
+const KNOWN_MS = 10_000;
+const LOOK_MS = 500; // each look asks every broker for its folders
+/** How often it looks for replicas that were placed on the brokers meanwhile. */
+const ROUNDS = 10;
+
+/** @throws CliError before anything is changed, where the other brokers have no room for the replicas */
+export async function drainBrokers(
+  client: KafkaClient,
+  ids: readonly number[],
+  options: DrainOptions = {},
+): Promise<CommandResult> {
+  const { throttle = null, note = () => undefined, cancel = false, wait = true } = options;
+  return withClusterClient(client, async (cluster) => {
+    const leaving = new Set(ids);
+    if (cancel) return cancelDrain(cluster, leaving);
+    let moved = 0;
+    for (let round = 0; ; round++) {
+      const seen = await cluster.describe();
+      if (round === 0) refuseUnknown(seen, ids);
+      const moves = drainMoves(seen, leaving);
+      const open = seen.brokers.filter(({ id, isCordoned }) => leaving.has(id) && !isCordoned);
+      const cordons = open.map(({ id }): SettingChange => ({ type: BROKER, name: String(id), set: [[CORDONED, "*"]] }));
+      await alterSettings(cluster, cordons);
+      if (moves.length === 0) {
+        await clearThrottles(cluster);
+        const text = `${named("broker", ids)} ${ids.length === 1 ? "is drained and gets" : "are drained and get"} no new replicas`;
+        return {
+          text: moved === 0 ? text : `${text}: ${counted(moved, "partition")} moved`,
+          data: { brokers: ids, moved, left: 0 },
+        };
+      }
+      if (round === ROUNDS)
+        throw new CliError(
+          `new replicas keep appearing on ${named("broker", ids)}: ${someNames(moves.map(partitionKey))}`,
+        );
+      if (round === 0) note(`moving ${counted(moves.length, "partition")} off ${named("broker", ids)}`);
+      await reassign(cluster, moves, options);
+      if (!wait)
+        return {
+          text: `${counted(moves.length, "partition")} ${moves.length === 1 ? "is" : "are"} moving off ${named("broker", ids)}: run the command without --no-wait to wait for ${moves.length === 1 ? "it" : "them"}${throttle === null ? "" : " and end the throttle"}, or with --cancel to cancel the rest`,
+          data: { brokers: ids, moved: 0, left: moves.length },
+        };
+      moved += moves.length;
+    }
+  });
+}
+
+/** Lets brokers get new replicas again. An empty setting overrides a cordon in a broker's own file. */
+export async function uncordon(client: KafkaClient, ids: readonly number[]): Promise<void> {
+  await withClusterClient(client, (cluster) => removeCordon(cluster, ids));
+}
+
+/** @throws CliError where a partition cannot move */
+export function drainMoves({ brokers, partitions }: ClusterState, leaving: ReadonlySet<number>): readonly Move[] {
+  const touched = partitions.filter(({ replicas, removing }) =>
+    [...replicas, ...removing].some((id) => leaving.has(id)),
+  );
+  const leaderless = touched.filter(({ leader }) => leader < 0);
+  if (leaderless.length > 0)
+    throw new CliError(
+      `${someNames(leaderless.map(partitionKey))} cannot move without a leader: start the brokers that hold ${leaderless.length === 1 ? "it" : "them"} ("kontiki status" shows which), or see "kontiki topics give-up --help"`,
+    );
+  const candidates = brokers.filter(({ id, isUp, isCordoned }) => isUp && !isCordoned && !leaving.has(id));
+  const planned = planDrain(partitions, candidates, leaving);
+  const replanned = new Set(planned.map(partitionKey));
+  const seen = new Map(touched.map((one) => [partitionKey(one), one]));
+  // An earlier run began these, and their targets are right: this run waits for them, under its own throttle.
+  const underWay = touched.filter((one) => !replanned.has(partitionKey(one)));
+  return [
+    ...underWay.map((one): Move => ({ ...one, before: beforeOf(one) })),
+    ...planned.map((one) => ({
+      ...one,
+      before: beforeOf(seen.get(partitionKey(one)) ?? { ...one, adding: [], removing: [] }),
+    })),
+  ];
+}
+
+async function cancelDrain(cluster: ClusterClient, leaving: ReadonlySet<number>): Promise<CommandResult> {
+  const { partitions } = await cluster.describe();
+  const ids = [...leaving];
+  const back = partitions.filter(({ removing }) => removing.some((id) => leaving.has(id)));
+  await removeCordon(cluster, ids);
+  await cancelReassignment(cluster, back);
+  const what =
+    back.length === 0
+      ? "nothing was moving off"
+      : `${counted(back.length, "partition")} ${back.length === 1 ? "stays" : "stay"} on`;
+  return {
+    text: `${what} ${named("broker", ids)}, which ${ids.length === 1 ? "gets" : "get"} new replicas again; partitions that have moved already stay where they are`,
+    data: { brokers: ids, cancelled: back.length },
+  };
+}
+
+async function removeCordon(cluster: ClusterClient, ids: readonly number[]): Promise<void> {
+  await cluster.describe();
+  const changes = ids.map(async (id): Promise<SettingChange> => {
+    const [own] = await brokerConfigs(cluster, id, [CORDONED]);
+    const byFile = own?.synonyms.some(({ source, value }) => source === OWN_FILE && value !== "");
+    return { type: BROKER, name: String(id), set: [[CORDONED, byFile ? "" : null]] };
+  });
+  await alterSettings(cluster, await Promise.all(changes));
+  const untilMs = cluster.clock.nowMs() + KNOWN_MS;
+  const isUncordoned = async () =>
+    (await cluster.describe()).brokers.every(({ id, isCordoned }) => !ids.includes(id) || !isCordoned);
+  while (!(await isUncordoned()) && cluster.clock.nowMs() < untilMs) await cluster.clock.sleep(LOOK_MS); // brokers apply the setting a moment later
+}
+
+function refuseUnknown({ brokers, partitions }: ClusterState, ids: readonly number[]): void {
+  const known = new Set([
+    ...brokers.map(({ id }) => id),
+    ...partitions.flatMap(({ replicas, removing }) => [...replicas, ...removing]),
+  ]);
+  const unknown = ids.filter((id) => !known.has(id));
+  if (unknown.length > 0)
+    throw new CliError(
+      `broker ${unknown.join(" and ")} does not exist; the brokers are ${brokers.map(({ id }) => id).join(", ")}`,
+    );
+}

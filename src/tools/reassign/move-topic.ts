@@ -1,0 +1,165 @@
+/** `kontiki topics move`: the replicas of a topic go to other brokers while clients write and read it. */
+import { nodeId, type NodeId } from "../../platform/base/ids.js";
+import { counted } from "../../platform/base/counted.js";
+import { type ClusterClient, type PartitionState, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import { describeSettings, TOPIC } from "../cluster/settings.js";
+import { accepted } from "../cluster/topics.js";
+import { cancelDiskMoves } from "../disks/move.js";
+import type { CommandResult } from "../common/result.js";
+import { named } from "../../platform/format/text.js";
+import { beforeOf, cancelReassignment, reassign, type ReassignOptions } from "./reassign.js";
+import type { Move } from "./placement.js";
+import { isThrottledByRule } from "./throttle.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+
+const METADATA_MS = 5_000;
+const LOOK_MS = 500;
+const MIN_ISR = "min.insync.replicas";
+
+interface MoveOptions extends ReassignOptions {
+  /** Brokers that hold the topic afterwards; null: cancel the moves in progress. */
+  readonly to: readonly number[] | null;
+  /** How many replicas a partition has afterwards; null: as many as now. */
+  readonly replicas: number | null;
+  /** Null or left out: all. */
+  readonly partitions?: readonly number[] | null;
+}
+
+export async function moveTopic(client: KafkaClient, name: string, options: MoveOptions): Promise<CommandResult> {
+  const { topics } = await client.metadata([name]);
+  await accepted(client, name, `cannot move topic ${name}`, topics[0], "Metadata");
+  const { to } = options;
+  return withClusterClient(client, (cluster) =>
+    to === null ? cancelMove(cluster, name) : move(cluster, name, { ...options, to }),
+  );
+}
+
+async function cancelMove(cluster: ClusterClient, name: string): Promise<CommandResult> {
+  const moving = (await cluster.moving()).filter(({ topic }) => topic === name);
+  if (moving.length > 0) await cancelReassignment(cluster, moving);
+  const replicas = await cancelDiskMoves(cluster, name);
+  if (moving.length + replicas.length === 0) throw new CliError(`topic ${name} is not moving`);
+  const back = (count: number, noun: string, where: string) =>
+    count === 0 ? [] : `${counted(count, noun)} of ${name} ${count === 1 ? "is" : "are"} back on the former ${where}`;
+  const cancelled = [back(moving.length, "partition", "brokers"), back(replicas.length, "replica", "disks")].flat();
+  return {
+    text: `${cancelled.join(", ")}; partitions that have moved already stay where they are`,
+    data: { name, done: true, partitions: moving.map(({ partition }) => ({ partition, replicas: null })), replicas },
+  };
+}
+
+async function move(
+  cluster: ClusterClient,
+  name: string,
+  options: MoveOptions & { readonly to: readonly number[] },
+): Promise<CommandResult> {
+  const { to, partitions = null, throttle = null, wait = true } = options;
+  const moves = await plannedMoves(cluster, name, options);
+  if (throttle === null && (await isThrottledByRule(cluster, name)))
+    (options.warn ?? options.note)?.(
+      `the settings of ${name} throttle each move of it: "kontiki topics alter ${name} --remove-config leader.replication.throttled.replicas --remove-config follower.replication.throttled.replicas" ends that`,
+    );
+  await reassign(cluster, moves, options);
+  const left = wait ? await notMoved(cluster, moves) : 0;
+  if (left > 0)
+    throw new CliError(
+      `${counted(left, "partition")} of ${name} ${left === 1 ? "is" : "are"} not on the new brokers: another command has cancelled the move or changed it`,
+    );
+  const count = moves[0]?.replicas.length ?? 0;
+  const which = partitions === null ? "each partition" : named("partition", partitions);
+  const warning = await minIsrWarning(cluster, name, count);
+  const text = wait
+    ? `${name} has ${counted(count, "replica")} of ${which}, on brokers ${[...new Set(to)].sort((a, b) => a - b).join(", ")}`
+    : `${name} is moving: "kontiki topics describe ${name}" shows its replicas, "kontiki topics move ${name} --cancel" cancels the rest`;
+  return {
+    text: warning === null ? text : `${text}\nnote: ${warning}`,
+    data: { name, done: wait, partitions: moves.map(({ partition, replicas }) => ({ partition, replicas })) },
+  };
+}
+
+/** A move for each of the partitions, also for those that stay where they are. @throws CliError */
+export async function plannedMoves(
+  cluster: ClusterClient,
+  name: string,
+  {
+    to,
+    replicas,
+    partitions: only = null,
+  }: Pick<MoveOptions, "replicas" | "partitions"> & { readonly to: readonly number[] },
+): Promise<readonly (Move & PartitionState)[]> {
+  const { brokers, partitions } = await cluster.describe();
+  const up = brokers.filter(({ isUp }) => isUp).map(({ id }) => id);
+  const absent = to.filter((id) => !up.includes(id));
+  if (absent.length > 0)
+    throw new CliError(
+      `broker ${absent.join(" and ")} is down or does not exist; the brokers that are up are ${up.join(", ")}`,
+    );
+  const all = partitions.filter(({ topic }) => topic === name);
+  const missing = only?.find((partition) => partition >= all.length);
+  if (missing !== undefined)
+    throw new CliError(`${name} has no partition ${missing}: it has ${all.length}, numbered from 0`);
+  const chosen = new Set(only);
+  const now = all.filter(({ partition }) => only === null || chosen.has(partition));
+  const targets = targetsOf(now.map(beforeOf), to, replicas);
+  return now.map((one, i) => ({ ...one, before: beforeOf(one), replicas: targets[i] ?? [] }));
+}
+
+/**
+ * The replicas of each partition after the move. Brokers of `to` that have a replica keep it; the others are chosen so that all hold and lead about as many.
+ *
+ * @param now replicas by partition, the preferred leader first
+ * @throws CliError
+ */
+export function targetsOf(
+  now: readonly (readonly number[])[],
+  to: readonly number[],
+  replicas: number | null,
+): readonly (readonly NodeId[])[] {
+  const brokers = [...new Set(to)];
+  const held = new Map(brokers.map((id) => [id, 0]));
+  const led = new Map(brokers.map((id) => [id, 0]));
+  const least = (counts: Map<number, number>, among: readonly number[]): number =>
+    among.reduce((best, id) => ((counts.get(id) ?? 0) < (counts.get(best) ?? 0) ? id : best));
+  const count = (counts: Map<number, number>, id: number) => counts.set(id, (counts.get(id) ?? 0) + 1);
+  return now.map((before) => {
+    const wanted = replicas ?? before.length;
+    if (wanted < 1) throw new CliError("a partition needs at least 1 replica");
+    if (wanted > brokers.length)
+      throw new CliError(
+        `${counted(wanted, "replica")} need as many brokers, and --to names only ${brokers.length}: name more, or use --replicas ${brokers.length}`,
+      );
+    const chosen = before.filter((id) => brokers.includes(id)).slice(0, wanted);
+    for (const id of chosen) count(held, id);
+    while (chosen.length < wanted) {
+      const others = brokers.filter((id) => !chosen.includes(id));
+      const next = least(held, others);
+      chosen.push(next);
+      count(held, next);
+    }
+    const first = least(led, chosen);
+    count(led, first);
+    return [first, ...chosen.filter((id) => id !== first)].map(nodeId);
+  });
+}
+
+/** Counts partitions without their new replicas. Metadata may be a moment behind the controller, so it looks again for a while. */
+async function notMoved(cluster: ClusterClient, moves: readonly Move[]): Promise<number> {
+  const { clock } = cluster;
+  for (const untilMs = clock.nowMs() + METADATA_MS; ; await clock.sleep(LOOK_MS)) {
+    const now = new Map((await cluster.describe()).partitions.map((one) => [partitionKey(one), one.replicas]));
+    const left = moves.filter((one) => {
+      const held = now.get(partitionKey(one)) ?? one.replicas; // a topic that was deleted meanwhile is no error
+      return one.replicas.some((id) => !held.includes(id));
+    });
+    if (left.length === 0 || clock.nowMs() >= untilMs) return left.length;
+  }
+}
+
+/** Where all replicas have to acknowledge a record, any broker that fails stops producers. */
+export async function minIsrWarning(cluster: ClusterClient, name: string, replicas: number): Promise<string | null> {
+  const least = Number((await describeSettings(cluster, TOPIC, [name], [MIN_ISR])).get(name)?.get(MIN_ISR) ?? 1);
+  return least < replicas || least <= 1
+    ? null
+    : `${MIN_ISR} is ${least}: while one of these brokers is down, producers with acks=all cannot write`;
+}

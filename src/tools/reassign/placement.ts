@@ -1,0 +1,337 @@
+/**
+ * Where replicas go when brokers are drained or added: pure functions from the state of a cluster to moves. Replicas move only if they must; racks come first, then
+ * numbers of replicas, then their sizes; and no disk is filled beyond a limit.
+ */
+import { groupBy } from "../../platform/base/group-by.js";
+import { CliError } from "../../client/cluster/errors.js";
+import { counted } from "../../platform/base/counted.js";
+import { sizeText, someNames } from "../../platform/format/text.js";
+
+/** A partition as it will be once moves in progress are complete: its replicas, the preferred leader first. */
+export interface PlacedPartition {
+  readonly topic: string;
+  readonly partition: number;
+  readonly replicas: readonly number[];
+  readonly bytes: number;
+}
+
+/** A broker that may hold replicas. */
+export interface CandidateBroker {
+  readonly id: number;
+  readonly rack: string | null;
+  /** Null: unknown. */
+  readonly disk: { readonly totalBytes: number; readonly usedBytes: number } | null;
+}
+
+export interface Move extends PlacedPartition {
+  readonly before: readonly number[];
+}
+
+/** Moves fill disks only up to this share, which leaves room for new records. */
+export const MAX_DISK_USAGE = 0.8;
+
+class Tally<K> {
+  readonly #counts = new Map<K, number>();
+
+  of(key: K): number {
+    return this.#counts.get(key) ?? 0;
+  }
+
+  add(key: K, by: number): void {
+    this.#counts.set(key, this.of(key) + by);
+  }
+}
+
+/** What each broker holds in the plan so far. */
+class Loads {
+  readonly #held = new Tally<number>();
+  readonly #led = new Tally<number>();
+  readonly #added = new Tally<number>();
+  readonly #topics = new Map<string, Tally<number>>();
+
+  constructor(held: readonly PlacedPartition[]) {
+    for (const one of held) this.#count(one, 1);
+  }
+
+  #count({ topic, replicas }: Pick<PlacedPartition, "topic" | "replicas">, by: number): void {
+    let held = this.#topics.get(topic);
+    if (held === undefined) this.#topics.set(topic, (held = new Tally()));
+    for (const id of replicas) {
+      this.#held.add(id, by);
+      held.add(id, by);
+    }
+    this.#led.add(replicas[0] ?? -1, by);
+  }
+
+  move(from: PlacedPartition, replicas: readonly number[]): void {
+    this.#count(from, -1);
+    this.#count({ topic: from.topic, replicas }, 1);
+    for (const id of replicas) if (!from.replicas.includes(id)) this.#added.add(id, from.bytes);
+  }
+
+  held = (id: number): number => this.#held.of(id);
+  led = (id: number): number => this.#led.of(id);
+  of = (id: number, topic: string): number => this.#topics.get(topic)?.of(id) ?? 0;
+  added = (id: number): number => this.#added.of(id);
+
+  /** Would this many more bytes stay within the limit? */
+  fits({ id, disk }: CandidateBroker, bytes: number): boolean {
+    return bytes === 0 || disk === null || disk.usedBytes + this.added(id) + bytes <= disk.totalBytes * MAX_DISK_USAGE;
+  }
+}
+
+/**
+ * Moves all replicas of the brokers in `leaving` to `candidates`.
+ *
+ * @throws CliError with the numbers, where a partition has more replicas than brokers are left, or a disk would be too full
+ */
+export function planDrain(
+  held: readonly PlacedPartition[],
+  candidates: readonly CandidateBroker[],
+  leaving: ReadonlySet<number>,
+): readonly Move[] {
+  const concerned = held
+    .filter(({ replicas }) => replicas.some((id) => leaving.has(id)))
+    .sort((a, b) => b.bytes - a.bytes);
+  refuseFactors(concerned, candidates, leaving);
+  const tries = [byReplicas, byDiskUsage].map((order) => drainedBy(held, concerned, candidates, leaving, order));
+  const found = tries.find((one) => one.stuck === null);
+  if (found !== undefined) return found.moves;
+  throw tooFull(concerned, candidates, leaving, tries[0]?.stuck ?? null);
+}
+
+/** The broker with the lowest numbers is chosen. */
+type Order = (candidate: CandidateBroker, topic: string, loads: Loads) => readonly number[];
+const byReplicas: Order = ({ id }, topic, loads) => [loads.held(id), loads.of(id, topic), loads.added(id), id];
+/** For disks whose sizes differ much. */
+const byDiskUsage: Order = ({ id, disk }, topic, loads) => [
+  disk === null ? 0 : (disk.usedBytes + loads.added(id)) / disk.totalBytes,
+  ...byReplicas({ id, disk, rack: null }, topic, loads),
+];
+
+/** @param factor how many replicas each partition has afterwards */
+function drainedBy(
+  held: readonly PlacedPartition[],
+  concerned: readonly PlacedPartition[],
+  candidates: readonly CandidateBroker[],
+  leaving: ReadonlySet<number>,
+  order: Order,
+  factor = ({ replicas }: PlacedPartition) => replicas.length,
+): { readonly moves: readonly Move[]; readonly stuck: PlacedPartition | null } {
+  const loads = new Loads(held);
+  const moves: Move[] = [];
+  for (const one of concerned) {
+    const replicas = one.replicas.filter((id) => !leaving.has(id));
+    while (replicas.length < factor(one)) {
+      const open = inOtherRacks(
+        candidates.filter(({ id }) => !replicas.includes(id)),
+        candidates,
+        replicas,
+      ).filter((candidate) => loads.fits(candidate, one.bytes));
+      const next = least(open, (candidate) => order(candidate, one.topic, loads));
+      if (next === null) return { moves, stuck: one };
+      replicas.push(next.id);
+    }
+    const [first = -1] = one.replicas;
+    const leader = leaving.has(first) ? least(replicas, (id) => [loads.led(id), id]) : first;
+    const next = leader === null ? replicas : [leader, ...replicas.filter((id) => id !== leader)];
+    loads.move(one, next);
+    moves.push({ ...one, before: one.replicas, replicas: next });
+  }
+  return { moves, stuck: null };
+}
+
+/** Adds replicas to partitions that have fewer than `factor` says. Ends where no broker has room. */
+export function planMoreReplicas(
+  held: readonly PlacedPartition[],
+  candidates: readonly CandidateBroker[],
+  factor: (one: PlacedPartition) => number,
+): readonly Move[] {
+  return drainedBy(
+    held,
+    held.filter((one) => one.replicas.length < factor(one)),
+    candidates,
+    new Set(),
+    byReplicas,
+    factor,
+  ).moves;
+}
+
+/** Brokers in racks where the partition has no replica; all brokers where there is no such rack. */
+function inOtherRacks(
+  open: readonly CandidateBroker[],
+  candidates: readonly CandidateBroker[],
+  replicas: readonly number[],
+): readonly CandidateBroker[] {
+  const taken = racksOf(candidates, replicas);
+  const others = open.filter(({ rack }) => rack !== null && !taken.has(rack));
+  return others.length > 0 ? others : open;
+}
+
+function racksOf(candidates: readonly CandidateBroker[], replicas: readonly number[]): ReadonlySet<string> {
+  return new Set(candidates.flatMap(({ id, rack }) => (rack !== null && replicas.includes(id) ? [rack] : [])));
+}
+
+/** The one with the lowest numbers; the first that differs decides. */
+function least<T>(among: readonly T[], of: (one: T) => readonly number[]): T | null {
+  let best: { readonly one: T; readonly by: readonly number[] } | null = null;
+  for (const one of among) {
+    const by = of(one);
+    const at = best === null ? 0 : by.findIndex((n, i) => n !== best?.by[i]);
+    if (best === null || (at >= 0 && (by[at] ?? 0) < (best.by[at] ?? 0))) best = { one, by };
+  }
+  return best?.one ?? null;
+}
+
+function refuseFactors(
+  concerned: readonly PlacedPartition[],
+  candidates: readonly CandidateBroker[],
+  leaving: ReadonlySet<number>,
+): void {
+  const able = ({ replicas }: PlacedPartition) => [
+    ...new Set([...candidates.map(({ id }) => id), ...replicas.filter((id) => !leaving.has(id))]),
+  ]; // a broker that is down keeps its replicas
+  const wide = concerned.filter((one) => one.replicas.length > able(one).length);
+  if (wide.length === 0) return;
+  const [first = wide[0]] = [...wide].sort((a, b) => b.replicas.length - a.replicas.length);
+  const topics = [...new Set(wide.map(({ topic }) => topic))];
+  const ids = first === undefined ? [] : able(first).sort((a, b) => a - b);
+  const left =
+    ids.length === 0
+      ? "no broker would be left for them"
+      : `${counted(ids.length, "broker")} would be left for them (${ids.join(", ")})`;
+  throw new CliError(
+    `${someNames(topics)} ${topics.length === 1 ? "has" : "have"} ${counted(first?.replicas.length ?? 0, "replica")} of each partition, and ${left}: keep more brokers${ids.length === 0 ? "" : `, or reduce the replicas first ("kontiki topics move ${topics[0] ?? ""} --to ${ids.join(",")} --replicas ${ids.length}")`}`,
+  );
+}
+
+function tooFull(
+  concerned: readonly PlacedPartition[],
+  candidates: readonly CandidateBroker[],
+  leaving: ReadonlySet<number>,
+  stuck: PlacedPartition | null,
+): CliError {
+  const coming = concerned.reduce(
+    (sum, { replicas, bytes }) => sum + bytes * replicas.filter((id) => leaving.has(id)).length,
+    0,
+  );
+  const disks = candidates.flatMap(({ id, disk }) =>
+    disk === null
+      ? []
+      : [
+          `  broker ${id}: ${sizeText(disk.usedBytes)} of ${sizeText(disk.totalBytes)} used, ${sizeText(Math.max(0, disk.totalBytes * MAX_DISK_USAGE - disk.usedBytes))} left up to ${MAX_DISK_USAGE * 100} %`,
+        ],
+  );
+  const where =
+    stuck === null ? "" : `; no broker has room for ${stuck.topic}-${stuck.partition} (${sizeText(stuck.bytes)})`;
+  return new CliError(
+    `${sizeText(coming)} would have to move, and a disk would be more than ${MAX_DISK_USAGE * 100} % full${where}:\n${disks.join("\n")}\n  larger disks, more brokers or a shorter retention help`,
+  );
+}
+
+/**
+ * Moves replicas from brokers that have more to brokers that have fewer, until no two differ by more than one, or nothing more can move.
+ * Then balances leadership where that moves no data.
+ */
+export function planBalance(held: readonly PlacedPartition[], candidates: readonly CandidateBroker[]): readonly Move[] {
+  const loads = new Loads(held);
+  const now = held.map((one): Planned => ({ before: one, replicas: one.replicas }));
+  const racks = new Map(candidates.map(({ id, rack }) => [id, rack]));
+  /** Replicas that each broker had at first and still has: each moves at most once. */
+  const own = new Map(candidates.map(({ id }) => [id, byTopic(now.filter(({ replicas }) => replicas.includes(id)))]));
+  const give = (from: CandidateBroker, to: CandidateBroker): boolean => {
+    const able = ({ before, replicas }: Planned) =>
+      !replicas.includes(to.id) &&
+      !before.replicas.includes(to.id) &&
+      loads.fits(to, before.bytes) &&
+      keepsRacks(racks, replicas, from.id, to.id);
+    const leads = loads.led(from.id) > loads.led(to.id);
+    const more = (topic: string) => loads.of(to.id, topic) - loads.of(from.id, topic);
+    const movable: Planned[] = []; // at most one per topic, since there may be many thousands of partitions
+    for (const [topic, some] of own.get(from.id) ?? []) {
+      const last = movable.at(-1);
+      if (last !== undefined && more(topic) > more(last.before.topic)) continue;
+      const one = some.find((each) => (each.replicas[0] === from.id) === leads && able(each)) ?? some.find(able);
+      if (one !== undefined) movable.push(one);
+    }
+    const chosen = least(movable, ({ before: { topic, bytes }, replicas }) => [
+      more(topic),
+      (replicas[0] === from.id) === leads ? 0 : 1,
+      bytes,
+    ]);
+    if (chosen === null) return false;
+    const replicas = chosen.replicas.map((id) => (id === from.id ? to.id : id));
+    loads.move({ ...chosen.before, replicas: chosen.replicas }, replicas);
+    chosen.replicas = replicas;
+    const rest = own.get(from.id)?.get(chosen.before.topic);
+    rest?.splice(rest.indexOf(chosen), 1);
+    return true;
+  };
+  balance(candidates, loads.held, give);
+  const handOver = (from: CandidateBroker, to: CandidateBroker): boolean => {
+    const chosen = now.find(({ replicas }) => replicas[0] === from.id && replicas.includes(to.id));
+    if (chosen === undefined) return false;
+    const replicas = [to.id, ...chosen.replicas.filter((id) => id !== to.id)];
+    loads.move({ ...chosen.before, replicas: chosen.replicas }, replicas);
+    chosen.replicas = replicas;
+    return true;
+  };
+  balance(candidates, loads.led, handOver);
+  return now.flatMap(({ before, replicas }) =>
+    replicas.every((id, i) => id === before.replicas[i]) ? [] : [{ ...before, before: before.replicas, replicas }],
+  );
+}
+
+interface Planned {
+  readonly before: PlacedPartition;
+  replicas: readonly number[];
+}
+
+/** The smallest first. */
+function byTopic(some: readonly Planned[]): ReadonlyMap<string, Planned[]> {
+  const sorted = [...some].sort((a, b) => a.before.bytes - b.before.bytes);
+  return groupBy(sorted, ({ before }) => before.topic);
+}
+
+/** Is the partition in as many racks once `to` has the replica of `from`? */
+function keepsRacks(
+  racks: ReadonlyMap<number, string | null>,
+  replicas: readonly number[],
+  from: number,
+  to: number,
+): boolean {
+  const adds = (id: number): boolean => {
+    const rack = racks.get(id) ?? null;
+    return rack !== null && replicas.every((other) => other === from || racks.get(other) !== rack);
+  };
+  return adds(to) || !adds(from);
+}
+
+/** Moves from the broker that has most to the one that has least, or between the next pair, until no pair differs by two or more. */
+function balance(
+  candidates: readonly CandidateBroker[],
+  has: (id: number) => number,
+  give: (from: CandidateBroker, to: CandidateBroker) => boolean,
+): void {
+  for (let moved = true; moved;) {
+    moved = false;
+    const stuck = new Set<string>(); // the search is expensive: a pair without a move is tried again only once no others are left
+    for (let pair = widestGap(candidates, has, stuck); pair !== null; pair = widestGap(candidates, has, stuck)) {
+      if (give(pair.from, pair.to)) moved = true;
+      else stuck.add(pairKey(pair.from, pair.to));
+    }
+  }
+}
+
+function widestGap(
+  candidates: readonly CandidateBroker[],
+  has: (id: number) => number,
+  stuck: ReadonlySet<string>,
+): { readonly from: CandidateBroker; readonly to: CandidateBroker } | null {
+  const sorted = [...candidates].sort((a, b) => has(a.id) - has(b.id) || a.id - b.id);
+  for (const from of [...sorted].reverse())
+    for (const to of sorted) if (has(from.id) - has(to.id) >= 2 && !stuck.has(pairKey(from, to))) return { from, to };
+  return null;
+}
+
+const pairKey = (from: CandidateBroker, to: CandidateBroker): string => `${from.id} ${to.id}`;

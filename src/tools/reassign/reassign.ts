@@ -1,0 +1,217 @@
+/** Carries out moves of replicas, some at a time, under a throttle that ends with them, and shows the progress. */
+import { groupBy } from "../../platform/base/group-by.js";
+import { nodeId } from "../../platform/base/ids.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import {
+  AlterPartitionReassignmentsRequest,
+  AlterPartitionReassignmentsResponse,
+} from "../../protocol/wire/messages/45-alter-partition-reassignments.js";
+import { SEE_CHECK } from "../../client/cluster/advertised.js";
+import { type ClusterClient, type PartitionState, partitionSizes } from "../../client/cluster/cluster-client.js";
+import { counted } from "../../platform/base/counted.js";
+import { refusalOf } from "../../client/cluster/missing-right.js";
+import { clearThrottles, type EarlierRates, endThrottle, setThrottle } from "./throttle.js";
+import { durationText, sizeText } from "../../platform/format/text.js";
+import type { Move } from "./placement.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+
+/** Partitions that move at a time: each needs disk space for one more copy meanwhile. */
+const PORTION = 100;
+const LOOK_MS = 500;
+const NOTE_MS = 15_000;
+const ADMIN_MS = 30_000;
+
+export interface ReassignOptions {
+  /** Bytes per second that each broker sends, and receives, for it; null or left out: no limit. */
+  readonly throttle?: number | null;
+  /** False: ends once all moves have begun. */
+  readonly wait?: boolean;
+  /** Shows progress, every `everyMs`: four times a minute when left out. */
+  readonly note?: (text: string) => void;
+  readonly everyMs?: number;
+  /** Shows what needs an administrator; left out: as `note` does. */
+  readonly warn?: (text: string) => void;
+}
+
+/** @throws CliError when a move is refused: those in progress are cancelled then, and no throttle stays */
+export async function reassign(
+  cluster: ClusterClient,
+  moves: readonly Move[],
+  { throttle = null, wait = true, note = () => undefined, warn = note, everyMs = NOTE_MS }: ReassignOptions,
+): Promise<void> {
+  await clearThrottles(cluster, moves);
+  const progress = new Progress(cluster, moves, { note, warn, everyMs });
+  const portions = wait
+    ? Array.from({ length: Math.ceil(moves.length / PORTION) }, (_, i) => moves.slice(i * PORTION, (i + 1) * PORTION))
+    : [moves];
+  for (const portion of portions) {
+    let earlier: EarlierRates | null = null;
+    try {
+      if (throttle !== null) earlier = await setThrottle(cluster, portion, throttle);
+      await submit(cluster, portion, ({ replicas }) => replicas);
+      if (wait) await waitForMoves(cluster, portion, progress);
+    } catch (error) {
+      const rates = earlier;
+      await cancelReassignment(cluster, portion)
+        .then(() => (rates === null ? undefined : endThrottle(cluster, portion, rates)))
+        .catch(() => undefined); // the first error is the one to report
+      throw error;
+    }
+    if (wait && earlier !== null) await endThrottle(cluster, portion, earlier);
+  }
+}
+
+/** Cancels these moves, and ends their throttle. */
+export async function cancelReassignment(cluster: ClusterClient, moves: readonly TopicPartition[]): Promise<void> {
+  await submit(cluster, moves, () => null);
+  await clearThrottles(cluster, moves);
+}
+
+/** The replicas of a partition before the move in progress, if there is one. */
+export function beforeOf(one: Pick<PartitionState, "replicas" | "adding" | "removing">): readonly number[] {
+  return [...one.replicas.filter((id) => !one.adding.includes(id)), ...one.removing];
+}
+
+/** A move that is complete is no error, nor is a topic that was deleted meanwhile. */
+const IGNORED: readonly string[] = ["NONE", "NO_REASSIGNMENT_IN_PROGRESS", "UNKNOWN_TOPIC_OR_PARTITION"];
+
+/** @param replicasOf the replicas that a partition gets; null: those before the move */
+async function submit<P extends TopicPartition>(
+  cluster: ClusterClient,
+  ones: readonly P[],
+  replicasOf: (one: P) => readonly number[] | null,
+): Promise<void> {
+  if (ones.length === 0) return;
+  const topics = [...groupBy(ones, ({ topic }) => topic)].map(([name, some]) => ({
+    name,
+    partitions: some.map((one) => ({ partitionIndex: one.partition, replicas: replicasOf(one)?.map(nodeId) ?? null })),
+  }));
+  const answer = await cluster.requestDecided(
+    AlterPartitionReassignmentsRequest,
+    AlterPartitionReassignmentsResponse,
+    { timeoutMs: ADMIN_MS, topics },
+    ({ errorCode, responses }) => [
+      errorCode,
+      ...responses.flatMap(({ partitions }) => partitions.map((one) => one.errorCode)),
+    ],
+  );
+  const all = answer.responses.flatMap(({ name, partitions }) =>
+    partitions.map((one) => ({ ...one, what: partitionKey({ topic: name, partition: one.partitionIndex }) })),
+  );
+  const wrong =
+    answer.errorCode === 0
+      ? all.find(({ errorCode }) => !IGNORED.includes(errorName(errorCode)))
+      : { ...answer, what: "partitions" };
+  if (wrong !== undefined) throw refusalOf(`cannot move ${wrong.what}`, wrong);
+}
+
+async function waitForMoves(cluster: ClusterClient, portion: readonly Move[], progress: Progress): Promise<void> {
+  const ours = new Set(portion.map(partitionKey));
+  for (;;) {
+    const left = (await cluster.moving()).filter((one) => ours.has(partitionKey(one)));
+    if (left.length === 0) return progress.done(portion);
+    await progress.show(portion, left);
+    await cluster.clock.sleep(LOOK_MS);
+  }
+}
+
+class Progress {
+  readonly #bytes: number;
+  #shownMs: number;
+  #doneMoves = 0;
+  #doneBytes = 0;
+  #blocked = "";
+  /** At the last line, for the rate. */
+  #before: { readonly bytes: number; readonly atMs: number };
+
+  constructor(
+    readonly cluster: ClusterClient,
+    readonly moves: readonly Move[],
+    readonly shown: Required<Pick<ReassignOptions, "note" | "warn" | "everyMs">>,
+  ) {
+    this.#bytes = moves.reduce((sum, one) => sum + toMove(one), 0);
+    this.#shownMs = cluster.clock.nowMs();
+    this.#before = { bytes: 0, atMs: this.#shownMs };
+  }
+
+  done(portion: readonly Move[]): void {
+    this.#doneMoves += portion.length;
+    this.#doneBytes += portion.reduce((sum, one) => sum + toMove(one), 0);
+  }
+
+  async show(
+    portion: readonly Move[],
+    left: readonly Pick<PartitionState, "topic" | "partition" | "adding">[],
+  ): Promise<void> {
+    const nowMs = this.cluster.clock.nowMs();
+    if (nowMs - this.#shownMs < this.shown.everyMs) return;
+    this.#shownMs = nowMs;
+    const waiting = new Map(left.map((one) => [partitionKey(one), one]));
+    const receivers = [...new Set(left.flatMap(({ adding }) => adding))];
+    const found = new Map(
+      await Promise.all(receivers.map(async (id) => [id, await this.cluster.directories(id)] as const)),
+    );
+    const sizes = new Map([...found].map(([id, directories]) => [id, partitionSizes(directories)]));
+    const copied = (one: Move) => {
+      const moving = waiting.get(partitionKey(one));
+      return moving === undefined
+        ? toMove(one)
+        : moving.adding.reduce((sum, id) => sum + Math.min(one.bytes, sizes.get(id)?.get(partitionKey(one)) ?? 0), 0);
+    };
+    const bytes = this.#doneBytes + portion.reduce((sum, one) => sum + copied(one), 0);
+    const rate = Math.max(0, ((bytes - this.#before.bytes) / (nowMs - this.#before.atMs)) * 1_000);
+    this.#before = { bytes, atMs: nowMs };
+    const moved = this.#doneMoves + portion.length - left.length;
+    const silent = receivers.filter((id) => found.get(id)?.length === 0);
+    this.shown.note(
+      `${moved} of ${counted(this.moves.length, "partition")} moved, ${sizeText(bytes)} of ${sizeText(this.#bytes)}, ${sizeText(rate)}/s${rate > 0 ? `, about ${durationText(((this.#bytes - bytes) / rate) * 1_000)} left` : ""}`,
+    );
+    const blocked = await this.#blockedBy(left, silent);
+    if (blocked !== "" && blocked !== this.#blocked) this.shown.warn(blocked);
+    this.#blocked = blocked;
+  }
+
+  /** @param silent brokers that receive replicas and do not answer */
+  async #blockedBy(left: readonly TopicPartition[], silent: readonly number[]): Promise<string> {
+    const names = [...new Set(left.map(({ topic }) => topic))];
+    const { brokers, topics } = await this.cluster.run((client) => client.metadata(names));
+    const isDown = (id: number) => !brokers.some((broker) => broker.nodeId === id);
+    const isMoving = (topic: string | null, partition: number) =>
+      left.some((one) => one.topic === topic && one.partition === partition);
+    const leaderless = topics.flatMap(({ name, partitions }) =>
+      partitions
+        .filter((one) => one.leaderId < 0 && isMoving(name, one.partitionIndex))
+        .map((one) => ({ name, ...one })),
+    );
+    return blockedText(leaderless[0]?.name ?? names[0] ?? "", {
+      sources: [...new Set(leaderless.flatMap(({ isrNodes }) => isrNodes))].filter(isDown),
+      down: silent.filter(isDown),
+      silent,
+    });
+  }
+}
+
+/** Why moves do not progress; empty where they do. */
+export function blockedText(
+  topic: string,
+  brokers: {
+    readonly sources: readonly number[];
+    readonly down: readonly number[];
+    readonly silent: readonly number[];
+  },
+): string {
+  const waits = (ids: readonly number[], why: string) => `waiting for broker ${ids.join(" and ")}, which ${why}`;
+  const { sources, down, silent } = brokers;
+  if (sources.length > 0)
+    return waits(
+      sources,
+      `is down and has records that no other broker has: start it again with its disk, or if the disk is lost see "kontiki topics give-up --help"`,
+    );
+  if (down.length > 0)
+    return waits(down, `is down: start it again, or cancel the move with "kontiki topics move ${topic} --cancel"`);
+  return silent.length === 0 ? "" : waits(silent, `does not answer (${SEE_CHECK})`);
+}
+
+/** Bytes that a move copies. */
+export const toMove = ({ bytes, before, replicas }: Move): number =>
+  bytes * replicas.filter((id) => !before.includes(id)).length;

@@ -1,0 +1,159 @@
+/**
+ * The throttle of a move, as Kafka's own tool sets it: rates on the brokers, and for each topic the replicas that they limit. A command that is killed
+ * leaves it behind, so the next one removes the throttle of all partitions that are not moving.
+ */
+import { errorName } from "../../protocol/wire/errors.js";
+import {
+  IncrementalAlterConfigsRequest,
+  IncrementalAlterConfigsResponse,
+} from "../../protocol/wire/messages/44-incremental-alter-configs.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { refusalOf } from "../../client/cluster/missing-right.js";
+import { BROKER, brokerConfigs, configChanges, describeSettings, TOPIC } from "../cluster/settings.js";
+import type { Move } from "./placement.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+
+const RATES = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"] as const;
+const [LED, FOLLOWED] = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"] as const;
+const GONE = "UNKNOWN_TOPIC_OR_PARTITION";
+
+export interface SettingChange {
+  readonly type: typeof TOPIC | typeof BROKER;
+  readonly name: string;
+  /** Null: back to the default. */
+  readonly set: readonly (readonly [name: string, value: string | null])[];
+}
+
+/** @throws CliError when a change is refused, except for a topic that was deleted meanwhile */
+export async function alterSettings(cluster: ClusterClient, changes: readonly SettingChange[]): Promise<void> {
+  const resources = changes
+    .filter(({ set }) => set.length > 0)
+    .map(({ type, name, set }) => ({ resourceType: type, resourceName: name, configs: configChanges(set) }));
+  if (resources.length === 0) return;
+  const answer = await cluster.requestDecided(
+    IncrementalAlterConfigsRequest,
+    IncrementalAlterConfigsResponse,
+    { resources },
+    ({ responses }) => responses.map((one) => one.errorCode),
+  );
+  const wrong = answer.responses.find((one) => one.errorCode !== 0 && errorName(one.errorCode) !== GONE);
+  if (wrong !== undefined)
+    throw refusalOf(
+      `cannot change the settings of ${wrong.resourceType === TOPIC ? "topic" : "broker"} ${wrong.resourceName}`,
+      wrong,
+    );
+}
+
+/** The throttled replicas of a topic: none, `*` for all, or a list. */
+type Lists = Readonly<Record<typeof LED | typeof FOLLOWED, string>>;
+const ALL = "*";
+/**
+ * An entry in each list that a command of ours has written, which is no replica. It distinguishes lists that a killed command left behind from those that an
+ * administrator has set.
+ */
+const MARK = "2147483647:2147483647";
+
+/** Topics without a list are left out. */
+async function listsOf(cluster: ClusterClient, topics: readonly string[]): Promise<ReadonlyMap<string, Lists>> {
+  const found = await describeSettings(cluster, TOPIC, topics, [LED, FOLLOWED]);
+  const lists = [...found].map(([topic, own]): [string, Lists] => {
+    return [topic, { [LED]: own.get(LED) ?? "", [FOLLOWED]: own.get(FOLLOWED) ?? "" }];
+  });
+  return new Map(lists.filter(([, one]) => one[LED] !== "" || one[FOLLOWED] !== ""));
+}
+
+/** The rates of each broker before a move; null: it had none. */
+export type EarlierRates = ReadonlyMap<number, readonly (readonly [name: string, value: string | null])[]>;
+const OWN = 2; // source of a setting in the protocol: dynamic, for this broker
+
+async function ratesOf(cluster: ClusterClient, ids: readonly number[]): Promise<EarlierRates> {
+  const rates = new Map<number, readonly (readonly [string, string | null])[]>();
+  for (const id of ids) {
+    const own = (await brokerConfigs(cluster, id, RATES)).filter((one) => one.configSource === OWN);
+    const before = RATES.map((name) => [name, own.find((one) => one.name === name)?.value ?? null] as const);
+    rates.set(id, before);
+  }
+  return rates;
+}
+
+/** For exactly these moves. The lists come first, since a rate without them limits nothing. @returns the rates for `endThrottle` */
+export async function setThrottle(cluster: ClusterClient, moves: readonly Move[], rate: number): Promise<EarlierRates> {
+  const wanted = new Map<string, Record<keyof Lists, string[]>>();
+  for (const { topic, partition, before, replicas } of moves) {
+    const list = wanted.get(topic) ?? { [LED]: [MARK], [FOLLOWED]: [MARK] };
+    wanted.set(topic, list);
+    list[LED].push(...before.map((id) => `${partition}:${id}`));
+    list[FOLLOWED].push(...replicas.filter((id) => !before.includes(id)).map((id) => `${partition}:${id}`));
+  }
+  const own = await listsOf(cluster, [...wanted.keys()]);
+  const changes = [...wanted].map(([name, lists]): SettingChange => {
+    return { type: TOPIC, name, set: sidesOf(own.get(name)).map((side) => [side, lists[side].join(",")]) };
+  });
+  await alterSettings(cluster, changes);
+  const ids = new Set(moves.flatMap(({ before, replicas }) => [...before, ...replicas]));
+  const earlier = await ratesOf(
+    cluster,
+    [...ids].sort((a, b) => a - b),
+  );
+  await setRates(cluster, earlier.keys(), String(rate));
+  return earlier;
+}
+
+/** Lists that a command may change: not `*`, which an administrator has set, and which throttles a move as well. */
+const sidesOf = (own: Lists | undefined): readonly (keyof Lists)[] =>
+  ([LED, FOLLOWED] as const).filter((side) => own?.[side] !== ALL);
+
+/** Rates first: if the command is killed in between, the next one finds the lists. */
+export async function endThrottle(
+  cluster: ClusterClient,
+  moves: readonly Move[],
+  earlier: EarlierRates,
+): Promise<void> {
+  const changes = [...earlier].map(([id, set]): SettingChange => ({ type: BROKER, name: String(id), set }));
+  await alterSettings(cluster, changes);
+  await dropLists(cluster, await listsOf(cluster, [...new Set(moves.map(({ topic }) => topic))]));
+}
+
+async function setRates(cluster: ClusterClient, ids: Iterable<number>, value: string | null): Promise<void> {
+  const set = RATES.map((name) => [name, value] as const);
+  const changes = Array.from(ids, (id): SettingChange => ({ type: BROKER, name: String(id), set }));
+  await alterSettings(cluster, changes);
+}
+
+async function dropLists(cluster: ClusterClient, topics: Iterable<readonly [string, Lists]>): Promise<void> {
+  const changes = Array.from(topics, ([name, own]): SettingChange => {
+    return { type: TOPIC, name, set: sidesOf(own).map((side) => [side, null]) };
+  });
+  await alterSettings(cluster, changes);
+}
+
+/**
+ * Removes all throttles that a command of ours has left behind, and the lists of the topics in `over`. Lists that an administrator has set for other
+ * topics stay, as does `*`, and the rates with them.
+ */
+export async function clearThrottles(
+  cluster: ClusterClient,
+  over: readonly Pick<Move, "topic" | "partition">[] = [],
+): Promise<void> {
+  const { brokers, partitions } = await cluster.describe();
+  const lists = await listsOf(cluster, [...new Set(partitions.map(({ topic }) => topic))]);
+  const [ours, moved] = [new Set(over.map(partitionKey)), new Set(over.map(({ topic }) => topic))];
+  const busy = new Set(
+    partitions.filter((one) => one.adding.length > 0 && !ours.has(partitionKey(one))).map(({ topic }) => topic),
+  );
+  const isOver = ([topic, own]: readonly [string, Lists]) =>
+    !busy.has(topic) &&
+    sidesOf(own).some((side) => own[side] !== "" && (moved.has(topic) || own[side].startsWith(MARK)));
+  const idle = [...lists].filter(isOver);
+  if (idle.length === 0) return;
+  const ids = brokers.map(({ id }) => id);
+  if (idle.length === lists.size && idle.every(([, own]) => sidesOf(own).length === 2))
+    await setRates(cluster, ids, null);
+  await dropLists(cluster, idle);
+}
+
+/** Do the topic's own settings throttle all its replicas? */
+export async function isThrottledByRule(cluster: ClusterClient, topic: string): Promise<boolean> {
+  const own = (await listsOf(cluster, [topic])).get(topic);
+  return own !== undefined && sidesOf(own).length < 2;
+}

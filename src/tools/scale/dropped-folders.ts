@@ -1,0 +1,48 @@
+/** A broker that restarts without one of its folders fetches those replicas again. A partition that has no other replica would begin empty, so such a change is refused. */
+import { counted } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { disksOf } from "../disks/disks.js";
+import { CliError } from "../../client/cluster/errors.js";
+import { gather } from "../../client/cluster/gather.js";
+import { quoted } from "../../platform/format/text.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+
+/** The `log.dirs` of brokers after a change, by id. */
+export type WantedFolders = ReadonlyMap<number, readonly string[]>;
+
+const COMMANDS_SHOWN = 10;
+
+/** A broker that does not answer, and a folder that has failed, are not checked: the change may be their repair. @throws CliError */
+export async function checkDroppedFolders(cluster: ClusterClient, wanted: WantedFolders): Promise<void> {
+  await cluster.leaders([]); // learns the brokers' addresses
+  const dropped = await gather(wanted, async ([broker, folders]) => {
+    const disks = (await cluster.atBroker(broker, (client) => disksOf(client, broker))) ?? [];
+    return disks.filter(({ folder }) => !folders.includes(folder)).map((disk) => ({ ...disk, kept: folders[0] ?? "" }));
+  });
+  if (dropped.length === 0) return;
+  const { partitions } = await cluster.describe();
+  const single = new Set(partitions.filter(({ replicas }) => replicas.length === 1).map(partitionKey));
+  const risks = dropped.flatMap(({ replicas, ...disk }) => {
+    const byTopic = groupBy(
+      replicas.filter((one) => single.has(partitionKey(one))),
+      ({ topic }) => topic,
+    );
+    return Array.from(byTopic, ([topic, some]) => ({ ...disk, topic, numbers: some.map((one) => one.partition) }));
+  });
+  if (risks.length === 0) return;
+  const count = risks.reduce((sum, { numbers }) => sum + numbers.length, 0);
+  const folders = [...new Set(risks.map(({ folder }) => folder))].join(", ");
+  const commands = risks.map(
+    ({ topic, kept, broker, numbers }) =>
+      `kontiki topics move ${quoted(topic)} --disk ${quoted(kept)} --broker ${broker} --partition ${numbers.join(",")}`,
+  );
+  throw new CliError(
+    [
+      `this change takes ${folders} out of log.dirs, and ${counted(count, "partition")} would begin empty, with no replica elsewhere`,
+      "no node was restarted; move them, and make the change again:",
+      ...commands.slice(0, COMMANDS_SHOWN),
+      ...(commands.length > COMMANDS_SHOWN ? [`and ${commands.length - COMMANDS_SHOWN} more`] : []),
+    ].join("\n  "),
+  );
+}

@@ -1,0 +1,60 @@
+/**
+ * Replication factors after a cluster has grown. Internal topics that were created when it was smaller get as many replicas as their settings ask for. Topics of
+ * users stay as they are: a note names those with fewer replicas than a new topic gets.
+ */
+import { reassign } from "../reassign/reassign.js";
+import { type ClusterClient, possibleMoves } from "../../client/cluster/cluster-client.js";
+import { INTERNAL } from "../cluster/internal-topics.js";
+import { brokerConfigs } from "../cluster/settings.js";
+import { someNames } from "../../platform/format/text.js";
+import { planMoreReplicas } from "../reassign/placement.js";
+
+const DEFAULT = "default.replication.factor";
+
+interface RaisedFactors {
+  /** Internal topics that got more replicas. */
+  readonly widened: readonly string[];
+  /** Users' topics with fewer than a new one would get. */
+  readonly thin: readonly string[];
+  /** About those, with the command that adds replicas. */
+  readonly notes: readonly string[];
+}
+
+export async function raiseInternalFactors(
+  cluster: ClusterClient,
+  how: { readonly throttle: number | null; readonly note: (text: string) => void },
+): Promise<RaisedFactors> {
+  const seen = await cluster.describe();
+  const candidates = seen.brokers.filter(({ isUp, isCordoned }) => isUp && !isCordoned);
+  const ids = candidates.map(({ id }) => id);
+  const wanted = await factors(cluster, ids);
+  const planned = planMoreReplicas(seen.partitions, candidates, ({ topic }) => wanted.get(topic) ?? 0);
+  const moves = possibleMoves(planned, seen);
+  const widened = [...new Set(moves.map(({ topic }) => topic))];
+  if (moves.length > 0) {
+    how.note(`${someNames(widened)} ${widened.length === 1 ? "gets" : "get"} more replicas`);
+    await reassign(cluster, moves, { ...how, wait: true });
+  }
+  const factor = wanted.get(DEFAULT) ?? 0;
+  const few = seen.partitions.filter(({ topic, replicas }) => !topic.startsWith("__") && replicas.length < factor);
+  const thin = [...new Set(few.map(({ topic }) => topic))];
+  const [first] = thin;
+  if (first === undefined) return { widened, thin, notes: [] };
+  const command = `"kontiki topics move ${first} --to ${ids.join(",")} --replicas ${factor}"`;
+  const note = `${someNames(thin)} ${thin.length === 1 ? "has" : "have"} fewer replicas than the ${factor} of a new topic: ${command} adds them${thin.length === 1 ? "" : " to the first"}`;
+  return { widened, thin, notes: [note] };
+}
+
+/** The replication factor of each internal topic, and of a new topic by default; never more than there are brokers. */
+async function factors(cluster: ClusterClient, brokers: readonly number[]): Promise<ReadonlyMap<string, number>> {
+  const names = new Map<string, string>([
+    ...INTERNAL.map(({ topic, setting }) => [setting, topic] as const),
+    [DEFAULT, DEFAULT],
+  ]);
+  for (const id of brokers) {
+    const found = await brokerConfigs(cluster, id, [...names.keys()]);
+    const factorOf = (value: string | null) => Math.min(Number(value ?? 0), brokers.length);
+    if (found.length > 0) return new Map(found.map(({ name, value }) => [names.get(name) ?? name, factorOf(value)]));
+  }
+  return new Map();
+}

@@ -1,0 +1,262 @@
+/**
+ * `kontiki scale --before|--after`: the steps around a change of a cluster's size or version, so that clients do not notice it. Before: checks that the cluster is
+ * healthy enough, and moves partitions and votes off nodes that leave. After: gives new nodes votes and partitions, and unregisters those that have left.
+ * Each run starts from the state of the cluster, so an interrupted one can be run again.
+ */
+import { allowsRollingRestart, type Health, type TargetNodes } from "./rolling-restart.js";
+import { type ListedBroker, listBrokers, unregisterBroker } from "../cluster/brokers.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { counted } from "../../platform/base/counted.js";
+import { drainBrokers, uncordon } from "../reassign/drain.js";
+import { answered } from "../../client/cluster/faults.js";
+import { type Address, CliError, type KafkaClient, type Reach, Retriable } from "../../client/cluster/kafka-client.js";
+import { isQuorumDown, lastingPresence } from "./presence.js";
+import { askQuorum } from "../../client/cluster/quorum.js";
+import { setVoters } from "../voters/set-voters.js";
+import { status } from "../cluster/status.js";
+import { NO_CLUSTER_YET } from "../../platform/world/missing-nodes.js";
+import { named } from "../../platform/format/text.js";
+import type { CommandResult } from "../common/result.js";
+import { checkDroppedFolders, type WantedFolders } from "./dropped-folders.js";
+import { raiseInternalFactors } from "./replication-factor.js";
+
+export interface ScaleOptions extends TargetNodes {
+  /** Bytes per second for partitions that move; null: no limit. */
+  readonly throttle: number | null;
+  /** For nodes that start, and for the cluster to become healthy; moving data has no limit. */
+  readonly waitMs: number;
+  /** Continue even if the cluster does not tolerate the change. */
+  readonly force: boolean;
+  /** Pods are made from the same revision after the change, so as far as the caller knows none is replaced. */
+  readonly isSameRevision?: boolean;
+  /** Health endpoints of the voters after the change; none where they are unknown. */
+  readonly votersAt?: readonly Address[];
+  /** Brokers whose folders after the change are unknown are left out. */
+  readonly folders?: WantedFolders;
+  readonly note: (text: string) => void;
+}
+
+const LOOK_MS = 1_000;
+/** In these releases a StatefulSet does not replace a broken pod, unless it is the last one that is still old. */
+const STUCK_POD =
+  "If Kubernetes leaves broken pods as they are, as releases 1.35.0 to 1.35.3 do, delete them one by one, the last of the set first: kubectl delete pod NAME";
+/** A node that lost its disk reports this too, until it reaches the others. */
+const UNFOUNDED_MS = 10_000;
+/** How long to wait for a cluster that the change does not touch. */
+const SAME_REVISION_MS = 10_000;
+/** The least time for each step, even if earlier ones used up the deadline. */
+const STEP_MS = 20_000;
+
+/** @param at addresses of its brokers, or one name for all of them */
+export async function scale(
+  reach: Reach,
+  connect: () => Promise<KafkaClient>,
+  at: readonly Address[],
+  when: "before" | "after",
+  options: ScaleOptions,
+): Promise<CommandResult> {
+  const where = at.map(({ host }) => host).join(", ");
+  const presence = when === "before" ? await lastingPresence(reach, at) : "there";
+  if (presence === "absent") return { text: `${where} does not exist yet: nothing to do`, data: { presence } };
+  if (presence === "down") {
+    options.note(STUCK_POD);
+    const text = `nothing listens at ${where}: the cluster is down, and this change may bring it back`;
+    return { text, data: { presence } };
+  }
+  const run = async <T>(deadline: Deadline, work: (cluster: ClusterClient) => Promise<T>): Promise<T> => {
+    const client = await deadline.until(async () => {
+      const found = await answered(connect(), Retriable);
+      return found === null ? { waits: `no broker answers at ${where}` } : { done: found };
+    });
+    return withClusterClient(client, work, at).finally(() => client.close());
+  };
+  if (when === "before" && options.isSameRevision === true) {
+    // A plain `kubectl apply` runs this command beside the change itself: the revision is the same already, though nodes are leaving.
+    const found = run(new Deadline(reach, { ...options, waitMs: SAME_REVISION_MS }), async (cluster) => [
+      ...leavingBrokers(await cluster.run(brokersNow), options),
+      ...(await cluster.run(votersNow)).filter((id) => !options.voters.includes(id)),
+    ]);
+    const leaving = (await answered(found)) ?? []; // if the cluster does not answer, nothing is known to leave
+    if (leaving.length === 0) return { text: "this change touches no node: nothing to do", data: { unchanged: true } };
+  }
+  const deadline = new Deadline(reach, options);
+  return run(deadline, (cluster) => (when === "before" ? before : after)(cluster, options, deadline));
+}
+
+/** Brokers that are not listed, those added by hand too. */
+function leavingBrokers(known: readonly ListedBroker[], { brokers }: TargetNodes): readonly number[] {
+  return known.filter((one) => !brokers.includes(one.id) && one.state !== "unregistered").map((one) => one.id);
+}
+
+async function before(cluster: ClusterClient, options: ScaleOptions, deadline: Deadline): Promise<CommandResult> {
+  const { note, throttle } = options;
+  if (!options.force && (await awaitHealth(cluster, options, deadline)) === "down") {
+    const text = "there is no cluster yet, or too few of its voters run for a quorum: this change may bring it up";
+    return { text, data: { presence: "down" } };
+  }
+  const brokers = await cluster.run(brokersNow);
+  const leaving = leavingBrokers(brokers, options);
+  await uncordonListed(cluster, brokers, options);
+  if (leaving.length > 0) await cluster.run((client) => drainBrokers(client, leaving, { throttle, note }));
+  // After the drain, which may put a replica into such a folder.
+  if (!options.force && options.folders !== undefined) await checkDroppedFolders(cluster, options.folders);
+  const voters = await cluster.run(votersNow);
+  const left = voters.filter((id) => options.voters.includes(id));
+  const removed = voters.filter((id) => !left.includes(id));
+  if (left.length === 0)
+    throw new CliError(
+      `none of the voters ${voters.join(", ")} would remain: keep at least one, and replace the others first`,
+    );
+  if (removed.length > 0)
+    await cluster.run((client) =>
+      setVoters(client, left, { waitMs: leaving.length === 0 ? deadline.leftMs : options.waitMs, note }),
+    );
+  const gone = [
+    ...(leaving.length === 0 ? [] : [`${counted(leaving.length, "broker")} (${leaving.join(", ")}) drained`]),
+    ...(removed.length === 0 ? [] : [`${named("voter", removed)} removed`]),
+  ];
+  const text = `ready for the change: ${gone.join("; ") || "no node leaves"}`;
+  return { text, data: { drained: leaving, votersRemoved: removed } };
+}
+
+async function after(cluster: ClusterClient, options: ScaleOptions, deadline: Deadline): Promise<CommandResult> {
+  const { note, throttle, voters } = options;
+  const brokers = await deadline.until(async () => {
+    const found = await cluster.run(brokersNow);
+    const missing = options.brokers.filter((id) => !found.some((one) => one.id === id && isMember(one)));
+    return missing.length === 0
+      ? { done: found }
+      : { waits: `waiting for ${counted(missing.length, "broker")}: ${missing.join(", ")}` };
+  });
+  await cluster.run((client) => setVoters(client, voters, { waitMs: deadline.leftMs, note }));
+  await uncordonListed(cluster, brokers, options);
+  const unregistered: number[] = [];
+  for (const id of leavingBrokers(brokers, options)) if (await unregister(cluster, id, deadline)) unregistered.push(id);
+  const { widened, thin, notes } = await raiseInternalFactors(cluster, { throttle, note });
+  const text = `${counted(voters.length, "voter")}, ${counted(options.brokers.length, "broker")}${unregistered.length === 0 ? "" : `; unregistered: ${unregistered.join(", ")}`}`;
+  return {
+    text: [text, ...notes.map((one) => `note: ${one}`)].join("\n"),
+    data: { voters, brokers: options.brokers, forgotten: unregistered, widened, thin },
+  };
+}
+
+/** True for a broker that is up, or is only down for now. A drained one that is down has yet to start. */
+function isMember({ state, cordoned }: ListedBroker): boolean {
+  return state === "up" || (state === "down" && !cordoned);
+}
+
+/** Lets brokers that were drained and stay, or are back, get new replicas again. */
+async function uncordonListed(
+  cluster: ClusterClient,
+  brokers: readonly ListedBroker[],
+  { brokers: wanted, note }: ScaleOptions,
+): Promise<void> {
+  const cordoned = brokers.filter((one) => one.cordoned && wanted.includes(one.id)).map((one) => one.id);
+  if (cordoned.length === 0) return;
+  note(
+    `${counted(cordoned.length, "broker")} (${cordoned.join(", ")}) ${cordoned.length === 1 ? "was" : "were"} drained before and ${cordoned.length === 1 ? "gets" : "get"} new replicas again`,
+  );
+  await cluster.run((client) => uncordon(client, cordoned));
+}
+
+/** @returns false where it stays registered, because it runs or has replicas */
+async function unregister(cluster: ClusterClient, id: number, deadline: Deadline): Promise<boolean> {
+  const { note } = deadline.options;
+  const now = async () => (await cluster.run(brokersNow)).find((one) => one.id === id);
+  const replicas = (await now())?.replicas ?? 0;
+  if (replicas > 0) {
+    note(
+      `broker ${id} is not listed but still has ${counted(replicas, "replica")}: start it again, or move them with "kontiki brokers drain ${id}"`,
+    );
+    return false;
+  }
+  const stopped = deadline.until(async () =>
+    (await now())?.state === "down" ? { done: true } : { waits: `waiting for broker ${id} to stop` },
+  );
+  if ((await answered(stopped, DeadlineExceeded)) === null) {
+    note(`broker ${id} is not listed and has no replicas, but still runs`);
+    return false;
+  }
+  await cluster.run((client) => unregisterBroker(client, id));
+  return true;
+}
+
+async function brokersNow(client: KafkaClient): Promise<readonly ListedBroker[]> {
+  return (await listBrokers(client)).data as readonly ListedBroker[];
+}
+
+async function votersNow(client: KafkaClient): Promise<readonly number[]> {
+  const answer = await askQuorum(client);
+  if (answer.kind === "undescribed") throw new CliError(answer.why);
+  if (answer.kind === "leaderless") throw new Retriable(answer.why);
+  return answer.quorum.currentVoters.map((one) => one.replicaId);
+}
+
+/** Waits, since a node is missing for a moment whenever a pod is replaced. */
+async function awaitHealth(cluster: ClusterClient, options: ScaleOptions, deadline: Deadline): Promise<"up" | "down"> {
+  let problems: readonly string[] = [];
+  let unfoundedMs: number | null = null;
+  const found = deadline.until<"up" | "down">(async () => {
+    const health = (await cluster.run(status)).data as Health;
+    ({ problems } = health);
+    if (allowsRollingRestart(health, options)) {
+      if (problems.length > 0)
+        options.note(
+          `${problems.join("; ")}: this change may repair it, since no other node is replaced before that one is ready\n${STUCK_POD}`,
+        );
+      return { done: "up" };
+    }
+    const nowMs = deadline.reach.clock.nowMs();
+    unfoundedMs = problems.some((one) => one.includes(NO_CLUSTER_YET)) ? (unfoundedMs ?? nowMs) : null;
+    const isUnfounded = unfoundedMs !== null && nowMs - unfoundedMs >= UNFOUNDED_MS;
+    if (isUnfounded || (health.quorum === null && (await isQuorumDown(deadline.reach, options.votersAt ?? [])))) {
+      options.note(STUCK_POD);
+      return { done: "down" };
+    }
+    return { waits: `waiting for the cluster to be healthy: ${problems.join("; ")}` };
+  });
+  const state = await answered(found, DeadlineExceeded);
+  if (state !== null) return state;
+  throw new CliError(
+    `the cluster is not healthy enough for this change: ${problems.join("; ")}\n  nothing was changed; repair it first ("kontiki status" shows more), or continue anyway with --force (with Helm --no-hooks, but never when nodes are removed)`,
+  );
+}
+
+class DeadlineExceeded extends CliError {}
+
+type Attempt<T> = { readonly done: T } | { readonly waits: string };
+
+/** One deadline for all steps of a command. */
+class Deadline {
+  readonly #untilMs: number;
+
+  constructor(
+    readonly reach: Reach,
+    readonly options: Pick<ScaleOptions, "waitMs" | "note">,
+  ) {
+    this.#untilMs = reach.clock.nowMs() + options.waitMs;
+  }
+
+  get leftMs(): number {
+    return Math.max(Math.min(STEP_MS, this.options.waitMs), this.#untilMs - this.reach.clock.nowMs());
+  }
+
+  /** Notes what it waits for, whenever that changes. */
+  async until<T>(find: () => Promise<Attempt<T>>): Promise<T> {
+    const { clock } = this.reach;
+    const startedMs = clock.nowMs();
+    const untilMs = startedMs + this.leftMs;
+    for (let shown = ""; ;) {
+      const found = await find();
+      if ("done" in found) return found.done;
+      const what = found.waits.replace(/\d+ seconds?/g, ""); // the duration alone is no change
+      if (what !== shown) this.options.note(found.waits);
+      shown = what;
+      if (clock.nowMs() >= untilMs)
+        throw new DeadlineExceeded(
+          `${found.waits} for ${Math.round((clock.nowMs() - startedMs) / 1_000)} s now; run the command again to continue`,
+        );
+      await clock.sleep(LOOK_MS);
+    }
+  }
+}

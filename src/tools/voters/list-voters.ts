@@ -1,0 +1,31 @@
+/** `kontiki voters list`: voters and learners, the state of each, and what to do about it. */
+import { table } from "../../platform/base/table.js";
+import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import { waitForElection } from "../../client/cluster/quorum.js";
+import { type CommandResult, UNHEALTHY } from "../common/result.js";
+import { activityText, describeMembers, summarize, tolerableFailures } from "./members.js";
+
+/** The exit code is 2 where the quorum has no leader or a voter is not in step, as for `kontiki status`. */
+export async function listVoters(client: KafkaClient, note: (text: string) => void): Promise<CommandResult> {
+  const answer = await waitForElection(client, note);
+  if (answer.kind === "undescribed") throw new CliError(answer.why);
+  if (answer.kind === "leaderless") {
+    const last = 'if a majority of the voters is lost for good, "kontiki quorum recover --help" is the last resort';
+    const data = { leader: null, members: [], goingOn: [answer.why] };
+    return { text: `${answer.why}\n${last}`, data, exitCode: UNHEALTHY };
+  }
+  const { members, ...quorum } = describeMembers(answer.quorum);
+  const summary = summarize(members);
+  const rows = members.map((one) => {
+    return [one.id, one.role, one.state === "gone" ? "-" : one.lag, activityText(one, members)];
+  });
+  const text = [
+    `quorum: leader ${quorum.leader}, term ${quorum.term}, committed ${quorum.committed}`,
+    table(["NODE", "ROLE", "LAG", "DOES"], rows),
+    "",
+    ...summary,
+  ].join("\n");
+  const isHealthy = members.every((one) => one.role === "learner" || one.state === "in-step");
+  const data = { ...quorum, spare: tolerableFailures(members), members, goingOn: summary };
+  return { text, data, exitCode: isHealthy ? 0 : UNHEALTHY };
+}

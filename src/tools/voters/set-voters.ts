@@ -1,0 +1,186 @@
+/**
+ * `kontiki voters set`: makes exactly these nodes the voters, one change at a time, so that the quorum is healthy after each. First it adds the missing ones, as they
+ * start and catch up; then it removes the others, the leader last, after it has handed over. Each run starts from the state of the quorum, so it can be repeated at any point.
+ */
+import { uuid } from "../../platform/base/ids.js";
+import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import { refusalOf } from "../../client/cluster/missing-right.js";
+import { askQuorum, type QuorumAnswer } from "../../client/cluster/quorum.js";
+import type { CommandResult } from "../common/result.js";
+import { listenersOf, requestRemoval, requestVoter } from "./change-voters.js";
+import { describeMembers, entries, type QuorumMember, summarize } from "./members.js";
+
+interface SetVotersOptions {
+  /** For nodes that are starting, and for voters that have to catch up before others are removed. */
+  readonly waitMs: number;
+  /** Called when the next step changes. */
+  readonly note: (text: string) => void;
+}
+
+type VoterStep =
+  | { readonly do: "add" | "remove" | "forget"; readonly member: QuorumMember }
+  /** `why`: the node that it waits for, and its state. */
+  | { readonly do: "wait"; readonly why: string }
+  | { readonly do: "done" };
+
+/** The controller removes a learner only after so much silence. */
+const GONE_MS = 10_000;
+/** A learner that was just stopped is not mistaken for one that runs. */
+const LEAVING_MS = 1_500;
+const LOOK_MS = 500;
+const ADD_MS = 10_000;
+
+/** @param forgotten directories of learners that this command has removed: one that is listed again is running */
+export function nextVoterStep(
+  members: readonly QuorumMember[],
+  wanted: readonly number[],
+  forgotten: ReadonlySet<string> = new Set(),
+): VoterStep {
+  const voters = members.filter((one) => one.role !== "learner");
+  const learners = members.filter((one) => one.role === "learner");
+  const missing = wanted.filter((id) => !voters.some((one) => one.id === id));
+  const ready = learners.find((one) => missing.includes(one.id) && one.state === "in-step");
+  if (ready !== undefined) return { do: "add", member: ready };
+  if (missing.length > 0) {
+    const whys = missing.map((id) => {
+      const learner = learners.find((one) => one.id === id && one.state !== "gone");
+      return learner === undefined
+        ? `node ${id}, which does not follow the quorum yet`
+        : `node ${id}, which is ${entries(learner.lag)} behind`;
+    });
+    return { do: "wait", why: whys.join(", and ") };
+  }
+  const others = voters.filter((one) => !wanted.includes(one.id));
+  const late = voters.filter((one) => wanted.includes(one.id) && one.state !== "in-step");
+  if (others.length > 0 && late.length > 0) {
+    const whys = late.map(({ id, state }) => {
+      return `voter ${id}, which is ${state === "gone" ? "gone" : "behind"}: no voter is removed before it has caught up`;
+    });
+    return { do: "wait", why: whys.join(", and ") };
+  }
+  const last = [...others].sort((a, b) => Number(a.role === "leader") - Number(b.role === "leader") || b.id - a.id)[0];
+  if (last !== undefined) return { do: "remove", member: last };
+  const leaving = learners.filter(
+    (one) => !wanted.includes(one.id) && (one.silentMs ?? Infinity) > LEAVING_MS && !forgotten.has(one.directory),
+  );
+  const gone = leaving.find((one) => (one.silentMs ?? Infinity) > GONE_MS + LOOK_MS);
+  if (gone !== undefined) return { do: "forget", member: gone };
+  return leaving.length > 0 ? { do: "wait", why: "nodes that have just stopped, to remove them" } : { do: "done" };
+}
+
+/** What an administrator can do about nodes that are missing. */
+export function adviceFor(members: readonly QuorumMember[], wanted: readonly number[]): string {
+  const gone = wanted.filter((id) => members.some((one) => one.id === id && one.state === "gone"));
+  const unknown = wanted.filter((id) => !members.some((one) => one.id === id));
+  return [
+    gone.length === 0 ? "" : `. Start node ${gone.join(" and ")} again, or leave it out`,
+    unknown.length === 0
+      ? ""
+      : `. Start node ${unknown.join(" and ")} with all nodes in controller.quorum.voters; where the others were started without it, "kontiki voters add ${unknown[0]} --at host:port --directory ID" names where its controller listens, and the directory.id in its quorum/meta.properties`,
+  ].join("");
+}
+
+/** Errors that may pass: the quorum is described again. */
+const PASSING: ReadonlySet<ErrorName> = new Set<ErrorName>([
+  "NONE",
+  "REQUEST_TIMED_OUT",
+  "DUPLICATE_VOTER",
+  "VOTER_NOT_FOUND",
+  "NOT_CONTROLLER",
+]);
+
+/** @throws CliError when the time is over; changes so far stay, and the next run continues from there */
+export async function setVoters(
+  client: KafkaClient,
+  ids: readonly number[],
+  options: SetVotersOptions,
+): Promise<CommandResult> {
+  const { brokers } = await client.metadata([]); // the first one may be about to stop
+  return withClusterClient(client, (cluster) => changeVoters(cluster, ids, options), brokers);
+}
+
+async function changeVoters(
+  cluster: ClusterClient,
+  ids: readonly number[],
+  { waitMs, note }: SetVotersOptions,
+): Promise<CommandResult> {
+  const { clock } = cluster;
+  const begunMs = clock.nowMs();
+  const untilMs = begunMs + waitMs;
+  const wanted = [...new Set(ids)].sort((a, b) => a - b);
+  if (wanted.length === 0) throw new CliError("a quorum needs at least one voter");
+  const forgotten = new Set<string>();
+  let shownStep = "";
+  const show = (text: string) => {
+    if (text !== shownStep) note(text);
+    shownStep = text;
+  };
+  for (;;) {
+    const answer = await cluster.run(askQuorum, untilMs - clock.nowMs());
+    if (answer.kind === "undescribed") throw new CliError(answer.why);
+    const members = answer.kind === "led" ? describeMembers(answer.quorum).members : [];
+    const step: VoterStep =
+      answer.kind === "led" ? nextVoterStep(members, wanted, forgotten) : { do: "wait", why: answer.why };
+    if (step.do === "done") {
+      const others = members.some(
+        ({ id, role, state }) => role === "learner" && !wanted.includes(id) && state !== "gone",
+      );
+      if (!others || clock.nowMs() - begunMs > 2 * LEAVING_MS) return resultOf(members, wanted);
+      await clock.sleep(LOOK_MS); // a node that was just stopped looks as if it ran
+      continue;
+    }
+    if (clock.nowMs() >= untilMs) {
+      const votes = members.filter((one) => one.role !== "learner").map((one) => one.id);
+      throw new CliError(
+        `${step.do === "wait" ? `still waiting for ${step.why}${adviceFor(members, wanted)}` : "there was not enough time"}. ${votes.length > 0 ? `The voters are now ${votes.join(", ")}. ` : ""}Run the same command again to continue`,
+      );
+    }
+    if (step.do === "wait") {
+      show(answer.kind === "led" ? `waiting for ${step.why}${adviceFor(members, wanted)}` : step.why);
+      await clock.sleep(LOOK_MS);
+      continue;
+    }
+    show(
+      step.do === "add"
+        ? `adding voter ${step.member.id}`
+        : step.do === "forget"
+          ? `removing node ${step.member.id}, which has stopped`
+          : `removing voter ${step.member.id}${step.member.role === "leader" ? ", which hands over leadership first" : ""}`,
+    );
+    if (step.do === "forget") forgotten.add(step.member.directory);
+    const changed = await cluster.run((at) => change(at, step.do, step.member, answer), untilMs - clock.nowMs());
+    if (!PASSING.has(errorName(changed.errorCode))) throw refusalOf(`node ${step.member.id}`, changed);
+    if (changed.errorCode !== 0) {
+      if (changed.errorMessage !== null) show(changed.errorMessage);
+      await clock.sleep(LOOK_MS);
+    }
+  }
+}
+
+function change(
+  client: KafkaClient,
+  what: "add" | "remove" | "forget",
+  { id, directory }: QuorumMember,
+  answer: QuorumAnswer,
+): Promise<{ readonly errorCode: number; readonly errorMessage: string | null }> {
+  if (what !== "add") return requestRemoval(client, id, uuid(directory));
+  const listeners = answer.kind === "led" ? listenersOf(answer, id) : [];
+  return requestVoter(client, { id, directory: uuid(directory), listeners, timeoutMs: ADD_MS });
+}
+
+function resultOf(members: readonly QuorumMember[], wanted: readonly number[]): CommandResult {
+  const even =
+    wanted.length % 2 === 0
+      ? `; they tolerate no more failures than ${wanted.length - 1}: an odd number is better`
+      : "";
+  const away = summarize(members).slice(1);
+  return {
+    text: [
+      `${wanted.length === 1 ? `node ${wanted[0]} votes` : `nodes ${wanted.join(", ")} vote`}${even}`,
+      ...away.map((text) => `note: ${text}`),
+    ].join("\n"),
+    data: { voters: wanted, members },
+  };
+}

@@ -1,0 +1,187 @@
+/** Time that moves when the test says so, in Worlds from a seed, and a partition whose high watermark and leaders the test decides. */
+import { epoch, offset, type Offset } from "../../../src/platform/base/ids.js";
+import { OFFSETS_TOPIC } from "../../../src/broker/groups/offsets-topic.js";
+import { Producers } from "../../../src/broker/log/producers/producer-state.js";
+import { LogError } from "../../../src/broker/log/partition-log.js";
+import { readMarker } from "../../../src/broker/log/producers/transactions.js";
+import type { ErrorName } from "../../../src/protocol/wire/errors.js";
+import { readBatchHeader, stampBase } from "../../../src/protocol/records/batch.js";
+import { buildMarker } from "../../../src/protocol/records/control.js";
+import type { LeaderLog, LeaderLogAppend } from "../../../src/broker/replication/replicas.js";
+import type { TransactionVerifier } from "../../../src/broker/replication/transaction-verifier.js";
+import { Simulation } from "../../../src/testing/sim-host/simulation.js";
+import type { SimWorld } from "../../../src/testing/sim-host/world.js";
+import type { Clock } from "../../../src/platform/world/clock.js";
+
+/** More than a chain of yields takes, and less than anything that a coordinator waits for. */
+const MOMENT_MS = 1;
+
+export class SimTime {
+  readonly simulation = new Simulation({ seed: "groups", text: true, logLevel: "warn" });
+  #processes = 0;
+
+  /** Everything that can happen without waiting. */
+  async settle(): Promise<void> {
+    await this.advance(0);
+  }
+
+  async advance(ms: number): Promise<void> {
+    await this.simulation.run(this.simulation.nowMs + ms + MOMENT_MS);
+  }
+
+  /** A World of a new process. Those before it live on, so that a broker that was replaced can still speak. */
+  world(): SimWorld {
+    return this.simulation.machine(`broker ${++this.#processes}`).start().world({ role: "broker" });
+  }
+}
+
+/** What outlives coordinators: batches, and how far they are committed. */
+export class Partition {
+  readonly batches: { readonly base: number; readonly last: number; readonly bytes: Uint8Array }[] = [];
+  highWatermark = 0;
+  epoch = 0;
+  /** Appends are refused with it. */
+  refuse: ErrorName | null = null;
+  /** What is not committed has not reached the file either: it cannot be read. */
+  unwritten = false;
+  /** The disk has changed what it holds. */
+  damaged = false;
+  /** Commits at once, or waits for `commit()`. */
+  auto = true;
+  /** The coordinator of transactions. */
+  verifier: TransactionVerifier = { verify: () => Promise.resolve("NONE") };
+  #producers = new Producers();
+  #leadership: {
+    readonly waits: { readonly end: number; readonly done: (committed: boolean) => void }[];
+    leading: boolean;
+  } | null = null;
+
+  constructor(readonly clock: Clock) {}
+
+  get end(): number {
+    return (this.batches.at(-1)?.last ?? -1) + 1;
+  }
+
+  commit(upTo = this.end): void {
+    this.highWatermark = Math.max(this.highWatermark, upTo);
+    const leadership = this.#leadership;
+    if (leadership === null) return;
+    for (const wait of leadership.waits.splice(0)) {
+      if (wait.end <= this.highWatermark) wait.done(true);
+      else leadership.waits.push(wait);
+    }
+  }
+
+  /** The log has waited for its followers for a day. */
+  tireOfWaiting(): void {
+    for (const wait of this.#leadership?.waits.splice(0) ?? []) wait.done(false);
+  }
+
+  endLeadership(): void {
+    const leadership = this.#leadership;
+    this.#leadership = null;
+    if (leadership === null) return;
+    leadership.leading = false;
+    for (const wait of leadership.waits.splice(0)) wait.done(false);
+  }
+
+  /** Uncommitted batches from this offset on are lost in the change of leaders. */
+  lose(from: number): void {
+    const at = Math.max(from, this.highWatermark);
+    while ((this.batches.at(-1)?.last ?? -1) >= at) this.batches.pop();
+  }
+
+  /** Appends whatever it is given. */
+  take(batch: Uint8Array): { readonly base: number; readonly last: number } {
+    const base = this.end;
+    stampBase(batch, 0, { offset: base, epoch: this.epoch });
+    const last = base + readBatchHeader(batch).lastOffsetDelta;
+    this.batches.push({ base, last, bytes: batch });
+    this.#apply(batch);
+    return { base, last };
+  }
+
+  #apply(batch: Uint8Array): void {
+    const header = readBatchHeader(batch);
+    this.#producers.apply(header, header.control ? readMarker(batch, 0, batch.length) : null, 0);
+  }
+
+  beginLeadership(): LeaderLog {
+    this.endLeadership();
+    this.#producers = new Producers();
+    for (const { bytes } of this.batches) this.#apply(bytes);
+    const leadership = { waits: [] as { end: number; done: (committed: boolean) => void }[], leading: true };
+    this.#leadership = leadership;
+    const number = ++this.epoch;
+    const partition = this;
+    const append = (batch: Uint8Array, committed: (end: Offset) => Promise<boolean>): LeaderLogAppend => {
+      const { base, last } = partition.take(batch);
+      if (partition.auto) partition.clock.soon(() => leadership.leading && partition.commit(last + 1));
+      return { ok: true, base: offset(base), last: offset(last), committed: committed(offset(last + 1)) };
+    };
+    const refusal = (): ErrorName | null => (leadership.leading ? partition.refuse : "NOT_LEADER_OR_FOLLOWER");
+    if (this.auto) this.clock.soon(() => leadership.leading && this.commit());
+    return {
+      epoch: epoch(number),
+      start: offset(partition.batches[0]?.base ?? 0),
+      get end() {
+        return offset(partition.end);
+      },
+      get highWatermark() {
+        return offset(partition.highWatermark);
+      },
+      get leading() {
+        return leadership.leading;
+      },
+      raiseStart(to: Offset) {
+        while ((partition.batches[0]?.last ?? Infinity) < to && partition.batches.length > 1) partition.batches.shift();
+        return Promise.resolve();
+      },
+      read(from: Offset, maxBytes: number) {
+        if (partition.damaged) return Promise.reject(new LogError("corrupt-batch", "damaged", from));
+        const parts: Uint8Array[] = [];
+        let next: number = from;
+        let bytes = 0;
+        for (const batch of partition.batches) {
+          if (batch.last < from) continue;
+          if (partition.unwritten && batch.last >= partition.highWatermark) break;
+          if (bytes > 0 && bytes + batch.bytes.length > maxBytes) break;
+          parts.push(Buffer.from(batch.bytes));
+          bytes += batch.bytes.length;
+          next = batch.last + 1;
+        }
+        return Promise.resolve({ parts, next: offset(next), release: () => parts.forEach((part) => part.fill(0xee)) });
+      },
+      committed(end: Offset) {
+        if (!leadership.leading || partition.highWatermark >= end) return Promise.resolve(leadership.leading);
+        return new Promise((done) => leadership.waits.push({ end, done }));
+      },
+      append(batch, guard = null) {
+        const error = refusal();
+        if (error !== null) return { ok: false, error };
+        const verdict = partition.#producers.judge(readBatchHeader(batch), {
+          origin: "coordinator",
+          guard,
+          refused: null,
+        });
+        if (verdict.kind === "refused") return { ok: false, error: verdict.error };
+        return append(batch, (end) => this.committed(end));
+      },
+      appendEnd(end) {
+        const error = refusal();
+        if (error !== null) return { ok: false, error };
+        const verdict = partition.#producers.judgeEnd(end);
+        if (verdict.kind === "refused") return { ok: false, error: verdict.error };
+        return append(buildMarker(end, 0), (to) => this.committed(to));
+      },
+      async verify(producer, { add }) {
+        const { producerId, producerEpoch } = producer;
+        const producers = partition.#producers;
+        if (producers.isInTransaction(producerId, producerEpoch)) return { ok: true, value: null };
+        const guard = producers.guards.begin({ producerId, producerEpoch, epochRises: add }, 0);
+        const error = await partition.verifier.verify(producer, { topic: OFFSETS_TOPIC, partition: 0 }, { add });
+        return error === "NONE" ? { ok: true, value: guard } : { ok: false, error };
+      },
+    };
+  }
+}

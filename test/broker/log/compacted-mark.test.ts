@@ -1,0 +1,76 @@
+/** The mark that allows gaps covers the batches that a follower has copied from a compacted log, however its process ends. */
+import { expect, test } from "vitest";
+import { epoch, nodeId, offset } from "../../../src/platform/base/ids.js";
+import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
+import { Simulation } from "../../../src/testing/sim-host/simulation.js";
+import { emptyBatch, NOW, openLog } from "./world.js";
+
+const WITH_GAP = Buffer.concat([emptyBatch({ base: 0 }), emptyBatch({ base: 5 })]);
+
+test.each(["a kill", "a failed sync"])(
+  "after %s, batches with gaps that become durable outlive a power loss",
+  async (end) => {
+    const sim = new Simulation({ seed: 1 });
+    const machine = sim.machine("n1", { disk: { syncMs: 100 } });
+    const start = async () => {
+      const world = machine.start().world({ role: "broker" });
+      const log = await openLog(await openLogDirectory(world, { path: "/data", nodeId: nodeId(1), clusterId: "c" }));
+      const fetch = () => {
+        if (log.end === 0)
+          log.appendAsFollower(WITH_GAP, { fetchEpoch: epoch(1), nowMs: NOW, highWatermark: offset(6) });
+        log.requestSync();
+      };
+      return { log, fetch };
+    };
+    const pass = (ms: number) => sim.run(sim.nowMs + ms);
+
+    const first = await sim.drive(start);
+    if (end === "a failed sync") machine.disk.fault({ syncs: "fail-once" });
+    sim.at(sim.nowMs, first.fetch);
+    await pass(end === "a kill" ? 1 : 2_000);
+    expect([first.log.writtenEnd, first.log.durableEnd]).toEqual([6, 0]);
+    machine.crash();
+
+    const second = await sim.drive(start);
+    sim.at(sim.nowMs, second.fetch);
+    await pass(2_000); // less than the time between checkpoints
+    expect(second.log.durableEnd).toBe(6);
+    machine.powerLoss("none");
+    machine.powerOn();
+    expect((await sim.drive(start)).log.durableEnd).toBe(6);
+  },
+);
+
+/** A follower copies these batches from a leader whose high watermark is 1, and syncs them. */
+async function copied(batches: Uint8Array) {
+  const sim = new Simulation({ seed: 1 });
+  const machine = sim.machine("n1");
+  const start = async () => {
+    const world = machine.start().world({ role: "broker" });
+    return openLog(await openLogDirectory(world, { path: "/data", nodeId: nodeId(1), clusterId: "c" }));
+  };
+  const log = await sim.drive(start);
+  sim.at(sim.nowMs, () => {
+    log.appendAsFollower(batches, { fetchEpoch: epoch(1), nowMs: NOW, highWatermark: offset(1) });
+    log.requestSync();
+  });
+  await sim.run(sim.nowMs + 2_000); // less than the time between checkpoints
+  return { sim, machine, start, log };
+}
+
+test("a gap above the high watermark of a restarted leader outlives a power loss", async () => {
+  const { sim, machine, start, log } = await copied(WITH_GAP);
+  expect(log.durableEnd).toBe(6);
+  machine.powerLoss("none");
+  machine.powerOn();
+  expect((await sim.drive(start)).durableEnd).toBe(6);
+});
+
+test.each([
+  { after: "a gap", base: 5 },
+  { after: "a batch without records", base: 1 },
+])("an uncommitted batch after $after is truncated alone", async ({ base }) => {
+  const { sim, log } = await copied(Buffer.concat([emptyBatch({ base: 0 }), emptyBatch({ base })]));
+  await sim.drive(() => log.truncateTo(offset(base)));
+  expect(log.end).toBeGreaterThan(0);
+});

@@ -1,0 +1,58 @@
+/** Opening a log while the process can open no file more: it is tried again, and must then be as good as if nothing had been in the way. */
+import { expect, test } from "vitest";
+import { DiskFault } from "../../../src/platform/world/disk.js";
+import { MemoryDisk } from "./memory-disk.js";
+import { Incarnation, append, openLog, synced } from "./world.js";
+
+/** No descriptor for the next such file. */
+function refuseOnce({ view }: Incarnation, which: RegExp): void {
+  const open = view.open.bind(view);
+  let refused = false;
+  view.open = (path, options) => {
+    if (refused || !which.test(path)) return open(path, options);
+    refused = true;
+    throw new DiskFault("crowded", path, "EMFILE");
+  };
+}
+
+test("a new log that had to wait for a file outlives a power loss", async () => {
+  const disk = new MemoryDisk();
+  const life = new Incarnation(disk);
+  const directory = await life.open();
+  refuseOnce(life, /\.log$/);
+  await expect(openLog(directory)).rejects.toMatchObject({ code: "crowded" });
+  const log = await openLog(directory);
+  append(log);
+  await synced(log);
+  life.kill();
+  disk.powerLoss(() => 0); // what is durable, and nothing else
+  const next = await openLog(await new Incarnation(disk).open());
+  expect([next.end, next.recovery.lostBelowDurable]).toEqual([1, false]);
+});
+
+test("nothing was lost of a log that is new, though its topic is non-durable and the machine went down before", async () => {
+  const disk = new MemoryDisk();
+  const before = new Incarnation(disk);
+  await before.open();
+  before.kill();
+  disk.powerLoss(() => 0);
+  const life = new Incarnation(disk);
+  const directory = await life.open();
+  refuseOnce(life, /\.log$/);
+  await expect(openLog(directory, {}, { durable: false })).rejects.toMatchObject({ code: "crowded" });
+  expect((await openLog(directory, {}, { durable: false })).recovery.lostBelowDurable).toBe(false);
+});
+
+test("a sync that fails at the start is told as what it is, though its mark finds no descriptor: tried again it would pass for done", async () => {
+  const disk = new MemoryDisk();
+  const before = new Incarnation(disk);
+  const log = await openLog(await before.open());
+  append(log);
+  await synced(log);
+  before.kill();
+  const life = new Incarnation(disk);
+  const directory = await life.open();
+  disk.failSyncs = true;
+  refuseOnce(life, /unsynced$/);
+  await expect(openLog(directory)).rejects.toMatchObject({ code: "failed" });
+});

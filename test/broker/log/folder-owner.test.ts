@@ -1,0 +1,107 @@
+/** Whose a node's folders are, as far as their names and meta.properties tell. */
+import { describe, expect, test } from "vitest";
+import { nodeId } from "../../../src/platform/base/ids.js";
+import {
+  CLEANED,
+  HIGH_WATERMARKS,
+  LOG_STARTS,
+  RECOVERY_POINTS,
+} from "../../../src/broker/log/directory/checkpoint-file.js";
+import { ownershipProblem, type FolderView, type NodeFolders } from "../../../src/broker/log/directory/folder-owner.js";
+import { goldenFile } from "../../golden.js";
+
+const ours = (cluster: string | null, node = 1) =>
+  `version=1\n${cluster === null ? "" : `cluster.id=${cluster}\n`}node.id=${node}\ndirectory.id=jGi-wmXSRt6fO2UxX6R8lw\n`;
+const folder = (path: string, names: readonly string[] = [], meta: string | null = null): FolderView => ({
+  path,
+  names: meta === null ? names : [...names, "meta.properties"],
+  meta,
+});
+const EMPTY = folder("/data");
+
+function folders(more: Partial<NodeFolders>): NodeFolders {
+  const data = more.data ?? EMPTY;
+  return { node: nodeId(1), data, metadata: data, above: [], quorum: folder("/data/quorum"), alone: true, ...more };
+}
+
+describe("a node starts", () => {
+  test.each<[string, Partial<NodeFolders>]>([
+    ["where there is nothing", {}],
+    ["on a new disk", { data: folder("/data", ["lost+found"]) }],
+    [
+      "where it was",
+      {
+        data: folder(
+          "/data",
+          ["quorum", "boot-id", "orders-0", RECOVERY_POINTS, HIGH_WATERMARKS, CLEANED, LOG_STARTS],
+          ours("a"),
+        ),
+        quorum: folder("/data/quorum", ["log"], ours("a")),
+      },
+    ],
+    [
+      "where it was, before it knew its cluster",
+      { data: folder("/data", ["quorum"], ours(null)), quorum: folder("/data/quorum", [], ours(null)) },
+    ],
+    [
+      "without its quorum's folder, which the others have too",
+      { data: folder("/data", ["orders-0"], ours("a")), alone: false },
+    ],
+    ["as a broker alone", { data: folder("/data", ["orders-0"], ours("a")), quorum: null, alone: false }],
+  ])("%s", (_, given) => expect(ownershipProblem(folders(given))).toBeNull());
+});
+
+describe("a node is refused, with both ids and what to do,", () => {
+  const kafkas = goldenFile("disk/broker/meta.properties").toString("utf8");
+  const [, cluster] = /^cluster\.id=(.+)$/m.exec(kafkas) ?? [];
+
+  test.each<[string, Partial<NodeFolders>, RegExp]>([
+    [
+      "in the folder of a Kafka broker",
+      { data: folder("/data", ["orders-0"], kafkas) },
+      new RegExp(
+        `^/data belongs to Apache Kafka \\(node 1 of cluster ${cluster}\\), and this is node 1 of Kontiki: .*log\\.dirs`,
+      ),
+    ],
+    [
+      "in that of an old one",
+      { data: folder("/data", ["orders-0"], "version=0\nbroker.id=4\ncluster.id=x\n") },
+      /Apache Kafka \(node 4 of cluster x\)/,
+    ],
+    [
+      "in that of a Kafka whose meta.properties is gone",
+      { data: folder("/data", ["__cluster_metadata-0", "orders-0"]) },
+      /Apache Kafka \(node unknown/,
+    ],
+    [
+      "below a folder of Kafka, which would take it for a partition",
+      { data: folder("/kafka/node-1"), above: [folder("/kafka", ["__cluster_metadata-0"], kafkas)] },
+      /^\/kafka belongs to Apache Kafka .* elsewhere with log\.dirs/,
+    ],
+    [
+      "with its metadata in Kafka's folder",
+      { metadata: folder("/meta", ["bootstrap.checkpoint"], kafkas) },
+      /^\/meta belongs to Apache Kafka/,
+    ],
+    [
+      "in another node's folder",
+      { data: folder("/data", [], ours("a", 7)), quorum: null },
+      /^\/data belongs to node 7, and this is node 1: .*log\.dirs/,
+    ],
+    [
+      "with another node's quorum",
+      { quorum: folder("/data/quorum", [], ours("a", 7)) },
+      /^\/data\/quorum belongs to node 7, and this is node 1/,
+    ],
+    [
+      "between two clusters",
+      { data: folder("/data", [], ours("a")), quorum: folder("/meta/quorum", [], ours("b")) },
+      /^\/data belongs to cluster a, and \/meta\/quorum to cluster b: /,
+    ],
+    [
+      "where it would found a second cluster",
+      { data: folder("/data", ["orders-0"], ours("a")) },
+      /^\/data belongs to cluster a, whose metadata is not in \/data\/quorum: /,
+    ],
+  ])("%s", (_, given, said) => expect(ownershipProblem(folders(given))).toMatch(said));
+});

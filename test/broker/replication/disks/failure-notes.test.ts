@@ -1,0 +1,23 @@
+import { expect, onTestFinished, test } from "vitest";
+import { nodeId } from "../../../../src/platform/base/ids.js";
+import { SYNC_FAILED } from "../../../../src/broker/log/files/file-names.js";
+import type { DirectorySlot } from "../../../../src/broker/replication/disks/directory-slot.js";
+import { noteFailure } from "../../../../src/broker/replication/disks/failure-notes.js";
+import { openLogDirectories } from "../../../../src/broker/replication/log-directories.js";
+import { hostMaking } from "../../../platform/host/making.js";
+
+test("at the next start a note on another disk marks the logs of the failed one, and no others", async () => {
+  const making = await hostMaking();
+  onTestFinished(() => making.end());
+  const world = await making.world({ disk: "d" });
+  const open = () => openLogDirectories(world, { paths: ["a", "b"], nodeId: nodeId(1), clusterId: null });
+  const before = await open();
+  await noteFailure(before, before.slots[1] as DirectorySlot);
+  await before.each((one) => one.close(-1n));
+  const logs = ["a/t-0", "b/t-1"];
+  for (const log of logs) await world.disk.makeDirectory(log);
+
+  const after = await open();
+  expect(await Promise.all(logs.map((log) => world.disk.exists(`${log}/${SYNC_FAILED}`)))).toEqual([false, true]);
+  await after.each((one) => one.close(-1n));
+});

@@ -1,0 +1,123 @@
+/** Disks below their reserve: who leads, who is in sync, and what producers get. */
+import { afterEach, expect, test } from "vitest";
+import { nodeId } from "../../../../src/platform/base/ids.js";
+import { DiskCluster } from "./stage.js";
+
+/** Of 1 GiB the reserve is 51 MiB: internal topics still have room. */
+const LITTLE = 30 * 2 ** 20;
+
+let stage: DiskCluster;
+afterEach(async () => {
+  expect(stage.faults).toEqual([]);
+  await stage.end();
+});
+
+async function leave(bytes: number, ...ids: readonly number[]): Promise<void> {
+  for (const id of ids) for (const path of ["/a", "/b"]) stage.volume(id, path).leaveFree(bytes);
+  if (bytes < Infinity) await Promise.all(ids.map((id) => stage.replicas(id).describeDirectories())); // an idle broker does not look
+}
+
+async function start(): Promise<void> {
+  stage = await DiskCluster.make(3);
+  await stage.create("t", 6, 3);
+  await stage.write();
+}
+
+/** The outcome of a produce request to the leader of t-0; both refusals come before the records are looked at. */
+async function refusal() {
+  const options = { acks: -1, timeoutMs: 1_000, transactionalId: null, internalTopics: false, zstd: true } as never;
+  const item = { ref: { topic: "t", partition: 0 }, records: null };
+  return (await stage.replicas(stage.leaderOf("t", 0) ?? -1).produce([item], options).done)[0];
+}
+
+test("a broker without room hands over and leaves the ISR; it takes no records until it has room, and then comes back", async () => {
+  await start();
+  await leave(LITTLE, 2);
+  await stage.until("it has left", () => stage.partitions().every((p) => p.leader !== 2 && !p.isr.includes(nodeId(2))));
+  const bytes = () => [...stage.replicas(2).held].reduce((sum, { log }) => sum + log.bytes, 0);
+  await stage.sim.sleep(100); // until it knows
+  const before = bytes();
+  await stage.write();
+  await stage.sim.sleep(2_000);
+  expect(bytes()).toBe(before);
+
+  await leave(Infinity, 2);
+  const since = stage.sim.nowMs;
+  await stage.inSync();
+  expect(stage.sim.nowMs - since).toBeLessThan(1_000);
+  await stage.expectAllRecords();
+});
+
+test("a follower without room still deletes what its leader deletes", async () => {
+  await start();
+  await leave(LITTLE, 2);
+  await stage.until("it has left", () => stage.withCondition(2, "full").length === 6);
+  await stage.write();
+  const leader = stage.replicas(stage.leaderOf("t", 0) ?? -1);
+  const outcome = await leader.deleteRecords({ topic: "t", partition: 0 }, { before: -1n, timeoutMs: 3_000 });
+  expect(outcome.error).toBe("NONE");
+  expect([...stage.replicas(2).held].find(({ partition }) => partition === 0)?.log.bytes).toBe(0);
+});
+
+test("when all are full, leaders stay where they are, records can be read, and producers are told why they wait", async () => {
+  await start();
+  await leave(LITTLE, 1, 2, 3);
+  await stage.until("all are full", () => [1, 2, 3].every((id) => stage.withCondition(id, "full").length === 6));
+  await stage.inSync();
+  await stage.sim.sleep(100);
+  const settled = stage.partitions();
+  await stage.sim.sleep(5_000);
+  expect(stage.partitions()).toEqual(settled);
+  expect(await refusal()).toMatchObject({
+    error: "KAFKA_STORAGE_ERROR",
+    message: expect.stringContaining(`the disk of broker ${settled[0]?.leader} is full`) as string,
+  });
+  await stage.expectAllRecords();
+
+  await leave(Infinity, 1, 2, 3);
+  const since = stage.sim.nowMs;
+  await stage.write();
+  expect(stage.sim.nowMs - since).toBeLessThan(1_000);
+  await stage.expectAllRecords();
+});
+
+test("full replicas come back into the ISR after a crash of all, so that everything can be read", async () => {
+  await start();
+  await leave(LITTLE, 1, 2, 3);
+  await stage.sim.sleep(1_000);
+  for (const id of [1, 2, 3]) stage.kill(id);
+  await stage.sim.sleep(10_000);
+  await stage.inSync();
+  await stage.expectAllRecords();
+});
+
+test("a leader with room refuses records while a follower that it needs has none", async () => {
+  await start();
+  const leader = stage.leaderOf("t", 0);
+  const followers = [1, 2, 3].filter((id) => id !== leader);
+  await leave(LITTLE, ...followers);
+  await stage.until("both are full", () => followers.every((id) => stage.withCondition(id, "full").length === 6));
+  await stage.sim.sleep(100);
+  const needed = stage.partitions()[0]?.isr.find((id) => id !== leader) ?? -1;
+  const message = expect.stringContaining(`the disk of broker ${needed} is full`) as string;
+  expect(await refusal()).toMatchObject({ error: "KAFKA_STORAGE_ERROR", message });
+
+  // A controller of an older build would never take the mark back.
+  Object.assign(stage.replicas(leader ?? -1).parts.coordination, { keepsConditions: false });
+  expect(await refusal()).toMatchObject({ error: "INVALID_RECORD" });
+});
+
+test("too few replicas are explained by the failed disks of the others", async () => {
+  await start();
+  const leader = stage.leaderOf("t", 0);
+  for (const id of [1, 2, 3].filter((one) => one !== leader)) {
+    stage.volume(id, stage.held(id, "/a").includes(0) ? "/a" : "/b").failed = true;
+    await stage.replicas(id).describeDirectories();
+  }
+  await stage.until("the leader is alone", () => stage.partitions()[0]?.isr.length === 1);
+  await stage.sim.sleep(100);
+  expect(await refusal()).toMatchObject({
+    error: "NOT_ENOUGH_REPLICAS",
+    message: expect.stringMatching(/min.insync.replicas is 2: a disk of broker \d has failed/) as string,
+  });
+});

@@ -1,0 +1,106 @@
+/** What a reader's fetch waits for (`minBytes`, KIP-74's limits). The waits are longer than the tests may take: only a reason ends them. */
+import { afterEach, expect, test } from "vitest";
+import { epoch, type Uuid } from "../../../src/platform/base/ids.js";
+import type { FetchOutcome } from "../../../src/broker/replication/replicas.js";
+import { emptyBatch } from "../log/world.js";
+import { HandCluster } from "./brokers.js";
+
+const MAX_BYTES = 10_000;
+const VALUE = "v".repeat(3_000);
+
+let cluster: HandCluster;
+afterEach(() => cluster.end());
+
+async function withBatches(count: number, settings: { readonly [name: string]: string } = {}): Promise<Uuid> {
+  cluster = await HandCluster.make([1]);
+  const id = cluster.topic("t", { replicas: [1], settings });
+  await cluster.until(() => cluster.state(1).role === "leader", "leads");
+  for (let i = 0; i < count; i++) expect((await cluster.produce(1, id, [VALUE])).error).toBe("NONE");
+  return id;
+}
+
+/** @returns bytes of each partition asked for */
+async function fetched(answer: Promise<FetchOutcome>): Promise<readonly number[]> {
+  const { partitions, release } = await answer;
+  release();
+  return partitions.map((one) => one.bytes);
+}
+
+function fetch(
+  id: Uuid,
+  limits: {
+    readonly minBytes: number;
+    readonly partitionMaxBytes?: number;
+    readonly maxBytes?: number;
+    readonly maxWaitMs?: number;
+  },
+): Promise<readonly number[]> {
+  const item = {
+    ref: { topicId: id, partition: 0 },
+    fetchOffset: 0n,
+    currentEpoch: -1,
+    lastFetchedEpoch: -1,
+    logStart: -1n,
+    maxBytes: limits.partitionMaxBytes ?? 1 << 20,
+    knownHighWatermark: null,
+  };
+  return fetched(
+    cluster.broker(1).manager.fetch([item], {
+      maxWaitMs: limits.maxWaitMs ?? 600_000,
+      minBytes: limits.minBytes,
+      maxBytes: limits.maxBytes ?? 1 << 20,
+      isolation: "read-uncommitted",
+      replica: null,
+      onCancel: () => undefined,
+    }),
+  );
+}
+
+/** What is due at once: an answer that waits is a fault, and not a test that never ends. */
+async function atOnce(answer: Promise<readonly number[]>): Promise<readonly number[]> {
+  let bytes: readonly number[] | null = null;
+  void answer.then((found) => (bytes = found));
+  await cluster.until(() => bytes !== null, "an answer");
+  return answer;
+}
+
+test("who asks for as much as a partition or an answer may hold is answered when no further batch fits", async () => {
+  const id = await withBatches(5);
+  for (const minBytes of [MAX_BYTES, 10 * MAX_BYTES]) {
+    for (const limit of [{ partitionMaxBytes: MAX_BYTES }, { maxBytes: MAX_BYTES }]) {
+      const [bytes] = await atOnce(fetch(id, { minBytes, ...limit }));
+      expect(bytes).toBeGreaterThan(2 * VALUE.length);
+      expect(bytes).toBeLessThan(MAX_BYTES); // whole batches, so never quite so much
+    }
+  }
+});
+
+test("what lies in an older segment is served at once", async () => {
+  const id = await withBatches(5, { "internal.segment.bytes": "10000" }); // three and two
+  const [bytes] = await atOnce(fetch(id, { minBytes: 1 << 20 }));
+  expect(bytes).toBeGreaterThan(5 * VALUE.length);
+});
+
+test("less than was asked for waits until there is more", async () => {
+  const id = await withBatches(1);
+  let over = false;
+  const answer = fetch(id, { minBytes: 2 * VALUE.length }).finally(() => (over = true));
+  await cluster.until(() => cluster.broker(1).manager.purgatory.count === 1, "it waits");
+  expect(over).toBe(false);
+  expect((await cluster.produce(1, id, [VALUE])).error).toBe("NONE");
+  const [bytes] = await answer;
+  expect(bytes).toBeGreaterThan(2 * VALUE.length);
+});
+
+test("a batch without records is no reason to answer; it comes when the time is over, or is skipped for a record", async () => {
+  const id = await withBatches(0);
+  const log = cluster.broker(1).manager.leaderLog("t", 0, epoch(cluster.state(1).epoch));
+  expect(log?.append(emptyBatch()).ok).toBe(true);
+  const only = { minBytes: 1, partitionMaxBytes: 10 }; // the first batch comes even if it is too large
+  await cluster.until(() => cluster.state(1).highWatermark === 1, "it is committed");
+  expect(await fetch(id, { ...only, maxWaitMs: 0 })).toEqual([emptyBatch().length]);
+  const answer = fetch(id, only);
+  await cluster.until(() => cluster.broker(1).manager.purgatory.count === 1, "it waits");
+  expect((await cluster.produce(1, id, [VALUE])).error).toBe("NONE");
+  expect((await answer)[0]).toBeGreaterThan(VALUE.length);
+});

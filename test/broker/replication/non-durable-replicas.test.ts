@@ -1,0 +1,38 @@
+import { afterEach, expect, test } from "vitest";
+import { nodeId } from "../../../src/platform/base/ids.js";
+import { openLogDirectories } from "../../../src/broker/replication/log-directories.js";
+import { NonDurableReplicas } from "../../../src/broker/replication/non-durable-replicas.js";
+import { hostMaking, type HostMaking } from "../../platform/host/making.js";
+
+let making: HostMaking;
+afterEach(() => making.end());
+
+/** Runs an incarnation that has these directories. */
+async function run<T>(paths: readonly string[], work: (list: NonDurableReplicas) => T | Promise<T>): Promise<T> {
+  const world = await making.world({ disk: "d" });
+  const directories = await openLogDirectories(world, { paths, nodeId: nodeId(1), clusterId: null });
+  const list = new NonDurableReplicas(directories);
+  await list.load();
+  const result = await work(list);
+  await directories.each((one) => one.close(-1n));
+  return result;
+}
+
+test("what was added is there for the next incarnation, however many come at once", async () => {
+  making = await hostMaking();
+  await run(["a"], async (first) => {
+    await Promise.all(Array.from({ length: 100 }, (_, i) => first.add(`t/${i}`)));
+    expect(first.has("t/99")).toBe(true);
+  });
+  expect(await run(["a"], (second) => Array.from({ length: 101 }, (_, i) => second.has(`t/${i}`)))).toEqual([
+    ...Array.from({ length: 100 }, () => true),
+    false,
+  ]);
+});
+
+test("a directory that is added gets the list, so the first one can go", async () => {
+  making = await hostMaking();
+  await run(["a"], (list) => list.add("t/0"));
+  await run(["a", "b"], () => undefined);
+  expect(await run(["b"], (list) => list.has("t/0"))).toBe(true);
+});

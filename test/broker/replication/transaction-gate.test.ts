@@ -1,0 +1,204 @@
+/** A transaction begins in a partition once its coordinator has said that it may: who is asked, when, and what the client is told. */
+import { afterEach, expect, test } from "vitest";
+import { epoch as toEpoch, type Uuid } from "../../../src/platform/base/ids.js";
+import type { ErrorName } from "../../../src/protocol/wire/errors.js";
+import { buildBatch } from "../../../src/protocol/records/builder.js";
+import type { ProduceOptions } from "../../../src/broker/replication/replicas.js";
+import type { TransactionVerifier } from "../../../src/broker/replication/transaction-verifier.js";
+import { HandCluster } from "./brokers.js";
+import { begin, end, PRODUCER, send } from "./transactional-clients.js";
+
+let cluster: HandCluster;
+afterEach(() => cluster.end());
+
+async function oneTopic(partitions = 1): Promise<Uuid> {
+  cluster = await HandCluster.make([1]);
+  const id = cluster.topic("t", { replicas: [1], partitions });
+  await cluster.until(() => cluster.broker(1).manager.inspect().leaders === partitions, "leads");
+  return id;
+}
+
+/** Coordinators answer when the test says so. */
+function hold(): {
+  readonly asked: Parameters<TransactionVerifier["verify"]>[];
+  answer(error: ErrorName): void;
+} {
+  const waiting: ((error: ErrorName) => void)[] = [];
+  const asked: Parameters<TransactionVerifier["verify"]>[] = [];
+  cluster.verify = (...question) => {
+    asked.push(question);
+    return new Promise((resolve) => void waiting.push(resolve));
+  };
+  return { asked, answer: (error) => waiting.splice(0).forEach((resolve) => resolve(error)) };
+}
+
+test("the coordinator is asked before the first batch of a transaction, not before the next, and again after its end", async () => {
+  const id = await oneTopic();
+  const coordinator = hold();
+  const first = begin(cluster, 1, [{ topicId: id, sequence: 0 }]);
+  expect(first.admitted).not.toBeNull();
+  expect(coordinator.asked).toEqual([
+    [{ transactionalId: "tx", producerId: PRODUCER, producerEpoch: 0 }, { topic: "t", partition: 0 }, { add: false }],
+  ]);
+  expect(cluster.state(1).end).toBe(0);
+  coordinator.answer("NONE");
+  expect((await first.done)[0]).toMatchObject({ error: "NONE", baseOffset: 0 });
+
+  const second = begin(cluster, 1, [{ topicId: id, sequence: 1 }]);
+  expect(second.admitted).toBeNull(); // it has its place already
+  expect((await second.done)[0]).toMatchObject({ error: "NONE", baseOffset: 1 });
+  expect(coordinator.asked).toHaveLength(1);
+
+  expect(await end(cluster, 1, id, true)).toBe("NONE");
+  const next = begin(cluster, 1, [{ topicId: id, sequence: 2 }]);
+  expect(coordinator.asked).toHaveLength(2);
+  coordinator.answer("NONE");
+  expect((await next.done)[0]).toMatchObject({ error: "NONE", baseOffset: 3 });
+});
+
+test("all partitions of a request are asked about in one turn, and a refusal is that partition's alone", async () => {
+  const id = await oneTopic(3);
+  const asked: number[] = [];
+  cluster.verify = (_producer, { partition }) => {
+    asked.push(partition);
+    return Promise.resolve(partition === 1 ? "TRANSACTION_ABORTABLE" : "NONE");
+  };
+  const { done } = begin(
+    cluster,
+    1,
+    [0, 1, 2].map((partition) => ({ topicId: id, partition, sequence: 0 })),
+    { knowsAbortable: true },
+  );
+  expect(asked).toEqual([0, 1, 2]);
+  expect((await done).map(({ error }) => error)).toEqual(["NONE", "TRANSACTION_ABORTABLE", "NONE"]);
+});
+
+test.each<readonly [string, ErrorName, ErrorName, number]>([
+  ["the batch's own transaction has ended", "TRANSACTION_ABORTABLE", "INVALID_TXN_STATE", 1],
+  ["it was the end of the one before", "NONE", "NONE", 2],
+])("where a marker comes while the coordinator answers, it is asked again: %s", async (_, second, told, logEnd) => {
+  const id = await oneTopic();
+  const coordinator = hold();
+  const early = begin(cluster, 1, [{ topicId: id, sequence: 0 }]);
+  expect(await end(cluster, 1, id, false)).toBe("NONE");
+  coordinator.answer("NONE"); // true when it was asked
+  await cluster.until(() => coordinator.asked.length === 2, "asked again");
+  coordinator.answer(second);
+  expect((await early.done)[0]?.error).toBe(told);
+  expect(cluster.state(1).end).toBe(logEnd);
+});
+
+/** The two ways into a partition: as a client's batch, and as a coordinator's record, which is how a group's offsets come. */
+const WAYS: readonly (readonly [string, (epoch: number, add: boolean) => Promise<ErrorName>])[] = [
+  [
+    "a client's batch",
+    async (epoch, addsPartitions) => {
+      const topicId = cluster.image.topic("t")?.id as Uuid;
+      return (await send(cluster, 1, topicId, { epoch, sequence: 0 }, { addsPartitions })).error;
+    },
+  ],
+  [
+    "a coordinator's record",
+    async (epoch, add) => {
+      const log = cluster.broker(1).manager.leaderLog("t", 0, toEpoch(cluster.state(1).epoch));
+      const producer = { transactionalId: "tx", producerId: PRODUCER, producerEpoch: epoch };
+      const verified = await log?.verify(producer, { add });
+      if (verified?.ok !== true) return verified?.error ?? "NOT_COORDINATOR";
+      const records = [{ key: null, value: Buffer.from("a"), timestamp: 1 }];
+      const batch = buildBatch(records, { producer: { id: PRODUCER, epoch, sequence: -1 }, transactional: true });
+      const appended = log?.append(batch, verified.value);
+      return appended?.ok === true ? "NONE" : (appended?.error ?? "NOT_COORDINATOR");
+    },
+  ],
+];
+
+test.each(WAYS)("%s that is early with the next transaction outlasts the marker of the last one", async (_, write) => {
+  const id = await oneTopic();
+  expect((await send(cluster, 1, id, { sequence: 0 })).error).toBe("NONE");
+  const coordinator = hold();
+  const early = write(1, true);
+  expect(await end(cluster, 1, id, true, { producerEpoch: 1, epochRises: true })).toBe("NONE");
+  coordinator.answer("NONE");
+  expect(await early).toBe("NONE");
+  expect(coordinator.asked, "the marker is known to be of the last one").toHaveLength(1);
+  expect(cluster.state(1).end).toBe(3);
+});
+
+test.each(WAYS)("%s does not come behind the marker of its own transaction", async (_, write) => {
+  const id = await oneTopic();
+  const coordinator = hold();
+  const late = write(1, true);
+  expect(await end(cluster, 1, id, false, { producerEpoch: 2, epochRises: true })).toBe("NONE");
+  coordinator.answer("NONE"); // true when it was asked
+  await cluster.until(() => coordinator.asked.length === 2, "asked again");
+  coordinator.answer("TRANSACTION_ABORTABLE");
+  expect(await late).not.toBe("NONE");
+  expect(cluster.state(1).end).toBe(1);
+});
+
+test.each(WAYS)("%s whose epoch is that of the last transaction is asked about again", async (_, write) => {
+  const id = await oneTopic();
+  const coordinator = hold();
+  const early = write(0, false);
+  expect(await end(cluster, 1, id, true)).toBe("NONE");
+  coordinator.answer("NONE");
+  await cluster.until(() => coordinator.asked.length === 2, "asked again");
+  coordinator.answer("NONE");
+  expect(await early).toBe("NONE");
+});
+
+test("batches outside of transactions ask nobody, also beside a transactional id", async () => {
+  const id = await oneTopic();
+  const coordinator = hold();
+  const plain = begin(cluster, 1, [{ topicId: id, sequence: 0, transactional: false }]);
+  expect(plain.admitted).toBeNull();
+  expect((await plain.done)[0]?.error).toBe("NONE");
+  expect(coordinator.asked).toEqual([]);
+});
+
+const classic = { knowsAbortable: false, addsPartitions: false };
+const v11 = { knowsAbortable: true, addsPartitions: false };
+const v12 = { knowsAbortable: true, addsPartitions: true };
+
+test.each<readonly [ErrorName, Partial<ProduceOptions>, ErrorName]>([
+  ["TRANSACTION_ABORTABLE", classic, "INVALID_TXN_STATE"],
+  ["TRANSACTION_ABORTABLE", v11, "TRANSACTION_ABORTABLE"],
+  ["COORDINATOR_LOAD_IN_PROGRESS", v11, "NOT_ENOUGH_REPLICAS"],
+  ["COORDINATOR_NOT_AVAILABLE", v12, "NOT_ENOUGH_REPLICAS"],
+  ["NOT_COORDINATOR", classic, "NOT_ENOUGH_REPLICAS"],
+  ["NETWORK_EXCEPTION", v12, "NOT_ENOUGH_REPLICAS"],
+  ["CONCURRENT_TRANSACTIONS", v11, "NOT_ENOUGH_REPLICAS"],
+  ["CONCURRENT_TRANSACTIONS", v12, "CONCURRENT_TRANSACTIONS"],
+  ["PRODUCER_FENCED", v12, "INVALID_PRODUCER_EPOCH"],
+  ["UNKNOWN_SERVER_ERROR", v12, "TRANSACTION_ABORTABLE"],
+  ["UNKNOWN_SERVER_ERROR", classic, "UNKNOWN_SERVER_ERROR"],
+  ["POLICY_VIOLATION", v12, "TRANSACTION_ABORTABLE"],
+  ["INVALID_PRODUCER_ID_MAPPING", v12, "INVALID_PRODUCER_ID_MAPPING"],
+])("where the coordinator says %s to a client with %j, that is told %s", async (said, client, told) => {
+  const id = await oneTopic();
+  cluster.verify = () => Promise.resolve(said);
+  expect((await send(cluster, 1, id, { sequence: 0 }, client)).error).toBe(told);
+  expect(cluster.state(1).end).toBe(0);
+});
+
+test("without verification classic clients are trusted; partitions of the others still have to be added", async () => {
+  const id = await oneTopic();
+  cluster.settings.set("transaction.partition.verification.enable", 0);
+  const coordinator = hold();
+  expect(begin(cluster, 1, [{ topicId: id, sequence: 0 }], classic).admitted).toBeNull();
+  expect(cluster.state(1).end).toBe(1);
+  const adding = begin(cluster, 1, [{ topicId: id, producerId: 8n, sequence: 0 }], v12);
+  expect(coordinator.asked.map(([, , options]) => options)).toEqual([{ add: true }]);
+  coordinator.answer("NONE");
+  expect((await adding.done)[0]?.error).toBe("NONE");
+});
+
+test("a batch that waited and is retried cannot be overtaken by the one behind it", async () => {
+  const id = await oneTopic();
+  cluster.verify = () => Promise.resolve("COORDINATOR_LOAD_IN_PROGRESS");
+  expect((await send(cluster, 1, id, { sequence: 0 })).error).toBe("NOT_ENOUGH_REPLICAS");
+  cluster.verify = () => Promise.resolve("NONE");
+  expect((await send(cluster, 1, id, { sequence: 1 })).error).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
+  expect((await send(cluster, 1, id, { sequence: 0 })).error).toBe("NONE");
+  expect((await send(cluster, 1, id, { sequence: 1 })).error).toBe("NONE");
+});

@@ -1,0 +1,66 @@
+/**
+ * Requests that come where a client has to show a token, and what an Apache Kafka 4.3.1 broker answered to each, byte for byte: every API and version.
+ * fixtures/login-interrupted.ndjson.gz has both, `answer` null where the connection ended without one. From key 71 on, but for 74, 75, 80 and 81, the answers were made by
+ * calling what that broker calls, `getErrorResponse` of its request classes.
+ */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
+import { expect, test } from "vitest";
+import { errorResponse } from "../../../src/broker/server/error-answers.js";
+import { APIS } from "../../../src/protocol/wire/apis.js";
+import { errorCode } from "../../../src/protocol/wire/errors.js";
+import { decodeResponse, encodeResponseFrame } from "../../../src/protocol/wire/frame.js";
+import type { Message } from "../../../src/protocol/wire/schema.js";
+
+interface Line {
+  readonly api: number;
+  readonly version: number;
+  readonly ask: string;
+  readonly answer: string | null;
+}
+
+const CORRELATION_ID = 7;
+const LINES = gunzipSync(readFileSync(join(__dirname, "../../fixtures/login-interrupted.ndjson.gz")))
+  .toString()
+  .trim()
+  .split("\n")
+  .map((line) => JSON.parse(line) as Line); // laid out as above
+
+/** Kafka gathers these topics and users in hash tables, so they come in no order that a client could know. */
+const UNORDERED: readonly string[] = ["Produce", "WriteTxnMarkers", "AlterUserScramCredentials"];
+/** An answer that is missing is no answer to want: there Kafka fails while it makes one. */
+const UNANSWERED: readonly string[] = ["Produce", "DescribeAcls", "DescribeUserScramCredentials"];
+
+test.each(APIS.filter(({ name }) => name !== "SaslAuthenticate").map((api) => [api.name, api] as const))(
+  "%s tells an error where Kafka does",
+  (name, { request, response }) => {
+    const lines = LINES.filter(({ api, version }) => api === request.key && request.speaks(version));
+    expect(new Set(lines.map(({ version }) => version)).size).toBe(request.versions[1] - request.versions[0] + 1);
+    for (const { api, version, ask, answer } of lines) {
+      const body = errorResponse(api, version, Buffer.from(ask, "hex"), {
+        errorCode: errorCode("ILLEGAL_SASL_STATE"),
+        why: `Unexpected Kafka request of type ${name.replaceAll(/(?<!^)[A-Z]/g, "_$&").toUpperCase()} during SASL authentication.`,
+        meaning: "Request is not valid given the current SASL state.",
+      });
+      if (answer === null) {
+        expect(UNANSWERED).toContain(name);
+        continue;
+      }
+      const ours = Buffer.concat(encodeResponseFrame(api, version, CORRELATION_ID, body ?? expect.fail("no answer")));
+      if (!UNORDERED.includes(name)) expect([version, ours.toString("hex")]).toEqual([version, answer]);
+      const read = (frame: Buffer) =>
+        sorted(decodeResponse(response as Message<unknown, unknown>, version, frame.subarray(4)).body);
+      expect(read(ours)).toEqual(read(Buffer.from(answer, "hex")));
+    }
+  },
+);
+
+/** As text, with each list in the order of its items' text. */
+function sorted(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(sorted).sort().join()}]`;
+  if (typeof value !== "object" || value === null) return String(value);
+  return `{${Object.entries(value)
+    .map(([name, field]) => `${name}:${sorted(field)}`)
+    .join()}}`;
+}

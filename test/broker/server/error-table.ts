@@ -1,0 +1,36 @@
+/** `GroupApi` and `WireClient` hold every answer that they get against the errors that its API may carry. */
+import { ourErrors } from "../../../src/protocol/wire/api-errors.js";
+import { APIS, type ApiName } from "../../../src/protocol/wire/apis.js";
+import { errorName, type ErrorName } from "../../../src/protocol/wire/errors.js";
+
+/** These have tests of their own. */
+const UNCHECKED: readonly ApiName[] = [
+  "Produce",
+  "InitProducerId",
+  "AddPartitionsToTxn",
+  "AddOffsetsToTxn",
+  "EndTxn",
+  "WriteTxnMarkers",
+  "TxnOffsetCommit",
+  "DescribeTransactions",
+  "ListTransactions",
+];
+
+/** @throws where the answer has an error that clients of this API and version do not expect */
+export function expectKnownErrors(key: number, version: number, answer: unknown): void {
+  const name = APIS.find((api) => api.request.key === key)?.name;
+  if (name === undefined || UNCHECKED.includes(name)) return;
+  for (const error of errorsIn(answer))
+    if (!ourErrors(name, version).includes(error))
+      throw new Error(`${name} version ${version} answers ${error}, which no client expects there`);
+}
+
+/** All that clients know of everywhere is left out: none, and an error of the server's own. */
+function errorsIn(value: unknown): readonly ErrorName[] {
+  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return [];
+  return Object.entries(value).flatMap(([name, member]) => {
+    if (!/errorCode$/i.test(name)) return errorsIn(member);
+    const error = errorName(Number(member));
+    return error === "NONE" || error === "UNKNOWN_SERVER_ERROR" ? [] : [error];
+  });
+}

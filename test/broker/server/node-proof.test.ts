@@ -1,0 +1,64 @@
+/** Who may pass for a node of the cluster on its first request. */
+import { expect, test } from "vitest";
+import { type NodeId, nodeId } from "../../../src/platform/base/ids.js";
+import { nodeThatShows } from "../../../src/broker/server/peers/node-proof.js";
+import { claimAsText, PEER_SOFTWARE } from "../../../src/broker/server/peers/peer-handshake.js";
+import type { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import { sessionToken, TokenChecks } from "../../../src/controller/metadata/session-token.js";
+import { REPLICA_SOFTWARE, tokenAsVersion } from "../../../src/broker/replication/follower/replica-handshake.js";
+
+const SELF = nodeId(1);
+const OTHER = nodeId(2);
+
+function coordinationOf(secrets: ReadonlyMap<number, string>) {
+  const broker = (id: NodeId) => {
+    const secret = secrets.get(id);
+    return secret === undefined ? null : { id, epoch: 7n, secret };
+  };
+  const image = { broker } as unknown as ClusterImage;
+  return {
+    image,
+    checkSessionToken: (from: NodeId, brokerEpoch: bigint, token: string) =>
+      new TokenChecks().check(image, { from, brokerEpoch, to: SELF }, token),
+  };
+}
+
+const coordination = coordinationOf(
+  new Map([
+    [1, "one"],
+    [2, "two"],
+  ]),
+);
+const token = sessionToken(coordination.image, OTHER, SELF) ?? "";
+const replica = (shown: string, clientId: string | null) => ({
+  clientId,
+  softwareName: REPLICA_SOFTWARE,
+  softwareVersion: tokenAsVersion(shown),
+});
+
+test("a replica is known by its token", () => {
+  expect(nodeThatShows(coordination, replica(token, "replica-2"))).toBe(OTHER);
+});
+
+test("a link between brokers is known by its claim, whatever its client's id", () => {
+  const claim = claimAsText({ from: OTHER, brokerEpoch: 7n, purpose: "markers", link: 1, token });
+  const shown = { clientId: "", softwareName: PEER_SOFTWARE, softwareVersion: tokenAsVersion(claim) };
+  expect(nodeThatShows(coordination, shown)).toBe(OTHER);
+});
+
+test.each([
+  ["another's name", replica(token, "replica-1")],
+  ["a node that has not registered", replica(token, "replica-3")],
+  ["no name", replica(token, null)],
+  ["a name without a number", replica(token, "replica-x")],
+  ["a number that is no id", replica(token, "replica-9999999999")],
+  ["no token", replica("", "replica-2")],
+  ["a token for another broker", replica(sessionToken(coordination.image, OTHER, OTHER) ?? "", "replica-2")],
+  [
+    "a token of another cluster",
+    replica(sessionToken(coordinationOf(new Map([[2, "else"]])).image, OTHER, SELF) ?? "", "replica-2"),
+  ],
+  ["a client's software", { ...replica(token, "replica-2"), softwareName: "librdkafka" }],
+])("%s proves nothing", (_, shown) => {
+  expect(nodeThatShows(coordination, shown)).toBeNull();
+});

@@ -1,0 +1,45 @@
+/** Clients of a broker with quotas, on a clock of the test's own. */
+import { ClientQuotas } from "../../../../src/broker/server/quotas/client-quotas.js";
+import type { RequestContext } from "../../../../src/broker/server/request-context.js";
+import { keptEntry } from "../../../../src/broker/server/quotas/kept-quotas.js";
+import { ClusterImage } from "../../../../src/controller/metadata/cluster-image.js";
+import { replay } from "../../../../src/controller/metadata/replay.js";
+import type { QuotaOwner } from "../../../../src/protocol/security/quotas/alteration.js";
+import type { Principal } from "../../../../src/protocol/security/principal.js";
+import { requestContext } from "../request-context.js";
+
+export const WINDOW = { samples: 11, sampleMs: 1_000 };
+
+export interface SetQuota extends QuotaOwner {
+  readonly [quota: `${string}_${string}`]: number;
+}
+
+export function imageWith(quotas: readonly SetQuota[]): ClusterImage {
+  const records = quotas.map(({ user, client, ip, ...values }) => ({
+    kind: "security-changed" as const,
+    ...keptEntry({
+      ...(user === undefined ? {} : { user }),
+      ...(client === undefined ? {} : { client }),
+      ...(ip === undefined ? {} : { ip }),
+    }),
+    changes: Object.entries(values).map(([name, value]) => ({ name, value: String(value) })),
+  }));
+  return replay(ClusterImage.empty, records, 1n);
+}
+
+export class TestClock {
+  now = 50_000;
+  nowMs = () => this.now;
+}
+
+export function quotasWith(clock: TestClock, quotas: readonly SetQuota[]): ClientQuotas {
+  const made = new ClientQuotas(clock, { requests: WINDOW, mutations: WINDOW });
+  made.update(imageWith(quotas));
+  return made;
+}
+
+/** A request, of which the quotas ask no more than this. */
+export function requestOf(user: string | Principal, clientId: string | null = "c", version = 0): RequestContext {
+  const principal = typeof user === "string" ? { type: "User", name: user } : user;
+  return requestContext({ version, clientId }, { principal });
+}

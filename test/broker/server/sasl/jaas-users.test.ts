@@ -1,0 +1,68 @@
+/** Whom PLAIN takes where the JAAS configuration names users for it: those alone, as Kafka does, and the administrator of the settings. */
+import { Kafka, logLevel } from "kafkajs";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import {
+  AlterUserScramCredentialsRequest,
+  AlterUserScramCredentialsResponse,
+} from "../../../../src/protocol/wire/messages/51-alter-user-scram-credentials.js";
+import { saltPassword } from "../../../../src/protocol/security/scram.js";
+import { withClient } from "../client.js";
+import { ADMIN, startSaslCluster, type SaslCluster } from "./sasl-cluster.js";
+
+const JAAS = {
+  "listener.name.clients.plain.sasl.jaas.config": 'PlainLoginModule required user_alice="of the text";',
+};
+const STORED = "kontiki.plain.stored.users";
+
+let strict: SaslCluster;
+let open: SaslCluster;
+beforeAll(async () => {
+  [strict, open] = await Promise.all([startSaslCluster(JAAS), startSaslCluster({ ...JAAS, [STORED]: "true" })]);
+  await Promise.all([strict, open].map(storeUsers));
+});
+afterAll(() => Promise.all([strict.close(), open.close()]));
+
+async function storeUsers({ open: address }: SaslCluster): Promise<void> {
+  const salt = Buffer.from("of the test");
+  const upsertions = ["alice", "bob"].map((name) => ({
+    name,
+    mechanism: 2,
+    iterations: 4096,
+    salt,
+    saltedPassword: saltPassword("SCRAM-SHA-512", "stored", { salt, iterations: 4096 }),
+  }));
+  await withClient(Number(address.split(":")[1]), (client) =>
+    client.ask(AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, { deletions: [], upsertions }),
+  );
+}
+
+async function mayLogIn(at: SaslCluster, mechanism: "plain" | "scram-sha-512", username: string, password: string) {
+  const sasl = { mechanism, username, password } as Parameters<typeof kafkaWith>[1];
+  const admin = kafkaWith(at, sasl).admin();
+  const connected = await admin.connect().then(
+    () => true,
+    () => false,
+  );
+  await admin.disconnect();
+  return connected;
+}
+
+function kafkaWith(at: SaslCluster, sasl: { mechanism: "plain"; username: string; password: string }): Kafka {
+  return new Kafka({ brokers: [at.sasl], sasl, logLevel: logLevel.NOTHING, retry: { retries: 0 } });
+}
+
+test("a user whom the JAAS text does not name stays out, and so does a password that only SCRAM knows", async () => {
+  expect(await mayLogIn(strict, "plain", "alice", "of the text")).toBe(true);
+  expect(await mayLogIn(strict, "plain", "alice", "stored")).toBe(false);
+  expect(await mayLogIn(strict, "plain", "bob", "stored")).toBe(false);
+  expect(await mayLogIn(strict, "scram-sha-512", "bob", "stored")).toBe(true);
+});
+
+test("the administrator of the settings is never locked out", async () => {
+  expect(await mayLogIn(strict, "plain", ADMIN.username, ADMIN.password)).toBe(true);
+});
+
+test("a setting lets the users of the cluster in, as a cluster of an earlier build does without it", async () => {
+  expect(await mayLogIn(open, "plain", "alice", "of the text")).toBe(true);
+  expect(await mayLogIn(open, "plain", "bob", "stored")).toBe(true);
+});

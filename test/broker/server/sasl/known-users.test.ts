@@ -1,0 +1,49 @@
+/** Whom PLAIN takes, and what is said of listeners that nobody, or more than was meant, can log in at. */
+import { expect, test } from "vitest";
+import { notesOnUsers, STORED, takesStored } from "../../../../src/broker/server/sasl/known-users.js";
+
+const NAMED = new Map([["alice", "secret"]]);
+const NOBODY = new Map<string, string>();
+const NONE = null;
+
+/** @param mark of a new cluster; left out: an earlier build has founded it */
+function cluster({ mark, users = [] }: { mark?: string; users?: readonly string[] }) {
+  const first = new Map(mark === undefined ? [] : [[STORED, mark]]);
+  return {
+    config: (type: string) => (type === "broker" ? first : new Map([["SCRAM-SHA-512", "..."]])),
+    configured: (type: string) => (type === "user" ? users : []),
+  };
+}
+
+test.each([
+  ["a new cluster", NAMED, null, { mark: "false" }, false],
+  ["a cluster of an earlier build", NAMED, null, {}, true],
+  ["a cluster of an earlier build that was closed", NAMED, "false", {}, false],
+  ["a new cluster that was opened", NAMED, "true", { mark: "false" }, true],
+  ["a JAAS configuration that is missing or invalid any more", NOBODY, null, { mark: "false" }, false],
+  ["no JAAS configuration", NONE, null, { mark: "false" }, true],
+] as const)("users of the cluster and PLAIN: %s", (_, plainUsers, given, image, taken) => {
+  expect(takesStored(plainUsers, given, cluster(image))).toBe(taken);
+});
+
+test("whoever upgrades is told of users that get in by a way that Kafka does not have", () => {
+  const serving = { plainUsers: NAMED, administrator: null, mechanisms: ["PLAIN"] as const };
+  expect(notesOnUsers(serving, null, cluster({ users: ["bob"] }))).toEqual([
+    expect.stringContaining(`${STORED}=false`),
+  ]);
+  expect(notesOnUsers(serving, "true", cluster({ users: ["bob"] }))).toEqual([]);
+  expect(notesOnUsers(serving, null, cluster({ users: [] }))).toEqual([]);
+  expect(notesOnUsers(serving, null, cluster({ users: ["bob"], mark: "false" }))).toEqual([]);
+});
+
+test("a listener without any user is told, and one with some is not", () => {
+  const serving = { plainUsers: NONE, administrator: null, mechanisms: ["PLAIN"] as const };
+  expect(notesOnUsers(serving, null, cluster({}))).toEqual([
+    expect.stringContaining("no client can log in: there are no users"),
+  ]);
+  expect(notesOnUsers(serving, null, cluster({ users: ["bob"] }))).toEqual([]);
+  expect(notesOnUsers({ ...serving, plainUsers: NOBODY }, null, cluster({ users: ["bob"], mark: "false" }))).toEqual([
+    expect.stringContaining("the JAAS configuration has no users"), // another one of the cluster would not help
+  ]);
+  expect(notesOnUsers({ ...serving, administrator: { name: "root", password: "x" } }, null, cluster({}))).toEqual([]);
+});

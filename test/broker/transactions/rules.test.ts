@@ -1,0 +1,332 @@
+/**
+ * The rules against a simple model: producers of both protocols share one transactional id, lose answers and repeat questions, old requests come late, time
+ * runs out, and coordinators forget what is not in the log. Whatever happens:
+ *
+ *  T1  no epoch of a producer id goes back
+ *  T2  a transaction ends in one way
+ *  T3  whoever is told that its transaction is committed, or aborted, is told the truth
+ *  T4  no two producers are given the same id and epoch
+ *  T5  a late request of an earlier epoch changes nothing
+ *  T6  after a producer has begun, those before it change nothing and are told so
+ */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { begin } from "../../../src/broker/transactions/begin.js";
+import type { EndError, ProducerOutcome } from "../../../src/broker/transactions/coordinator.js";
+import { abortOpen, complete, end } from "../../../src/broker/transactions/end.js";
+import { addPartitions } from "../../../src/broker/transactions/partitions.js";
+import { decodeTransactionRecord, transactionRecord } from "../../../src/broker/transactions/transaction-records.js";
+import {
+  checkTransaction,
+  EPOCH_LAST,
+  isEnding,
+  isOpen,
+  type Decision,
+  type ProducerIdAndEpoch,
+  type Transaction,
+} from "../../../src/broker/transactions/transaction.js";
+import { storedRecord } from "../groups/stored-records.js";
+
+type Command =
+  | {
+      readonly do: "begin" | "renew" | "add" | "commit" | "abort" | "late";
+      readonly who: number;
+      readonly lost: boolean;
+    }
+  | { readonly do: "mark" | "expire" | "forget" };
+
+/** One producer most of the time, else nobody gets far. */
+const who = fc.constantFrom(0, 0, 0, 0, 0, 0, 1, 2);
+const lost = fc.nat(7).map((n) => n === 0);
+const command: fc.Arbitrary<Command> = fc.oneof(
+  {
+    weight: 8,
+    arbitrary: fc.record({
+      do: fc.constantFrom("add" as const, "add" as const, "commit" as const, "abort" as const),
+      who,
+      lost,
+    }),
+  },
+  {
+    weight: 2,
+    arbitrary: fc.record({
+      do: fc.constantFrom("begin" as const, "renew" as const, "late" as const),
+      who,
+      lost,
+    }),
+  },
+  { weight: 5, arbitrary: fc.record({ do: fc.constant("mark" as const) }) },
+  { weight: 1, arbitrary: fc.record({ do: fc.constantFrom("expire" as const, "forget" as const) }) },
+);
+
+type Request = (transaction: Transaction | null, newProducerId: bigint | null) => Decision<unknown>;
+
+class Producer {
+  name: ProducerIdAndEpoch | null = null;
+  /** The transaction that it writes to, as the model counts them. */
+  writes: number | null = null;
+  /** Asked, and not answered: an application may only ask the same again, or begin anew. */
+  asked: "commit" | "abort" | "renew" | "begin" | null = null;
+  readonly sent: { readonly name: ProducerIdAndEpoch | null; readonly request: Request }[] = [];
+
+  constructor(readonly rising: boolean) {}
+}
+
+class Model {
+  transaction: Transaction | null = null;
+  /** Fate of each transaction, in order. */
+  readonly fates: ("commit" | "abort" | null)[] = [];
+  readonly epochs = new Map<bigint, number>();
+  readonly holders = new Map<string, Producer>();
+  readonly producers: readonly Producer[];
+  told = 0;
+  #ids = 0n;
+  #nowMs = 1_000;
+
+  constructor(rising: readonly boolean[]) {
+    this.producers = rising.map((one) => new Producer(one));
+  }
+
+  drawn = (): bigint => ++this.#ids;
+
+  /** Asks until no id is missing, and applies what is decided. */
+  ask<Answer>(request: (transaction: Transaction | null, newProducerId: bigint | null) => Decision<Answer>): Answer {
+    let decision = request(this.transaction, null);
+    if (decision.do === "needs-producer-id") decision = request(this.transaction, this.drawn());
+    if (decision.do === "needs-producer-id") throw new Error("a rule asks for one id at most");
+    if (decision.do === "write") this.apply(decision.next);
+    return decision.reply;
+  }
+
+  apply(next: Transaction): void {
+    const before = this.transaction;
+    checkTransaction(next, before);
+    expect(next.producerEpoch, "T1: epochs rise").toBeGreaterThanOrEqual(this.epochs.get(next.producerId) ?? 0);
+    this.epochs.set(next.producerId, next.producerEpoch);
+    const began = isOpen(next) && (before === null || !isOpen(before));
+    if (began) this.fates.push(null);
+    if (before !== null && isOpen(before) && !isOpen(next)) {
+      expect(this.fates.at(-1), "T2: nothing was decided before").toBe(null);
+      this.fates[this.fates.length - 1] = next.status === "PrepareCommit" ? "commit" : "abort";
+    }
+    this.transaction = next;
+  }
+
+  give(producer: Producer, { producerId, producerEpoch }: ProducerIdAndEpoch): void {
+    const key = `${producerId} ${producerEpoch}`;
+    expect(this.holders.get(key) ?? producer, "T4: one holder").toBe(producer);
+    this.holders.set(key, producer);
+    producer.name = { producerId, producerEpoch };
+  }
+
+  get circumstances() {
+    return { wallMs: this.#nowMs++ };
+  }
+
+  run(command: Command): void {
+    const { transaction } = this;
+    switch (command.do) {
+      case "mark":
+        if (transaction !== null && isEnding(transaction)) this.apply(complete(transaction, this.#nowMs++));
+        return;
+      case "expire":
+        if (transaction !== null && isOpen(transaction)) this.#expire(transaction);
+        return;
+      case "forget": {
+        if (transaction === null) return;
+        const { key, value } = transactionRecord("x", transaction);
+        this.transaction = decodeTransactionRecord(storedRecord(key, value)).transaction;
+        return;
+      }
+      default:
+        this.#runProducer(this.producers[command.who] as Producer, command); // there are as many as the commands say
+    }
+  }
+
+  /** Time is over. */
+  #expire(transaction: Transaction): void {
+    const next = abortOpen(transaction, { ...this.circumstances, newProducerId: this.drawn() });
+    if (next === null) throw new Error("an id is there");
+    this.apply(next);
+  }
+
+  /** Clients repeat what was not answered, and begin before anything else. */
+  #runProducer(producer: Producer, { do: wanted, lost }: Extract<Command, { readonly who: number }>): void {
+    const isFree = wanted === "begin" || wanted === "late";
+    const what = isFree ? wanted : (producer.asked ?? (producer.name === null ? "begin" : wanted));
+    switch (what) {
+      case "begin":
+      case "renew":
+        return this.#begin(producer, what, lost);
+      case "add":
+        return this.#add(producer);
+      case "commit":
+      case "abort":
+        return this.#end(producer, what, lost);
+      case "late":
+        return this.#late(producer);
+    }
+  }
+
+  #begin(producer: Producer, what: "begin" | "renew", lost: boolean): void {
+    if (what === "renew" && (producer.name === null || producer.asked === "begin")) return;
+    const current = what === "renew" ? producer.name : null;
+    const request = (transaction: Transaction | null, newProducerId: bigint | null) =>
+      begin(transaction, { timeoutMs: 1_000, current }, { ...this.circumstances, newProducerId: newProducerId });
+    if (current !== null) producer.sent.push({ name: producer.name, request });
+    const outcome = this.ask(request);
+    producer.asked = what;
+    if (lost || (!outcome.ok && outcome.error === "CONCURRENT_TRANSACTIONS")) return;
+    producer.asked = null;
+    producer.writes = null;
+    if (outcome.ok) this.give(producer, outcome);
+    else producer.name = null;
+  }
+
+  #add(producer: Producer): void {
+    const { name, asked, rising } = producer;
+    if (name === null || asked !== null) return;
+    const partitions = [{ topic: "t", partition: this.#nowMs % 5 }];
+    const request = (transaction: Transaction | null) =>
+      addPartitions(transaction, { producer: name, partitions, epochRises: rising }, this.circumstances);
+    if (rising) producer.sent.push({ name: producer.name, request });
+    const error = this.ask(request);
+    if (error === "CONCURRENT_TRANSACTIONS") return;
+    if (error === "NONE") {
+      const writes = this.fates.length - 1;
+      expect(producer.writes ?? writes, "a transaction is one until its producer ends it").toBe(writes);
+      producer.writes = writes;
+    } else this.#fenced(producer, error);
+  }
+
+  #end(producer: Producer, result: "commit" | "abort", lost: boolean): void {
+    const { name, asked, rising, writes } = producer;
+    if (name === null || writes === null || (asked !== null && asked !== result)) return;
+    const request = (
+      transaction: Transaction | null,
+      newProducerId: bigint | null,
+    ): Decision<ProducerOutcome<EndError>> =>
+      end(
+        transaction,
+        { producer: name, commit: result === "commit", epochRises: rising },
+        { ...this.circumstances, newProducerId: newProducerId },
+      );
+    if (rising) producer.sent.push({ name: producer.name, request });
+    const outcome = this.ask(request);
+    if (!outcome.ok && outcome.error === "INVALID_TXN_STATE" && !lost) {
+      expect([result, this.fates[writes]], "T3: its time was over before it asked").toEqual(["commit", "abort"]);
+      producer.asked = "abort"; // which is then told what has become of it
+      return;
+    }
+    if (!outcome.ok && outcome.error !== "CONCURRENT_TRANSACTIONS" && !lost)
+      return this.#fenced(producer, outcome.error);
+    producer.asked = result;
+    if (lost || !outcome.ok) return;
+    producer.asked = null;
+    expect(this.fates[writes], "T3: the truth").toBe(result);
+    this.told++;
+    producer.writes = null;
+    this.give(producer, outcome);
+  }
+
+  /** Whoever is refused is not the one who has the id. */
+  #fenced(producer: Producer, error: string): void {
+    expect(["PRODUCER_FENCED", "INVALID_PRODUCER_ID_MAPPING"], error).toContain(error);
+    const { transaction, fates } = this;
+    const { name, writes, asked } = producer;
+    expect(
+      name?.producerId === transaction?.producerId && name?.producerEpoch === transaction?.producerEpoch,
+      "T6: only others are fenced",
+    ).toBe(false);
+    // Only a lost answer leaves it open how a transaction ended.
+    if (writes !== null && asked === null)
+      expect(fates[writes], "what a fenced producer wrote is gone").not.toBe("commit");
+    producer.name = null;
+    producer.writes = null;
+    producer.asked = null;
+  }
+
+  /** An earlier request of a producer comes once more, when it has gone on since. */
+  #late({ sent, name }: Producer): void {
+    const earlier = sent.findLast((one) => one.name !== name);
+    if (earlier === undefined || name === null) return;
+    expect(earlier.request(this.transaction, this.drawn()).do, "T5: it changes nothing").toBe("reply");
+  }
+}
+
+test.each([
+  ["classic", [false, false, false]],
+  ["whose epochs rise", [true, true, true]],
+  ["of both kinds", [true, false, true]],
+] as const)("producers %s: every transaction has one end, and producers are told which", (_, rising) => {
+  let told = 0;
+  fc.assert(
+    fc.property(fc.array(command, { minLength: 20, maxLength: 120, size: "max" }), fc.boolean(), (commands, old) => {
+      const model = new Model(rising);
+      model.run({ do: "begin", who: 0, lost: false });
+      if (old) {
+        // The epochs are about to run out.
+        const [first] = model.producers as [Producer];
+        if (model.transaction !== null) model.transaction = { ...model.transaction, producerEpoch: EPOCH_LAST - 2 };
+        model.give(first, { producerId: 1n, producerEpoch: EPOCH_LAST - 2 });
+      }
+      for (const command of commands) model.run(command);
+      told += model.told;
+    }),
+    { numRuns: 2_000 },
+  );
+  expect(told).toBeGreaterThan(2_000);
+});
+
+test("a producer that a classic one has replaced is not given its successor's epoch when it aborts", () => {
+  const model = new Model([true, false]);
+  const [replaced, successor] = model.producers as [Producer, Producer];
+  model.run({ do: "begin", who: 0, lost: false });
+  const old = replaced.name as ProducerIdAndEpoch;
+  for (const what of ["begin", "add", "abort"] as const) model.run({ do: what, who: 1, lost: false });
+  model.run({ do: "mark" });
+  expect([successor.name?.producerEpoch, model.transaction?.status]).toEqual([old.producerEpoch + 1, "CompleteAbort"]);
+  const asked = end(
+    model.transaction,
+    { producer: old, commit: false, epochRises: true },
+    { wallMs: 1, newProducerId: null },
+  );
+  expect(asked).toEqual({ do: "reply", reply: { ok: false, error: "PRODUCER_FENCED" } });
+});
+
+test.each(["classic", "second"] as const)(
+  "a producer whose time is over aborts once more, is told the next epoch by the second protocol, and goes on: %s",
+  (protocol) => {
+    const epochRises = protocol === "second";
+    const model = new Model([epochRises]);
+    for (const what of ["begin", "add"] as const) model.run({ do: what, who: 0, lost: false });
+    model.run({ do: "expire" });
+    model.run({ do: "mark" });
+    const producer = model.producers[0]?.name as ProducerIdAndEpoch;
+    const ask = (commit: boolean) =>
+      end(model.transaction, { producer, commit, epochRises }, { wallMs: 1, newProducerId: null });
+    const fenced = { do: "reply", reply: { ok: false, error: "PRODUCER_FENCED" } };
+    const next = { ...producer, producerEpoch: producer.producerEpoch + 1 };
+    expect(ask(false)).toEqual(epochRises ? { do: "reply", reply: { ok: true, ...next } } : fenced);
+    expect(ask(true)).toEqual(epochRises ? { do: "reply", reply: { ok: false, error: "INVALID_TXN_STATE" } } : fenced);
+    const partitions = [{ topic: "t", partition: 0 }];
+    const added = addPartitions(model.transaction, { producer: next, partitions, epochRises: true }, { wallMs: 2 });
+    expect(added).toMatchObject({ do: "write", reply: "NONE" });
+  },
+);
+
+test("the epoch after the last is nobody's, whoever shows it", () => {
+  const model = new Model([false]);
+  model.run({ do: "begin", who: 0, lost: false });
+  const { transaction } = model;
+  if (transaction === null) throw new Error("it has begun");
+  const over: Transaction = { ...transaction, status: "CompleteAbort", producerEpoch: EPOCH_LAST + 1 };
+  const producer = { producerId: over.producerId, producerEpoch: EPOCH_LAST + 1 };
+  const now = { wallMs: 1, newProducerId: 9n };
+  const fenced = { do: "reply", reply: { ok: false, error: "PRODUCER_FENCED" } };
+  expect(end(over, { producer, commit: false, epochRises: true }, now)).toEqual(fenced);
+  expect(begin(over, { timeoutMs: 1, current: producer }, now)).toEqual(fenced);
+  const partitions = [{ topic: "t", partition: 0 }];
+  const added = addPartitions(over, { producer, partitions, epochRises: false }, now);
+  expect(added).toEqual({ do: "reply", reply: "PRODUCER_FENCED" });
+});

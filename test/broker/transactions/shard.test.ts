@@ -1,0 +1,115 @@
+/** One partition of the transactions topic and its coordinator: markers follow what is committed, and are followed by what ends the transaction. */
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { CoordinatorContext } from "../../../src/broker/shards/context.js";
+import { begin } from "../../../src/broker/transactions/begin.js";
+import { end } from "../../../src/broker/transactions/end.js";
+import { addPartitions } from "../../../src/broker/transactions/partitions.js";
+import { TransactionShard, type EndedTransaction } from "../../../src/broker/transactions/transaction-shard.js";
+import { Partition, SimTime } from "../groups/world.js";
+
+const ID = "bank";
+const producer = { producerId: 1n, producerEpoch: 0 };
+const OPTIONS = { loadBytes: 1_000_000, batchMaxBytes: 1_000_000, commitTimeoutMs: 5_000 };
+
+const time = new SimTime();
+let partition: Partition;
+let context: CoordinatorContext<TransactionShard>;
+/** Transactions whose partitions are being told. */
+let telling: { readonly ended: EndedTransaction; readonly done: () => void }[];
+
+/** A new process leads the partition. */
+async function lead(): Promise<void> {
+  context?.close();
+  telling = [];
+  const world = time.world();
+  const markers = {
+    write: (ended: EndedTransaction) => new Promise<void>((done) => telling.push({ ended, done })),
+  };
+  const shard = new TransactionShard(world, markers);
+  const log = partition.beginLeadership();
+  context = new CoordinatorContext(world, { topic: "t", partition: 0, log, shard, options: OPTIONS });
+  world.own(context.load(), "loading");
+  await time.settle();
+}
+
+/** What comes of it without waiting. */
+async function now<Answer>(asked: Promise<Answer>): Promise<Answer> {
+  await time.settle();
+  return await asked;
+}
+
+const status = () => context.shard.all.get(ID)?.status;
+const start = () =>
+  context.shard.decide(ID, (one, around) => begin(one, { timeoutMs: 60_000, current: null }, around), 1n);
+const add = () =>
+  context.shard.decide(ID, (one, around) =>
+    addPartitions(one, { producer, partitions: [{ topic: "a", partition: 0 }], epochRises: false }, around),
+  );
+const finish = (commit: boolean) =>
+  context.shard.decide(ID, (one, around) => end(one, { producer, commit, epochRises: false }, around));
+
+beforeEach(async () => {
+  partition = new Partition(time.world().clock);
+  await lead();
+  expect([await now(start()), await now(add())].map(({ kind }) => kind)).toEqual(["committed", "committed"]);
+});
+afterEach(() => {
+  context.close();
+  expect(time.simulation.halts).toEqual([]);
+});
+
+test("partitions are told when the decision is committed, and then the transaction is over", async () => {
+  partition.auto = false;
+  const asked = finish(true);
+  let answered = false;
+  void asked.then(() => (answered = true));
+  await time.settle();
+  expect([status(), telling.length, answered]).toEqual(["PrepareCommit", 0, false]);
+  partition.auto = true;
+  partition.commit();
+  await time.settle();
+  expect([status(), telling.length, answered]).toEqual(["PrepareCommit", 1, true]);
+  expect(telling[0]?.ended).toMatchObject({ ...producer, commit: true, coordinatorEpoch: 1, epochRises: false });
+  telling[0]?.done();
+  await time.settle();
+  expect(status()).toBe("CompleteCommit");
+});
+
+test("a new coordinator goes on where the old one was, and one that is deposed says nothing", async () => {
+  await now(finish(false));
+  const before = telling;
+  await lead();
+  expect(telling.map(({ ended }) => [ended.commit, ended.coordinatorEpoch])).toEqual([[false, 2]]);
+  const { end: logEnd } = partition;
+  before[0]?.done();
+  await time.settle();
+  expect([status(), partition.end]).toEqual(["PrepareAbort", logEnd]);
+  telling[0]?.done();
+  await time.settle();
+  expect(status()).toBe("CompleteAbort");
+});
+
+test("a log that takes nothing is asked again until it has the end", async () => {
+  await now(finish(true));
+  partition.refuse = "NOT_ENOUGH_REPLICAS";
+  telling[0]?.done();
+  await time.advance(2_000);
+  expect(status()).toBe("PrepareCommit");
+  partition.refuse = null;
+  await time.advance(1_000);
+  expect([status(), telling.length]).toEqual(["CompleteCommit", 1]);
+});
+
+test("an end that is committed late does not end the next transaction, whose partitions know nothing yet", async () => {
+  await now(finish(true));
+  partition.auto = false;
+  telling[0]?.done();
+  await time.settle();
+  void add();
+  void finish(false);
+  await time.advance(10_000); // nobody waits for the first end any more
+  expect([status(), telling.length]).toEqual(["PrepareAbort", 1]);
+  partition.commit();
+  await time.settle();
+  expect([status(), telling.length]).toEqual(["PrepareAbort", 2]);
+});

@@ -1,0 +1,77 @@
+/** The table of transactional ids: what rests in it as a few bytes comes back as it was, and a walk through the ids may take its time. */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import {
+  isEnding,
+  isOpen,
+  NO_PARTITIONS,
+  NO_PRODUCER,
+  type Status,
+  type Transaction,
+} from "../../../src/broker/transactions/transaction.js";
+import { TransactionTable } from "../../../src/broker/transactions/transaction-table.js";
+
+const status = fc.constantFrom<Status>(
+  "Empty",
+  "Ongoing",
+  "PrepareCommit",
+  "PrepareAbort",
+  "CompleteCommit",
+  "CompleteAbort",
+);
+const producerId = fc.bigInt({ min: 0n, max: 2n ** 63n - 1n });
+const ms = fc.oneof(fc.constant(-1), fc.nat(2 ** 45));
+const transaction: fc.Arbitrary<Transaction> = fc
+  .record({
+    status,
+    producerId,
+    producerEpoch: fc.nat(0x7fff),
+    previousProducerId: fc.oneof(fc.constant(NO_PRODUCER), producerId),
+    nextProducerId: fc.constant(NO_PRODUCER),
+    timeoutMs: fc.integer({ min: 1, max: 0x7fffffff }),
+    startedMs: ms,
+    changedMs: ms,
+    epochRises: fc.boolean(),
+    shownEpoch: fc.integer({ min: -1, max: 0x7fff }),
+  })
+  .map((one) => ({
+    ...one,
+    partitions: isOpen({ ...one, partitions: NO_PARTITIONS }) ? new Map([["t", new Set([1])]]) : NO_PARTITIONS,
+  }));
+
+test("every id is as it was put there last", () => {
+  const steps = fc.array(fc.tuple(fc.constantFrom("a", "b", "job-1", "é"), fc.option(transaction)), { maxLength: 20 });
+  fc.assert(
+    fc.property(steps, (all) => {
+      const [table, model] = [new TransactionTable(), new Map<string, Transaction>()];
+      for (const [id, next] of all) {
+        if (next === null) {
+          table.delete(id);
+          model.delete(id);
+        } else {
+          table.set(id, next);
+          model.set(id, next);
+          // Who carries an end out goes by the object itself.
+          if (isOpen(next) || isEnding(next)) expect(table.get(id)).toBe(next);
+        }
+      }
+      expect([...table.ids()].sort()).toEqual([...model.keys()].sort());
+      expect(table.size).toBe(model.size);
+      for (const [id, one] of model) expect(table.get(id)).toEqual(one);
+    }),
+  );
+});
+
+test("a walk comes to each id once that stays, whatever begins, ends and expires meanwhile", () => {
+  const sample = fc.sample(transaction, 2) as [Transaction, Transaction];
+  const table = new TransactionTable();
+  const ids = Array.from({ length: 3_000 }, (_, i) => `job-${i}`);
+  for (const id of ids) table.set(id, sample[0]);
+  const seen: string[] = [];
+  for (const id of table.ids()) {
+    seen.push(id);
+    table.set(id, sample[1]);
+    if (seen.length % 3 === 0) table.delete(id);
+  }
+  expect(seen.sort()).toEqual(ids.sort());
+});

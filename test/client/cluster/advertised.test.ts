@@ -1,0 +1,133 @@
+/** A broker answers at --bootstrap, but none at its advertised address: every command names `kontiki check`, which shows whether a broker is down or its address is wrong. */
+import { afterAll, afterEach, beforeEach, expect, test } from "vitest";
+import { connectAll, KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { isRunning, type Look } from "../../../src/tools/cluster/running-brokers.js";
+import { listBrokers } from "../../../src/tools/cluster/brokers.js";
+import { check } from "../../../src/tools/cluster/check.js";
+import { status } from "../../../src/tools/cluster/status.js";
+import { describeGroup, listGroups } from "../../../src/tools/groups/show.js";
+import { consume } from "../../../src/tools/records/consume.js";
+import { abortById } from "../../../src/tools/transactions/abort.js";
+import { listTransactions } from "../../../src/tools/transactions/coordinated.js";
+import { errorCode } from "../../../src/protocol/wire/errors.js";
+import { MetadataRequest, MetadataResponse } from "../../../src/protocol/wire/messages/03-metadata.js";
+import {
+  FindCoordinatorRequest,
+  FindCoordinatorResponse,
+} from "../../../src/protocol/wire/messages/10-find-coordinator.js";
+import {
+  DescribeConfigsRequest,
+  DescribeConfigsResponse,
+} from "../../../src/protocol/wire/messages/32-describe-configs.js";
+import {
+  DescribeQuorumRequest,
+  DescribeQuorumResponse,
+} from "../../../src/protocol/wire/messages/55-describe-quorum.js";
+import {
+  DescribeClusterRequest,
+  DescribeClusterResponse,
+} from "../../../src/protocol/wire/messages/60-describe-cluster.js";
+import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
+import { answering, fakeBroker, type FakeBroker } from "../../cli/fake-broker.js";
+
+const sim = new LiveSimulation();
+const world = sim.world("n1");
+afterAll(() => sim.close());
+
+const NOBODY = { host: "127.0.0.1", port: 28_151 };
+let broker: FakeBroker;
+let client: KafkaClient;
+/** What the quorum's leader reports of the broker that clients are sent to. */
+let life: "heard" | "silent" | "awaited" | "untold" = "untold";
+beforeEach(async () => {
+  broker = await fakeBroker(world, [
+    answering(MetadataRequest, MetadataResponse, ({ topics }) => ({
+      brokers: [{ nodeId: 1, ...NOBODY, rack: null }],
+      clusterId: "c",
+      controllerId: 1,
+      topics: (topics ?? [{ name: "orders" }]).map(({ name }) => ({
+        name,
+        partitions: [{ partitionIndex: 0, leaderId: 1, replicaNodes: [1], isrNodes: [1] }],
+      })),
+    })),
+    answering(DescribeConfigsRequest, DescribeConfigsResponse, () => ({ results: [] })),
+    answering(FindCoordinatorRequest, FindCoordinatorResponse, () => ({
+      coordinators: [{ key: "g", nodeId: 1, ...NOBODY, errorCode: 0, errorMessage: null }],
+    })),
+    answering(DescribeClusterRequest, DescribeClusterResponse, () => ({
+      clusterId: "c",
+      controllerId: 1,
+      endpointType: 1,
+      brokers: [{ brokerId: 1, ...NOBODY, rack: null, isFenced: false }],
+    })),
+    answering(DescribeQuorumRequest, DescribeQuorumResponse, () => {
+      if (life === "untold") return { errorCode: errorCode("UNSUPPORTED_VERSION"), errorMessage: null, topics: [] };
+      if (life === "awaited")
+        return { errorCode: errorCode("NOT_CONTROLLER"), errorMessage: "waiting for node 1 at a:1", topics: [] };
+      const voter = {
+        replicaId: 1,
+        logEndOffset: 5n,
+        lastFetchTimestamp: life === "heard" ? BigInt(Math.round(sim.nowMs)) : 1n,
+      };
+      const quorum = { partitionIndex: 0, errorCode: 0, leaderId: 2, leaderEpoch: 1, highWatermark: 5n };
+      return {
+        errorCode: 0,
+        topics: [
+          { topicName: "__cluster_metadata", partitions: [{ ...quorum, currentVoters: [voter], observers: [] }] },
+        ],
+      };
+    }),
+  ]);
+  client = await KafkaClient.connect(world, [{ host: "127.0.0.1", port: broker.port }], 30_000);
+});
+afterEach(async () => {
+  life = "untold";
+  client.close();
+  await broker.close();
+});
+
+test.each<[string, (said: string[]) => Promise<unknown>]>([
+  [
+    "consume",
+    (said) =>
+      consume(
+        client,
+        "orders",
+        { follow: false, from: "beginning" },
+        { show: () => Promise.resolve(), note: (text) => void said.push(text) },
+      ),
+  ],
+  ["status", async (said) => said.push((await status(client)).text)],
+  ["brokers list", (said) => listBrokers(client, (text) => said.push(text))],
+  ["groups list", (said) => listGroups(client, (text) => said.push(text))],
+  ["groups describe", () => describeGroup(client, "g")],
+  ["transactions list", async () => listTransactions(await connectAll(client))],
+  ["transactions abort", () => abortById(client, "t", () => Promise.resolve(true))],
+])("%s", async (_, run) => {
+  const said: string[] = [];
+  await run(said).catch((error: unknown) => said.push(String(error)));
+  expect(said.join("\n")).toContain('"kontiki check"');
+  expect(said.join("\n")).not.toContain("is --bootstrap right");
+});
+
+test.each([
+  ["heard", true, /^the listener .* is wrong for clients on this machine: 1 of 1 broker is not reachable/m],
+  ["silent", false, /^1 of 1 broker is down\nbroker 1: it is down: start it again; "kontiki status"/m],
+  ["awaited", false, /^1 of 1 broker is down$/m],
+  ["untold", null, /^1 of 1 broker is not reachable from here: down, .* or at another address/m],
+] as const)("check, where the others have %s it", async (heard, running, says) => {
+  life = heard;
+  const { text, data, exitCode } = await check(client);
+  expect(text).toMatch(says);
+  expect(data).toMatchObject({ healthy: false, brokers: [{ id: 1, reached: false, result: "refused", running }] });
+  expect(exitCode).toBe(2);
+});
+
+test("a broker that is no member of the quorum runs if it is listed for longer than its session", () => {
+  const quorum = { kind: "led", nodes: [], quorum: { currentVoters: [], observers: [] } } as unknown as Look["quorum"];
+  const look = (atMs: number, ...listed: readonly number[]): Look => ({ atMs, listed: new Set(listed), quorum });
+  expect(isRunning(7, look(0, 7), look(2_900, 7), 3_000)).toBeNull();
+  expect(isRunning(7, look(0, 7), look(4_100, 7), 3_000)).toBe(true);
+  expect(isRunning(7, look(0, 7), look(3_500), 3_000)).toBe(false);
+  expect(isRunning(7, look(0, 7), look(9_000, 7), Infinity)).toBeNull();
+});

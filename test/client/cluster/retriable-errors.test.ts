@@ -1,0 +1,14 @@
+/** Which errors of a partition commands wait out, and which end them. */
+import { expect, test } from "vitest";
+import { errorOf } from "../../../src/client/cluster/missing-right.js";
+import { Retriable } from "../../../src/client/cluster/faults.js";
+import { ERROR_CODES } from "../../../src/protocol/wire/errors.js";
+
+test.each([
+  ["NOT_LEADER_OR_FOLLOWER", true],
+  ["NOT_ENOUGH_REPLICAS", true],
+  ["CORRUPT_MESSAGE", false], // a damaged record is there for good
+  ["TOPIC_AUTHORIZATION_FAILED", false],
+] as const)("%s is retried: %s", (name, isRetried) => {
+  expect(errorOf("orders-0", { errorCode: ERROR_CODES[name] }) instanceof Retriable).toBe(isRetried);
+});

@@ -1,0 +1,192 @@
+/** One connection of a client: responses meet their requests, and whatever ends it is reported to each request once. */
+import { expect, test } from "vitest";
+import { BrokerConnection, type ConnectionOptions } from "../../../src/client/connection/connection.js";
+import {
+  decodeRequestHeader,
+  encodeResponseFrame,
+  FrameSplitter,
+  ProtocolError,
+} from "../../../src/protocol/wire/frame.js";
+import { HeartbeatRequest, HeartbeatResponse } from "../../../src/protocol/wire/messages/12-heartbeat.js";
+import type { Clock } from "../../../src/platform/world/clock.js";
+import type { Connection, ConnectionEnd } from "../../../src/platform/world/network.js";
+
+const VERSION = 4;
+const TIMEOUT_MS = 1_000;
+
+/** Both ends in one place, and time that stands still until a test moves it. */
+class Stage {
+  readonly connection: BrokerConnection;
+  readonly outcomes: string[] = [];
+  isDestroyed = false;
+  #nowMs = 0;
+  #timers: { readonly atMs: number; readonly fire: () => void }[] = [];
+  readonly #requests: number[] = [];
+  readonly #splitter = new FrameSplitter(1 << 20);
+  #deliver: (chunk: Uint8Array) => void = () => undefined;
+  end: (end: ConnectionEnd) => void = () => undefined;
+
+  constructor(options: Partial<ConnectionOptions> = {}) {
+    const clock: Pick<Clock, "after"> = {
+      after: (delayMs, fire) => {
+        const timer = { atMs: this.#nowMs + delayMs, fire };
+        this.#timers.push(timer);
+        return { cancel: () => void (this.#timers = this.#timers.filter((one) => one !== timer)) };
+      },
+    };
+    const socket: Pick<Connection, "onData" | "onEnd" | "onFinish" | "onDrain" | "write" | "destroy"> = {
+      onData: (callback) => void (this.#deliver = callback),
+      onEnd: (callback) => void (this.end = callback),
+      onFinish: () => undefined,
+      onDrain: () => undefined,
+      write: (parts) => {
+        for (const frame of this.#splitter.push(Buffer.concat(parts)))
+          this.#requests.push(decodeRequestHeader(frame).correlationId);
+        return true;
+      },
+      destroy: () => void (this.isDestroyed = true),
+    };
+    this.connection = new BrokerConnection(clock as Clock, socket as Connection, {
+      clientId: "test",
+      responseMaxBytes: 1 << 20,
+      ...options,
+    });
+  }
+
+  /** What becomes of it is noted under this name. */
+  request(name: string, timeoutMs = TIMEOUT_MS): void {
+    this.connection.send(
+      HeartbeatRequest,
+      HeartbeatResponse,
+      VERSION,
+      { groupId: name, generationId: 1, memberId: "m" },
+      timeoutMs,
+      ({ errorCode }) => void this.outcomes.push(`${name}: ${errorCode}`),
+      (error) =>
+        void this.outcomes.push(`${name}: ${error instanceof ProtocolError ? "ProtocolError" : error.message}`),
+    );
+  }
+
+  /** The response to the request that was sent as the nth, from 0. Its error code is that number. */
+  response(nth: number): Buffer {
+    const body = HeartbeatResponse.encode({ throttleTimeMs: 0, errorCode: nth }, VERSION);
+    return Buffer.concat(encodeResponseFrame(HeartbeatRequest.key, VERSION, this.#requests[nth] ?? -1, body));
+  }
+
+  receive(...chunks: readonly Uint8Array[]): void {
+    for (const chunk of chunks) this.#deliver(chunk);
+  }
+
+  pass(ms: number): void {
+    this.#nowMs += ms;
+    for (const timer of this.#timers.filter(({ atMs }) => atMs <= this.#nowMs)) {
+      this.#timers = this.#timers.filter((one) => one !== timer);
+      timer.fire();
+    }
+  }
+
+  get timers(): number {
+    return this.#timers.length;
+  }
+}
+
+test("requests are pipelined, and each gets its own response, however the bytes are cut", () => {
+  const stage = new Stage();
+  for (const name of ["a", "b", "c"]) stage.request(name);
+  expect(stage.connection.inFlight).toBe(3);
+  const bytes = Buffer.concat([0, 1, 2].map((nth) => stage.response(nth)));
+  stage.receive(bytes.subarray(0, 5), bytes.subarray(5, 30), bytes.subarray(30));
+  expect(stage.outcomes).toEqual(["a: 0", "b: 1", "c: 2"]);
+  expect([stage.connection.inFlight, stage.timers, stage.connection.isOpen]).toEqual([0, 0, true]);
+});
+
+test("a late response costs the connection, and all requests in flight learn of it once", () => {
+  const stage = new Stage();
+  stage.request("a");
+  stage.request("b", 5 * TIMEOUT_MS);
+  stage.pass(TIMEOUT_MS);
+  const loss = "connection lost: no-response within 1 s";
+  expect(stage.outcomes).toEqual([`a: ${loss}`, `b: ${loss}`]);
+  expect([stage.isDestroyed, stage.connection.isOpen, stage.timers]).toEqual([true, false, 0]);
+  stage.end("closed");
+  stage.receive(stage.response(0));
+  stage.request("c");
+  expect(stage.outcomes.slice(2)).toEqual([`c: ${loss}`]);
+});
+
+test("where late responses are skipped, the next request still gets its own", () => {
+  const stage = new Stage({ lateResponse: "skip" });
+  stage.request("a");
+  stage.pass(TIMEOUT_MS);
+  stage.request("b");
+  stage.receive(stage.response(0), stage.response(1));
+  expect(stage.outcomes).toEqual(["a: connection lost: no-response within 1 s", "b: 1"]);
+  expect(stage.connection.isOpen).toBe(true);
+});
+
+test("a response out of order ends the connection, or is an error where the owner wants one", () => {
+  const stage = new Stage();
+  stage.request("a");
+  stage.request("b");
+  stage.receive(stage.response(1));
+  expect(stage.outcomes[0]).toMatch(/^a: connection lost: malformed response to request 2, where request 1 is/);
+  expect(stage.outcomes).toHaveLength(2);
+
+  const strict = new Stage({
+    onMalformed: (error) => {
+      throw error;
+    },
+  });
+  strict.request("a");
+  expect(() => strict.receive(Buffer.concat([strict.response(0), strict.response(0)]))).toThrow(/none is in flight/);
+});
+
+test("a response that cannot be decoded fails its own request alone", () => {
+  const stage = new Stage();
+  stage.request("a");
+  stage.request("b");
+  const short = Buffer.from(stage.response(0).subarray(0, 9));
+  short.writeInt32BE(short.length - 4, 0);
+  stage.receive(short, stage.response(1));
+  expect(stage.outcomes).toEqual(["a: ProtocolError", "b: 1"]);
+});
+
+test("a TLS server is recognised by its alert, and other programs by bytes that are no frame", () => {
+  const secure = new Stage();
+  secure.request("a");
+  secure.receive(Buffer.from([21, 3, 3, 0, 2, 2, 70]));
+  const web = new Stage();
+  web.request("a");
+  web.receive(Buffer.from("HTTP/1.1 400 Bad Request\r\n\r\n"));
+  expect([...secure.outcomes, ...web.outcomes]).toEqual([
+    "a: connection lost: speaks-tls",
+    expect.stringMatching(/^a: connection lost: malformed a frame of \d+ bytes/),
+  ]);
+});
+
+test("a callback may close the connection: what else has come is dropped", () => {
+  const stage = new Stage();
+  stage.connection.send(
+    HeartbeatRequest,
+    HeartbeatResponse,
+    VERSION,
+    { groupId: "a", generationId: 1, memberId: "m" },
+    TIMEOUT_MS,
+    () => stage.connection.close(),
+    () => undefined,
+  );
+  stage.request("b");
+  stage.receive(Buffer.concat([stage.response(0), stage.response(1)]));
+  expect(stage.outcomes).toEqual(["b: connection lost: closed"]);
+});
+
+test("one-way requests take a number, and no response is expected", () => {
+  const stage = new Stage();
+  const beat = { groupId: "a", generationId: 1, memberId: "m" };
+  expect(stage.connection.sendOneWay(HeartbeatRequest, VERSION, beat)).toBe(true);
+  stage.request("b");
+  stage.receive(stage.response(1));
+  expect(stage.outcomes).toEqual(["b: 1"]);
+  stage.connection.close();
+  expect(stage.connection.sendOneWay(HeartbeatRequest, VERSION, beat)).toBe(false);
+});

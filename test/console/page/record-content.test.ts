@@ -1,0 +1,44 @@
+/** How the page reads the bytes of a record. */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { hexDump, schemaOf, textOf } from "../../../src/console/page/records/bytes.js";
+import { layOutJson } from "../../../src/console/page/records/json-layout.js";
+
+const laidOut = (text: string) =>
+  layOutJson(text)
+    ?.map((token) => token.text)
+    .join("") ?? null;
+
+test("JSON is laid out as JSON.stringify does", () => {
+  const values = fc.array(fc.jsonValue({ maxDepth: 4 }));
+  fc.assert(
+    fc.property(values, (value) => void expect(laidOut(JSON.stringify(value))).toBe(JSON.stringify(value, null, 2))),
+    { seed: 1 },
+  );
+});
+
+test("numbers, escapes, the order of keys and their duplicates stay", () => {
+  expect(laidOut('{"b":12345678901234567890,"1":1.0E+2,"b":"\\u00e9\\" ,"}')).toBe(
+    '{\n  "b": 12345678901234567890,\n  "1": 1.0E+2,\n  "b": "\\u00e9\\" ,"\n}',
+  );
+});
+
+test("deep nesting stays on one line, and what is no JSON or has too many parts is left alone", () => {
+  const deep = (depth: number) => `${"[".repeat(depth)}1${"]".repeat(depth)}`;
+  expect(laidOut(deep(10_000))?.split("\n")).toHaveLength(33);
+  expect(laidOut(deep(10_000))?.replace(/\s/g, "")).toBe(deep(10_000));
+  for (const text of [deep(100_000), '{"a":1', "{a:1}", "12", ""]) expect(laidOut(text)).toBeNull();
+});
+
+test("small numbers in binary are no text, though they are valid UTF-8", () => {
+  for (const data of ["\0\0\0*", "\x08\x01", "\x08\x01\x12\x03abc", { base64: "/w==" }])
+    expect(textOf({ data })).toBeNull();
+  for (const data of ["a\tb\r\n", "\x1b[31mthe disk is full\x1b[0m", "\u202eabc"]) expect(textOf({ data })).toBe(data);
+});
+
+test("the prefix of a schema registry is named, and a number of eight bytes is none", () => {
+  expect(schemaOf(Buffer.from('\0\0\0\0\x07{"a":1}'))).toEqual({ id: 7, text: '{"a":1}' });
+  expect(schemaOf(Buffer.from("\0\0\0\x01\0\x02a"))).toEqual({ id: 256, text: null });
+  expect(schemaOf(Buffer.from("0000019b7c3a1f00", "hex"))).toBeNull();
+  expect(hexDump(Buffer.from("0123456789abcdef\xff", "latin1")).split("\n")[1]).toMatch(/^0010 {2}ff +\.$/);
+});

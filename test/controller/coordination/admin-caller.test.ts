@@ -1,0 +1,40 @@
+/** What a client's command meets on its way to the controller is no affair of the client's, as long as nobody has decided. */
+import { expect, test } from "vitest";
+import type { Refusal } from "../../../src/controller/coordination/admin.js";
+import { AdminCaller } from "../../../src/controller/coordination/calls/admin-caller.js";
+import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import type { ErrorName } from "../../../src/protocol/wire/errors.js";
+import { Simulation } from "../../../src/testing/sim-host/simulation.js";
+
+const DEADLINE_MS = 1_000;
+
+async function command(refusals: readonly ErrorName[]) {
+  const simulation = new Simulation({ seed: "admin", text: true, logLevel: "warn" });
+  const world = simulation.machine("broker").start().world({ role: "broker" });
+  const caller = new AdminCaller(
+    world,
+    () => ClusterImage.empty,
+    () => false,
+  );
+  let asked = 0;
+  const refuse = (error: ErrorName): Refusal => ({ ok: false, error, message: "not here" });
+  const told = caller.admin(() => {
+    const error = refusals[asked++];
+    const reply = { error: null, message: null, results: [] };
+    return Promise.resolve(error === undefined ? { reply, position: 0n } : refuse(error));
+  }, DEADLINE_MS);
+  await simulation.run(2 * DEADLINE_MS);
+  return (await told).error;
+}
+
+test.each(["NOT_CONTROLLER", "STALE_BROKER_EPOCH"] as const)(
+  "%s: it is asked again, and timed out in the end",
+  async (error) => {
+    expect(await command([error, error])).toBeNull();
+    expect(await command(Array<ErrorName>(1_000).fill(error))).toBe("REQUEST_TIMED_OUT");
+  },
+);
+
+test("any other refusal is the answer", async () => {
+  expect(await command(["CLUSTER_AUTHORIZATION_FAILED"])).toBe("CLUSTER_AUTHORIZATION_FAILED");
+});

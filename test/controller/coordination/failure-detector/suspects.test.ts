@@ -1,0 +1,176 @@
+/** Others lead in place of a broker that gives no sign of life, and in place of nobody who is only slow. */
+import { expect, test } from "vitest";
+import { nodeId, type NodeId } from "../../../../src/platform/base/ids.js";
+import { FailureDetector } from "../../../../src/controller/coordination/failure-detector/failure-detector.js";
+import { Model } from "../model.js";
+import { TestNet } from "../../quorum/world.js";
+
+const BEAT_MS = 500;
+const PATIENCE_MS = 700;
+const VOTE_MS = 500;
+
+/** Brokers 1, 2 and 3, each with a vote on its node unless it is said. */
+function watched({ votes = [1, 2, 3], patienceMs = PATIENCE_MS }: { votes?: number[]; patienceMs?: number } = {}) {
+  const net = new TestNet();
+  const node = net.node("c");
+  const model = new Model();
+  for (const id of [1, 2, 3]) {
+    model.register(id, { patienceMs });
+    model.unfence(id);
+  }
+  const votedMs = new Map<NodeId, number>(votes.map((id) => [nodeId(id), 0]));
+  const replaced: { readonly id: NodeId; readonly how: string; readonly atMs: number }[] = [];
+  const detector = new FailureDetector(node.world, {
+    image: () => model.image,
+    leaseMs: () => Infinity,
+    addresses: () => [],
+    vote: {
+      silentMs: (id) => (votedMs.has(id) ? net.nowMs - (votedMs.get(id) ?? 0) : null),
+      patienceMs: () => VOTE_MS,
+      isGone: () => false,
+    },
+    onDead: () => {
+      throw new Error("no lease ends here");
+    },
+    onSuspect: ({ id }, how, isSilent) => {
+      if (!isSilent()) return;
+      replaced.push({ id, how, atMs: net.nowMs });
+      model.stop(id);
+    },
+  });
+  const every = (periodMs: number, fromMs: number, endMs: number, then: () => void): void => {
+    for (let atMs = fromMs; atMs <= endMs; atMs += periodMs) net.after(node, atMs - net.nowMs, then);
+  };
+  const beats = (id: number, endMs: number, fromMs = net.nowMs): void =>
+    every(BEAT_MS, fromMs, endMs, () => detector.onHeartbeat(nodeId(id)));
+  const votesOf = (id: number, endMs: number, fromMs = net.nowMs): void =>
+    every(250, fromMs, endMs, () => votedMs.set(nodeId(id), net.nowMs));
+  const lives = (id: number, endMs: number, fromMs = net.nowMs): void => {
+    beats(id, endMs, fromMs);
+    if (votes.includes(id)) votesOf(id, endMs, fromMs);
+  };
+  return { net, node, model, detector, replaced, votedMs, votesOf, lives };
+}
+
+test("a frozen broker is replaced as soon as its heartbeat and its vote are overdue", async () => {
+  for (const frozenMs of [5_010, 5_240, 5_260, 5_490]) {
+    const { net, replaced, lives } = watched();
+    lives(1, 10_000);
+    lives(2, frozenMs);
+    lives(3, 10_000);
+    await net.run(9_000);
+    expect(replaced.map(({ id }) => id)).toEqual([2]);
+    expect(replaced[0]?.atMs).toBeGreaterThanOrEqual(5_000 + PATIENCE_MS);
+    expect(replaced[0]?.atMs).toBeLessThan(frozenMs + 850);
+  }
+});
+
+test("a broker whose node still votes is busy, and keeps its leaders", async () => {
+  const { net, replaced, lives, votesOf } = watched();
+  for (const id of [1, 3]) lives(id, 10_000);
+  votesOf(2, 10_000);
+  lives(2, 2_000);
+  await net.run(9_000);
+  expect(replaced).toEqual([]);
+});
+
+test("a broker without a vote is given more time", async () => {
+  const { net, replaced, lives } = watched({ votes: [] });
+  for (const id of [1, 3]) lives(id, 10_000);
+  lives(2, 5_000);
+  await net.run(5_000 + 1.5 * PATIENCE_MS);
+  expect(replaced).toEqual([]);
+  await net.run(300);
+  expect(replaced.map(({ id }) => id)).toEqual([2]);
+});
+
+test("where most are silent, or this controller was frozen itself, nobody is replaced", async () => {
+  const cutOff = watched();
+  cutOff.lives(1, 10_000);
+  for (const id of [2, 3]) cutOff.lives(id, 2_000);
+  await cutOff.net.run(9_000);
+  expect(cutOff.replaced).toEqual([]);
+
+  for (const [fromMs, forMs] of [
+    [1_000, 800],
+    [1_190, 60],
+    [900, 5_000],
+  ] as const) {
+    const { net, node, replaced, lives } = watched();
+    for (const id of [1, 2, 3]) lives(id, 20_000);
+    await net.run(fromMs);
+    node.frozen = true;
+    await net.run(forMs);
+    node.frozen = false;
+    await net.run(10_000);
+    expect(replaced, `frozen at ${fromMs} for ${forMs}`).toEqual([]);
+  }
+});
+
+test("who comes back before its lease ends was slow, and keeps its leaders for longer next time", async () => {
+  const { net, model, replaced, lives } = watched();
+  for (const id of [1, 3]) lives(id, 90_000);
+  lives(2, 1_000);
+  await net.run(2_500);
+  expect(replaced.map(({ id }) => id)).toEqual([2]);
+  lives(2, 4_000);
+  await net.run(10);
+  model.unfence(2);
+  await net.run(30_000);
+  expect(replaced).toHaveLength(1);
+
+  // A fence ends it: a node that was gone for good once may be so again.
+  const gone = watched();
+  for (const id of [1, 3]) gone.lives(id, 90_000);
+  gone.lives(2, 1_000);
+  await gone.net.run(2_500);
+  gone.model.fence(2);
+  await gone.net.run(2_000);
+  gone.lives(2, 6_000);
+  await gone.net.run(10);
+  gone.model.unfence(2);
+  await gone.net.run(5_000);
+  expect(gone.replaced.map(({ id }) => id)).toEqual([2, 2]);
+});
+
+test("a new controller replaces at once whose vote was silent for a whole election, and waits for all others to speak", async () => {
+  const { net, detector, replaced, votedMs, votesOf } = watched();
+  await net.run(5_000);
+  for (const id of [2, 3]) votesOf(id, 20_000);
+  votedMs.set(nodeId(1), net.nowMs - 2 * VOTE_MS);
+  detector.begin();
+  await net.run(99);
+  expect(replaced).toEqual([]);
+  await net.run(51);
+  expect(replaced.map(({ id, how }) => [id, how])).toEqual([[1, "unheard"]]);
+  await net.run(10_000);
+  expect(replaced).toHaveLength(1);
+
+  // A first word is enough, and so is a vote that answers.
+  for (const speaks of [true, false]) {
+    const other = watched();
+    await other.net.run(5_000);
+    for (const id of [2, 3]) other.votesOf(id, 6_000);
+    other.votedMs.set(nodeId(1), other.net.nowMs - 2 * VOTE_MS);
+    other.detector.begin();
+    await other.net.run(90);
+    if (speaks) other.detector.onHeartbeat(nodeId(1));
+    else other.votedMs.set(nodeId(1), other.net.nowMs);
+    await other.net.run(500);
+    expect(other.replaced).toEqual([]);
+  }
+});
+
+test("a broker of an older build, which counts on its whole lease, is never replaced, and costs no timer", async () => {
+  const { net, model, detector, replaced } = watched();
+  model.register(4);
+  model.unfence(4);
+  detector.onHeartbeat(nodeId(4));
+  expect(net.armed).toBe(0);
+  await net.run(10_000);
+  expect(replaced).toEqual([]);
+  detector.onHeartbeat(nodeId(1));
+  expect(net.armed).toBe(1);
+  detector.end();
+  expect(net.armed).toBe(0);
+});

@@ -1,0 +1,181 @@
+/** When a cluster that an older build founded goes to the newest feature level, and what holds it back. */
+import { expect, test } from "vitest";
+import { nodeId } from "../../../src/platform/base/ids.js";
+import type { DecisionLog, Outcome } from "../../../src/controller/coordination/decision-log.js";
+import type { Decision } from "../../../src/controller/coordination/decide/context.js";
+import { decideAlterSecurity } from "../../../src/controller/coordination/decide/security.js";
+import type { AdminCommand } from "../../../src/controller/coordination/admin.js";
+import { decideAdmin } from "../../../src/controller/coordination/decide/admin.js";
+import {
+  decideFeatureUpgrade,
+  lookAtUpgrade,
+  olderNodes,
+} from "../../../src/controller/coordination/decide/feature-upgrade.js";
+import { decideUnregister } from "../../../src/controller/coordination/decide/unregister.js";
+import { needFeatureLevel } from "../../../src/controller/coordination/feature-upgrade.js";
+import { FeatureUpgrade } from "../../../src/controller/coordination/lifecycle/feature-upgrade.js";
+import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
+import { TestNet } from "../quorum/world.js";
+import { Model } from "./model.js";
+
+const UNDO = "kontiki.upgrade.undo.ms";
+const RISE = [{ kind: "feature-level", level: FEATURE_LEVEL }];
+
+/** A cluster of the first release: brokers by the newest level that each reads. */
+function old(levels: Readonly<Record<number, number>>, undoMs = 1_000): Model {
+  const model = new Model({ [UNDO]: String(undoMs) }, 1);
+  for (const [id, reads] of Object.entries(levels)) model.register(Number(id), { reads });
+  return model;
+}
+
+const older = (model: Model) => olderNodes(model.image, model.controllers, FEATURE_LEVEL);
+
+test("whoever applies the metadata holds it back: brokers that are down too, and controllers that have not said what they read", () => {
+  const model = old({ 1: FEATURE_LEVEL, 2: 1, 3: FEATURE_LEVEL });
+  model.controllers = [{ id: nodeId(3), reads: FEATURE_LEVEL }, { id: nodeId(7), reads: 1 }, { id: nodeId(8) }];
+  expect(older(model)).toEqual([2, 7, 8]);
+  model.register(2, { reads: FEATURE_LEVEL });
+  model.controllers = [
+    { id: nodeId(7), reads: FEATURE_LEVEL },
+    { id: nodeId(8), reads: FEATURE_LEVEL },
+  ];
+  expect(older(model)).toEqual([]);
+});
+
+test("a broker that was unregistered does not", () => {
+  const model = old({ 1: FEATURE_LEVEL, 2: 1 });
+  model.do(decideUnregister(model.image, nodeId(2), model.context));
+  expect(older(model)).toEqual([]);
+});
+
+test("it rises when the time to undo the upgrade is over, counted anew whenever an older build comes back", () => {
+  const model = old({ 1: FEATURE_LEVEL, 2: 1 });
+  const look = (since: number | null, nowMs: number) => lookAtUpgrade(model.image, since, nowMs, model.context);
+  expect(look(null, 5)).toEqual({ readySinceMs: null, records: [] });
+  model.register(2, { reads: FEATURE_LEVEL });
+  expect(look(null, 10)).toEqual({ readySinceMs: 10, records: [] });
+  expect(look(10, 1_009)).toEqual({ readySinceMs: 10, records: [] });
+  model.register(2, { reads: 1 });
+  expect(look(10, 1_010)).toEqual({ readySinceMs: null, records: [] });
+  model.register(2, { reads: FEATURE_LEVEL });
+  expect(look(10, 1_010)).toEqual({ readySinceMs: 10, records: RISE });
+});
+
+test("the time to undo is the cluster's, where somebody has altered it", () => {
+  const model = old({ 1: FEATURE_LEVEL });
+  model.commit([{ kind: "config-changed", type: "broker", name: "", changes: [{ name: UNDO, value: "0" }] }]);
+  expect(lookAtUpgrade(model.image, null, 10, model.context).records).toEqual(RISE);
+});
+
+/** The brokers' side, on a controller that decides at once. */
+const asking = (model: Model) => ({
+  get image() {
+    return model.image;
+  },
+  admin: (command: AdminCommand) => Promise.resolve(model.do(decideAdmin(model.image, command, model.context))),
+});
+
+test("somebody who needs it brings it about at once, or learns which nodes are too old", async () => {
+  const model = old({ 1: FEATURE_LEVEL, 2: 1, 3: 1 });
+  expect(await needFeatureLevel(asking(model), FEATURE_LEVEL, 1_000)).toMatchObject({
+    ok: false,
+    error: "UNSUPPORTED_VERSION",
+    message: expect.stringContaining("upgrade nodes 2, 3;") as string,
+  });
+  expect(model.image.featureLevel).toBe(1);
+  for (const id of [2, 3]) model.register(id, { reads: FEATURE_LEVEL });
+  expect(await needFeatureLevel(asking(model), FEATURE_LEVEL, 1_000)).toEqual({ ok: true });
+  expect(model.image.featureLevel).toBe(FEATURE_LEVEL);
+  expect(model.do(decideFeatureUpgrade(model.image, FEATURE_LEVEL, model.context)).results).toMatchObject([
+    { error: "NONE" },
+  ]); // two may ask at once
+});
+
+test("it rises to the level that is needed, where a node does not know the newest one", async () => {
+  const model = old({ 1: FEATURE_LEVEL, 2: 2 });
+  expect(await needFeatureLevel(asking(model), 2, 1_000)).toEqual({ ok: true });
+  expect(model.image.featureLevel).toBe(2);
+  expect(await needFeatureLevel(asking(model), FEATURE_LEVEL, 1_000)).toMatchObject({
+    ok: false,
+    message: expect.stringContaining("upgrade node 2") as string,
+  });
+});
+
+test("an active controller of an older build, which does not know the question, is named", async () => {
+  const model = old({ 1: FEATURE_LEVEL });
+  const none = { error: null, message: null, results: [] };
+  expect(await needFeatureLevel({ image: model.image, admin: () => Promise.resolve(none) }, 2, 1_000)).toMatchObject({
+    ok: false,
+    message: expect.stringContaining("the active controller runs an older build") as string,
+  });
+});
+
+test("an older build is refused afterwards, and told what to do", () => {
+  const model = old({ 1: FEATURE_LEVEL });
+  model.do(decideFeatureUpgrade(model.image, FEATURE_LEVEL, model.context));
+  expect(model.register(2, { reads: 1 })).toMatchObject({
+    ok: false,
+    error: "UNSUPPORTED_VERSION",
+    message: expect.stringContaining("run a newer build") as string,
+  });
+});
+
+class ModelLog implements DecisionLog {
+  readonly standing = { leader: nodeId(1) };
+  active = true;
+  constructor(readonly model: Model) {}
+
+  get image() {
+    return this.model.image;
+  }
+
+  get newest() {
+    return this.active ? this.model.image : null;
+  }
+
+  decide<Reply>(decision: (image: Model["image"]) => Decision<Reply>): Promise<Outcome<Reply>> {
+    return Promise.resolve({ ok: true, reply: this.model.do(decision(this.model.image)), position: 0n });
+  }
+}
+
+test("the active controller looks by itself, tells when it begins to count, and when the level has risen", async () => {
+  const model = old({ 1: FEATURE_LEVEL, 2: 1 }, 60_000);
+  const net = new TestNet();
+  const node = net.node("c");
+  const events = () => node.lines.flatMap(({ fields }) => ("event" in fields ? [fields.event] : []));
+  const upgrade = new FeatureUpgrade(node.world, new ModelLog(model), model.context);
+  upgrade.begin();
+  await net.run(120_000);
+  expect(model.image.featureLevel).toBe(1);
+  expect(events()).toEqual([]);
+  model.register(2, { reads: FEATURE_LEVEL });
+  await net.run(30_000);
+  expect(events()).toEqual(["upgrade-complete"]);
+  upgrade.end(); // a successor begins to count anew
+  upgrade.begin();
+  await net.run(59_000);
+  expect(model.image.featureLevel).toBe(1);
+  await net.run(5_000);
+  expect(model.image.featureLevel).toBe(FEATURE_LEVEL);
+  expect(events()).toEqual(["upgrade-complete", "upgrade-complete", "feature-level-raised"]);
+});
+
+test("no rules are kept while a broker that cannot read them may come to control the cluster, as with ZooKeeper", () => {
+  const model = old({ 1: FEATURE_LEVEL, 2: 1 });
+  const change = {
+    type: "acl",
+    name: "topic/literal/a",
+    changes: [{ name: "allow read * User:a", value: "" }],
+  } as const;
+  const keep = () =>
+    model.do(decideAlterSecurity(model.image, { kind: "alter-security", alterations: [change] }, model.context))
+      .results[0];
+  const isKept = () => model.image.config("acl", change.name).size > 0;
+  expect([keep()?.error, keep()?.message, isKept()]).toEqual([
+    "UNSUPPORTED_VERSION",
+    expect.stringContaining("upgrade broker 2 first"),
+    false,
+  ]);
+  model.controllers = [{ id: nodeId(7), reads: 1 }]; // a quorum carries along what it cannot read
+  expect([keep()?.error, isKept()]).toEqual(["NONE", true]);
+});

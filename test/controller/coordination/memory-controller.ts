@@ -1,0 +1,242 @@
+/**
+ * The smallest coordinator: one object in the process of its brokers, without a log, a quorum or a network. Decisions are those of coordination/decide, made on the newest
+ * metadata and valid at once. It shows what a coordinator of another kind has to bring along, and so uses nothing of controller/ and raft/.
+ */
+import type { NodeId } from "../../../src/platform/base/ids.js";
+import type { AdminCommand, AdminReply } from "../../../src/controller/coordination/admin.js";
+import {
+  STAYS,
+  type ControlledShutdown,
+  type StopStanding,
+} from "../../../src/controller/coordination/shutdown/controlled-shutdown.js";
+import type {
+  BrokerRegistration,
+  Coordination,
+  IsrChange,
+  IsrOutcome,
+  LogEnd,
+  SessionState,
+  TopicIdPartition,
+} from "../../../src/controller/coordination/coordination.js";
+import { decideAdmin } from "../../../src/controller/coordination/decide/admin.js";
+import {
+  decideRegister,
+  fenceBlock,
+  REGISTER_START,
+  stopBlock,
+  unfenceBlock,
+  type RegisterAt,
+  type RegisterReply,
+} from "../../../src/controller/coordination/decide/brokers.js";
+import {
+  decideContext,
+  type DecideContext,
+  type Decision,
+} from "../../../src/controller/coordination/decide/context.js";
+import { recoverRecords } from "../../../src/controller/coordination/decide/elections.js";
+import { foundingRecords } from "../../../src/controller/coordination/decide/founding.js";
+import type { ConditionReport } from "../../../src/controller/coordination/coordination.js";
+import { decideConditions } from "../../../src/controller/coordination/decide/replica-conditions.js";
+import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
+import { START, type Cursor } from "../../../src/controller/coordination/decide/partition-change.js";
+import { decideProducerIds } from "../../../src/controller/coordination/decide/producer-ids.js";
+import { ReportedEnds } from "../../../src/controller/coordination/decide/reported-ends.js";
+import { ChangeLog } from "../../../src/controller/metadata/changes.js";
+import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import type { ImageChanges } from "../../../src/controller/metadata/image.js";
+import { FEATURE_LEVEL, type MetadataRecord } from "../../../src/controller/metadata/records.js";
+import { replay } from "../../../src/controller/metadata/replay.js";
+import { sessionToken, TokenChecks } from "../../../src/controller/metadata/session-token.js";
+import type { World } from "../../../src/platform/world/world.js";
+
+type Step = typeof fenceBlock;
+
+/** Partitions that are decided at once. */
+const BLOCK_PARTITIONS = 1_000;
+
+export class MemoryController {
+  image = ClusterImage.empty;
+  readonly ends = new ReportedEnds();
+  readonly context: DecideContext;
+  readonly #brokers = new Map<NodeId, MemoryCoordination>();
+
+  constructor(world: World, settings: Parameters<typeof decideContext>[0]) {
+    this.context = decideContext(settings, world);
+    this.#commit(foundingRecords("in-memory", this.context));
+  }
+
+  /** For the broker of that World, which begins when it is started. */
+  coordination(world: World, id: NodeId): Coordination {
+    const coordination = new MemoryCoordination(this, world, id);
+    this.#brokers.set(id, coordination);
+    return coordination;
+  }
+
+  decide<Reply>({ records, reply }: Decision<Reply>): Reply {
+    this.#commit(records);
+    return reply;
+  }
+
+  /** Decides over all partitions, block by block. */
+  walk(id: NodeId, step: Step): void {
+    for (let from: Cursor | null = START; from !== null;) {
+      const block: ReturnType<Step> = step(this.image, id, { from, limit: BLOCK_PARTITIONS }, this.context);
+      this.#commit(block.records);
+      from = block.next;
+    }
+  }
+
+  #commit(records: readonly MetadataRecord[]): void {
+    if (records.length === 0) return;
+    const changes = new ChangeLog();
+    this.image = replay(this.image, records, this.image.position + 1n, changes);
+    for (const broker of this.#brokers.values()) broker.follow(this.image, changes);
+  }
+}
+
+class MemoryCoordination implements Coordination {
+  image = ClusterImage.empty;
+  brokerEpoch: bigint | null = null;
+  /** There are no voters to speak of. */
+  readonly quorum = null;
+  readonly #onImage: Parameters<Coordination["onImage"]>[0][] = [];
+  readonly #onSession: ((state: SessionState) => void)[] = [];
+  #state: SessionState = "registering";
+  #registration: BrokerRegistration | null = null;
+  #lost: readonly TopicIdPartition[] = [];
+
+  constructor(
+    readonly cluster: MemoryController,
+    readonly world: World,
+    readonly id: NodeId,
+  ) {}
+
+  start(broker: BrokerRegistration): void {
+    this.#registration = broker;
+    this.#register(broker);
+  }
+
+  #register(broker: BrokerRegistration): void {
+    const { cluster } = this;
+    const ask = { ...broker, features: { min: 1, max: FEATURE_LEVEL }, lost: this.#lost };
+    for (let at: RegisterAt | null = REGISTER_START; at !== null;) {
+      const reply: RegisterReply = cluster.decide(
+        decideRegister(cluster.image, ask, this.world.random.uuid(), at, BLOCK_PARTITIONS, cluster.context),
+      );
+      if (!reply.ok) throw new Error(reply.message);
+      at = reply.again;
+    }
+    this.#lost = [];
+    this.brokerEpoch = cluster.image.broker(this.id)?.epoch ?? null;
+    this.#enter("fenced");
+  }
+
+  /** Brokers learn of metadata a moment later, in order, as from any other coordinator. */
+  follow(image: ClusterImage, changes: ImageChanges): void {
+    this.world.clock.soon(() => {
+      const previous = this.image === ClusterImage.empty ? null : this.image;
+      this.image = image;
+      for (const listener of this.#onImage) listener(image, previous, changes);
+      if (this.#state !== "fenced" || image.broker(this.id)?.epoch !== this.brokerEpoch) return;
+      this.cluster.walk(this.id, unfenceBlock); // it knows of its own registration
+      this.#enter("active");
+    });
+  }
+
+  #enter(state: SessionState): void {
+    this.#state = state;
+    for (const listener of this.#onSession) listener(state);
+  }
+
+  get leased(): boolean {
+    return this.#state === "active";
+  }
+
+  get undisputed(): boolean {
+    return this.leased;
+  }
+
+  get controller(): NodeId {
+    return this.id;
+  }
+
+  get awaits(): string | null {
+    return this.leased ? null : `this broker is ${this.#state}`;
+  }
+
+  onImage(listener: Parameters<Coordination["onImage"]>[0]): void {
+    this.#onImage.push(listener);
+  }
+
+  onSession(listener: (state: SessionState) => void): void {
+    this.#onSession.push(listener);
+  }
+
+  alterIsr(changes: readonly IsrChange[]): Promise<readonly IsrOutcome[]> {
+    const { cluster } = this;
+    return Promise.resolve(cluster.decide(decideIsr(cluster.image, this.id, changes, cluster.context)));
+  }
+
+  readonly keepsConditions = true;
+
+  reportConditions(reports: readonly ConditionReport[]): Promise<void> {
+    const { cluster } = this;
+    cluster.decide({ records: decideConditions(cluster.image, this.id, reports, cluster.context), reply: null });
+    return Promise.resolve();
+  }
+
+  allocateProducerIds(): ReturnType<Coordination["allocateProducerIds"]> {
+    const { cluster } = this;
+    return Promise.resolve({ ok: true, ...cluster.decide(decideProducerIds(cluster.image, this.id)) });
+  }
+
+  admin(command: AdminCommand): Promise<AdminReply> {
+    const { cluster } = this;
+    return Promise.resolve(cluster.decide(decideAdmin(cluster.image, command, cluster.context)));
+  }
+
+  confirmLease(): Promise<boolean> {
+    return Promise.resolve(this.leased);
+  }
+
+  sessionToken(to: NodeId): string | null {
+    return sessionToken(this.image, this.id, to);
+  }
+
+  checkSessionToken(from: NodeId, brokerEpoch: bigint, token: string): boolean {
+    return new TokenChecks().check(this.image, { from, brokerEpoch, to: this.id }, token);
+  }
+
+  reportLost(partitions: readonly TopicIdPartition[]): void {
+    this.#lost = [...this.#lost, ...partitions];
+    if (this.#registration !== null) this.#register(this.#registration);
+  }
+
+  reportEnds(partitions: readonly LogEnd[]): void {
+    const { cluster, id, brokerEpoch } = this;
+    for (const one of partitions) {
+      const ends = cluster.ends.note(cluster.image, { id, brokerEpoch: brokerEpoch ?? -1n }, one);
+      if (ends === null) continue;
+      cluster.decide({
+        records: recoverRecords(cluster.image, one.topicId, one.partition, ends),
+        reply: null,
+      });
+    }
+  }
+
+  readonly shutdown: ControlledShutdown = {
+    standing: STAYS,
+    leave: (): Promise<StopStanding> => {
+      this.cluster.walk(this.id, stopBlock);
+      this.#enter("stopping");
+      return Promise.resolve({ ...STAYS, phase: "safe" });
+    },
+    stay: () => undefined,
+    ask: () => Promise.resolve(null),
+  };
+
+  close(): Promise<void> {
+    this.cluster.walk(this.id, fenceBlock);
+    return Promise.resolve();
+  }
+}

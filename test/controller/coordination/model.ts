@@ -1,0 +1,152 @@
+/** A metadata log without a quorum: what is decided is replayed at once. */
+import { nodeId, uuid, type NodeId } from "../../../src/platform/base/ids.js";
+import {
+  decideRegister,
+  fenceBlock,
+  resumeInterrupted,
+  REGISTER_START,
+  stopBlock,
+  unfenceBlock,
+  type RegisterAt,
+  type Registering,
+} from "../../../src/controller/coordination/decide/brokers.js";
+import type { ControllerBuild, DecideContext, Decision } from "../../../src/controller/coordination/decide/context.js";
+import { START, type Cursor } from "../../../src/controller/coordination/decide/partition-change.js";
+import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import {
+  decodeBatch,
+  encodeBatch,
+  FEATURE_LEVEL,
+  type MetadataRecord,
+} from "../../../src/controller/metadata/records.js";
+import { replay } from "../../../src/controller/metadata/replay.js";
+
+export class Model {
+  image = ClusterImage.empty;
+  draws = 1;
+  /** Partitions decided at once. */
+  limit = 2_000;
+  controllers: readonly ControllerBuild[] = [];
+  #uuids = 0;
+  readonly context: DecideContext;
+
+  /** @param level the feature level that the cluster was founded at */
+  constructor(settings: Readonly<Record<string, string>> = {}, level = FEATURE_LEVEL) {
+    const setting = (name: string): string | null =>
+      settings[name] ??
+      ({ "num.partitions": "1", "default.replication.factor": "1" } as Record<string, string>)[name] ??
+      null;
+    this.context = {
+      defaults: { brokerId: null, given: (name) => settings[name] ?? null },
+      setting,
+      below: (end) => this.below(end),
+      uuid: () => uuid(`t${String(this.#uuids++).padStart(21, "0")}`),
+      controllers: () => this.controllers,
+    };
+    this.commit([
+      { kind: "cluster", clusterId: "c" },
+      { kind: "feature-level", level },
+    ]);
+  }
+
+  below(end: number): number {
+    this.draws = (this.draws * 48_271) % 2_147_483_647;
+    return this.draws % end;
+  }
+
+  /** Through the codec, as the log would carry it. */
+  commit(records: readonly MetadataRecord[]): void {
+    if (records.length > 0)
+      this.image = replay(this.image, decodeBatch(encodeBatch(records, this.image)), this.image.position + 1n);
+  }
+
+  do<Reply>(decision: Decision<Reply>): Reply {
+    this.commit(decision.records);
+    return decision.reply;
+  }
+
+  registering(
+    id: number,
+    options: {
+      readonly disk?: number;
+      readonly rack?: string;
+      readonly incarnation?: number;
+      readonly lost?: Registering["lost"];
+      readonly cordoned?: boolean;
+      /** How long it may be silent before others lead in its place. */
+      readonly patienceMs?: number;
+      /** Its build's newest feature level. */
+      readonly reads?: number;
+    } = {},
+  ): Registering {
+    return {
+      nodeId: nodeId(id),
+      incarnation: uuid(`i${String(options.incarnation ?? this.#uuids++).padStart(21, "0")}`),
+      directories: [directory(id, options.disk ?? 0)],
+      listeners: [],
+      nodePort: { host: "h", port: 1 },
+      rack: options.rack ?? null,
+      cordoned: options.cordoned === true,
+      previousBrokerEpoch: -1n,
+      cleanShutdown: false,
+      clusterId: "c",
+      features: { min: 1, max: options.reads ?? FEATURE_LEVEL },
+      lost: options.lost ?? [],
+      ...(options.patienceMs === undefined ? {} : { patienceMs: options.patienceMs }),
+    };
+  }
+
+  register(id: number, options: Parameters<Model["registering"]>[1] = {}) {
+    const ask = this.registering(id, options);
+    for (let at: RegisterAt = REGISTER_START; ;) {
+      const reply = this.do(decideRegister(this.image, ask, "secret", at, this.limit, this.context));
+      if (!reply.ok || reply.again === null) return reply;
+      at = reply.again;
+    }
+  }
+
+  /** A walk over all partitions; stops early after `blocks`. @returns whether it came to its end */
+  walk(step: typeof fenceBlock, id: number, blocks = Infinity): boolean {
+    let from: Cursor | null = START;
+    for (let i = 0; from !== null; i++) {
+      if (i === blocks) return false;
+      const turn = { from, limit: this.limit };
+      const block: ReturnType<typeof fenceBlock> = step(this.image, nodeId(id), turn, this.context);
+      this.commit(block.records);
+      from = block.next;
+    }
+    return true;
+  }
+
+  unfence(id: number): void {
+    this.walk(unfenceBlock, id);
+  }
+
+  fence(id: number): void {
+    this.walk(fenceBlock, id);
+  }
+
+  stop(id: number): void {
+    this.walk(stopBlock, id);
+  }
+
+  /** As a new controller begins. */
+  mend(): void {
+    for (const broker of this.image.brokers()) this.walk(resumeInterrupted, broker.id);
+  }
+
+  up(...ids: readonly number[]): void {
+    for (const id of ids) {
+      this.register(id);
+      this.unfence(id);
+    }
+  }
+}
+
+export function directory(id: number, disk: number) {
+  return uuid(`d${String(id * 100 + disk).padStart(21, "0")}`);
+}
+
+export function ids(...numbers: readonly number[]): NodeId[] {
+  return numbers.map(nodeId);
+}

@@ -1,0 +1,59 @@
+/** Below feature level 3 nodes write and send what older builds know; a node of this build makes the same of it. */
+import { Packr } from "msgpackr";
+import { expect, test } from "vitest";
+import { nodeId } from "../../../src/platform/base/ids.js";
+import type { AdminCommand } from "../../../src/controller/coordination/admin.js";
+import { decideAdmin } from "../../../src/controller/coordination/decide/admin.js";
+import { fromOlder, toOlder } from "../../../src/controller/coordination/older-commands.js";
+import type { Decision } from "../../../src/controller/coordination/decide/context.js";
+import { FEATURE_LEVEL, encodeBatch, type MetadataRecord } from "../../../src/controller/metadata/records.js";
+import { snapshotBlocks } from "../../../src/controller/metadata/snapshot.js";
+import { Model } from "./model.js";
+
+const COMMANDS: readonly AdminCommand[] = [
+  { kind: "unregister-broker", broker: nodeId(2) },
+  {
+    kind: "alter-security",
+    alterations: [{ type: "acl", name: "topic/literal/a", changes: [{ name: "allow read * User:a", value: "" }] }],
+  },
+  { kind: "raise-feature-level", level: 2 },
+];
+/** Kinds of records and commands that the first release reads. */
+const FIRST_RECORDS = ["feature-level", "broker-registered", "broker-changed", "config-changed"];
+const FIRST_COMMANDS = ["reassign-partitions", "incremental-alter-configs"];
+
+test.each(COMMANDS)("$kind is sent in a form that older controllers know, and read as it was meant", (command) => {
+  for (const level of [1, 2]) {
+    const sent = toOlder(command, level);
+    expect(FIRST_COMMANDS).toContain(sent.kind);
+    expect(fromOlder(sent)).toEqual(command);
+  }
+  expect(toOlder(command, FEATURE_LEVEL)).toBe(command);
+  expect(fromOlder(command)).toEqual(command);
+});
+
+test.each([1, 2, FEATURE_LEVEL])(
+  "at level %i records are of kinds that all its builds read, and make the same image",
+  (level) => {
+    const wire: string[] = [];
+    const images = [level, FEATURE_LEVEL].map((at) => {
+      const model = new Model({}, at);
+      model.up(1, 2);
+      for (const command of COMMANDS.slice(0, 2)) {
+        const { records }: Decision<unknown> = decideAdmin(model.image, command, model.context);
+        if (at === level) wire.push(...kindsIn(encodeBatch(records, model.image)));
+        model.commit(records);
+      }
+      return model.image.with({ featureLevel: FEATURE_LEVEL });
+    });
+    if (level < FEATURE_LEVEL) for (const kind of wire) expect(FIRST_RECORDS).toContain(kind);
+    else expect(wire).toEqual(expect.arrayContaining(["broker-unregistered", "security-changed"]));
+    const [older, newer] = images.map((image) => Buffer.concat([...snapshotBlocks(image)]).toString("hex"));
+    expect(older).toBe(newer);
+  },
+);
+
+function kindsIn(bytes: Uint8Array): MetadataRecord["kind"][] {
+  const records = new Packr({ useRecords: false }).unpack(bytes) as readonly (readonly [MetadataRecord["kind"]])[];
+  return records.map(([kind]) => kind);
+}

@@ -1,0 +1,118 @@
+/** What the controller decides when brokers report full and failed disks. */
+import { expect, test } from "vitest";
+import { nodeId } from "../../../src/platform/base/ids.js";
+import { rebalanceRecords } from "../../../src/controller/coordination/decide/elections.js";
+import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
+import { decideReassignments } from "../../../src/controller/coordination/decide/reassign.js";
+import { decideConditions } from "../../../src/controller/coordination/decide/replica-conditions.js";
+import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
+import { checkImage } from "../../../src/controller/metadata/check-image.js";
+import type { PartitionImage } from "../../../src/controller/metadata/image.js";
+import { conditionOf, type ReplicaCondition } from "../../../src/controller/metadata/replica-condition.js";
+import { ids, Model } from "./model.js";
+
+/** One partition on brokers 1, 2 and 3. */
+class Partition extends Model {
+  constructor() {
+    super({ "min.insync.replicas": "2" });
+    this.up(1, 2, 3);
+    const assignments = [{ partition: 0, brokers: ids(1, 2, 3) }];
+    const topics = [{ name: "t", configs: [], partitions: -1, replicationFactor: -1, assignments }];
+    this.do(decideCreateTopics(this.image, { kind: "create-topics", topics, validateOnly: false }, this.context));
+  }
+
+  get p(): PartitionImage {
+    return this.image.topic("t")?.existing(0) as PartitionImage;
+  }
+
+  report(id: number, condition: ReplicaCondition): PartitionImage {
+    const reports = [{ topicId: this.p.topicId, partition: 0, condition }];
+    this.commit(decideConditions(this.image, nodeId(id), reports, this.context));
+    checkImage(this.image);
+    return this.p;
+  }
+
+  propose(...members: readonly number[]) {
+    const { topicId, leader, leaderEpoch, partitionEpoch } = this.p;
+    const isr = ids(...members).map((id) => ({ id, brokerEpoch: this.image.broker(id)?.epoch ?? -1n }));
+    const change = { topicId, partition: 0, leaderEpoch, partitionEpoch, isr, recovered: false };
+    return this.do(decideIsr(this.image, leader ?? nodeId(0), [change], this.context))[0];
+  }
+
+  reassign(...replicas: readonly number[]): PartitionImage {
+    const partitions = [{ topic: "t", partition: 0, replicas: ids(...replicas) }];
+    const command = { kind: "reassign-partitions", partitions, factorMayChange: true } as const;
+    this.do(decideReassignments(this.image, command, this.context));
+    checkImage(this.image);
+    return this.p;
+  }
+}
+
+test("full replicas leave the ISR while enough others remain, and a repeated report changes nothing", () => {
+  const one = new Partition();
+  expect(one.report(1, "full")).toMatchObject({ leader: 2, isr: [2, 3], elr: [] });
+  expect(one.report(2, "full")).toMatchObject({ leader: 2, isr: [2, 3] });
+  const last = one.report(3, "full");
+  expect(last).toMatchObject({ leader: 2, isr: [2, 3] });
+  expect(one.report(2, "full")).toEqual(last);
+});
+
+test("a full replica joins only an ISR that has too few with room", () => {
+  const one = new Partition();
+  one.report(1, "full");
+  expect(one.propose(1, 2, 3)).toEqual({ ok: false, error: "INELIGIBLE_REPLICA" });
+  one.report(2, "full");
+  expect(one.propose(1, 2, 3)).toMatchObject({ ok: true });
+});
+
+test("a replica with room that joins takes over from a full leader", () => {
+  const one = new Partition();
+  for (const id of [1, 2]) one.report(id, "full");
+  one.report(1, "online");
+  expect(one.propose(1, 2, 3)).toMatchObject({ ok: true });
+  expect(one.report(2, "full")).toMatchObject({ leader: 1, isr: [1, 3], elr: [] });
+});
+
+test("leadership does not go back to a preferred replica that is full", () => {
+  const one = new Partition();
+  one.report(1, "full");
+  one.report(1, "online");
+  one.propose(1, 2, 3);
+  one.report(3, "full");
+  expect(rebalanceRecords(one.image, 10, one.context)).toHaveLength(1);
+  expect(one.report(1, "full").isr).toEqual([1, 2]);
+  expect(rebalanceRecords(one.image, 10, one.context)).toEqual([]);
+});
+
+test("a replica on a failed disk stays eligible, but is not elected before it is online again", () => {
+  const one = new Partition();
+  for (const id of [1, 3]) one.report(id, "offline");
+  expect(one.report(2, "offline")).toMatchObject({ leader: null, isr: [2], elr: [3] });
+  one.fence(3);
+  one.unfence(3);
+  expect(one.p.leader).toBeNull();
+  expect(one.report(1, "online").leader).toBeNull(); // it may lack committed records
+  expect(one.report(3, "online")).toMatchObject({ leader: 3, isr: [3], elr: [2] });
+});
+
+test("a reassignment does not elect a replica on a failed disk that takes the place of a sound one", () => {
+  const one = new Partition();
+  for (const id of [1, 3, 2]) one.report(id, "offline");
+  one.report(1, "online");
+  expect(one.reassign(3, 2, 1)).toMatchObject({ replicas: [3, 2, 1], leader: null, isr: [2], elr: [3] });
+});
+
+test("a reassignment does not depose a leader that takes the place of a replica on a failed disk", () => {
+  const one = new Partition();
+  one.report(3, "offline");
+  expect(one.reassign(3, 2, 1)).toMatchObject({ replicas: [3, 2, 1], leader: 1 });
+});
+
+test("a registration ends what the broker had reported, and nothing else", () => {
+  const one = new Partition();
+  one.report(1, "full");
+  one.report(3, "offline");
+  one.register(3);
+  expect(ids(1, 2, 3).map((id) => conditionOf(one.p, id))).toEqual(["full", "online", "online"]);
+  expect(one.p).toMatchObject({ leader: 2, isr: [2], elr: [3] });
+});

@@ -1,0 +1,117 @@
+/** Sessions of brokers that the controller has called, as with ZooKeeper: a lost response must not register a broker twice. */
+import { expect, test } from "vitest";
+import { nodeId } from "../../../src/platform/base/ids.js";
+import { ActiveController } from "../../../src/controller/coordination/active-controller.js";
+import { decodeCall, encodeCall } from "../../../src/controller/coordination/calls/envelope.js";
+import type { Registering } from "../../../src/controller/coordination/decide/brokers.js";
+import type { Decision } from "../../../src/controller/coordination/decide/context.js";
+import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
+import type { Outcome } from "../../../src/controller/coordination/decision-log.js";
+import type { ControllerResponse } from "../../../src/controller/coordination/wire.js";
+import { Publisher } from "../../../src/controller/metadata/publisher.js";
+import type { MetadataRecord } from "../../../src/controller/metadata/records.js";
+import type { RpcStream } from "../../../src/platform/world/rpc.js";
+import { TestNet } from "../quorum/world.js";
+import { Model } from "./model.js";
+
+/** A controller on ZooKeeper whose decisions are committed at once, and a broker that it has called. */
+function controllerOf(model: Model, election: Promise<void> = Promise.resolve()) {
+  const committed: MetadataRecord[] = [];
+  const log = {
+    publisher: new Publisher(),
+    standing: { leader: nodeId(9) },
+    get image() {
+      return model.image;
+    },
+    get newest() {
+      return model.image;
+    },
+    decide<Reply>(decision: (image: Model["image"]) => Decision<Reply>): Promise<Outcome<Reply>> {
+      const { records, reply } = decision(model.image);
+      committed.push(...records);
+      model.commit(records);
+      return Promise.resolve({ ok: true, reply, position: model.image.position });
+    },
+  };
+  const net = new TestNet();
+  const refused: ControllerResponse = { kind: "refused", error: "NOT_CONTROLLER", message: "" };
+  const { sessions } = new ActiveController(net.node("c").world, {
+    log,
+    context: model.context,
+    settings: { number: () => 300, flag: () => false },
+    host: {
+      elected: () => election,
+      notActive: () => refused,
+      voters: () => [],
+      answerOnQuorum: () => refused,
+      onAlive: () => undefined,
+      onEnd: () => undefined,
+    },
+    facts: { voters: () => [], newcomers: () => [], leaseMs: () => 3_000, stepMs: () => 0 },
+  });
+  const register = async (broker: Registering, epoch: bigint): Promise<ControllerResponse | undefined> => {
+    const responses: ControllerResponse[] = [];
+    let receive: (bytes: Uint8Array) => void = () => undefined;
+    const stream: RpcStream = {
+      remote: { host: "b1", port: 0 },
+      onMessage: (callback) => void (receive = callback),
+      onEnd: () => undefined,
+      onDrain: () => undefined,
+      queuedBytes: () => 0,
+      close: () => undefined,
+      send: (bytes) => responses.push(decodeCall<ControllerResponse>(bytes).message) > 0,
+    };
+    sessions.accept(stream, { id: nodeId(1), epoch, onRegistered: () => undefined, onEnd: () => undefined });
+    receive(encodeCall(1, { kind: "register", broker, applied: 0n }));
+    await net.run(10);
+    return responses[0];
+  };
+  return { committed, register, sessions };
+}
+
+test("a broker whose stream ends while it waits for an election has no session", async () => {
+  const model = new Model();
+  model.up(1);
+  const epoch = model.image.broker(nodeId(1))?.epoch ?? 0n;
+  let elected: () => void = () => undefined;
+  const { sessions } = controllerOf(model, new Promise((resolve) => (elected = resolve)));
+  let [receive, end]: [(bytes: Uint8Array) => void, () => void] = [() => undefined, () => undefined];
+  const stream: RpcStream = {
+    remote: { host: "b1", port: 0 },
+    onMessage: (callback) => void (receive = callback),
+    onEnd: (callback) => void (end = () => callback("reset")),
+    onDrain: () => undefined,
+    queuedBytes: () => 0,
+    close: () => undefined,
+    send: () => true,
+  };
+  sessions.accept(stream, { id: nodeId(1), epoch, onRegistered: () => undefined, onEnd: () => undefined });
+  receive(encodeCall(1, { kind: "register", broker: { ...model.registering(1), epoch }, applied: 0n }));
+  end();
+  elected();
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(sessions.has(nodeId(1))).toBe(false);
+});
+
+test("a registration that is known by its epoch is complete, whatever the broker still reports as lost", async () => {
+  const model = new Model();
+  const { committed, register } = controllerOf(model);
+  const epoch = 77n;
+  const broker = { ...model.registering(1, { lost: [{ topicId: model.context.uuid(), partition: 0 }] }), epoch };
+  expect(await register(broker, epoch)).toEqual({ kind: "registered", conditions: true, fenced: true });
+  expect(await register(broker, epoch)).toEqual({ kind: "registered", conditions: true, fenced: true });
+  expect(committed.map(({ kind }) => kind)).toEqual(["broker-registered"]);
+});
+
+test("a broker that is registered, but still in sync where it has lost data, registers again: another controller ended in the middle", async () => {
+  const model = new Model();
+  model.up(1, 2);
+  const topics = [{ name: "orders", partitions: 1, replicationFactor: 2, assignments: [], configs: [] }];
+  model.do(decideCreateTopics(model.image, { kind: "create-topics", topics, validateOnly: false }, model.context));
+  const topicId = model.image.topic("orders")?.id ?? model.context.uuid();
+  const epoch = model.image.broker(nodeId(1))?.epoch ?? 0n;
+  const broker = { ...model.registering(1, { lost: [{ topicId, partition: 0 }] }), epoch };
+  const { register } = controllerOf(model);
+  expect(await register(broker, epoch)).toEqual({ kind: "registered", conditions: true, fenced: true });
+  expect(model.image.topicById(topicId)?.existing(0)).toMatchObject({ isr: [2], leader: 2 });
+});

@@ -1,0 +1,172 @@
+/** May this node stop now? The rule by its properties, and what partitions would miss beside a count by hand. */
+import * as fc from "fast-check";
+import { describe, expect, test } from "vitest";
+import { nodeId, type NodeId } from "../../../src/platform/base/ids.js";
+import { START, type Cursor } from "../../../src/controller/coordination/decide/partition-change.js";
+import { impactBlock, merged, NO_IMPACT, type Impact } from "../../../src/controller/coordination/shutdown/impact.js";
+import { judgeStop, type StopView } from "../../../src/controller/coordination/shutdown/verdict.js";
+import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
+import { ids, Model } from "./model.js";
+
+const some = (max: number) => fc.subarray(Array.from({ length: max }, (_, i) => nodeId(i)));
+
+const views = fc
+  .record({
+    brokers: some(6),
+    fenced: some(6),
+    voters: some(5),
+    heard: some(5),
+    inStep: some(5),
+    leavers: some(6),
+    leaves: some(6),
+    settled: fc.boolean(),
+  })
+  .map(({ brokers, fenced, voters, heard, inStep, leavers, leaves, settled }): StopView => ({
+    brokers: { all: brokers, up: brokers.filter((id) => !fenced.includes(id)) },
+    voters: voters.map((id) => ({ id, heard: heard.includes(id) || inStep.includes(id), inStep: inStep.includes(id) })),
+    leavers: leavers.map((id) => ({ id, leaves: leaves.includes(id) })),
+    moving: [],
+    newcomers: [],
+    settled,
+  }));
+const HARM: Impact = { harmed: 2, harm: "t-0 would have 1 of 3 replicas in sync, and needs 2", unsparing: [] };
+const ask = (id: NodeId, impact: Impact = NO_IMPACT) => ({ id, patient: true, together: false, impact });
+
+describe("a node that asks", () => {
+  test("goes alone unless everybody goes, and never takes what the others need", () => {
+    fc.assert(
+      fc.property(views, fc.integer({ min: 0, max: 5 }).map(nodeId), fc.boolean(), (view, id, harms) => {
+        const told = judgeStop(view, ask(id, harms ? HARM : NO_IMPACT));
+        expect(told.may).toBe(told.waits.length + told.harms.length === 0);
+        if (told.together || !told.may) return;
+        expect(view.leavers.filter((one) => one.leaves && one.id !== id)).toEqual([]);
+        if (view.brokers.up.includes(id)) expect(harms).toBe(false);
+        const left = view.voters.filter((one) => one.id !== id && one.inStep).length;
+        const couldEver = view.voters.length - 1 > view.voters.length / 2;
+        if (view.voters.some((one) => one.id === id) && couldEver) expect(left).toBeGreaterThan(view.voters.length / 2);
+      }),
+    );
+  });
+
+  test("waits for nobody where all that run want to stop, except that controllers go last", () => {
+    fc.assert(
+      fc.property(views, (view) => {
+        const running = [
+          ...new Set([...view.brokers.up, ...view.voters.filter((one) => one.heard).map((one) => one.id)]),
+        ];
+        fc.pre(running.length > 1);
+        const all = { ...view, settled: false, leavers: running.map((id) => ({ id, leaves: false })) };
+        const told = running.map((id) => judgeStop(all, { ...ask(id, HARM), patient: false }));
+        expect(told.every((one) => one.together)).toBe(true);
+        expect(told.some((one) => one.may)).toBe(true);
+      }),
+    );
+  });
+
+  const three = (inStep: readonly number[], leavers: StopView["leavers"] = []): StopView => ({
+    brokers: { all: ids(0, 1, 2), up: ids(...inStep) },
+    voters: ids(0, 1, 2).map((id) => ({ id, heard: inStep.includes(id), inStep: inStep.includes(id) })),
+    leavers,
+    moving: [],
+    newcomers: [],
+    settled: true,
+  });
+
+  test("is held while another one is dead, and told for whom it waits", () => {
+    expect(judgeStop(three([0, 1]), ask(nodeId(1)))).toMatchObject({
+      may: false,
+      harms: ["the metadata quorum would have 1 of 3 voters in step, and needs 2: waiting for node 2"],
+    });
+    expect(judgeStop(three([1]), ask(nodeId(1))).may).toBe(false); // a lone survivor is no uninstall
+    expect(judgeStop(three([0, 1, 2]), ask(nodeId(1))).may).toBe(true);
+  });
+
+  test("of a quorum that can spare nobody is told so, and is not held", () => {
+    const two: StopView = {
+      ...three([0, 1]),
+      brokers: { all: ids(0, 1), up: ids(0, 1) },
+      voters: ids(0, 1).map((id) => ({ id, heard: true, inStep: true })),
+    };
+    expect(judgeStop(two, ask(nodeId(0)))).toMatchObject({
+      may: true,
+      costs: ["the metadata quorum has 2 voters and cannot do without any"],
+    });
+  });
+});
+
+describe("what partitions would miss", () => {
+  function cluster(
+    minIsr: number,
+    partitions: readonly { readonly replicas: readonly NodeId[]; readonly away: readonly NodeId[] }[],
+  ): Model {
+    const model = new Model({ "min.insync.replicas": String(minIsr) });
+    model.up(0, 1, 2, 3);
+    partitions.forEach(({ replicas }, i) => {
+      const topic = {
+        name: `t${i}`,
+        partitions: -1,
+        replicationFactor: -1,
+        assignments: [{ partition: 0, brokers: replicas }],
+        configs: [],
+      };
+      expect(
+        model.do(
+          decideCreateTopics(
+            model.image,
+            { kind: "create-topics", topics: [topic], validateOnly: false },
+            model.context,
+          ),
+        ).results[0]?.error,
+      ).toBe("NONE");
+    });
+    for (const id of new Set(partitions.flatMap((one) => one.away))) {
+      model.fence(id);
+      model.up(id); // back, and in no ISR yet
+    }
+    return model;
+  }
+
+  function impact(model: Model, id: NodeId, limit: number): Impact {
+    let found: Impact = NO_IMPACT;
+    for (let from: Cursor | null = START, blocks = 0; from !== null; blocks++) {
+      expect(blocks).toBeLessThan(100);
+      const block: Impact & { readonly next: Cursor | null } = impactBlock(model.image, id, from, limit, model.context);
+      found = merged(found, block);
+      from = block.next;
+    }
+    return found;
+  }
+
+  const partition = fc
+    .shuffledSubarray(ids(0, 1, 2, 3), { minLength: 1, maxLength: 4 })
+    .chain((replicas) => fc.record({ replicas: fc.constant(replicas), away: fc.subarray(replicas, { maxLength: 1 }) }));
+
+  test("is what a count of each ISR says, in blocks of any size", () => {
+    fc.assert(
+      fc.property(
+        fc.integer({ min: 1, max: 4 }),
+        fc.array(partition, { minLength: 1, maxLength: 6 }),
+        fc.integer({ min: 1, max: 5 }),
+        (minIsr, partitions, limit) => {
+          const model = cluster(minIsr, partitions);
+          for (const id of ids(0, 1, 2, 3)) {
+            let harmed = 0;
+            const unsparing: string[] = [];
+            for (const topic of model.image.topics()) {
+              const { isr, replicas } = topic.existing(0);
+              if (!isr.includes(id)) continue;
+              const left = isr.length - 1;
+              if (left < replicas.length - 1 && left < minIsr)
+                harmed++; // somebody may still come back
+              else if (left < Math.min(minIsr, replicas.length)) unsparing.push(topic.name);
+            }
+            const found = impact(model, id, limit);
+            expect([found.harmed, found.unsparing]).toEqual([harmed, unsparing]);
+            expect(found.harm === null).toBe(harmed === 0);
+          }
+        },
+      ),
+      { numRuns: 60 },
+    );
+  });
+});

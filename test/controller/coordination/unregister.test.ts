@@ -1,0 +1,133 @@
+/** Brokers that are gone for good: what is forgotten of them, and what must not be. */
+import { expect, test } from "vitest";
+import { nodeId } from "../../../src/platform/base/ids.js";
+import { unfenceBlock } from "../../../src/controller/coordination/decide/brokers.js";
+import { decideReassignments } from "../../../src/controller/coordination/decide/reassign.js";
+import { decideUnregister } from "../../../src/controller/coordination/decide/unregister.js";
+import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
+import { checkImage } from "../../../src/controller/metadata/check-image.js";
+import { SnapshotLoader, snapshotBlocks } from "../../../src/controller/metadata/snapshot.js";
+import { ids, Model } from "./model.js";
+
+/** Topic t has its one partition on `replicas`. */
+function cluster(replicas: readonly number[], ...up: readonly number[]): Model {
+  const model = new Model();
+  model.up(...up);
+  create(model, "t", {
+    partitions: -1,
+    replicationFactor: -1,
+    assignments: [{ partition: 0, brokers: ids(...replicas) }],
+  });
+  return model;
+}
+
+function create(
+  model: Model,
+  name: string,
+  how: {
+    readonly partitions: number;
+    readonly replicationFactor: number;
+    readonly assignments: readonly {
+      readonly partition: number;
+      readonly brokers: readonly ReturnType<typeof nodeId>[];
+    }[];
+  },
+) {
+  return model.do(
+    decideCreateTopics(
+      model.image,
+      { kind: "create-topics", topics: [{ name, configs: [], ...how }], validateOnly: false },
+      model.context,
+    ),
+  ).results[0];
+}
+
+function unregister(model: Model, id: number) {
+  const { results } = model.do(decideUnregister(model.image, nodeId(id), model.context));
+  checkImage(model.image);
+  return results;
+}
+
+const p = (model: Model, name = "t") => model.image.topic(name)?.existing(0);
+
+test("no new replica goes to a broker that was unregistered, and its partitions go on naming it", () => {
+  const model = cluster([3, 1, 2], 1, 2, 3);
+  model.fence(3);
+  expect(unregister(model, 3)).toEqual([{ error: "NONE", message: null, name: "3" }]);
+  expect(p(model)).toMatchObject({ replicas: [3, 1, 2], isr: [1, 2], leader: 1 });
+  expect(create(model, "wide", { partitions: 1, replicationFactor: 3, assignments: [] })).toMatchObject({
+    error: "INVALID_REPLICATION_FACTOR",
+  });
+  expect(
+    create(model, "by-hand", {
+      partitions: -1,
+      replicationFactor: -1,
+      assignments: [{ partition: 0, brokers: ids(1, 3) }],
+    }),
+  ).toMatchObject({ error: "INVALID_REPLICA_ASSIGNMENT" });
+  const move = (...replicas: readonly number[]) =>
+    model.do(
+      decideReassignments(
+        model.image,
+        {
+          kind: "reassign-partitions",
+          partitions: [{ topic: "t", partition: 0, replicas: ids(...replicas) }],
+          factorMayChange: true,
+        },
+        model.context,
+      ),
+    ).results[0]?.error;
+  expect(move(1, 3)).toBe("INVALID_REPLICA_ASSIGNMENT");
+  expect(move(1, 2)).toBe("NONE");
+  expect(p(model)?.replicas).toEqual([1, 2]);
+});
+
+test("who is not registered, or not any more, cannot be unregistered", () => {
+  const model = cluster([1], 1, 2);
+  expect(unregister(model, 9)).toEqual([
+    { error: "BROKER_ID_NOT_REGISTERED", message: "Broker ID 9 is not currently registered", name: "9" },
+  ]);
+  expect(unregister(model, 2)[0]?.error).toBe("NONE");
+  expect(unregister(model, 2)[0]?.error).toBe("BROKER_ID_NOT_REGISTERED");
+});
+
+test("a broker that is up loses its leaders in the same batch, and registers again only once it was restarted", () => {
+  const model = cluster([2, 1], 1);
+  const running = { incarnation: 77 };
+  model.register(2, running);
+  model.unfence(2);
+  create(model, "u", { partitions: -1, replicationFactor: -1, assignments: [{ partition: 0, brokers: ids(2, 1) }] });
+  const { position } = model.image;
+  expect([p(model, "u")?.leader, unregister(model, 2)[0]?.error]).toEqual([2, "NONE"]);
+  expect([p(model, "u")?.leader, p(model, "u")?.isr, model.image.position - position]).toEqual([1, [1], 1n]);
+  expect(model.register(2, running)).toMatchObject({ ok: false, error: "STALE_BROKER_EPOCH" });
+  model.up(2);
+  expect(model.image.broker(nodeId(2))).toMatchObject({ fenced: false });
+  expect(unregister(model, 2)[0]?.error).toBe("NONE");
+});
+
+test("it may have the only copy: back with the same disk it leads again, with another one it does not, also after a snapshot", () => {
+  for (const { disk, leader } of [
+    { disk: 0, leader: 2 },
+    { disk: 1, leader: null },
+  ]) {
+    const model = cluster([2], 1, 2);
+    model.fence(2);
+    unregister(model, 2);
+    expect(p(model)).toMatchObject({ isr: [2], leader: null });
+    const loader = new SnapshotLoader();
+    for (const block of snapshotBlocks(model.image)) loader.add(block);
+    model.image = loader.finish();
+    model.register(2, { disk });
+    model.unfence(2);
+    expect(p(model)?.leader).toBe(leader);
+  }
+});
+
+test("a walk that lets it in does not bring back who was unregistered meanwhile", () => {
+  const model = cluster([2], 1, 2);
+  model.fence(2);
+  unregister(model, 2);
+  expect(model.walk(unfenceBlock, 2)).toBe(true);
+  expect(model.image.broker(nodeId(2))).toMatchObject({ fenced: true, unregistered: true });
+});

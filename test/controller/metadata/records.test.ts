@@ -1,0 +1,24 @@
+/** Which builds read the metadata log: a record that a build does not know stops it, so nobody may write one below the feature level that it came with. */
+import { expect, test } from "vitest";
+import { FEATURE_LEVEL, type MetadataRecord } from "../../../src/controller/metadata/records.js";
+
+/** The feature level that each kind came with. A new kind has no place here until the level is raised, and is written only in clusters at that level. */
+const CAME_WITH: { readonly [kind in MetadataRecord["kind"]]: number } = {
+  cluster: 1,
+  "feature-level": 1,
+  "broker-registered": 1,
+  "broker-unregistered": 3,
+  "broker-changed": 1,
+  "topic-made": 1,
+  "topic-deleted": 1,
+  "partitions-made": 1,
+  "partitions-changed": 1,
+  "partitions-reassigned": 1,
+  "config-changed": 1,
+  "security-changed": 3,
+  "producer-ids": 1,
+};
+
+test("no kind of record is newer than the feature level, which older builds are refused by", () => {
+  expect(Math.max(...Object.values(CAME_WITH))).toBeLessThanOrEqual(FEATURE_LEVEL);
+});

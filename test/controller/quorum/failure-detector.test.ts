@@ -1,0 +1,31 @@
+/** What dials prove of a broker whose session has ended. */
+import { expect, test } from "vitest";
+import { nodeId } from "../../../src/platform/base/ids.js";
+import { FailureDetector } from "../../../src/controller/coordination/failure-detector/failure-detector.js";
+import type { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import { TestNet } from "./world.js";
+
+test.each([
+  ["port and vote end", { port: true, vote: true }, ["refused"]],
+  ["only its port ends", { port: true, vote: false }, []],
+  ["only its vote ends", { port: false, vote: true }, []],
+])("the first dial is accepted, and then %s", async (_, ends, expected) => {
+  const net = new TestNet();
+  const deaths: string[] = [];
+  let isGone = false;
+  const detector = new FailureDetector(net.node("c").world, {
+    image: () => ({ broker: () => ({ epoch: 1n, fenced: false }) }) as unknown as ClusterImage,
+    leaseMs: () => 3_000,
+    addresses: () => [{ host: "b", port: 1 }],
+    vote: { silentMs: () => null, patienceMs: () => 500, isGone: () => isGone },
+    onSuspect: () => undefined,
+    onDead: (_id, _epoch, how) => void deaths.push(how),
+  });
+  net.open.add("b:1");
+  detector.onSessionLost(nodeId(1), 1n);
+  await net.until(() => net.dials === 1, 50, "a dial");
+  if (ends.port) net.open.clear();
+  isGone = ends.vote;
+  await net.run(100);
+  expect(deaths).toEqual(expected);
+});

@@ -1,0 +1,122 @@
+import { describe, expect, test } from "vitest";
+import { nodeId, uuid } from "../../../src/platform/base/ids.js";
+import { decideBootstrap, type BootstrapRules } from "../../../src/controller/raft/bootstrap-decision.js";
+import type { Hello } from "../../../src/controller/raft/wire.js";
+
+const hello = (id: number, over: Partial<Hello> = {}): Hello => ({
+  clusterId: "",
+  nodeId: nodeId(id),
+  directoryId: uuid(`dir${String(id).padStart(19, "0")}`),
+  starts: 1,
+  expected: "1,2,3",
+  reads: 0,
+  parts: true,
+  ...over,
+});
+const peers = [1, 2, 3].map(nodeId);
+const heard = (...hellos: Hello[]) => new Map(hellos.map((one) => [one.nodeId, one]));
+
+describe("founding", () => {
+  test("alone, a node founds at once", () => {
+    expect(decideBootstrap(hello(1, { expected: "1" }), [nodeId(1)], heard())).toEqual({ do: "bootstrap" });
+  });
+
+  test("the lowest founds, and only when all of them said that they are empty", () => {
+    expect(decideBootstrap(hello(1), peers, heard(hello(2)))).toEqual({ do: "wait", missing: [3] });
+    expect(decideBootstrap(hello(1), peers, heard(hello(2), hello(3)))).toEqual({ do: "bootstrap" });
+    expect(decideBootstrap(hello(2), peers, heard(hello(1), hello(3)))).toEqual({ do: "wait", missing: [] });
+  });
+
+  test("whoever knows a cluster is joined, by the lowest too, and without waiting for the others", () => {
+    expect(decideBootstrap(hello(1), peers, heard(hello(3, { clusterId: "c" })))).toEqual({
+      do: "join",
+      clusterId: "c",
+    });
+  });
+
+  test("two clusters, or lists that differ, are refused with both", () => {
+    expect(
+      decideBootstrap(hello(1), peers, heard(hello(2, { clusterId: "c" }), hello(3, { clusterId: "d" }))),
+    ).toMatchObject({ do: "refuse", reason: expect.stringContaining("c, d") });
+    expect(decideBootstrap(hello(1), peers, heard(hello(2), hello(3, { expected: "1,3" })))).toMatchObject({
+      do: "refuse",
+      reason: expect.stringContaining("1,3"),
+    });
+  });
+
+  describe("a second cluster is never founded", () => {
+    const numbered = (ids: readonly number[]) => ({ list: ids.map(nodeId), expected: ids.join(",") });
+    const ask = (
+      self: number,
+      { list, expected }: ReturnType<typeof numbered>,
+      others: readonly Hello[],
+      rules: Partial<BootstrapRules> = {},
+    ) =>
+      decideBootstrap(hello(self, { expected }), list, heard(...others), {
+        mayBootstrap: true,
+        others: others.map((one) => one.nodeId),
+        unasked: [],
+        ...rules,
+      });
+    const [one, three, five] = [numbered([0]), numbered([0, 1, 2]), numbered([0, 1, 2, 3, 4])];
+
+    test("by a wiped node 0 whose peers live", () => {
+      expect(ask(0, three, [])).toEqual({ do: "wait", missing: [1, 2] });
+      expect(ask(0, three, [hello(1, { clusterId: "c" })])).toEqual({ do: "join", clusterId: "c" });
+    });
+
+    test("by wiped nodes 0, 1 and 2 of five, cut off from the two that live", () => {
+      for (const self of [0, 1, 2])
+        expect(
+          ask(
+            self,
+            five,
+            [0, 1, 2].filter((id) => id !== self).map((id) => hello(id, { expected: five.expected })),
+          ),
+        ).toEqual({ do: "wait", missing: [3, 4] });
+    });
+
+    test("by node 0 of a quorum that was one and is three, or was three and is one", () => {
+      expect(ask(0, three, [hello(1, { expected: "0" }), hello(2, { expected: "0", clusterId: "c" })])).toEqual({
+        do: "join",
+        clusterId: "c",
+      });
+      expect(ask(0, one, [], { unasked: [nodeId(1), nodeId(2)] })).toEqual({ do: "wait", missing: [1, 2] });
+      expect(ask(0, one, [hello(2, { clusterId: "c" })], { unasked: [nodeId(1)] })).toEqual({
+        do: "join",
+        clusterId: "c",
+      });
+      expect(ask(0, one, [hello(2, { expected: "0" })])).toEqual({ do: "bootstrap" }); // as empty as this one
+    });
+
+    test("where settings say that there is one", () => {
+      expect(ask(0, one, [], { mayBootstrap: false })).toEqual({ do: "wait", missing: [] });
+      expect(
+        ask(
+          0,
+          three,
+          [1, 2].map((id) => hello(id, { expected: "0,1,2" })),
+          { mayBootstrap: false },
+        ),
+      ).toEqual({ do: "wait", missing: [] });
+      expect(ask(0, three, [hello(1, { clusterId: "c" })], { mayBootstrap: false })).toEqual({
+        do: "join",
+        clusterId: "c",
+      });
+    });
+
+    test("by a node that is not expected itself", () => {
+      expect(ask(4, three, [])).toEqual({ do: "wait", missing: [0, 1, 2] });
+      expect(ask(4, one, [hello(0, { expected: "0" })])).toEqual({ do: "wait", missing: [] });
+      expect(ask(4, one, [hello(0, { expected: "0", clusterId: "c" })])).toEqual({ do: "join", clusterId: "c" });
+    });
+  });
+
+  test("a stranger's hello founds nothing", () => {
+    expect(decideBootstrap(hello(1), peers, heard(hello(2), hello(9)))).toEqual({ do: "wait", missing: [3] });
+    expect(decideBootstrap(hello(1), peers, heard(hello(2), hello(9, { clusterId: "evil" })))).toEqual({
+      do: "wait",
+      missing: [3],
+    });
+  });
+});

@@ -1,0 +1,119 @@
+/** A quorum on disks that are full. FULL_DISK=all tries each call of a member's life. */
+import { afterEach, expect, test } from "vitest";
+import { nodeId } from "../../../src/platform/base/ids.js";
+import { startQuorum } from "../../../src/controller/raft/driver.js";
+import type { Quorum } from "../../../src/controller/raft/quorum.js";
+import { FillingDisk, strikes } from "../../filling-disk.js";
+import { FOLDER, Nodes, PORT, TextMachine, type TestNode } from "./nodes.js";
+
+let nodes: Nodes;
+afterEach(async () => {
+  expect(nodes.faults).toEqual([]);
+  await nodes.end();
+});
+
+const volumeOf = (node: TestNode) => node.host.disk.volume(FOLDER);
+
+test("a leader without room steps down, acknowledges nothing, and catches up by a snapshot", async () => {
+  nodes = await Nodes.start(3, { snapshotEntries: 5 });
+  await nodes.commit("a");
+  const full = await nodes.until("a leader", () => nodes.leader());
+  const { durableIndex } = full.quorum.inspect();
+  volumeOf(full).leaveFree(0);
+  full.quorum.propose(Buffer.from("b"));
+  await nodes.until("another leads", () => nodes.leader() !== null && nodes.leader() !== full);
+  full.up = false;
+  for (let i = 0; i < 20; i++) await nodes.commit(`c${i}`);
+  expect(full.quorum.inspect()).toMatchObject({ durableIndex, stalled: true });
+  volumeOf(full).leaveFree(Infinity);
+  full.up = true;
+  await nodes.commit("d");
+  expect(full.machine.texts).toEqual(nodes.leader()?.machine.texts);
+});
+
+test("a member without room gives no vote, and its stop does not wait", async () => {
+  nodes = await Nodes.start(3);
+  await nodes.commit("a");
+  const leader = await nodes.until("a leader", () => nodes.leader());
+  const [full] = nodes.up.filter((node) => node !== leader) as [TestNode];
+  volumeOf(full).leaveFree(0);
+  nodes.kill(leader);
+  await nodes.sim.sleep(5000);
+  expect(nodes.leader()).toBeNull();
+  await nodes.stop(full);
+  const booted = nodes.boot(full);
+  await nodes.sim.sleep(1000);
+  volumeOf(full).leaveFree(Infinity);
+  await booted;
+  await nodes.commit("b");
+});
+
+test("the ballast carries a single voter through a start and many entries, and is made again", async () => {
+  nodes = Nodes.make(0);
+  const host = nodes.sim.machine("n1", { disk: { ballastBytes: 32 * 1024 } });
+  const node = { id: 1, host, up: false } as TestNode; // the rest when it is booted
+  nodes.nodes.push(node);
+  await nodes.boot(node);
+  await nodes.commit("a");
+  nodes.kill(node);
+  volumeOf(node).leaveFree(0);
+  await nodes.boot(node);
+  for (let i = 0; i < 100; i++) await nodes.commit(`b${i}`);
+  const ballast = () => host.disk.cached(`${FOLDER}/.ballast`)?.length;
+  expect(ballast()).toBeLessThan(32 * 1024);
+  volumeOf(node).leaveFree(Infinity);
+  await nodes.until("it is whole", () => ballast() === 32 * 1024);
+});
+
+/** Founds a cluster, and commits through rolls and snapshots. */
+class Life {
+  readonly machine = new TextMachine();
+  quorum: Quorum | null = null;
+  isOver = false;
+
+  constructor(readonly disk: FillingDisk) {}
+
+  async live(node: TestNode): Promise<void> {
+    const world = this.disk.around(node.host.start({ rpcPort: PORT }).world({ role: "controller" }));
+    const sizes = { snapshotEntries: 4, segmentBytes: 150, electionMs: 300, heartbeatMs: 50 };
+    const config = { nodeId: nodeId(1), directory: "quorum", peers: nodes.peers, ...sizes };
+    const quorum = (this.quorum = await startQuorum(world, config, this.machine));
+    for (let i = 0; i < 12; i++) {
+      await nodes.until("it is proposed", () => this.isOver || quorum.propose(Buffer.from(`t${i}`)).ok);
+      await nodes.until("it is applied", () => this.isOver || this.machine.texts.includes(`t${i}`));
+    }
+    this.isOver = true;
+  }
+}
+
+test("whichever call finds the disk full, a member goes on, or stops, with all that it has committed", async () => {
+  const play = async (at: number, stops: boolean): Promise<number> => {
+    nodes = Nodes.make(1, at);
+    const [node] = nodes.nodes as [TestNode];
+    const life = new Life(new FillingDisk(at));
+    const lived = life.live(node);
+    await nodes.until("the disk is full", () => life.disk.isFull || life.isOver);
+    await nodes.sim.sleep(700);
+    if (stops) {
+      life.isOver = true;
+      await life.quorum?.close();
+    } else {
+      life.disk.isFull = false;
+      await lived;
+      expect(life.machine.texts).toHaveLength(12);
+    }
+    node.host.powerLoss();
+    node.host.powerOn();
+    await nodes.boot(node);
+    await nodes.commit("last");
+    const { texts } = life.machine;
+    expect([nodes.faults, node.machine.texts.slice(0, texts.length)], life.disk.struck ?? "").toEqual([[], texts]);
+    expect(nodes.lines.filter((line) => /log is damaged|record lost/.test(line))).toEqual([]);
+    await nodes.end();
+    return life.disk.calls;
+  };
+  const calls = await play(1e6, false);
+  expect(calls).toBeGreaterThan(50);
+  for (const at of strikes(calls, 1, 9)) await play(at, false);
+  for (const at of strikes(calls, 5, 9)) await play(at, true);
+}, 600_000);

@@ -1,0 +1,100 @@
+/** What a node without a leader says: whom it awaits, where, and how the last dial there ended. */
+import { expect, test } from "vitest";
+import { nodeId, uuid } from "../../../src/platform/base/ids.js";
+import { missingLeaderReason } from "../../../src/controller/raft/missing-leader.js";
+import type { Hello } from "../../../src/controller/raft/wire.js";
+import type { MissingNode } from "../../../src/platform/world/missing-nodes.js";
+
+const CLUSTER_LATER = "";
+const disk = (id: number) => uuid(String(id).padStart(22, "d"));
+const peers = [1, 2, 3].map((id) => ({ id: nodeId(id), host: `n${id}`, port: 9093 }));
+const hello = (id: number): [ReturnType<typeof nodeId>, Hello] => [
+  nodeId(id),
+  {
+    clusterId: CLUSTER_LATER,
+    nodeId: nodeId(id),
+    directoryId: disk(id),
+    starts: 1,
+    expected: "1,2,3",
+    reads: 0,
+    parts: true,
+  },
+];
+const away = (id: number, end: MissingNode["end"], conflict: string | null = null): MissingNode => ({
+  id,
+  address: { host: `n${id}`, port: 9093 },
+  end,
+  conflict,
+});
+
+function seen(
+  self: number,
+  heard: readonly number[],
+  absent: readonly MissingNode[],
+  refusal: string | null = null,
+  more: { readonly mayBootstrap?: boolean } = {},
+) {
+  const identity = { clusterId: "", nodeId: nodeId(self), directoryId: disk(self), starts: 1 };
+  return missingLeaderReason({
+    raft: null,
+    identity,
+    config: { peers, ...more },
+    applied: 0,
+    refusal,
+    heard: new Map(heard.map(hello)),
+    gone: new Set(),
+    absent,
+    nowMs: 0,
+    wallMs: 0,
+  });
+}
+
+const NOT_ALL = "there is no cluster yet: it is founded once all 3 voters have met; waiting for ";
+
+test.each([
+  [away(3, null), "no answer"],
+  [away(3, "timed-out"), "no answer"],
+  [away(3, "refused"), "connection refused"],
+  [away(3, "unresolved"), "its name does not resolve"],
+  [away(3, "unreachable"), "no route, or the node there is not a controller (yet)"],
+  [
+    away(3, "hung-up"),
+    "it closes our plaintext connection: if the other nodes use TLS, this one lacks the settings for it, perhaps because of a missing --config",
+  ],
+  [
+    away(3, "closed", "it belongs to cluster abc, and the disk of this node to def"),
+    "it belongs to cluster abc, and the disk of this node to def",
+  ],
+  [away(3, "closed", "node 7 answers there"), "node 7 answers there"],
+  [away(3, "closed"), "it closes our connections: see its log"],
+])("a voter that was never met: %o", (absent, why) => {
+  expect(seen(1, [2], [absent])).toBe(`${NOT_ALL}node 3 at n3:9093 (${why})`);
+});
+
+test("all that are missing, in order", () => {
+  expect(seen(1, [], [away(3, "refused"), away(2, "unresolved")])).toBe(
+    `${NOT_ALL}node 2 at n2:9093 (its name does not resolve), node 3 at n3:9093 (connection refused)`,
+  );
+});
+
+test("whoever is to found it is awaited though it was met before", () => {
+  expect(seen(2, [1, 3], [])).toBe("there is no cluster yet: node 1 is founding it");
+  expect(seen(2, [1, 3], [away(1, "refused")])).toBe(`${NOT_ALL}node 1 at n1:9093 (connection refused)`);
+});
+
+test("a node that may not found a cluster says whom it would join, or what to do where nobody knows one", () => {
+  const may = { mayBootstrap: false };
+  const NOT_HERE = "there is no cluster here yet, and this node may not found one (kontiki.quorum.found is false): ";
+  expect(seen(1, [2], [away(3, "refused")], null, may)).toBe(
+    `${NOT_HERE}it joins the one that is there; waiting for node 3 at n3:9093 (connection refused)`,
+  );
+  expect(seen(1, [2, 3], [], null, may)).toContain(
+    `${NOT_HERE}no node that it reaches belongs to one. If the cluster is new, start it with kontiki.quorum.found=true`,
+  );
+});
+
+test("settings that cannot come together are told first", () => {
+  expect(seen(1, [2], [away(3, "refused")], "node 2 expects others")).toBe(
+    "there is no cluster yet: node 2 expects others",
+  );
+});

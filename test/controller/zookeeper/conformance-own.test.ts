@@ -1,0 +1,17 @@
+/** Our server keeps what ZooKeeper promises: the suite is the same as for Apache ZooKeeper. */
+import { nodeId } from "../../../src/platform/base/ids.js";
+import { startZooKeeperServer } from "../../../src/controller/zookeeper/server/server.js";
+import { conformance } from "./conformance.js";
+
+const TICK_MS = 500;
+
+conformance("a server of ours", async (making) => {
+  const id = nodeId(1);
+  const server = await startZooKeeperServer(await making.world(), {
+    listen: { host: "127.0.0.1", port: 0 },
+    tickMs: TICK_MS,
+    quorum: { nodeId: id, directory: "zookeeper", peers: [{ id, host: "127.0.0.1", port: 1 }] }, // nobody else dials it
+  });
+  await server.serving();
+  return { servers: [server], tickMs: TICK_MS, stop: () => server.close() };
+});

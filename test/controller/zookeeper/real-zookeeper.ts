@@ -1,0 +1,25 @@
+/** Apache ZooKeeper for tests: the product's own way to find and start it, and a loud line where it cannot be had. */
+import { type FoundZooKeeper, findZooKeeper } from "../../../src/testing/lab/find-zookeeper.js";
+import { startRealZooKeeper } from "../../../src/testing/lab/real-zookeeper.js";
+import { type HostMaking, hostMaking } from "../../platform/host/making.js";
+import type { Ensemble } from "./conformance.js";
+
+const TICK_MS = 500;
+
+export async function findRealZooKeeper(): Promise<FoundZooKeeper | { readonly missing: string }> {
+  const making = await hostMaking();
+  try {
+    const found = await findZooKeeper(await making.world());
+    if ("missing" in found) console.warn(`\nNOT TESTED against Apache ZooKeeper. ${found.missing}\n`);
+    return found;
+  } finally {
+    await making.end();
+  }
+}
+
+export async function startForTest(making: HostMaking, program: FoundZooKeeper, servers: number): Promise<Ensemble> {
+  const world = await making.world();
+  const folder = `${making.root}/zookeeper`;
+  const running = await startRealZooKeeper(world, { program, servers, folder, tickMs: TICK_MS });
+  return { servers: running.servers, tickMs: TICK_MS, stop: () => running.close() };
+}

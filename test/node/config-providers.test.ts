@@ -1,0 +1,157 @@
+/** Values from files and the environment, as Kafka's config providers find them. */
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { loadClientSettings, loadSettings } from "../../src/node/load-settings.js";
+
+const folder = mkdtempSync(join(tmpdir(), "kontiki-providers-"));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+const PACKAGE = "org.apache.kafka.common.config.provider";
+const PROVIDERS = `config.providers=file,dir,env
+config.providers.file.class=${PACKAGE}.FileConfigProvider
+config.providers.dir.class=${PACKAGE}.DirectoryConfigProvider
+config.providers.env.class=${PACKAGE}.EnvVarConfigProvider
+`;
+const NODE = "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLER\nlog.dirs=/data\n";
+
+const save = (name: string, content: string | Buffer): string => {
+  const file = join(folder, name);
+  writeFileSync(file, content);
+  return file;
+};
+/** What a setting that holds `reference` reads as. */
+const found = (reference: string, environment: Readonly<Record<string, string>> = {}, more = ""): string | null =>
+  loadSettings(
+    save("node.properties", `${NODE}${PROVIDERS}${more}broker.rack=${reference}\n`),
+    environment,
+  ).settings.text("broker.rack");
+const refusal = (run: () => unknown): string => {
+  try {
+    run();
+  } catch (error) {
+    return (error as Error).message;
+  }
+  throw new Error("it was taken");
+};
+
+describe("a value is found", () => {
+  test("in a file with names, in a file of its own, in the environment, and between other text", () => {
+    const names = save("names.properties", "# ours\nkeystore = s3cret\nother=x\n");
+    save("alone", "s3cret");
+    expect(found(`\${file:${names}:keystore}`)).toBe("s3cret");
+    expect(found(`\${dir:${folder}:alone}`)).toBe("s3cret");
+    expect(found("${env:RACK}", { RACK: "s3cret" })).toBe("s3cret");
+    expect(found(`a \${env:RACK} and \${dir:${folder}:alone}!`, { RACK: "b" })).toBe("a b and s3cret!");
+  });
+
+  test.each([
+    ["a line end", Buffer.from("größe\n")],
+    ["the line end of Windows", Buffer.from("größe\r\n")],
+    ["a byte order mark", Buffer.from("\ufeffgröße")],
+    ["UTF-16", Buffer.from("\ufeffgröße\r\n", "utf16le")],
+  ])("whatever the file was saved with: %s", (_, bytes) => {
+    save("saved", bytes);
+    expect(found(`"\${dir:${folder}:saved}"`)).toBe('"größe"');
+  });
+
+  test("as a mounted Secret has it, behind two links", () => {
+    mkdirSync(join(folder, "..2026"));
+    save("..2026/password", "s3cret");
+    symlinkSync("..2026", join(folder, "..data"));
+    symlinkSync("..data/password", join(folder, "password"));
+    expect(found(`\${dir:${folder}:password}`)).toBe("s3cret");
+  });
+
+  test("once: what it holds is not searched for more, and a sign that replacing text knows is none", () => {
+    save("dollars", "${env:HOME} $& $1 {id}");
+    expect(
+      loadClientSettings(save("client.properties", `${PROVIDERS}ssl.key.password=\${dir:${folder}:dollars}\n`), {
+        HOME: "/root",
+      }).get("ssl.key.password"),
+    ).toBe("${env:HOME} $& $1 {id}");
+  });
+
+  test("where the environment names the providers", () => {
+    const environment = {
+      KAFKA_CONFIG_PROVIDERS: "env",
+      KAFKA_CONFIG_PROVIDERS_ENV_CLASS: `${PACKAGE}.EnvVarConfigProvider`,
+      KAFKA_BROKER_RACK: "${env:MINE}",
+      MINE: "b",
+    };
+    const { settings, warnings } = loadSettings(save("node.properties", NODE), environment);
+    expect([settings.text("broker.rack"), warnings]).toEqual(["b", []]);
+  });
+});
+
+describe("a start is refused", () => {
+  test.each([
+    ["${file:FOLDER/none:key}", "there is no file FOLDER/none"],
+    ["${file:FOLDER/names.properties:kee}", "the file has no key kee"],
+    ["${file:FOLDER/names.properties}", "followed by a colon"],
+    ["${dir:FOLDER:none}", "there is no file FOLDER/none"],
+    ["${dir:FOLDER/sub:../names.properties}", "must not contain a folder"],
+    ["${env:NONE}", "the variable NONE is not set"],
+    ["${vault:secret/data:key}", "config.providers names no vault"],
+  ])("%s", (given, reason) => {
+    save("names.properties", "keystore=s3cret\n");
+    const reference = given.replace("FOLDER", folder);
+    const said = refusal(() => found(reference));
+    expect(said).toContain(`broker.rack: ${reference}: `);
+    expect(said).toContain(reason.replace("FOLDER", folder));
+    expect(said).toMatch(/\(line \d+ of .*node\.properties\)$/);
+    expect(said).not.toContain("s3cret");
+  });
+
+  test("outside the paths and names that are allowed", () => {
+    mkdirSync(join(folder, "in"), { recursive: true });
+    save("in/one", "1");
+    save("out", "s3cret");
+    const paths = `config.providers.dir.param.allowed.paths=/nowhere,${folder}/in\n`;
+    expect(found(`\${dir:${folder}/in:one}`, {}, paths)).toBe("1");
+    for (const place of [folder, `${folder}/in/..`, `${folder}/inner`])
+      expect(refusal(() => found(`\${dir:${place}:out}`, {}, paths))).toContain("is outside allowed.paths");
+    const names = "config.providers.env.param.allowlist.pattern=RACK_.*\n";
+    expect(found("${env:RACK_A}", { RACK_A: "a" }, names)).toBe("a");
+    expect(refusal(() => found("${env:A_RACK_}", { A_RACK_: "s3cret" }, names))).toContain("does not allow");
+  });
+
+  test("by a limit that is misspelt, and a class that is not there", () => {
+    const said = refusal(() => found("${env:HOME}", { HOME: "x" }, "config.providers.env.param.allowed=RACK\n"));
+    expect(said).toContain("config.providers.env.param.allowed: no such parameter");
+    const other = "config.providers.env.class=com.example.Vault\n";
+    expect(refusal(() => found("${env:HOME}", { HOME: "x" }, other))).toContain("com.example.Vault: must be");
+    expect(found("b", {}, other)).toBe("b"); // nobody asks it
+  });
+
+  test("with a value that is none, which no message shows", () => {
+    save("alone", "s3cret");
+    const file = save("node.properties", `${NODE}${PROVIDERS}log.retention.hours=\${dir:${folder}:alone}\n`);
+    const said = refusal(() => loadSettings(file, {}));
+    expect(said).toContain("log.retention.hours=[hidden]: must be a whole number");
+    expect(said).not.toContain("s3cret");
+  });
+});
+
+test("a setting that is ignored is not looked up, and one without a provider stays as it is", () => {
+  const { settings, warnings } = loadSettings(
+    save("node.properties", `${NODE}my.own=\${vault:a:b}\nbroker.rack=$1 \${x} {a:b}\n`),
+    {},
+  );
+  expect(settings.text("broker.rack")).toBe("$1 ${x} {a:b}");
+  expect(warnings).toEqual([expect.stringContaining("my.own: unknown setting, ignored")]);
+});
+
+test("a client's file: all that is missing, a line each", () => {
+  const file = save("client.properties", `${PROVIDERS}a=\${env:A}\nb=\${env:B}\nc=\${env:C}\n`);
+  expect(refusal(() => loadClientSettings(file, { B: "s3cret" }))).toBe(
+    `a: \${env:A}: the variable A is not set (${file})\nc: \${env:C}: the variable C is not set (${file})`,
+  );
+  expect(refusal(() => loadClientSettings(join(folder, "nobody"), {}))).toContain("there is no file");
+});
+
+test.skipIf(process.getuid?.() === 0)("a file that this user may not read is named", () => {
+  chmodSync(save("locked", "s3cret"), 0);
+  expect(refusal(() => found(`\${dir:${folder}:locked}`))).toContain("is not readable for this user");
+});

@@ -1,0 +1,180 @@
+/** The settings of the image's default command. test/foreign/image.sh runs it. */
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmdirSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { expect, test } from "vitest";
+import { parse } from "yaml";
+import { addBitnamiStores } from "../../src/node/image/bitnami.js";
+import { imageSettings } from "../../src/node/image/image-settings.js";
+import { processConfig } from "../../src/node/process-config.js";
+import { readScramUser } from "../../src/cli/image/start-scripts.js";
+import { insteadOfZooKeeper, ToolArguments } from "../../src/cli/image/tool-arguments.js";
+import { exists } from "../../src/platform/host/process/container.js";
+import { defaultReplicationFactor } from "../../src/controller/metadata/default-replication-factor.js";
+
+const ROOT = join(__dirname, "../..");
+const text = (path: string) => readFileSync(join(ROOT, path), "utf8");
+const load = (environment: Record<string, string>, mounts: readonly string[] = []) =>
+  imageSettings({ environment, mounts, exists: () => false });
+const given = (environment: Record<string, string>, mounts: readonly string[] = []) =>
+  Object.fromEntries(load(environment, mounts).settings.given());
+
+test("without variables it is a single node whose controller only its container can reach", () => {
+  const { settings, warnings } = load({});
+  expect(warnings).toEqual([]);
+  expect(processConfig(settings)).toMatchObject({
+    nodeId: 1,
+    dataDirectory: "/data",
+    controllerListener: { host: "127.0.0.1", port: 9093 },
+    listeners: [{ bind: { host: "", port: 9092 }, isDialled: true }],
+  });
+  expect(settings.number("offsets.topic.replication.factor")).toBe(1);
+});
+
+test("a variable changes its own setting and leaves the others", () => {
+  expect(given({ KAFKA_NUM_PARTITIONS: "6" })).toEqual({ ...given({}), "num.partitions": "6" });
+  expect(given({ KAFKA_BROKER_ID: "7", KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://a:9093" })).toMatchObject({
+    listeners: "PLAINTEXT://:9093,CONTROLLER://127.0.0.1:9094",
+    "controller.quorum.voters": "7@127.0.0.1:9094",
+  });
+  expect(processConfig(load({ KONTIKI_ADVERTISE_DIALLED: "false" }).settings).listeners[0]?.isDialled).toBeUndefined();
+});
+
+test("a node that may be one of several gets neither a quorum of its own nor fewer replicas", () => {
+  const listeners = { KAFKA_LISTENERS: "PLAINTEXT://:9092,CONTROLLER://:9093" };
+  expect(() => load(listeners)).toThrow(/is required.*\(KAFKA_CONTROLLER_QUORUM_VOTERS\)/);
+  const three = load({ ...listeners, KAFKA_CONTROLLER_QUORUM_VOTERS: "1@a:9093,2@b:9093,3@c:9093" });
+  expect(three.settings.number("offsets.topic.replication.factor")).toBe(3);
+  const { settings } = load({ KAFKA_DEFAULT_REPLICATION_FACTOR: "3" });
+  expect(settings.number("offsets.topic.replication.factor")).toBe(3);
+});
+
+test("records go to the volume, and two volumes are not guessed between", () => {
+  expect(given({}, ["/", "/bitnami"])["log.dirs"]).toBe("/bitnami/kafka/data");
+  expect(() => load({}, ["/data", "/var/lib/kafka/data"])).toThrow("add KAFKA_LOG_DIRS");
+  expect(given({ KAFKA_LOG_DIRS: "/data" }, ["/data", "/kafka"])["log.dirs"]).toBe("/data");
+});
+
+test("topics to create", () => {
+  expect(load({ KAFKA_CREATE_TOPICS: "a:3:1, b:1:2:compact,c," }).topics).toMatchObject([
+    { name: "a", partitions: 3, replicationFactor: 1, configs: [] },
+    { name: "b", partitions: 1, replicationFactor: 2, configs: [{ name: "cleanup.policy", value: "compact" }] },
+    { name: "c", partitions: -1, replicationFactor: -1 },
+  ]);
+  const lines = { KAFKA_CREATE_TOPICS: "a:1:1:compact,delete\r\nb:1:1", KAFKA_CREATE_TOPICS_SEPARATOR: "$'\\n'" };
+  expect(load(lines).topics).toHaveLength(2);
+  for (const wrong of ["a:0:1", "a:x", "a b:1:1", "a:1:1:keep"])
+    expect(() => load({ KAFKA_CREATE_TOPICS: wrong })).toThrow(`${wrong} is not NAME:PARTITIONS:REPLICAS`);
+});
+
+test("Bitnami's users need a password each, which may have quotes", () => {
+  const sasl = { KAFKA_CFG_LISTENERS: "SASL_PLAINTEXT://:9092", KAFKA_CLIENT_USERS: "a,b" };
+  expect(() => load({ ...sasl, KAFKA_CLIENT_PASSWORDS: "x" })).toThrow("give a password for each user");
+  const { settings, users } = load({ ...sasl, KAFKA_CLIENT_PASSWORDS: 'x,y"\\z' });
+  expect(Object.fromEntries(users.map(({ name, password }) => [name, password]))).toEqual({ a: "x", b: 'y"\\z' });
+  expect(processConfig(settings).listeners[0]?.security.sasl?.plainUsers).toBeNull(); // PLAIN asks the cluster too
+});
+
+test("the only voter gives internal topics a replica on each broker that has joined it, and obeys a given factor", () => {
+  const voter = { KAFKA_LISTENERS: "PLAINTEXT://:9092,CONTROLLER://:9093", KAFKA_CONTROLLER_QUORUM_VOTERS: "1@a:9093" };
+  const replicasWith = (brokers: number, more = {}) => {
+    const { settings } = load({ ...voter, ...more });
+    const expected = settings.number("kontiki.brokers.expected");
+    return ["offsets.topic", "transaction.state.log"].map((topic) =>
+      defaultReplicationFactor(Array<object>(brokers).fill({}), {
+        factor: settings.number(`${topic}.replication.factor`),
+        expected,
+      }),
+    );
+  };
+  expect([1, 2, 3, 4].flatMap((brokers) => replicasWith(brokers))).toEqual([1, 1, 2, 2, 3, 3, 3, 3]);
+  expect(replicasWith(1, { KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "3" })).toEqual([3, 3]);
+  expect(replicasWith(1, { KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "1" })).toEqual([1, 1]);
+  expect(replicasWith(1, { KONTIKI_BROKERS_EXPECTED: "3" })).toEqual([3, 3]);
+});
+
+test("--zookeeper stands for the broker of the container only if it names that broker's ZooKeeper", () => {
+  const own = { KAFKA_ZOOKEEPER_CONNECT: "zk1:2181,zk2:2181/shop" };
+  expect(insteadOfZooKeeper("zk2/shop/", undefined, own)).toContain("the broker of this container");
+  for (const other of ["zk1:2181", "zk1:2181/test", "zk1:2182/shop", "zk3:2181/shop", ""])
+    expect(() => insteadOfZooKeeper(other, undefined, own)).toThrow("use --bootstrap-server");
+  expect(() => insteadOfZooKeeper("zk1:2181", undefined, {})).toThrow("use --bootstrap-server");
+  expect(() => insteadOfZooKeeper("zk1:2181/shop", "kafka:9092", own)).toThrow("give only --bootstrap-server");
+});
+
+test("Bitnami's variables that no listener can honour are named, and an empty one asks for certificates", () => {
+  expect(load({ KAFKA_CLIENT_USERS: "a", KAFKA_TLS_CLIENT_AUTH: "required" }).warnings).toEqual([
+    expect.stringMatching(/^KAFKA_CLIENT_USERS: .*without a password/),
+    expect.stringMatching(/^KAFKA_TLS_CLIENT_AUTH: .*without a certificate/),
+  ]);
+  const values = new Map([["listeners", "SSL://:9092"]]);
+  addBitnamiStores(values, { KAFKA_TLS_CLIENT_AUTH: "" }, () => true);
+  expect(values.get("ssl.client.auth")).toBe("required");
+});
+
+test.skipIf(process.platform !== "linux")(
+  "settings in a folder that cannot be entered are not taken for absent",
+  () => {
+    const folder = mkdtempSync(join(tmpdir(), "kontiki-"));
+    const isRoot = process.geteuid?.() === 0; // who may enter any folder
+    try {
+      expect(exists(join(folder, "server.properties"))).toBe(false);
+      chmodSync(folder, 0);
+      if (isRoot) process.seteuid?.(10_001);
+      expect(exists(join(folder, "server.properties"))).toBe(true);
+    } finally {
+      if (isRoot) process.seteuid?.(0);
+      rmdirSync(folder);
+    }
+  },
+);
+
+test("tools refuse what they do not do, and show no password", () => {
+  const syntax = { valued: ["topic"], instead: "kontiki topics" };
+  expect(new ToolArguments(["--topic=a", "--topic", "b"], syntax).all("topic")).toEqual(["a", "b"]);
+  expect(() => new ToolArguments(["--alter"], syntax)).toThrow(/--alter is not supported.*"kontiki topics"/);
+  expect(readScramUser('SCRAM-SHA-256=[name="a",password=b=c]')).toMatchObject({ name: "a", password: "b=c" });
+  expect(() => readScramUser("SCRAM-SHA-256=[name=a,password=hid,den]")).toThrow(/^(?!.*hid)/);
+});
+
+const COMPOSE = "test/foreign/image/compose";
+const files = readdirSync(join(ROOT, COMPOSE)).filter((file) => file.endsWith(".yaml"));
+type Service = { image: string; ports?: unknown; environment?: string[] | Record<string, unknown> };
+
+test.each(files)("%s is accepted or refused as docs/docker.md says", (file) => {
+  const row = text("docs/docker.md")
+    .split("\n")
+    .find((line) => line.includes(file));
+  expect(row).toBeDefined();
+  const yaml = text(`${COMPOSE}/${file}`).replace(/\$\{\w+:-([^}]*)\}/g, "$1");
+  if (/secrets|jaas\.conf|server\.properties/.test(yaml)) return; // needs its mounts
+  const services = Object.values((parse(yaml, { merge: true }) as { services: Record<string, Service> }).services);
+  for (const { environment = {} } of services.filter(({ ports }) => ports !== undefined)) {
+    const pairs = Array.isArray(environment)
+      ? environment.map((one) => one.split(/=(.*)/))
+      : Object.entries(environment);
+    const start = () => load(Object.fromEntries(pairs.map(([name, value]) => [String(name), String(value)])));
+    if (/\| nothing +\|$/.test(row ?? "")) expect(start).not.toThrow();
+    else expect(start).toThrow(/KAFKA_/);
+  }
+});
+
+test("the Dockerfile has the configuration that is tested and released, and no program hides a command", async () => {
+  const { CONFIG, APPLETS, DEBIAN_PACKAGES } = (await import(
+    pathToFileURL(join(ROOT, "deploy/image-root.mjs")).href
+  )) as {
+    CONFIG: { Entrypoint: string[]; Cmd: string[]; Env: string[]; User: string };
+    APPLETS: string[];
+    DEBIAN_PACKAGES: string[];
+  };
+  const { Entrypoint, Cmd, Env, User } = CONFIG;
+  const lines = [`ENTRYPOINT ${JSON.stringify(Entrypoint)}`, `CMD ${JSON.stringify(Cmd)}`, `ENV ${Env.join(" ")}`];
+  for (const line of [...lines, `USER ${User}`, ...DEBIAN_PACKAGES]) expect(text("deploy/Dockerfile")).toContain(line);
+  // From Debian 13 on /bin is a link in the base image, and Docker refuses to copy a folder over it.
+  expect(text("deploy/Dockerfile")).toMatch(/rmdir \/root-files\/bin\n[^]*^FROM gcr.io\/distroless\/cc-debian13$/m);
+  const sources = readdirSync(join(ROOT, "src/cli/commands")).map((file) => text(`src/cli/commands/${file}`));
+  const commands = [...sources.join("").matchAll(/program\s*\.command\("([\w-]+)/g)].map(([, name]) => name);
+  expect(commands).toContain("topics");
+  expect(APPLETS.filter((name) => commands.includes(name))).toEqual([]);
+});

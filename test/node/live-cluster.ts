@@ -1,0 +1,87 @@
+/** Nodes 1 to n in simulated time, for tests that ask a whole cluster something. */
+import type { NodeId } from "../../src/platform/base/ids.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
+import type { MetadataImage } from "../../src/controller/metadata/image.js";
+import { initCodecs } from "../../src/protocol/records/codecs.js";
+import { SimCluster } from "../../src/testing/simulator/cluster/cluster.js";
+import { BROKER_PORT } from "../../src/testing/simulator/cluster/node.js";
+import { LiveStage } from "../testing/sim-host/live-stage.js";
+
+export class LiveCluster extends LiveStage {
+  readonly world = this.sim.world("client");
+  readonly cluster: SimCluster;
+
+  constructor(nodes: number, settings: { readonly [name: string]: string } = {}) {
+    super();
+    const onZooKeeper = settings["kontiki.coordination"] === "zookeeper";
+    this.cluster = new SimCluster(this.sim, { nodes, settings, ...(onZooKeeper && { coordination: "zookeeper" }) });
+  }
+
+  /** Nodes that stop and start only when the test says so. */
+  static async start(nodes: number): Promise<LiveCluster> {
+    const cluster = new LiveCluster(nodes);
+    cluster.sim.onHalt = () => undefined;
+    await cluster.start();
+    return cluster;
+  }
+
+  /** Resolves when all nodes serve. */
+  async start(): Promise<void> {
+    await initCodecs();
+    this.cluster.start();
+    await this.until("all nodes are ready", () => this.cluster.nodes.every(({ id }) => this.isReady(id)));
+  }
+
+  isReady(id: number): boolean {
+    const node = this.cluster.node(id);
+    return node.isUp && node.current?.broker?.isReady() === true;
+  }
+
+  /** As SIGTERM to all at once. */
+  async stop(): Promise<void> {
+    for (const node of this.cluster.nodes) node.stop();
+    await this.until("all nodes have stopped", () => this.cluster.nodes.every((node) => !node.isUp));
+  }
+
+  /** kill -9. */
+  kill(id: number | null): void {
+    if (id !== null) this.cluster.node(id).machine.crash();
+  }
+
+  /** kill -9, until it is started again. */
+  down(id: number): void {
+    this.cluster.node(id).wanted = false;
+    this.kill(id);
+  }
+
+  /** The metadata of the most advanced node that is up. */
+  get image(): MetadataImage {
+    const images = this.cluster.nodes.flatMap((node) =>
+      node.isUp && node.current?.broker ? [node.current.broker.coordination.image] : [],
+    );
+    return images.reduce((newest, one) => (one.position > newest.position ? one : newest));
+  }
+
+  leaderOf(topic: string, partition: number): NodeId | null {
+    return this.image.topic(topic)?.partition(partition)?.leader ?? null;
+  }
+
+  /** The time as clients have it. */
+  get wallMs(): number {
+    return this.world.clock.wallMs();
+  }
+
+  connect(id: number, timeoutMs = 10_000): Promise<KafkaClient> {
+    return KafkaClient.connect(this.world, [{ host: `n${id}`, port: BROKER_PORT }], timeoutMs);
+  }
+
+  /** Runs with a client of its own, that is closed afterwards. */
+  async withClient<T>(id: number, run: (client: KafkaClient) => Promise<T>): Promise<T> {
+    const client = await this.connect(id);
+    try {
+      return await run(client);
+    } finally {
+      client.close();
+    }
+  }
+}

@@ -1,0 +1,143 @@
+/** Settings files as people save them, and the files that Apache Kafka ships. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { nodeConfig } from "../../src/node/config.js";
+import { loadSettings } from "../../src/node/load-settings.js";
+
+const folder = mkdtempSync(join(tmpdir(), "kontiki-settings-"));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+const FILE = `process.roles=broker,controller
+node.id=1
+controller.quorum.voters=1@localhost:9093
+controller.listener.names=CONTROLLER
+listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093
+log.dirs=/srv/größe
+`;
+
+const KAFKA_4 = `process.roles=broker,controller
+node.id=1
+controller.quorum.bootstrap.servers=localhost:9093
+listeners=PLAINTEXT://:9092,CONTROLLER://:9093
+inter.broker.listener.name=PLAINTEXT
+advertised.listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093
+controller.listener.names=CONTROLLER
+listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL
+log.dirs=/tmp/kraft-combined-logs
+offsets.topic.replication.factor=1
+`;
+
+const load = (content: string | Buffer, environment: Readonly<Record<string, string>> = {}) => {
+  const file = join(folder, "server.properties");
+  writeFileSync(file, content);
+  return loadSettings(file, environment);
+};
+const node = (content: string | Buffer, environment: Readonly<Record<string, string>> = {}) =>
+  nodeConfig(load(content, environment).settings, "box");
+
+describe("a file as it was saved", () => {
+  const utf16 = Buffer.from(`\ufeff${FILE}`, "utf16le");
+  test.each([
+    ["UTF-8", Buffer.from(FILE)],
+    ["UTF-8 with a byte order mark", Buffer.from(`\ufeff${FILE}`)],
+    ["UTF-16, as Notepad's Unicode", utf16],
+    ["UTF-16, the other way round", Buffer.from(utf16).swap16()],
+    ["UTF-16 without a mark", utf16.subarray(2)],
+    ["Latin-1, as Java reads it", Buffer.from(FILE, "latin1")],
+    ["with the line ends of Windows", Buffer.from(FILE.replaceAll("\n", "\r\n"))],
+    ["with empty lines and blanks at its line ends", Buffer.from(FILE.replaceAll("\n", " \n\n"))],
+    ["without a last line end", Buffer.from(FILE.trimEnd())],
+  ])("%s", (_, bytes) => {
+    expect(node(bytes)).toMatchObject({
+      nodeId: 1,
+      dataDirectory: "/srv/größe",
+      controllerListener: { host: "localhost", port: 9093 },
+    });
+  });
+
+  test("a folder, and a file that is not there, are named", () => {
+    expect(() => loadSettings(folder, {})).toThrow(/^--config: .*kontiki-settings-.* is a directory/);
+    expect(() => loadSettings(join(folder, "none"), {})).toThrow(/^--config: .*none/);
+  });
+});
+
+describe("files for Apache Kafka", () => {
+  test("the one that Kafka 4 ships founds a quorum of one", () => {
+    expect(node(KAFKA_4)).toMatchObject({
+      voters: [{ id: 1, host: "localhost", port: 9093 }],
+      dataDirectory: "/tmp/kraft-combined-logs",
+    });
+  });
+
+  test("several controllers by their addresses alone: what to write", () => {
+    const several = KAFKA_4.replace("servers=localhost:9093", "servers=a:9093,b:9093");
+    expect(() => node(several)).toThrow(
+      "replace it by controller.quorum.voters=1@a:9093,2@b:9093 with the node.id of each",
+    );
+  });
+
+  test("ZooKeeper: the line, and what to write in its place", () => {
+    expect(() => node("broker.id=0\nzookeeper.connect=localhost:2181\nlog.dirs=/tmp/kafka-logs\n")).toThrow(
+      /^zookeeper\.connect=localhost:2181: the nodes store the metadata themselves.*controller\.quorum\.voters=.*\(line 2 of .*server\.properties\)$/,
+    );
+  });
+
+  test("no host anywhere: all interfaces, and the machine's name for clients", () => {
+    const config = node(KAFKA_4.replace(/^advertised.*\n/m, ""));
+    expect(config).toMatchObject({
+      machineName: "box",
+      listeners: [{ bind: { host: "", port: 9092 }, advertised: { host: "", port: 9092 } }],
+      controllerListener: { host: "", port: 9093 },
+    });
+  });
+
+  test("0.0.0.0 is nothing that a client can be told", () => {
+    expect(() => node(FILE.replace("PLAINTEXT://localhost", "PLAINTEXT://0.0.0.0"))).toThrow(
+      "add advertised.listeners=PLAINTEXT://HOST:9092",
+    );
+  });
+});
+
+describe("slips that would cost data", () => {
+  test.each([
+    ["log.retention.ms=0", "log.retention.ms=0: must be at least 1, or -1"],
+    ["log.retention.hours=0", "log.retention.hours=0: must be at least 1, or -1"],
+    ["controller.quorum.voters=1@127.0.0.1:9093;2@127.0.0.1:9094", "separate several values by commas"],
+    [
+      "advertised.listeners=PLAINTEXT://${HOST}:9092",
+      "${HOST} is not a host name or address: a placeholder was not replaced",
+    ],
+    ["log.dirs=", "log.dirs=: is empty"],
+    ["log.dirs=C:\\\\data\\new", "control character"],
+    ["log.retention.ms=7d", "without a unit"],
+    ["num.partitions=3 # three", "put the comment on its own line"],
+    ['num.partitions="3"', "remove the quotes"],
+  ])("%s is refused", (line, wrong) => {
+    expect(() => node(`${FILE}${line}\n`)).toThrow(wrong);
+  });
+
+  test("a value with the line end of a secret is the value", () => {
+    const { settings } = load(FILE, { KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: "true\n", KAFKA_LOG_DIRS: "data \r\n" });
+    expect(settings.flag("unclean.leader.election.enable")).toBe(true);
+    expect(settings.text("log.dirs")).toBe(resolve("data"));
+  });
+
+  test("quotes that are taken as part of a name or a folder are told", () => {
+    expect(load(`${FILE}broker.rack='b'\n`).warnings.join("\n")).toContain(
+      "broker.rack='b': the quotes are part of the value: remove them (line 7",
+    );
+  });
+
+  test("folders are compared as they are written, whichever is relative", () => {
+    const file = FILE.replace("/srv/größe", "data");
+    for (const cordoned of ["data", resolve("data"), "*"])
+      expect(node(`${file}cordoned.log.dirs=${cordoned}\n`).dataDirectory).toBe(resolve("data"));
+    expect(() => node(`${file}cordoned.log.dirs=date\n`)).toThrow("is not in log.dirs");
+  });
+
+  test("the variable is named", () => {
+    expect(() => load(FILE, { KAFKA_LOG_DIRS: "" })).toThrow("log.dirs=: is empty (KAFKA_LOG_DIRS)");
+  });
+});

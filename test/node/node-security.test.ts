@@ -1,0 +1,130 @@
+/** Who counts as a node of the cluster by the settings, and which settings do not start a node. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { nodeConfig } from "../../src/node/config.js";
+import { processConfig } from "../../src/node/process-config.js";
+import type { NodeSecurity } from "../../src/node/security/node-security.js";
+import { readSettings } from "../../src/node/settings.js";
+import { Authority } from "../protocol/security/certificates.js";
+
+const folder = mkdtempSync(join(tmpdir(), "kontiki-node-security-"));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+const authority = Authority.create();
+const { key, chain } = authority.issue({ subject: "CN=node-1,O=Example" });
+writeFileSync(join(folder, "node.pem"), key + chain);
+writeFileSync(join(folder, "authorities.pem"), authority.certificate);
+
+const CERTIFICATES = {
+  "ssl.keystore.type": "PEM",
+  "ssl.keystore.location": join(folder, "node.pem"),
+  "ssl.truststore.type": "PEM",
+  "ssl.truststore.location": join(folder, "authorities.pem"),
+};
+const MAP = "listener.security.protocol.map";
+const NODE = {
+  "node.id": "1",
+  "process.roles": "broker,controller",
+  "controller.listener.names": "CONTROLLER",
+  "controller.quorum.voters": "1@10.0.0.1:9093",
+  listeners: "PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093",
+  "log.dirs": folder,
+};
+
+function securityOf(settings: { readonly [name: string]: string }): NodeSecurity | null {
+  return nodeConfig(readSettings(new Map(Object.entries({ ...NODE, ...settings }))).settings).nodeSecurity;
+}
+
+const SECURE = { ...CERTIFICATES, [MAP]: "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL" };
+
+describe("a peer", () => {
+  test("is a node if its certificate stands for whom ours stands for", () => {
+    const security = securityOf(SECURE);
+    expect(security?.isNode("CN=node-1,O=Example")).toBe(true);
+    for (const other of [null, "", "CN=node-2,O=Example", "CN=node-1", "cn=node-1,o=example"])
+      expect(security?.isNode(other)).toBe(false);
+  });
+
+  test("is one by the rules that make names of certificates, too", () => {
+    const security = securityOf({ ...SECURE, "ssl.principal.mapping.rules": "RULE:^CN=node-.*$/node/,DEFAULT" });
+    expect(security?.isNode("CN=node-2,O=Example")).toBe(true);
+    expect(security?.isNode("CN=alice,O=Example")).toBe(false);
+  });
+
+  test("is one if super.users names it", () => {
+    const security = securityOf({ ...SECURE, "super.users": "User:CN=node-2,O=Example;User:admin" });
+    expect(security?.isNode("CN=node-2,O=Example")).toBe(true);
+    expect(security?.isNode("CN=node-3,O=Example")).toBe(false);
+  });
+
+  test("is one if super.users has its name as earlier builds wrote it", () => {
+    const security = securityOf({ ...SECURE, "super.users": "User:CN=node=2,O=Example" });
+    expect(security?.isNode(String.raw`CN=node\=2,O=Example`)).toBe(true);
+    expect(security?.isNode("CN=node-2,O=Example")).toBe(false);
+  });
+});
+
+describe("the controllers' port", () => {
+  test("takes and dials what its protocol says", () => {
+    expect(securityOf({})).toBeNull();
+    expect(securityOf(SECURE)?.accepts).toEqual({ plaintext: false, tls: true });
+    expect(securityOf(SECURE)?.serving.clients).toBe("required");
+    expect(securityOf(SECURE)?.dialling("kafka-2")?.name).toBe("kafka-2");
+  });
+
+  test("takes both while a cluster changes, and dials as its protocol says", () => {
+    const both = { "kontiki.controller.accepts": "plaintext, SSL" };
+    expect(securityOf({ ...SECURE, ...both })?.accepts).toEqual({ plaintext: true, tls: true });
+    const before = securityOf({ ...CERTIFICATES, ...both });
+    expect(before?.accepts).toEqual({ plaintext: true, tls: true });
+    expect(before?.dialling("kafka-2")).toBeNull();
+  });
+
+  test("of brokers on ZooKeeper is as safe as their own listener", () => {
+    const settings = {
+      "kontiki.coordination": "zookeeper",
+      "zookeeper.connect": "10.0.0.1:2181",
+      "broker.id": "1",
+      listeners: "INNER://10.0.0.1:9092",
+      "log.dirs": folder,
+      ...CERTIFICATES,
+    };
+    const of = (more: object) =>
+      processConfig(readSettings(new Map(Object.entries({ ...settings, ...more }))).settings).nodeSecurity;
+    expect(of({ [MAP]: "INNER:PLAINTEXT" })).toBeNull();
+    expect(of({ [MAP]: "INNER:SSL" })?.accepts).toEqual({ plaintext: false, tls: true });
+  });
+});
+
+const GUARDED = { "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer" };
+
+test.each<[string, { readonly [name: string]: string }, RegExp]>([
+  [
+    "SASL between controllers",
+    { ...CERTIFICATES, [MAP]: "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL" },
+    /use CONTROLLER:SSL/,
+  ],
+  ["TLS without a certificate", { [MAP]: "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL" }, /ssl\.keystore/],
+  [
+    "a port that does not take what the nodes speak",
+    { ...SECURE, "kontiki.controller.accepts": "PLAINTEXT" },
+    /add SSL/,
+  ],
+  ["a protocol that is none", { "kontiki.controller.accepts": "TLS" }, /must be one of PLAINTEXT, SSL/],
+  [
+    "rules of access beside a port that is open to all",
+    GUARDED,
+    /use CONTROLLER:SSL .* or kontiki\.controller\.accepts=PLAINTEXT/,
+  ],
+])("%s does not start", (_, settings, says) => {
+  expect(() => securityOf(settings)).toThrow(says);
+});
+
+test("rules of access go with an open port on loopback, or one that people vouch for", () => {
+  const voters = { "controller.quorum.voters": "1@127.0.0.1:9093" };
+  const listeners = "PLAINTEXT://10.0.0.1:9092,CONTROLLER://127.0.0.1:9093";
+  expect(securityOf({ ...GUARDED, ...voters, listeners })).toBeNull();
+  expect(securityOf({ ...GUARDED, "kontiki.controller.accepts": "PLAINTEXT" })).toBeNull();
+});

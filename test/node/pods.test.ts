@@ -1,0 +1,107 @@
+/** One settings file for all pods of a set: what differs is filled in, and the quorum is numbered. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { nodeId } from "../../src/platform/base/ids.js";
+import { nodeConfig } from "../../src/node/config.js";
+import { checkSettings, loadSettings } from "../../src/node/load-settings.js";
+
+const folder = mkdtempSync(join(tmpdir(), "kontiki-pods-"));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+const SHARED = `node.id={ordinal+100}
+process.roles=broker
+controller.listener.names=CONTROLLER
+kontiki.quorum.address=log-{id}.log.shop.svc.cluster.local:9093
+kontiki.quorum.size=3
+listeners=PLAINTEXT://:9092,EXTERNAL://:9094
+advertised.listeners=PLAINTEXT://{pod}.log.shop.svc.cluster.local:9092,EXTERNAL://{hostIP}:{ordinal+31090}
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,EXTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
+broker.rack={zone}
+log.dirs=/data
+`;
+const POD = { POD_NAME: "log-brokers-12", HOST_IP: "fd00::7", ZONE: "eu-1a" };
+
+let files = 0;
+const save = (text: string) => {
+  const file = join(folder, `${files++}.properties`);
+  writeFileSync(file, text);
+  return file;
+};
+const node = (texts: readonly string[], environment: Readonly<Record<string, string>> = POD) =>
+  nodeConfig(loadSettings(texts.map(save), environment).settings, "box");
+const changed = (name: string, value: string) =>
+  SHARED.replace(new RegExp(`^${name.replaceAll(".", "\\.")}=.*$`, "m"), `${name}=${value}`);
+
+describe("what differs between the pods of a set", () => {
+  test("is filled in from the pod's name, its host and its zone", () => {
+    const config = node([SHARED]);
+    expect(config).toMatchObject({ nodeId: 112, rack: "eu-1a" });
+    expect(config.listeners.map((one) => one.advertised)).toMatchObject([
+      { host: "log-brokers-12.log.shop.svc.cluster.local", port: 9092 },
+      { host: "fd00::7", port: 31102 },
+    ]);
+    expect(node([changed("broker.rack", "rack-{id}")]).rack).toBe("rack-112");
+    expect(node([SHARED], { ...POD, ZONE: "" }).rack).toBeNull();
+  });
+
+  test.each([
+    [
+      "advertised.listeners",
+      "PLAINTEXT://{podIp}:9092",
+      "{podIp} is unknown; there are {id}, {pod}, {ordinal}, {hostIP}, {podIP}, {zone}",
+    ],
+    [
+      "advertised.listeners",
+      "PLAINTEXT://{podIP}:9092",
+      "{podIP} is replaced by the variable POD_IP, which is not set",
+    ],
+    ["node.id", "{pod+1}", "pod is log-brokers-12, which is not a number"],
+    ["node.id", "{id}", "{id} is unknown"],
+  ])("%s=%s says what is wrong", (name, value, wrong) => {
+    expect(() => node([changed(name, value)])).toThrow(`${name}: `);
+    expect(() => node([changed(name, value)])).toThrow(wrong);
+  });
+
+  test("a pod without a number at its end cannot be numbered", () => {
+    expect(() => node([SHARED], { ...POD, POD_NAME: "log-x7f2k" })).toThrow(
+      "node.id: {ordinal+100} is replaced by the number at the end of POD_NAME, but log-x7f2k has none",
+    );
+  });
+});
+
+describe("a quorum by number", () => {
+  test("its voters are nodes 0 to size - 1, and any other would be found in the same way", () => {
+    const config = node([SHARED, "kontiki.quorum.size=1\n"]);
+    expect(config.voters).toEqual([{ id: 0, host: "log-0.log.shop.svc.cluster.local", port: 9093 }]);
+    expect(config.controllerAt(nodeId(4))).toEqual({ host: "log-4.log.shop.svc.cluster.local", port: 9093 });
+  });
+
+  test("a controller beyond it follows, since the quorum may shrink before its nodes do", () => {
+    const text = changed("node.id", "{ordinal}")
+      .replace("process.roles=broker", "process.roles=broker,controller")
+      .replace("listeners=PLAINTEXT://:9092,", "listeners=CONTROLLER://:9093,PLAINTEXT://:9092,");
+    expect(node([text], { ...POD, POD_NAME: "log-4" })).toMatchObject({
+      nodeId: 4,
+      mayBootstrap: true,
+      voters: [{ id: 0 }, { id: 1 }, { id: 2 }],
+    });
+    expect(node([text, "kontiki.quorum.found=false"], { ...POD, POD_NAME: "log-0" }).mayBootstrap).toBe(false);
+  });
+
+  test("half of it, or both ways at once, is refused", () => {
+    expect(() => node([changed("kontiki.quorum.address", "log-0:9093")])).toThrow("must be set together");
+    expect(() => node([SHARED, "controller.quorum.voters=0@a:9093"])).toThrow("exclude each other");
+    expect(() => node([changed("node.id", "1")])).toThrow(
+      "node 1 is one of the voters but process.roles has no controller",
+    );
+  });
+});
+
+test("what nodes could not start with is told before they have to", () => {
+  const rest = "kontiki.quorum.size=3\n";
+  expect(() => checkSettings(SHARED + rest)).not.toThrow();
+  expect(() => checkSettings(`${SHARED}log.retention.hour=24\n`)).toThrow("did you mean log.retention.hours?");
+  expect(() => checkSettings(`${SHARED}${rest}log.retention.hours=abc\n`)).toThrow("log.retention.hours=abc: ");
+});

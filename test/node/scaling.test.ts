@@ -1,0 +1,85 @@
+/** One node becomes three and one again as the chart has it: settings that change with the number of nodes are read at a start alone, and nobody is restarted. */
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { ClusterClient } from "../../src/client/cluster/cluster-client.js";
+import { drainBrokers } from "../../src/tools/reassign/drain.js";
+import type { KafkaClient } from "../../src/client/cluster/kafka-client.js";
+import { moveTopic } from "../../src/tools/reassign/move-topic.js";
+import { scale } from "../../src/tools/scale/scale.js";
+import { createTopic } from "../../src/tools/cluster/topics.js";
+import {
+  FindCoordinatorRequest,
+  FindCoordinatorResponse,
+} from "../../src/protocol/wire/messages/10-find-coordinator.js";
+import { PodSet } from "./pod-set.js";
+
+let pods: PodSet;
+beforeEach(async () => void (pods = await PodSet.make()));
+afterEach(() => pods.end());
+
+const start = (id: number, count: number) =>
+  pods.start(id, count, {
+    "default.replication.factor": "3",
+    "offsets.topic.replication.factor": "3",
+    "offsets.topic.num.partitions": "3",
+    "kontiki.brokers.expected": String(count),
+  });
+const hook = (when: "before" | "after", ...ids: readonly number[]) => {
+  const at = [0, 1, 2];
+  return scale(pods.world, () => pods.connect(...at), pods.addresses(...at), when, {
+    voters: ids,
+    brokers: ids,
+    throttle: null,
+    waitMs: 40_000,
+    force: false,
+    note: () => undefined,
+  });
+};
+
+async function factors(client: KafkaClient): Promise<{ readonly [topic: string]: number }> {
+  const talk = new ClusterClient(client);
+  const { partitions } = await talk.describe();
+  talk.close();
+  return Object.fromEntries(partitions.map(({ topic, replicas }) => [topic, replicas.length]));
+}
+
+test("new topics and committed offsets have as many copies as there are brokers for them; users are told of their own topics", async () => {
+  const growing = hook("after", 0); // before anybody listens
+  await start(0, 1);
+  expect((await growing).text).toBe("1 voter, 1 broker");
+  const client = await pods.connect(0);
+  const create = (name: string) => createTopic(client, name, { partitions: 1, replicas: -1, configs: [] });
+  await create("alone");
+  const groups = () =>
+    client.ask(FindCoordinatorRequest, FindCoordinatorResponse, { keyType: 0, coordinatorKeys: ["g"] });
+  while ((await groups()).coordinators[0]?.errorCode !== 0) await pods.sim.sleep(50);
+  expect(await factors(client)).toEqual({ alone: 1, __consumer_offsets: 1 });
+
+  for (const id of [1, 2]) await start(id, 3);
+  const grown = await hook("after", 0, 1, 2);
+  expect(grown.text).toBe(
+    '3 voters, 3 brokers\nnote: alone has fewer replicas than the 3 of a new topic: "kontiki topics move alone --to 0,1,2 --replicas 3" adds them',
+  );
+  expect(grown.data).toMatchObject({ widened: ["__consumer_offsets"], thin: ["alone"] });
+  await create("grown");
+  expect(await factors(client)).toEqual({ alone: 1, __consumer_offsets: 3, grown: 3 });
+
+  await expect(hook("before", 0)).rejects.toThrow(
+    "__consumer_offsets, grown have 3 replicas of each partition, and 1 broker would be left for them (0)",
+  );
+  for (const name of ["__consumer_offsets", "grown"])
+    await moveTopic(client, name, { to: [0], replicas: 1, throttle: null, wait: true, note: () => undefined });
+  expect((await hook("before", 0)).text).toBe("ready for the change: 2 brokers (1, 2) drained; voters 1, 2 removed");
+  for (const id of [1, 2]) await pods.stop(id);
+  expect((await hook("after", 0)).text).toBe("1 voter, 1 broker; unregistered: 1, 2");
+  await create("shrunk");
+  expect(await factors(client)).toMatchObject({ shrunk: 1 });
+  await expect(drainBrokers(client, [0])).rejects.toThrow("no broker would be left for them");
+  client.close();
+}, 90_000);
+
+test("a first installation that never came up is no cluster to wait for: the next upgrade goes on", async () => {
+  for (const id of [1, 2]) await start(id, 3); // node 0 cannot start
+  expect((await hook("before", 0, 1, 2)).text).toBe(
+    "there is no cluster yet, or too few of its voters run for a quorum: this change may bring it up",
+  );
+});

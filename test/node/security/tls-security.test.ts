@@ -1,0 +1,118 @@
+/** TLS of listeners, from the settings to what is in force. */
+import * as fs from "node:fs";
+import * as os from "node:os";
+import * as path from "node:path";
+import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { nodeConfig } from "../../../src/node/config.js";
+import { readSettings } from "../../../src/node/settings.js";
+import { Authority, type Identity } from "../../protocol/security/certificates.js";
+
+const folder = fs.mkdtempSync(path.join(os.tmpdir(), "kontiki-tls-"));
+afterAll(() => fs.rmSync(folder, { recursive: true }));
+const authority = Authority.create();
+const store = path.join(folder, "keystore.pem");
+const truststore = path.join(folder, "truststore.pem");
+const save = ({ key, chain }: Identity) => fs.writeFileSync(store, key + chain);
+fs.writeFileSync(truststore, authority.certificate);
+
+const GIVEN = {
+  "node.id": "1",
+  "process.roles": "broker,controller",
+  "controller.quorum.voters": "1@localhost:9093",
+  "controller.listener.names": "CONTROLLER",
+  listeners: "SSL://localhost:9092,CONTROLLER://localhost:9093",
+  "log.dirs": "/tmp/data",
+  "ssl.keystore.location": store,
+};
+
+function listener(more: Readonly<Record<string, string>> = {}) {
+  const { settings } = readSettings(new Map(Object.entries({ ...GIVEN, ...more })));
+  const [first] = nodeConfig(settings).listeners;
+  if (first?.security.tls == null) throw new Error("the first listener has TLS");
+  return { ...first, tls: first.security.tls };
+}
+
+beforeEach(() => save(authority.issue({ subject: "CN=old" })));
+
+describe("a listener with TLS", () => {
+  test("has its protocol in the broker's registration, and what its settings ask for", () => {
+    const { advertised, security, tls } = listener({
+      "ssl.client.auth": "required",
+      "ssl.truststore.location": truststore,
+      "ssl.enabled.protocols": "TLSv1.3",
+    });
+    expect([advertised.protocol, security.protocol, tls.clients, tls.versions, tls.checksNames]).toEqual([
+      "SSL",
+      "SSL",
+      "required",
+      ["TLSv1.3"],
+      true,
+    ]);
+    expect(security.principalOf("CN=alice,O=Example")).toEqual({ type: "User", name: "CN=alice,O=Example" });
+  });
+
+  test("clients are called what the rules make of their certificates, and nobody comes in without a name", () => {
+    const { security, tls } = listener({ "ssl.principal.mapping.rules": "RULE:^CN=(.*?),O=Example$/$1/" });
+    expect(security.principalOf("CN=alice,O=Example")).toEqual({ type: "User", name: "alice" });
+    expect(["CN=alice,O=Example", "CN=alice"].map((subject) => tls.admits?.(subject))).toEqual([true, false]);
+    expect(() => listener({ "ssl.principal.mapping.rules": "RULE:a" })).toThrow("ssl.principal.mapping.rules: RULE:a");
+  });
+
+  test("ciphers go by Java's names and by OpenSSL's", () => {
+    const suites = [
+      "TLS_AES_256_GCM_SHA384",
+      "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+      "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256",
+      "TLS_RSA_WITH_AES_256_CBC_SHA",
+      "ECDHE-RSA-AES256-SHA384",
+      "TLS_DHE_RSA_WITH_AES_256_GCM_SHA384",
+    ];
+    expect(listener({ "ssl.cipher.suites": suites.join() }).tls.ciphers).toBe(
+      "TLS_AES_256_GCM_SHA384:ECDHE-RSA-AES128-GCM-SHA256:ECDHE-ECDSA-CHACHA20-POLY1305:AES256-SHA:ECDHE-RSA-AES256-SHA384",
+    );
+  });
+
+  test.each([
+    [{ "ssl.keystore.location": "" }, "TLS needs a certificate"],
+    [{ "ssl.client.auth": "required" }, "needs ssl.truststore.location"],
+    [{ "ssl.enabled.protocols": "TLSv1.1" }, "older versions are not secure"],
+    [{ "ssl.protocol": "SSLv3" }, "older versions are not secure"],
+    [{ "ssl.cipher.suites": "TLS_RSA_WITH_ROT13" }, "not supported here"],
+    [{ "ssl.keystore.location": "/nowhere" }, "listener SSL: ssl.keystore.location: there is no file /nowhere"],
+  ])("does not start with %j", (more, told) => {
+    expect(() => listener(more as unknown as Readonly<Record<string, string>>)).toThrow(told);
+  });
+});
+
+describe("certificates change while a node runs", () => {
+  beforeEach(() => void vi.useFakeTimers({ toFake: ["Date"] }));
+  afterEach(() => void vi.useRealTimers());
+  const wait = () => vi.setSystemTime(Date.now() + 6_000);
+
+  test("new files are taken, wrong ones leave the old in force until they are mended", () => {
+    const { tls } = listener();
+    const old = tls.current();
+    wait();
+    expect(tls.current()).toBe(old); // the same object, of which the network has kept what it made
+
+    const next = authority.issue({ subject: "CN=next", untilHours: 48 });
+    save(next);
+    wait();
+    expect([tls.current().own?.chain, tls.state().wrong]).toEqual([next.chain, null]);
+    expect(tls.state().untilMs).toBeGreaterThan(Date.now() + 47 * 3_600_000);
+
+    fs.writeFileSync(store, next.key);
+    wait();
+    expect([tls.current().own?.chain, tls.state().wrong]).toEqual([
+      next.chain,
+      expect.stringContaining("no certificate found"),
+    ]);
+    fs.rmSync(store);
+    wait();
+    expect([tls.current().own?.chain, tls.state().wrong]).toEqual([next.chain, expect.stringContaining("no file")]);
+
+    save(next);
+    wait();
+    expect([tls.current().own?.chain, tls.state().wrong]).toEqual([next.chain, null]);
+  });
+});

@@ -1,0 +1,170 @@
+/** Settings beside Apache Kafka's own configuration code: which values it takes, as what, and which addresses clients are then told. */
+import { isDeepStrictEqual } from "node:util";
+import { expect, test } from "vitest";
+import { nodeConfig } from "../../src/node/config.js";
+import { readProperties } from "../../src/node/properties.js";
+import { readSettings, type Settings } from "../../src/node/settings.js";
+import { decodeText } from "../../src/platform/base/text-file.js";
+import { BROKER_SETTINGS } from "../../src/controller/metadata/broker-settings.js";
+import { listOf, readValue, type ValueRule } from "../../src/controller/metadata/setting-value.js";
+import { TOPIC_SETTINGS } from "../../src/controller/metadata/topic-settings.js";
+import { goldenLines } from "../golden.js";
+
+type Value = string | number | boolean | readonly string[] | Readonly<Record<string, string>> | null;
+
+interface Answer {
+  readonly scope: "node" | "topic" | "file";
+  readonly name: string;
+  readonly set: Readonly<Record<string, string>>;
+  readonly hex: string;
+  readonly ok: boolean;
+  readonly value?: Value;
+  readonly clientsAreTold?: readonly string[];
+}
+
+/** What the vectors' node had besides the setting in question. */
+const NODE = {
+  "node.id": "1",
+  "process.roles": "broker,controller",
+  "controller.quorum.voters": "1@127.0.0.1:9093",
+  "controller.listener.names": "CONTROLLER",
+  listeners: "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093",
+  "log.dirs": "data",
+};
+
+interface Difference {
+  readonly name: string;
+  /** Of the value as Kafka reads it. */
+  readonly where: (value: Value) => boolean;
+  readonly why: string;
+}
+
+const always = () => true;
+const SAFETY = "safety that is not built yet stops the start, under this name as under every other";
+
+/** Kafka takes these, and we refuse them or read them otherwise, on purpose. */
+const DELIBERATE: readonly Difference[] = [
+  { name: "authorizer.class.name", where: always, why: "one that cannot run here stops the start" },
+  { name: "delegation.token.secret.key", where: always, why: SAFETY },
+  { name: "security.providers", where: always, why: SAFETY },
+  {
+    name: "broker.session.timeout.ms",
+    where: (value) => Number(value) <= 0,
+    why: "with 0 or less every broker would be fenced at once",
+  },
+  {
+    name: "controller.quorum.voters",
+    where: (value) => hasTwice(value, /^\d+/),
+    why: "a voter given twice is a slip, and a quorum with one voter less than was meant",
+  },
+  {
+    name: "a file",
+    where: (value) => JSON.stringify(value).includes("\u00ef\u00bb\u00bf"),
+    why: "a byte order mark, as editors on Windows write it, is no part of the first name",
+  },
+];
+
+function hasTwice(value: Value, part: RegExp): boolean {
+  const parts = Array.isArray(value) ? value.map((item) => part.exec(String(item))?.[0]) : [];
+  return new Set(parts).size < parts.length;
+}
+
+/** The row that tells why we differ there. */
+function reasonFor(answer: Answer): Difference | undefined {
+  const name = answer.scope === "file" ? "a file" : answer.name;
+  return answer.ok
+    ? DELIBERATE.find((difference) => difference.name === name && difference.where(answer.value ?? null))
+    : undefined;
+}
+
+interface Outcome {
+  readonly ok: boolean;
+  readonly value?: Value;
+  readonly clientsAreTold?: readonly string[];
+  readonly wrong?: string;
+}
+
+const ANSWERS = goldenLines<Answer>("settings.ndjson");
+
+function ours(answer: Answer): Outcome {
+  try {
+    if (answer.scope === "file")
+      return {
+        ok: true,
+        value: Object.fromEntries(readProperties(decodeText(Buffer.from(answer.hex, "hex")).text).values),
+      };
+    const [text = ""] = Object.values(answer.set);
+    if (answer.scope === "topic") return topicValue(answer.name, text);
+    const { settings } = readSettings(new Map(Object.entries({ ...NODE, ...answer.set })));
+    const config = nodeConfig(settings, "null"); // Kafka leaves the machine's name open there
+    const told = config.listeners.map(
+      ({ name, advertised }) =>
+        `${name}://${advertised.host === "" ? config.machineName : advertised.host}:${advertised.port}`,
+    );
+    return {
+      ok: true,
+      value: nodeValue(settings, answer.name),
+      ...(answer.clientsAreTold === undefined ? {} : { clientsAreTold: told }),
+    };
+  } catch (error) {
+    return { ok: false, wrong: String(error) };
+  }
+}
+
+function topicValue(name: string, text: string): Outcome {
+  const setting = TOPIC_SETTINGS.find((one) => one.name === name);
+  if (setting === undefined) return { ok: false, wrong: "unknown" };
+  const reading = readValue(setting, text);
+  return reading.ok ? { ok: true, value: typed(setting, reading.text) } : { ok: false, wrong: reading.wrong };
+}
+
+function nodeValue(settings: Settings, name: string): Value {
+  const setting = BROKER_SETTINGS.find((one) => one.name === name);
+  const text = settings.text(name);
+  return setting === undefined || text === null ? null : typed(setting, text);
+}
+
+/** As the vectors write it: whole numbers that JSON would round are texts. */
+function typed(rule: ValueRule, text: string): Value {
+  switch (rule.type) {
+    case "boolean":
+      return text === "true";
+    case "list":
+      return listOf(text);
+    case "short":
+    case "int":
+    case "long":
+    case "double":
+      return Number(text);
+    default:
+      return text;
+  }
+}
+
+const comparable = (value: Value | undefined): Value | undefined =>
+  typeof value === "string" && /^-?\d+$/.test(value) ? Number(value) : value;
+
+function agrees(answer: Answer): boolean {
+  const own = ours(answer);
+  if (!answer.ok || !own.ok) return own.ok === answer.ok;
+  return (
+    isDeepStrictEqual(comparable(own.value), comparable(answer.value)) &&
+    isDeepStrictEqual(own.clientsAreTold, answer.clientsAreTold)
+  );
+}
+
+test("every answer of Kafka's configuration code, but for the deliberate differences", () => {
+  const others = ANSWERS.filter((answer) => !agrees(answer));
+  expect(ANSWERS.length).toBeGreaterThan(100);
+  expect(others.filter((answer) => reasonFor(answer) === undefined)).toEqual([]);
+  const needed = new Set(others.map(reasonFor));
+  expect(DELIBERATE.filter((difference) => !needed.has(difference)).map((difference) => difference.name)).toEqual([]); // no row outlives its difference
+});
+
+test("a default passes its own rule and reads as itself", () => {
+  const defaults = [...BROKER_SETTINGS, ...TOPIC_SETTINGS].filter((setting) => setting.default !== null);
+  const strange = defaults.filter(
+    (setting) => !isDeepStrictEqual(readValue(setting, setting.default ?? ""), { ok: true, text: setting.default }),
+  );
+  expect(strange.map((setting) => setting.name)).toEqual([]);
+});

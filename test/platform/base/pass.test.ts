@@ -1,0 +1,33 @@
+import { expect, test } from "vitest";
+import { type Stage, TurnPass } from "../../../src/platform/world/pass.js";
+
+function stage() {
+  const planned: (() => void)[] = [];
+  const ran: string[] = [];
+  const pass = new TurnPass((fn) => planned.push(fn));
+  const step = (at: Stage, then?: () => void) => pass.step(at, () => (ran.push(at), then?.()));
+  /** @returns what ran in it */
+  const turn = () => (planned.splice(0).forEach((fn) => fn()), ran.splice(0));
+  return { planned, step, turn };
+}
+
+test("steps run once, by their stages, in one callback", () => {
+  const { planned, step, turn } = stage();
+  const steps = (["sync", "answer", "write", "send", "feed"] as const).map((at) => step(at));
+  for (const ask of [...steps, ...steps]) ask();
+  expect(planned).toHaveLength(1);
+  expect(turn()).toEqual(["write", "feed", "answer", "send", "sync"]);
+  expect(planned).toHaveLength(0);
+});
+
+test("a later stage is reached in the same pass, an earlier one and the same one in the next", () => {
+  const { step, turn } = stage();
+  const [write, send] = [step("write"), step("send")];
+  let rounds = 0;
+  const answer: () => void = step(
+    "answer",
+    () => void (rounds++ === 0 && [write, answer, send].forEach((ask) => ask())),
+  );
+  answer();
+  expect([turn(), turn(), turn()]).toEqual([["answer", "send"], ["write", "answer"], []]);
+});

@@ -1,0 +1,39 @@
+import { execFileSync } from "node:child_process";
+import { tmpdir } from "node:os";
+import { expect, test } from "vitest";
+import { DiskTraffic } from "../../../src/platform/host/disk/traffic.js";
+import { Life } from "../../../src/platform/host/process/life.js";
+import { blockBytesByDf, blockBytesOf, space } from "../../../src/platform/host/disk/space.js";
+
+const EXT4 = 0xef53;
+const FUSE = 0x65735546;
+
+test("free space is counted in the blocks of the file system, not in those of a good write", () => {
+  expect(blockBytesOf({ type: EXT4, bsize: 4_096 })).toBe(4_096);
+  expect(blockBytesOf({ type: FUSE, bsize: 1 << 20, frsize: 4_096 })).toBe(4_096);
+  expect(blockBytesOf({ type: FUSE, bsize: 1 << 20 })).toBeNull(); // an older Node does not tell
+});
+
+test("what df says is read, whatever the device and the folder are called", () => {
+  const said = (line: string) => `Filesystem     1024-blocks      Used Available Capacity Mounted on\n${line}\n`;
+  expect(blockBytesByDf(said("grpcfuse   976797816 157703540 803678340   17% /src"), 244_199_454)).toBe(4_096);
+  expect(blockBytesByDf(said("//nas/my files 12 34   100  40   60  40% /mnt/a 5 b"), 200)).toBe(512);
+  expect([blockBytesByDf("", 1), blockBytesByDf(said("nothing"), 1)]).toEqual([null, null]);
+});
+
+test.skipIf(process.platform === "win32")("it is what df says", async () => {
+  const said = execFileSync("df", ["-Pk", tmpdir()], { encoding: "utf8" });
+  const [, totalKib, freeKib] = /\s(\d+)\s+\d+\s+(\d+)\s+\d+%/.exec(said) ?? [];
+  const { freeBytes, totalBytes } = await space(tmpdir());
+  expect(Math.abs(totalBytes - Number(totalKib) * 1024)).toBeLessThan(1 << 20);
+  expect(Math.abs(freeBytes - Number(freeKib) * 1024)).toBeLessThan(1 << 30); // others write meanwhile
+});
+
+test("a disk whose sync hangs stays silent, however often its room is measured", async () => {
+  const traffic = new DiskTraffic(new Life(() => undefined), "raft");
+  void traffic.run("sync", "a file", () => new Promise(() => undefined));
+  await new Promise((resolve) => setTimeout(resolve, 20));
+  const before = traffic.silence.ms;
+  await traffic.run("space", ".", () => space(tmpdir()));
+  expect(traffic.silence.ms).toBeGreaterThan(Math.max(before, 15));
+});

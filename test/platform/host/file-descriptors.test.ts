@@ -1,0 +1,73 @@
+/** A process that can open no file more has a disk that is as good as before. */
+import { describe, expect, test } from "vitest";
+import { diskFault } from "../../../src/platform/host/disk/fault.js";
+import { FileDescriptors, openFilesShare } from "../../../src/platform/host/disk/file-descriptors.js";
+import { Life } from "../../../src/platform/host/process/life.js";
+
+const failure = (code: string) => Object.assign(new Error(`${code}: it cannot be`), { code });
+
+/** Something that works only when somebody has closed a file `closings` times. */
+function crowdedUntil(closings: number) {
+  const life = new Life(() => undefined);
+  const room = new FileDescriptors(life);
+  let closed = 0;
+  room.onCrowded(() => closed++);
+  const act = () => {
+    if (closed < closings) throw failure("EMFILE");
+    return `after ${closed}`;
+  };
+  return { life, room, act };
+}
+
+describe("a file that cannot be opened since too many are", () => {
+  test("is opened when others were closed", async () => {
+    const once = crowdedUntil(1);
+    expect(once.room.now(once.act)).toBe("after 1");
+    const thrice = crowdedUntil(3);
+    expect(await thrice.room.soon(async () => thrice.act())).toBe("after 3");
+    for (const { life } of [once, thrice]) life.halt("done");
+  });
+
+  test("is one want of many: half of the others is closed once, not once for each that waits", async () => {
+    const { life, room, act } = crowdedUntil(1);
+    expect(new Set(await Promise.all(Array.from({ length: 32 }, () => room.soon(async () => act()))))).toEqual(
+      new Set(["after 1"]),
+    );
+    life.halt("done");
+  });
+
+  test("is refused at once where nobody may wait, and never opened for a dead node", async () => {
+    const { life, room, act } = crowdedUntil(2);
+    expect(() => room.now(act)).toThrow("EMFILE");
+    const later = room.soon(async () => {
+      throw failure("ENFILE");
+    });
+    life.halt("done");
+    await expect(later).rejects.toThrow("halted");
+  });
+
+  test("is no failed disk, and whoever reads of it knows what helps", () => {
+    for (const code of ["EMFILE", "ENFILE"])
+      expect(diskFault(failure(code), "a")).toMatchObject({
+        code: "crowded",
+        message: expect.stringMatching(/ulimit -n.*LimitNOFILE.*Kubernetes/) as string,
+      });
+    expect(diskFault(failure("EIO"), "a").code).toBe("failed");
+  });
+});
+
+test("other errors are nobody's to mend", () => {
+  const { life, room } = crowdedUntil(0);
+  let tries = 0;
+  expect(() =>
+    room.now(() => {
+      tries++;
+      throw failure("EIO");
+    }),
+  ).toThrow("EIO");
+  expect(tries).toBe(1);
+  life.halt("done");
+});
+
+test("logs take half of what a process may open", () =>
+  expect([openFilesShare(1_024), openFilesShare(1), openFilesShare(null)]).toEqual([512, 1, Infinity]));

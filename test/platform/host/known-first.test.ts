@@ -1,0 +1,211 @@
+/** Where a name led last is dialled while it is asked for anew, by sockets and by streams. Loopback addresses stand for pods, and the look-up is a mock that can fall silent. */
+import type { LookupAddress } from "node:dns";
+import * as net from "node:net";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { connectKnownFirst } from "../../../src/platform/host/network/dial-known-address.js";
+import { NameResolver } from "../../../src/platform/host/network/name-resolver.js";
+import { RpcHub } from "../../../src/platform/host/rpc/hub.js";
+import { KnownNames } from "../../../src/platform/world/known-names.js";
+import { NetworkFault } from "../../../src/platform/world/network.js";
+import { NO_HANDLERS } from "../../../src/platform/world/rpc-carrier.js";
+import { faultOf } from "../conformance/making.js";
+import { hostMaking, type HostMaking } from "./making.js";
+
+const at = (address: string): LookupAddress => ({ address, family: 4 });
+const [OLD, NEW] = [at("127.0.0.2"), at("127.0.0.3")];
+const METHOD = "t.T/Who";
+
+/** What a name server says of every name; null: nothing, for ever. */
+let says: readonly LookupAddress[] | null = null;
+let delayMs = 0;
+let names: NameResolver;
+let making: HostMaking;
+const ends: (() => void)[] = [];
+
+beforeEach(async () => {
+  says = [OLD];
+  delayMs = 0;
+  names = new NameResolver(async () => {
+    if (delayMs > 0) await new Promise((resolve) => setTimeout(resolve, delayMs));
+    return says ?? new Promise(() => undefined);
+  });
+  making = await hostMaking({ network: { names } });
+});
+
+afterEach(async () => {
+  for (const end of ends.splice(0)) end();
+  await making.end();
+});
+
+/** A pod: streams to it are answered with its address. */
+async function pod({ address }: LookupAddress, port = 0): Promise<RpcHub> {
+  const hub = await RpcHub.start({ listen: { host: address, port } });
+  ends.push(() => hub.close());
+  hub.serve(METHOD, (stream) => {
+    stream.handlers = { ...NO_HANDLERS, message: () => stream.send(Buffer.from(address)) };
+  });
+  return hub;
+}
+
+async function dialler(): Promise<(port: number) => Promise<string>> {
+  const hub = await RpcHub.start({ listen: null, names });
+  ends.push(() => hub.close());
+  return (port) =>
+    new Promise((resolve) => {
+      const stream = hub.open({ host: "pod", port }, METHOD);
+      stream.handlers = {
+        ...NO_HANDLERS,
+        message(bytes) {
+          resolve(Buffer.from(bytes).toString());
+          stream.close();
+        },
+        ended: resolve,
+      };
+      stream.send(Buffer.from("who?"));
+    });
+}
+
+test("a node that was found once is dialled within moments while no name server answers", async () => {
+  const { port } = await pod(OLD);
+  const { network } = await making.world();
+  const who = await dialler();
+  const dial = async () => {
+    const connection = await network.connect({ host: "pod", port, timeoutMs: 1_000 });
+    connection.destroy();
+    return connection.remote.host;
+  };
+  expect([await dial(), await who(port)]).toEqual([OLD.address, OLD.address]);
+  says = null;
+  const beganMs = performance.now();
+  const another = await dialler(); // a new channel, as after a connection that broke
+  expect([await dial(), await who(port), await another(port)]).toEqual([OLD.address, OLD.address, OLD.address]);
+  expect(performance.now() - beganMs).toBeLessThan(1_000);
+  const anew = await faultOf(network.connect({ host: "pod", port, timeoutMs: 100, anew: true }));
+  expect(anew).toMatchObject({ code: "timed-out" });
+});
+
+test("a node that was never dialled is found, too, if its name was prepared", async () => {
+  const { port } = await pod(OLD);
+  const { network } = await making.world();
+  network.prepare(["pod", "127.0.0.1", ""]);
+  await expect.poll(() => names.known.of("pod")).toEqual([OLD]);
+  says = null;
+  (await network.connect({ host: "pod", port, timeoutMs: 1_000 })).destroy();
+  expect(await (await dialler())(port)).toBe(OLD.address);
+});
+
+test("a node that has moved is found where its name leads now, though its old address refuses, or another node answers there", async () => {
+  const { port } = await pod(NEW);
+  const { network } = await making.world();
+  const who = await dialler();
+  await names.resolve("pod");
+  says = [NEW];
+  const connection = await network.connect({ host: "pod", port, timeoutMs: 1_000 });
+  expect(connection.remote.host).toBe(NEW.address);
+  connection.destroy();
+
+  says = [OLD];
+  await names.resolve("pod");
+  expect(await who(port)).toBe("refused");
+  says = [NEW];
+  await expect.poll(() => who(port)).toBe(NEW.address);
+
+  await pod(OLD, port);
+  says = [OLD];
+  await expect.poll(() => who(port)).toBe(OLD.address); // on the channel that is open to the new one
+});
+
+test("a stream that is open stays so when its name leads elsewhere", async () => {
+  const { port } = await pod(OLD);
+  await pod(NEW, port);
+  const hub = await RpcHub.start({ listen: null, names });
+  ends.push(() => hub.close());
+  const heard: string[] = [];
+  const open = () => {
+    const stream = hub.open({ host: "pod", port }, METHOD);
+    stream.handlers = {
+      ...NO_HANDLERS,
+      message: (bytes) => heard.push(Buffer.from(bytes).toString()),
+      ended: (end) => heard.push(end),
+    };
+    return () => stream.send(Buffer.from("who?"));
+  };
+  const first = open();
+  first();
+  await expect.poll(() => heard).toEqual([OLD.address]);
+  says = [NEW];
+  await expect
+    .poll(async () => {
+      open()();
+      await new Promise((resolve) => setTimeout(resolve, 50));
+      return heard.at(-1);
+    })
+    .toBe(NEW.address);
+  first();
+  await expect.poll(() => heard.at(-1)).toBe(OLD.address);
+  expect(heard.filter((one) => !one.startsWith("127."))).toEqual([]);
+});
+
+test("streams do not wait for an address that is silent once the name leads elsewhere", async () => {
+  const { port } = await pod(NEW);
+  const silent = net.createServer(() => undefined).listen(port, OLD.address);
+  ends.push(() => silent.close());
+  await names.resolve("pod");
+  [says, delayMs] = [[NEW], 200];
+  const who = await dialler();
+  const beganMs = performance.now();
+  expect(await who(port)).toBe(NEW.address);
+  expect(performance.now() - beganMs).toBeLessThan(1_500);
+});
+
+/** Dials by a table: what is not in it is silent for ever. */
+async function dialled(table: { readonly [address: string]: "connects" | "refuses" }, answerMs: number) {
+  const tried: string[] = [];
+  await names.resolve("pod");
+  [says, delayMs] = [[NEW], answerMs];
+  const result = connectKnownFirst(
+    names,
+    "pod",
+    async (lookup) => {
+      const found = await new Promise<string>((resolve) =>
+        lookup("pod", { all: false }, (_error, address) => resolve(String(address))),
+      );
+      tried.push(found);
+      if (table[found] === "connects") return found;
+      if (table[found] === "refuses") throw new NetworkFault("refused", found);
+      return new Promise<string>(() => undefined);
+    },
+    () => undefined,
+  );
+  return { tried, result: await result.catch((error: Error) => error.message) };
+}
+
+test.each([
+  [0, { "127.0.0.2": "connects", "127.0.0.3": "connects" }, ["127.0.0.3"], "127.0.0.3"],
+  [100, { "127.0.0.2": "connects", "127.0.0.3": "connects" }, ["127.0.0.2"], "127.0.0.2"],
+  [100, { "127.0.0.3": "connects" }, ["127.0.0.2", "127.0.0.3"], "127.0.0.3"],
+  [100, { "127.0.0.2": "refuses", "127.0.0.3": "connects" }, ["127.0.0.2", "127.0.0.3"], "127.0.0.3"],
+  [100, { "127.0.0.2": "refuses", "127.0.0.3": "refuses" }, ["127.0.0.2", "127.0.0.3"], "refused: 127.0.0.3"],
+] as const)(
+  "an answer after %i ms that names a new address, %j: tried %j, and %s",
+  async (ms, table, tried, result) => {
+    expect(await dialled(table, ms)).toEqual({ tried, result });
+  },
+);
+
+test("an address that refuses is told soon while no name server answers", async () => {
+  await names.resolve("pod");
+  says = null;
+  const { network } = await making.world();
+  const beganMs = performance.now();
+  expect(await faultOf(network.connect({ host: "pod", port: 1, timeoutMs: 2_000 }))).toMatchObject({ code: "refused" });
+  expect(performance.now() - beganMs).toBeLessThan(1_500);
+});
+
+test("a name that does not exist any more leads nowhere, and the oldest answers make room", () => {
+  const known = new KnownNames<string>(2);
+  for (const name of ["a", "b", "a", "c"]) known.note(name, [name]);
+  expect(["a", "b", "c"].map((name) => known.of(name))).toEqual([["a"], [], ["c"]]);
+  known.note("a", []);
+  expect(known.of("a")).toEqual([]);
+});

@@ -1,0 +1,51 @@
+import * as fs from "node:fs";
+import * as os from "node:os";
+import { expect, test, vi } from "vitest";
+import { describeNetwork } from "../conformance/network.js";
+import { NameResolver } from "../../../src/platform/host/network/name-resolver.js";
+import { nextDescriptor } from "../../../src/platform/host/disk/file-descriptors.js";
+import { hostMaking } from "./making.js";
+
+/** No name server is asked. */
+const names = new NameResolver((name) =>
+  Promise.reject(Object.assign(new Error(`getaddrinfo ENOTFOUND ${name}`), { code: "ENOTFOUND" })),
+);
+
+describeNetwork("Node", () => hostMaking({ network: { names } }));
+
+test("the last descriptors are not for clients, who are refused, and people are told once", async () => {
+  const making = await hostMaking({ network: { openFilesMax: 8 } }); // this process has more open
+  try {
+    const { network } = await making.world();
+    let accepted = 0;
+    const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, () => accepted++);
+    for (let i = 0; i < 3; i++) {
+      const closed = vi.fn();
+      (await network.connect({ host: "127.0.0.1", port, timeoutMs: 5_000 })).onFinish(closed);
+      await vi.waitFor(() => expect(closed).toHaveBeenCalled());
+    }
+    expect([accepted, making.lines.filter((line) => line.includes("connections refused")).length]).toEqual([0, 1]);
+    expect(making.lines.join()).toContain("ulimit -n");
+  } finally {
+    await making.end();
+  }
+});
+
+test("files that can be opened again give way to a client", async () => {
+  const next = nextDescriptor();
+  const making = await hostMaking({
+    network: { openFilesMax: next + 60, giveWay: () => files.splice(0).forEach(fs.closeSync) },
+  }); // 32 of these are for files, 28 for clients
+  const files = Array.from({ length: 50 }, () => fs.openSync(os.devNull, "r"));
+  try {
+    const { network } = await making.world();
+    const onConnection = vi.fn();
+    const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, onConnection);
+    await network.connect({ host: "127.0.0.1", port, timeoutMs: 5_000 });
+    await vi.waitFor(() => expect(onConnection).toHaveBeenCalled());
+    expect(files).toEqual([]);
+  } finally {
+    files.splice(0).forEach(fs.closeSync);
+    await making.end();
+  }
+});

@@ -1,0 +1,102 @@
+/** What Windows and macOS do differently, as far as it can be tried on another system. */
+import * as fs from "node:fs";
+import * as net from "node:net";
+import * as os from "node:os";
+import * as path from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { fileQuirks, retryWhileOpen } from "../../../src/platform/host/disk/file-quirks.js";
+import { exclusiveFlags, openExclusively, type OpenLockSystem } from "../../../src/platform/host/disk/open-lock.js";
+import { exportLine } from "../../../src/platform/host/process/process.js";
+import { stopAsked, stopMessage } from "../../../src/platform/host/process/stop-message.js";
+
+const work = fs.mkdtempSync(path.join(os.tmpdir(), "kontiki-systems-"));
+afterAll(() => fs.rmSync(work, { recursive: true, force: true }));
+
+const failure = (code: string) => Object.assign(new Error(code), { code });
+
+describe("a file that somebody has open", () => {
+  const refusedTimes = (times: number, code: string) => {
+    let left = times;
+    return async () => {
+      if (left-- > 0) throw failure(code);
+      return "moved";
+    };
+  };
+
+  test("is moved on Windows once it is put down", async () => {
+    expect(await retryWhileOpen(fileQuirks("win32"), refusedTimes(2, "EBUSY"))).toBe("moved");
+    expect(await retryWhileOpen(fileQuirks("win32"), refusedTimes(1, "EPERM"))).toBe("moved");
+  });
+
+  test("is no reason to wait elsewhere, and a missing one nowhere", async () => {
+    await expect(retryWhileOpen(fileQuirks("linux"), refusedTimes(1, "EPERM"))).rejects.toThrow("EPERM");
+    await expect(retryWhileOpen(fileQuirks("darwin"), refusedTimes(1, "EBUSY"))).rejects.toThrow("EBUSY");
+    await expect(retryWhileOpen(fileQuirks("win32"), refusedTimes(1, "ENOENT"))).rejects.toThrow("ENOENT");
+  });
+});
+
+describe("a lock that is an open file", () => {
+  /** As the kernels of macOS and Windows do it: one opens, others are refused with this code until it is closed. */
+  function system(refusal: string, answers = false): OpenLockSystem & { close(fd: number): void } {
+    const held = new Map<string, number>();
+    return {
+      open(file) {
+        if (fs.statSync(file, { throwIfNoEntry: false })?.isSocket() === true) throw failure("ENOTSUP");
+        if (held.has(file)) throw failure(refusal);
+        const fd = fs.openSync(file, "a+");
+        held.set(file, fd);
+        return fd;
+      },
+      answers: async () => answers,
+      close(fd) {
+        fs.closeSync(fd);
+        for (const [file, one] of held) if (one === fd) held.delete(file);
+      },
+    };
+  }
+
+  test.each([
+    ["darwin", "EAGAIN"],
+    ["win32", "EBUSY"],
+  ] as const)("has one holder at a time on %s, however long its path is", async (platform, refusal) => {
+    const folder = path.join(work, `${platform}-${"long".repeat(40)}`); // a socket's path may have 103 characters on macOS
+    fs.mkdirSync(folder);
+    const file = path.join(folder, ".lock");
+    const kernel = system(refusal);
+    const flags = exclusiveFlags(platform) ?? 0;
+    expect(flags).toBeGreaterThan(0);
+    const first = await openExclusively(file, flags, kernel);
+    expect(await openExclusively(file, flags, kernel)).toBeNull();
+    kernel.close(first ?? -1);
+    const second = await openExclusively(file, flags, kernel);
+    expect(second).not.toBeNull();
+    kernel.close(second ?? -1);
+  });
+
+  test("takes the place of a socket that a dead process of an earlier build has left, not of a living one's", async () => {
+    const file = path.join(work, "old.lock");
+    const server = net.createServer().listen(file);
+    await new Promise((resolve) => server.once("listening", resolve));
+    expect(await openExclusively(file, 1, system("EAGAIN", true))).toBeNull();
+    const kernel = system("EAGAIN", false);
+    const fd = await openExclusively(file, 1, kernel);
+    expect(fs.statSync(file).isFile()).toBe(true);
+    kernel.close(fd ?? -1);
+    server.close();
+  });
+
+  test("is not used where there is no such way to open a file", () => expect(exclusiveFlags("linux")).toBeNull());
+});
+
+test("where a signal ends a process unheard, it is asked to stop by a message", () => {
+  expect(stopAsked(stopMessage("win32", "SIGTERM"))).toBe("SIGTERM");
+  expect(stopMessage("win32", "SIGKILL")).toBeNull();
+  expect(stopMessage("linux", "SIGTERM")).toBeNull();
+  for (const other of [null, "SIGTERM", { ready: true }, { "kontiki-stop": "SIGKILL" }])
+    expect(stopAsked(other)).toBeNull();
+});
+
+test("a variable is set as the usual shell of the system takes it", () => {
+  expect(exportLine("A", "b:1,c:2", "darwin")).toBe("export A=b:1,c:2");
+  expect(exportLine("A", "b:1,c:2", "win32")).toBe('$env:A = "b:1,c:2"');
+});

@@ -1,0 +1,31 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { RECOMMENDED, releaseToUse } from "../../../src/platform/host/process/runtime-version.js";
+
+const REPOSITORY = join(__dirname, "../../..");
+
+test.each([
+  ["v20.19.0", "24.22.3"],
+  ["v20.20.2", "24.22.3"],
+  ["v22.23.4", "22.23.5"],
+  ["v22.23.5", null],
+  ["v22.24.0", null],
+  ["v23.11.1", "24.22.3"],
+  ["v24.21.9", "24.22.3"],
+  ["v24.22.2", "24.22.3"],
+  ["v24.22.3", null],
+  ["v24.23.0", null],
+  ["v25.9.0", "24.22.3"],
+  ["v26.10.0", "26.13.1"],
+  ["v26.13.1", null],
+  ["v27.0.0-nightly2026", null],
+] as const)("in place of Node %s a server is told to use %s", (version, instead) =>
+  expect(releaseToUse(version)).toBe(instead),
+);
+
+test("what is recommended has no known fault, and is what README and the image name", () => {
+  expect(releaseToUse(RECOMMENDED)).toBeNull();
+  expect(readFileSync(join(REPOSITORY, "README.md"), "utf8")).toContain(`Node ${RECOMMENDED}`);
+  expect(readFileSync(join(REPOSITORY, "deploy/Dockerfile"), "utf8")).toContain(`FROM node:${RECOMMENDED}-`);
+});

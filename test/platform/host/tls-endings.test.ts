@@ -1,0 +1,186 @@
+/** How connections with TLS end, seen from between both sides; and what becomes of peers that leave before there is one. */
+import { once } from "node:events";
+import * as net from "node:net";
+import * as tls from "node:tls";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import type { HostWorld } from "../../../src/platform/host/world.js";
+import { TlsHandshakes } from "../../../src/platform/host/tls/handshake.js";
+import type { Connection } from "../../../src/platform/world/network.js";
+import type { TlsMaterial, TlsServerOptions, TlsVersion } from "../../../src/platform/world/tls.js";
+import { Authority } from "../../protocol/security/certificates.js";
+import { hostMaking, type HostMaking } from "./making.js";
+
+const authority = Authority.create();
+const { key, chain } = authority.issue();
+const material: TlsMaterial = { own: { key, chain }, authorities: authority.certificate };
+const serving: TlsServerOptions = {
+  current: () => material,
+  versions: ["TLSv1.2", "TLSv1.3"],
+  ciphers: null,
+  clients: "none",
+};
+
+let making: HostMaking;
+let world: HostWorld;
+beforeAll(async () => {
+  making = await hostMaking();
+  world = await making.world();
+});
+afterAll(() => making.end());
+
+/** Passes everything on between a client and `port`, and keeps what each side has said. */
+async function between(port: number) {
+  const said = { client: Buffer.alloc(0), server: Buffer.alloc(0) };
+  const ended = vi.fn();
+  const relay = net.createServer({ allowHalfOpen: true }, (client) => {
+    const server = net.connect({ port, host: "127.0.0.1", allowHalfOpen: true });
+    for (const [from, to, who] of [
+      [client, server, "client"],
+      [server, client, "server"],
+    ] as const) {
+      from.on("data", (chunk: Buffer) => (said[who] = Buffer.concat([said[who], chunk])));
+      from.on("end", () => ended(who));
+      from.on("error", () => to.destroy());
+      from.pipe(to);
+    }
+  });
+  await once(relay.listen(0, "127.0.0.1"), "listening");
+  return { port: (relay.address() as net.AddressInfo).port, said, ended, close: () => relay.close() };
+}
+
+/** The last record is a warning that nothing more will come. TLS 1.3 shows only how long it is. */
+function isNotified(said: Buffer, version: TlsVersion): boolean {
+  let last = said;
+  for (let rest = said; rest.length >= 5; rest = rest.subarray(5 + rest.readUInt16BE(3))) last = rest;
+  return version === "TLSv1.2" ? last[0] === 21 : last[0] === 23 && last.readUInt16BE(3) === 19;
+}
+
+describe.each(["TLSv1.2", "TLSv1.3"] as const)("close_notify with %s", (version) => {
+  const answer = Buffer.from("an answer");
+  const endings: readonly (readonly [string, (connection: Connection) => void])[] = [
+    ["finishes", (connection) => connection.finish()],
+    ["drops the connection", (connection) => connection.destroy()],
+    ["answers and finishes", (connection) => void (connection.write([answer]), connection.finish())],
+    [
+      "answers, and drops the connection once that is sent",
+      (connection) => void connection.write([answer], () => connection.destroy()),
+    ],
+  ];
+
+  test.each(endings)("a server that %s says so", async (_, end) => {
+    const { port } = await world.network.listen({ host: "127.0.0.1", port: 0, tls: serving }, (connection) =>
+      connection.onData(() => end(connection)),
+    );
+    const relay = await between(port);
+    const client = tls.connect({ host: "127.0.0.1", port: relay.port, ca: authority.certificate, maxVersion: version });
+    client.write("a question");
+    await once(client.resume(), "close");
+    expect(isNotified(relay.said.server, version)).toBe(true);
+    relay.close();
+  });
+
+  test.each(endings)("a client that %s says so", async (_, end) => {
+    const server = tls.createServer(
+      { key, cert: chain, maxVersion: version },
+      (socket) => void socket.resume().on("error", () => undefined),
+    );
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const relay = await between((server.address() as net.AddressInfo).port);
+    const dialled = { ...serving, name: null };
+    const connection = await world.network.connect({
+      host: "127.0.0.1",
+      port: relay.port,
+      timeoutMs: 5_000,
+      tls: dialled,
+    });
+    const ended = new Promise((resolve) => connection.onEnd(resolve));
+    end(connection);
+    expect(await ended).toBe("closed");
+    await vi.waitFor(() => expect(relay.ended).toHaveBeenCalledWith("client"));
+    expect(isNotified(relay.said.client, version)).toBe(true);
+    relay.close();
+    server.close();
+  });
+
+  test("a connection that is dropped in the middle of an answer ends without it", async () => {
+    let ended: Promise<unknown> = Promise.resolve();
+    const { port } = await world.network.listen({ host: "127.0.0.1", port: 0, tls: serving }, (connection) => {
+      ended = new Promise((resolve) => connection.onEnd(resolve));
+      connection.onData(() => {
+        connection.write([Buffer.alloc(50_000_000)]); // more than the kernel takes while nobody reads
+        setTimeout(() => connection.destroy(), 100);
+      });
+    });
+    const relay = await between(port);
+    const client = tls.connect({ host: "127.0.0.1", port: relay.port, ca: authority.certificate, maxVersion: version });
+    client.on("error", () => undefined).write("a question");
+    await once(client, "secureConnect");
+    await vi.waitFor(() => expect(relay.said.server.length).toBeGreaterThan(10_000));
+    await ended;
+    await once(client.resume(), "close");
+    expect(isNotified(relay.said.server, version)).toBe(false);
+    relay.close();
+  });
+});
+
+describe("a peer that leaves before the connection stands is let go at once", () => {
+  /** What a client sends first. */
+  async function hello(): Promise<Buffer> {
+    const server = net.createServer();
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const client = tls.connect({ port: (server.address() as net.AddressInfo).port, host: "127.0.0.1" });
+    client.on("error", () => undefined);
+    const [socket] = (await once(server, "connection")) as [net.Socket];
+    const [first] = (await once(socket, "data")) as [Buffer];
+    client.destroy();
+    server.close();
+    return first;
+  }
+
+  test.each([
+    ["said nothing", 0],
+    ["said half of its first message", 0.5],
+    ["said its first message", 1],
+  ])("one that %s", async (_, share) => {
+    const sent = await hello();
+    for (const leave of ["end", "resetAndDestroy"] as const) {
+      const handshakes = new TlsHandshakes();
+      const server = net.createServer({ pauseOnConnect: true, allowHalfOpen: true });
+      await once(server.listen(0, "127.0.0.1"), "listening");
+      const client = net.connect((server.address() as net.AddressInfo).port, "127.0.0.1");
+      const [socket] = (await once(server, "connection")) as [net.Socket];
+      const outcome = handshakes.accept(socket, serving).catch((fault: unknown) => fault);
+      if (share > 0) client.write(sent.subarray(0, sent.length * share));
+      if (share > 0 && leave === "resetAndDestroy") await new Promise((next) => setTimeout(next, 20));
+      client.on("error", () => undefined)[leave]();
+      const beganMs = performance.now();
+      expect(await outcome).toMatchObject({ code: "reset" });
+      expect(performance.now() - beganMs).toBeLessThan(5_000); // the deadline is ten seconds
+      expect(socket.destroyed).toBe(true);
+      client.destroy();
+      server.close();
+    }
+  });
+
+  test("one that waits for its turn costs no handshake", async () => {
+    const sent = await hello();
+    const handshakes = new TlsHandshakes();
+    const server = net.createServer({ pauseOnConnect: true, allowHalfOpen: true });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const contexts = vi.fn(() => material);
+    const outcomes: Promise<unknown>[] = [];
+    server.on("connection", (socket) =>
+      outcomes.push(handshakes.accept(socket, { ...serving, current: contexts }).catch((fault: unknown) => fault)),
+    );
+    const clients = Array.from({ length: 200 }, () => {
+      const client = net.connect((server.address() as net.AddressInfo).port, "127.0.0.1");
+      client.on("error", () => undefined).end(sent);
+      return client;
+    });
+    await vi.waitFor(() => expect(outcomes).toHaveLength(200), 20_000);
+    await Promise.all(outcomes);
+    expect(contexts.mock.calls.length).toBeLessThan(clients.length);
+    for (const client of clients) client.destroy();
+    server.close();
+  });
+});

@@ -1,0 +1,128 @@
+/** Peers that are slow, silent or many, and what they cost others. */
+import { once } from "node:events";
+import * as net from "node:net";
+import { PassThrough } from "node:stream";
+import * as tls from "node:tls";
+import { afterEach, describe, expect, test, vi } from "vitest";
+import {
+  HANDSHAKE_LIMITS,
+  TlsHandshakes,
+  type HandshakeLimits,
+  type Secured,
+} from "../../../src/platform/host/tls/handshake.js";
+import { PendingPeers, HandshakeQueue } from "../../../src/platform/host/tls/queue.js";
+import type { NetworkFault } from "../../../src/platform/world/network.js";
+import { Authority } from "../../protocol/security/certificates.js";
+
+const authority = Authority.create();
+const { key, chain } = authority.issue();
+const material = { own: { key, chain }, authorities: null };
+const serving = { current: () => material, versions: ["TLSv1.3"], ciphers: null, clients: "none" } as const;
+
+describe("patience", () => {
+  test("who has taken longest gives way, first among the same host", () => {
+    const patience = new PendingPeers(3, 2);
+    const gone: string[] = [];
+    const wait = (name: string, host: string) => {
+      const leave = patience.wait(host, () => {
+        gone.push(name);
+        leave();
+      });
+    };
+    for (const [name, host] of [
+      ["a1", "a"],
+      ["b1", "b"],
+      ["b2", "b"],
+    ] as const)
+      wait(name, host);
+    expect(gone).toEqual([]);
+    wait("b3", "b");
+    expect(gone).toEqual(["b1"]);
+    wait("c1", "c");
+    expect([gone, patience.count]).toEqual([["b1", "a1"], 3]);
+  });
+});
+
+describe("turns", () => {
+  test("go from host to host, so that a busy one holds up no other; a full queue takes nobody", async () => {
+    const turns = new HandshakeQueue(4, 3);
+    const begun: string[] = [];
+    for (const name of ["a1", "a2", "a3", "b1"])
+      expect(turns.queue(name.charAt(0), () => begun.push(name))).toBeTypeOf("function");
+    expect(turns.queue("c", () => begun.push("c1"))).toBe("all");
+    await vi.waitFor(() => expect(begun).toEqual(["a1", "b1", "a2", "a3"]));
+  });
+});
+
+describe("handshakes", () => {
+  const open: { destroy(): void }[] = [];
+  afterEach(() => open.splice(0).forEach((one) => one.destroy()));
+
+  async function listen(more: Partial<HandshakeLimits>) {
+    const handshakes = new TlsHandshakes({ ...HANDSHAKE_LIMITS, ...more });
+    const outcomes: (Secured | NetworkFault)[] = [];
+    const server = net.createServer({ pauseOnConnect: true }, (socket) => {
+      open.push(socket);
+      handshakes.accept(socket, serving).then(
+        (secured) => outcomes.push(secured),
+        (fault: NetworkFault) => outcomes.push(fault),
+      );
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    open.push({ destroy: () => server.close() });
+    const { port } = server.address() as net.AddressInfo;
+    const plain = async () => {
+      const socket = net.connect(port, "127.0.0.1").on("error", () => undefined);
+      open.push(socket);
+      await once(socket, "connect");
+      return socket;
+    };
+    return { port, outcomes, plain };
+  }
+
+  test("a silent peer is dropped after a while", async () => {
+    const { plain, outcomes } = await listen({ timeoutMs: 50 });
+    await once((await plain()).resume(), "close");
+    expect(outcomes).toMatchObject([{ code: "timed-out" }]);
+  });
+
+  test("so is one that begins a handshake and never ends it", async () => {
+    const { plain, outcomes } = await listen({ timeoutMs: 300 });
+    const socket = await plain();
+    socket.write(Buffer.from([0x16, 3, 1, 2, 0, 1]));
+    await once(socket.resume(), "close");
+    expect(outcomes).toMatchObject([{ code: "timed-out" }]);
+  });
+
+  test("silent peers hold up nobody, however many they are", async () => {
+    const { port, plain, outcomes } = await listen({ silent: { allMax: 20, perHostMax: 20 } });
+    for (let i = 0; i < 100; i++) await plain();
+    const client = tls.connect({ port, host: "127.0.0.1", ca: authority.certificate, servername: "localhost" });
+    open.push(client);
+    await once(client, "secureConnect");
+    await vi.waitFor(() => expect(outcomes.filter((one) => "socket" in one)).toHaveLength(1));
+    expect(outcomes.filter((one) => "code" in one && one.code === "timed-out").length).toBeGreaterThanOrEqual(80);
+  });
+
+  test("more peers of one address than may wait are refused at once, and the others have their turn", async () => {
+    const handshakes = new TlsHandshakes({ ...HANDSHAKE_LIMITS, waiting: { allMax: 100, perHostMax: 3 } });
+    const hello = Buffer.from([0x16, 3, 1, 2, 0, 1]);
+    const ask = (remoteAddress: string) => {
+      const socket = Object.assign(new PassThrough(), { remoteAddress });
+      open.push(socket);
+      socket.write(hello);
+      return handshakes.accept(socket as unknown as net.Socket, serving);
+    };
+    const crowd = Array.from({ length: 5 }, () => ask("10.0.0.1"));
+    const told: string[] = [];
+    for (const one of [...crowd, ask("10.0.0.2")]) one.catch((fault: NetworkFault) => told.push(fault.message));
+    await vi.waitFor(() => expect(told).toHaveLength(2));
+    for (const one of told) expect(one).toContain("too many pending TLS handshakes from its address");
+  });
+
+  test("a peer that leaves without a word is no failure to tell", async () => {
+    const { plain, outcomes } = await listen({});
+    (await plain()).end();
+    await vi.waitFor(() => expect(outcomes).toMatchObject([{ code: "reset" }]));
+  });
+});

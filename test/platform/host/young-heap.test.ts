@@ -1,0 +1,31 @@
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { type Built, buildHost } from "./built.js";
+
+let built: Built;
+beforeAll(() => {
+  built = buildHost();
+});
+afterAll(() => built.remove());
+
+/** Ends once the space is small, which takes V8 alone minutes. */
+const SCRIPT = `
+const { keepYoungHeapSmall, youngBytes } = require("./host/process/young-heap.js");
+const LARGE = 4 * 1024 * 1024;
+let kept = [];
+for (let i = 0; i < 3_000_000; i++) kept[i % 100_000] = { i };
+kept = [];
+const most = youngBytes();
+keepYoungHeapSmall();
+setInterval(() => {
+  if (youngBytes() >= LARGE) return;
+  console.log(most > LARGE ? "it was large, and is small" : "it was never large");
+  process.exit();
+}, 250);
+`;
+
+test("a thread at rest gives back the memory that new objects took while it was busy", async () => {
+  const { stdout } = await promisify(execFile)(process.execPath, [built.script("young-heap.cjs", SCRIPT)]);
+  expect(stdout).toBe("it was large, and is small\n");
+}, 60_000);

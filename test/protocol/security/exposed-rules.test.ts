@@ -1,0 +1,57 @@
+/** Which settings leave rules of access to whoever reaches the controllers. */
+import { expect, test } from "vitest";
+import { exposureOf } from "../../../src/protocol/security/exposed-controllers.js";
+
+const GUARDED = {
+  "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+  "controller.listener.names": "CONTROLLER",
+  "listener.security.protocol.map": "SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT",
+  "super.users": "User:admin",
+};
+const exposure = (more: { readonly [name: string]: string }) => {
+  const settings: { readonly [name: string]: string | undefined } = { ...GUARDED, ...more };
+  return exposureOf((name) => settings[name] ?? null);
+};
+
+test("a port in plain text is named with the two lines that close it, and the one that vouches for it", () => {
+  const found = exposure({});
+  expect(found?.isRefused).toBe(true);
+  expect(found?.why).toContain('"listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SSL"');
+  expect(found?.why).toContain('"kontiki.controller.accepts=PLAINTEXT,SSL"');
+  expect(found?.why).toContain("if only nodes can reach it, set kontiki.controller.accepts=PLAINTEXT");
+});
+
+test.each<[string, string, { readonly [name: string]: string }]>([
+  ["CONTROLLER", "in small letters, with blanks", { "controller.listener.names": "controller" }],
+  ["INNER", "the one of several that this node has", { listeners: "SASL_SSL://:9092,inner://:9094" }],
+  ["OUTER", "the first of several, which a broker dials", { "controller.listener.names": "OUTER,INNER" }],
+])("the controllers' listener is %s: %s", (name, _, settings) => {
+  const map = "sasl_ssl : sasl_ssl, controller : plaintext, outer : plaintext, inner : plaintext";
+  const all = { "controller.listener.names": "CONTROLLER, INNER", "listener.security.protocol.map": map, ...settings };
+  expect(exposure(all)?.why).toContain(`listener ${name} can change them`);
+  const closed = map.replace(`${name.toLowerCase()} : plaintext`, `${name.toLowerCase()} : ssl`);
+  expect(exposure({ ...all, "listener.security.protocol.map": closed })).toBeNull();
+});
+
+test.each<[string, { readonly [name: string]: string }]>([
+  ["there are no rules", { "authorizer.class.name": "" }],
+  ["nodes show certificates", { "listener.security.protocol.map": "SASL_SSL:SASL_SSL, controller:ssl" }],
+  ["somebody vouches for the port", { "kontiki.controller.accepts": "plaintext" }],
+  ["everybody may do everything in any case", { "super.users": "User:admin;User:ANONYMOUS" }],
+  ["ZooKeeper coordinates", { "controller.listener.names": "" }],
+])("nothing is said where %s", (_, settings) => {
+  expect(exposure(settings)).toBeNull();
+});
+
+test.each<[string, { readonly [name: string]: string }]>([
+  [
+    "changes from one to the other",
+    {
+      "listener.security.protocol.map": "SASL_SSL:SASL_SSL,CONTROLLER:SSL",
+      "kontiki.controller.accepts": "PLAINTEXT,SSL",
+    },
+  ],
+  ["lets everybody in where no rule speaks, as Kafka does", { "allow.everyone.if.no.acl.found": "true" }],
+])("a cluster that %s is warned, and may begin", (_, settings) => {
+  expect(exposure(settings)).toMatchObject({ isRefused: false });
+});

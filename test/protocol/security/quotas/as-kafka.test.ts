@@ -1,0 +1,106 @@
+/**
+ * The same questions to Apache Kafka 4.3.1's own classes and to ours: ClientQuotaControlManager judges what is set, ClientQuotasImage what is asked for, Rate and
+ * TokenBucket measure. fixtures/quotas.json has what Kafka's said.
+ */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { readOperations, readOwner, type NamedEntity } from "../../../../src/protocol/security/quotas/alteration.js";
+import { readFilter } from "../../../../src/protocol/security/quotas/filter.js";
+import { Rate } from "../../../../src/protocol/security/quotas/rate.js";
+import { TokenBucket } from "../../../../src/protocol/security/quotas/token-bucket.js";
+
+interface Facts {
+  readonly alter: readonly (readonly [
+    entity: { readonly [type: string]: string | null },
+    operations: readonly (readonly [key: string, value: number | string | null])[],
+    error: string,
+    message: string | null,
+    records: number,
+  ])[];
+  readonly describe: readonly (readonly [
+    strict: boolean,
+    components: readonly (readonly [type: string, matchType: number, match: string | null])[],
+    found: readonly string[],
+  ])[];
+  /** Since the event before, amount, the rate then, how long to wait, what is left in the bucket. */
+  readonly rates: readonly {
+    readonly limit: number;
+    readonly events: readonly (readonly [number, number, number, number, number])[];
+  }[];
+}
+
+const facts = JSON.parse(readFileSync(join(__dirname, "../../../fixtures/quotas.json"), "utf8")) as Facts; // laid out as above
+const WINDOW = { samples: 11, sampleMs: 1_000 };
+
+function named(entity: { readonly [type: string]: string | null }): NamedEntity {
+  return Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName }));
+}
+
+describe("what may be set", () => {
+  // Two keys alike are found where the request is read; and no quota is no number.
+  const ours = facts.alter.filter(
+    ([, operations]) => operations[0]?.[0] !== operations[1]?.[0] || operations.length === 0,
+  );
+  test.each(ours.map((fact) => [JSON.stringify(fact.slice(0, 2)), fact] as const))("%s", (_, fact) => {
+    const [entity, operations, error, message] = fact;
+    const asked = operations.map(([key, value]) => ({ key, value: Number(value ?? 0), remove: value === null }));
+    const owner = readOwner(named(entity));
+    const read = owner.ok ? readOperations(owner.value, asked) : owner;
+    if (operations[0]?.[1] === "NaN")
+      expect(read).toEqual({ ok: false, wrong: "Quota producer_byte_rate must be greater than 0" });
+    else if (error === "NONE") expect(read.ok).toBe(true);
+    else expect(read).toEqual({ ok: false, wrong: message?.replace("shouldnot", "should not") });
+  });
+
+  test("a password is no quota, and is not removed as one", () => {
+    const read = readOperations({ user: "alice" }, [{ key: "SCRAM-SHA-256", value: 0, remove: true }]);
+    expect(read).toEqual({ ok: true, value: [] });
+  });
+});
+
+describe("what is told", () => {
+  const all = [
+    { user: "a" },
+    { user: null },
+    { "client-id": "c" },
+    { "client-id": null },
+    { "client-id": "c", user: "a" },
+    { "client-id": null, user: null },
+    { ip: "127.0.0.1" },
+    { ip: null },
+  ];
+  const text = (entity: object) =>
+    `{${Object.entries(entity)
+      .map(([type, name]) => `${type}=${name ?? "*"}`)
+      .join(", ")}}`;
+
+  test.each(facts.describe.map((fact) => [JSON.stringify(fact.slice(0, 2)), fact] as const))("%s", (_, fact) => {
+    const [strict, components, found] = fact;
+    const filter = readFilter(
+      components.map(([entityType, matchType, match]) => ({ entityType, matchType, match })),
+      strict,
+    );
+    const ours = filter.ok
+      ? all
+          .filter((entity) => filter.fits(named(entity)))
+          .map(text)
+          .sort()
+      : [filter.error, filter.message];
+    expect(ours).toEqual(found);
+  });
+});
+
+test.each(facts.rates)("rates, throttle times and buckets at $limit a second", ({ limit, events }) => {
+  const rate = new Rate(WINDOW);
+  const bucket = new TokenBucket(WINDOW);
+  let nowMs = 1_000_000_000;
+  for (const [i, [stepMs, amount, perSecond, throttleMs, tokens]] of events.entries()) {
+    nowMs += stepMs;
+    rate.record(amount, nowMs);
+    bucket.take(amount, limit, nowMs);
+    expect(rate.perSecond(nowMs), `rate after event ${i}`).toBeCloseTo(perSecond, 6);
+    expect(rate.throttleMs(limit, nowMs), `throttle after event ${i}`).toBe(throttleMs);
+    expect(bucket.left(limit, nowMs), `tokens after event ${i}`).toBeCloseTo(tokens, 3);
+  }
+});

@@ -1,0 +1,143 @@
+/** Whatever clients do: who keeps to what he is told is no faster than his quota, and not held back for nothing. */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { plainAddress } from "../../../../src/protocol/security/quotas/address.js";
+import { entityKey, matchQuota, type QuotaEntity } from "../../../../src/protocol/security/quotas/entities.js";
+import { Rate } from "../../../../src/protocol/security/quotas/rate.js";
+import { TokenBucket } from "../../../../src/protocol/security/quotas/token-bucket.js";
+
+const SEED = { seed: 18, numRuns: 300 };
+const anyWindow = fc.record({ samples: fc.integer({ min: 2, max: 20 }), sampleMs: fc.constantFrom(100, 1_000, 5_000) });
+const anySteps = fc.array(
+  fc.record({ amount: fc.integer({ min: 0, max: 5_000 }), idleMs: fc.integer({ min: 0, max: 3_000 }) }),
+  {
+    minLength: 1,
+    maxLength: 200,
+  },
+);
+
+/** A request is a tenth of what a window allows at most: larger ones are forgotten before they are paid for, in Kafka as here, which lets up to half as much again through. */
+const anyShares = fc.array(
+  fc.record({ share: fc.double({ min: 0, max: 0.1, noNaN: true }), idleMs: fc.integer({ min: 0, max: 3_000 }) }),
+  {
+    minLength: 1,
+    maxLength: 200,
+  },
+);
+
+test("who waits as long as he is told gets no more than his quota and a window's worth", () => {
+  fc.assert(
+    fc.property(anyWindow, anyShares, fc.integer({ min: 1, max: 10_000 }), (window, steps, limit) => {
+      const rate = new Rate(window);
+      const worth = (ms: number) => (limit * ms) / 1_000;
+      let [nowMs, sent] = [7, 0];
+      for (const { share, idleMs } of steps) {
+        nowMs += idleMs;
+        const amount = share * worth((window.samples - 1) * window.sampleMs);
+        rate.record(amount, nowMs);
+        sent += amount;
+        nowMs += rate.throttleMs(limit, nowMs);
+        expect(sent).toBeLessThanOrEqual(1.05 * worth(nowMs - 7 + window.samples * window.sampleMs));
+      }
+    }),
+    SEED,
+  );
+});
+
+test("who stays below his quota never waits", () => {
+  fc.assert(
+    fc.property(
+      anyWindow,
+      fc.integer({ min: 1, max: 1_000 }),
+      fc.double({ min: 0.01, max: 0.5, noNaN: true }),
+      (window, limit, often) => {
+        const rate = new Rate(window);
+        const everyMs = window.sampleMs * often;
+        for (let i = 0; i < 300; i++) {
+          rate.record((0.5 * limit * everyMs) / 1_000, i * everyMs);
+          expect(rate.throttleMs(limit, i * everyMs)).toBe(0);
+        }
+      },
+    ),
+    { ...SEED, numRuns: 100 },
+  );
+});
+
+test("a bucket gives what its rate says, and once that is paid there is something in it again", () => {
+  fc.assert(
+    fc.property(anyWindow, anySteps, fc.integer({ min: 1, max: 100 }), (window, steps, limit) => {
+      const bucket = new TokenBucket(window);
+      let [nowMs, taken] = [7, 0];
+      for (const { amount, idleMs } of steps) {
+        nowMs += idleMs;
+        if (bucket.left(limit, nowMs) < 0) {
+          nowMs += bucket.throttleMs(limit, nowMs) + 1;
+          expect(bucket.left(limit, nowMs)).toBeGreaterThanOrEqual(0);
+        }
+        bucket.take(amount, limit, nowMs);
+        taken += amount;
+        const most = (limit * (nowMs - 7 + window.samples * window.sampleMs)) / 1_000;
+        expect(taken - amount).toBeLessThanOrEqual(most + 1);
+      }
+    }),
+    SEED,
+  );
+});
+
+test("no two entities share a key, and the one that is found is for that client", () => {
+  const anyName = fc.oneof(fc.string(), fc.constantFrom("", "0", "null", "[", '","', "__proto__"));
+  const anyPart = fc.oneof(fc.constant(undefined), fc.constant(null), anyName);
+  const anyEntity = fc.record({ user: anyPart, client: anyPart }).map(({ user, client }): QuotaEntity => ({
+    ...(user === undefined ? {} : { user }),
+    ...(client === undefined ? {} : { client }),
+  }));
+  fc.assert(
+    fc.property(fc.array(anyEntity, { maxLength: 8 }), anyName, anyName, (entities, user, client) => {
+      const limits = new Map(entities.map((entity, i) => [entityKey(entity), i]));
+      expect(limits.size).toBe(
+        new Set(
+          entities.map((one) =>
+            JSON.stringify([
+              one.user ?? "",
+              one.user === null,
+              "user" in one,
+              one.client ?? "",
+              one.client === null,
+              "client" in one,
+            ]),
+          ),
+        ).size,
+      );
+      const match = matchQuota(limits, user, client);
+      const fits = (one: QuotaEntity) =>
+        (one.user ?? user) === user && (one.client ?? client) === client && ("user" in one || "client" in one);
+      expect(match !== null).toBe(entities.some(fits));
+      if (match !== null) expect(fits(entities[match.limit] ?? {})).toBe(true);
+    }),
+    SEED,
+  );
+});
+
+test("a user with another name from before comes under that one's quotas, as far as there are none for the name of today", () => {
+  const quota = (user: string | null, limit: number) => [entityKey({ user }), limit] as const;
+  const limitOf = (...quotas: readonly (readonly [string, number])[]) =>
+    matchQuota(new Map(quotas), "now", "c", "before")?.limit;
+  expect(limitOf(quota("before", 1), quota(null, 2))).toBe(1);
+  expect(limitOf(quota("before", 1), quota("now", 3))).toBe(3);
+  expect(limitOf(quota("other", 4))).toBeUndefined();
+});
+
+test.each([
+  ["10.0.0.1", "10.0.0.1"],
+  ["::ffff:10.0.0.1", "10.0.0.1"],
+  ["::1", "::1"],
+  ["0:0:0:0:0:0:0:1", "::1"],
+  ["FE80::00A1", "fe80::a1"],
+  ["256.0.0.1", null],
+  ["10.0.0", null],
+  ["10.0.0.1.1", null],
+  ["example.com", null],
+  ["::1]/", null],
+  ["1::2::3", null],
+  ["", null],
+])("an address has one name: %s", (text, plain) => expect(plainAddress(text)).toBe(plain));

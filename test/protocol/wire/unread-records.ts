@@ -1,0 +1,100 @@
+/** Records that Kafka writes and no build of ours reads: with them the codec is compared on more of its bytes. */
+import {
+  array,
+  data,
+  int16,
+  int32,
+  int64,
+  since,
+  string,
+  struct,
+  uint16,
+  uuid,
+} from "../../../src/protocol/wire/schema.js";
+
+export const ConsumerGroupPartitionMetadataValue = data(
+  { versions: [0, 0], flexibleSince: 0 },
+  {
+    topics: array(
+      struct({
+        topicId: uuid(),
+        topicName: string(),
+        numPartitions: int32(),
+        partitionMetadata: array(
+          struct({
+            partition: int32(),
+            racks: array(string()),
+          }),
+        ),
+      }),
+    ),
+  },
+);
+
+export const LeaderChangeMessage = data(
+  { versions: [0, 1], flexibleSince: 0 },
+  {
+    version: int16(),
+    leaderId: int32(),
+    voters: array(
+      struct({
+        voterId: int32(),
+        voterDirectoryId: since(1, uuid()),
+      }),
+    ),
+    grantingVoters: array(
+      struct({
+        voterId: int32(),
+        voterDirectoryId: since(1, uuid()),
+      }),
+    ),
+  },
+);
+
+export const SnapshotHeaderRecord = data(
+  { versions: [0, 0], flexibleSince: 0 },
+  {
+    version: int16(),
+    lastContainedLogTimestamp: int64(), // ms of wall time
+  },
+);
+
+export const SnapshotFooterRecord = data(
+  { versions: [0, 0], flexibleSince: 0 },
+  {
+    version: int16(),
+  },
+);
+
+export const KRaftVersionRecord = data(
+  { versions: [0, 0], flexibleSince: 0 },
+  {
+    version: int16(),
+    kRaftVersion: int16(),
+  },
+);
+
+export const VotersRecord = data(
+  { versions: [0, 0], flexibleSince: 0 },
+  {
+    version: int16(),
+    voters: array(
+      struct({
+        voterId: int32(),
+        voterDirectoryId: uuid(),
+        endpoints: array(
+          struct({
+            name: string(),
+            host: string(),
+            port: uint16(),
+          }),
+        ),
+        kRaftVersionFeature: struct({
+          // quorum versions that the voter supports
+          minSupportedVersion: int16(),
+          maxSupportedVersion: int16(),
+        }),
+      }),
+    ),
+  },
+);

@@ -1,0 +1,49 @@
+/** Real clients for the tests of histories, and the evidence that they leave. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Consumer, type ConsumerConfig, Kafka, logLevel, Partitioners, type ProducerConfig } from "kafkajs";
+import { vi } from "vitest";
+import type { TestCluster } from "../../../../src/testing.js";
+import { Recording } from "../../../../src/testing/kit/evidence.js";
+import type { Evidence } from "../../../../src/testing/kit/exchange.js";
+
+export function kafkaJs({ bootstrap }: TestCluster, clientId: string, retries = 8): Kafka {
+  return new Kafka({
+    clientId,
+    brokers: [...bootstrap],
+    logLevel: logLevel.NOTHING,
+    requestTimeout: 500,
+    retry: { retries, initialRetryTime: 5, maxRetryTime: 50 },
+  });
+}
+
+export async function producerOf(kafka: Kafka, config: ProducerConfig = {}) {
+  const retry = { retries: 8, initialRetryTime: 5, maxRetryTime: 50 };
+  const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner, retry, ...config });
+  await producer.connect();
+  return producer;
+}
+
+/** Reads from the beginning, and commits after each batch. */
+export async function consumerOf(kafka: Kafka, config: ConsumerConfig, topics: string[]) {
+  const consumer: Consumer = kafka.consumer({ maxWaitTimeInMs: 20, heartbeatInterval: 30, ...config });
+  const values: string[] = [];
+  await consumer.subscribe({ topics, fromBeginning: true });
+  await consumer.run({ eachMessage: async ({ message }) => void values.push(String(message.value)) });
+  return { consumer, values };
+}
+
+export async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {
+  for (let i = 0; !(await isDone()); i++) {
+    if (i > 2_000) throw new Error(`not within 10 s: ${isDone.toString()}`);
+    await sleep(5);
+  }
+}
+
+/** What `history()` is made of. */
+export async function evidenceOf(kafka: TestCluster): Promise<Evidence> {
+  const spy = vi.spyOn(Recording.prototype, "evidence");
+  await kafka.history();
+  const evidence = (await spy.mock.results[0]?.value) as Evidence;
+  spy.mockRestore();
+  return evidence;
+}

@@ -1,0 +1,26 @@
+/** The tests in docs/testing.md, run as they stand there. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { Kafka, logLevel } from "kafkajs";
+import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
+import { startTestCluster } from "../../../src/testing.js";
+import "../../../src/testing/kit/test-cluster.js"; // compiled here, not within the time of the first test
+
+const IMPORTED = { Kafka, logLevel, startTestCluster, afterAll, afterEach, beforeAll, expect, test, vi };
+const page = readFileSync(join(__dirname, "../../../docs/testing.md"), "utf8");
+
+/** The code of a section, which may use what its own imports name. */
+function run(section: string): void {
+  const code = [...section.matchAll(/^```js\n([^]*?)^```$/gm)].map(([, block]) => block).join("\n");
+  const imports = /^import \{ (.*) \} from .*$/gm;
+  const names = [...code.matchAll(imports)].flatMap(([, some = ""]) => some.split(", "));
+  const values = names.map((name) => Object.entries(IMPORTED).find(([known]) => known === name)?.[1]);
+  new Function(...names, `"use strict";${code.replace(imports, "")}`)(...values);
+}
+
+const [first = "", ...sections] = page.split(/^## /m);
+const ten = sections.find((section) => section.startsWith("Ten tests")) ?? "";
+
+describe("the first example", () => run(first));
+describe("ten tests", () => run(ten));
+test("they are ten", () => expect(ten.match(/^test\(/gm)).toHaveLength(10));

@@ -1,0 +1,287 @@
+/** How a comparison is made fair, and what it makes of moments that different processes tell. */
+import { describe, expect, test } from "vitest";
+import { compareOptions } from "../../../src/cli/runs/compare-options.js";
+import { clusterSettings, type ClusterPlan } from "../../../src/testing/lab/compare/cluster-settings.js";
+import { contenders, nameOf, withoutOneThing } from "../../../src/testing/lab/compare/contender.js";
+import { betweenNodes, fromService } from "../../../src/testing/lab/compare/cuts.js";
+import { readEvent } from "../../../src/testing/lab/compare/events.js";
+import { failoverPhases, leaderPhases } from "../../../src/testing/lab/compare/phases.js";
+import { planned } from "../../../src/testing/lab/compare/plan.js";
+import { courseOf, firstByAnother, longestGapMs, missing } from "../../../src/testing/lab/compare/probe/audit.js";
+import { PROFILES } from "../../../src/testing/lab/compare/profile.js";
+import { ARMS, type Measurement } from "../../../src/testing/lab/compare/results.js";
+import { timeLeftMs, turns } from "../../../src/testing/lab/compare/schedule.js";
+import { isSteady, unsteady } from "../../../src/testing/lab/compare/steady.js";
+import { worstCourse } from "../../../src/testing/lab/compare/summary/worst-outcome.js";
+import { readSettings } from "../../../src/node/settings.js";
+import { trafficIn } from "../../../src/platform/host/network/socket-traffic.js";
+
+describe("who is measured when", () => {
+  test("arms take turns, and each begins a round as often as the others", () => {
+    const order = turns(["a", "b", "c"], 4).map(({ round, arm }) => `${round}${arm}`);
+    expect(order.join(" ")).toBe("1a 1b 1c 2b 2c 2a 3c 3a 3b 4a 4b 4c");
+  });
+
+  test("an arm that is named twice is compared with itself", () => {
+    expect(contenders(["raft", "raft"])).toMatchObject([
+      { arm: "raft", without: null },
+      { arm: "raft", without: "nothing" },
+    ]);
+  });
+
+  test("one property at a time is turned off, of the arms that take part", () => {
+    const causes = withoutOneThing(["raft", "zookeeper-design"]);
+    expect(causes.map(({ arm, switches }) => [arm, switches.length])).toEqual([
+      ["raft", 1],
+      ["raft", 1],
+      ["zookeeper-design", 1],
+    ]);
+  });
+
+  test("causes are looked for only by who has an hour, and only where there is a gap to explain", () => {
+    const wanted = { arms: ["raft", "zookeeper-design"], rounds: 2, metrics: null } as const;
+    const quick = planned({ ...wanted, isFull: false }, PROFILES.equal);
+    expect(quick.map(({ round, arm }) => `${round} ${nameOf(arm)}`)).toEqual([
+      "1 raft",
+      "1 zookeeper-design",
+      "2 zookeeper-design",
+      "2 raft",
+    ]);
+    const more = planned({ ...wanted, isFull: true }, PROFILES.equal).filter(({ arm }) => arm.without !== null);
+    const titles = more.map(({ arm, experiments }) => [arm.without, ...experiments.map((one) => one.title)].join(": "));
+    expect([...new Set(titles)].sort()).toEqual([
+      "a standby that holds the image: controller failover",
+      "batched transactions: controller failover",
+      "nothing: leader failover: controller failover",
+      "pulling what is new alone: controller failover",
+    ]);
+    expect(titles).toHaveLength(8);
+  });
+
+  test("of the experiments only those run that find what was asked for", () => {
+    const wanted = { arms: ["raft", "raft"], rounds: 1, isFull: false, metrics: ["memory"] } as const;
+    const [first] = planned(wanted, PROFILES.equal);
+    expect(first?.experiments.map((one) => one.title)).toEqual(["an idle cluster"]);
+  });
+
+  test("a quick comparison repeats its main experiments, and all where rounds are asked for", () => {
+    const titles = (isRepeated: boolean) =>
+      planned({ arms: ["raft"], rounds: 2, isFull: false, metrics: null, isRepeated }, PROFILES.equal)
+        .filter(({ round }) => round === 2)
+        .flatMap(({ experiments }) => experiments.map((one) => one.title));
+    expect(titles(false)).toEqual(["metadata changes", "controller failover"]);
+    expect(titles(true)).toContain("an idle cluster");
+  });
+
+  test("the time that is left follows the pace so far", () => {
+    expect(timeLeftMs([10, 10, 20], 0, 0)).toBe(40);
+    expect(timeLeftMs([10, 10, 20], 2, 40)).toBe(40);
+  });
+});
+
+describe("an experiment is repeated", () => {
+  const values = (arm: "raft" | "zookeeper", some: readonly number[]): readonly Measurement[] =>
+    some.map((value, i) => ({
+      ...{ metric: "memory", arm, without: null, case: "", partitions: null, round: i + 1, value },
+    }));
+
+  test("until the median of every arm has moved by a tenth at most over the last two rounds", () => {
+    const still = values("raft", [100, 104, 98, 101, 100]);
+    expect(isSteady(still)).toBe(true);
+    expect(isSteady([...still, ...values("zookeeper", [300, 310, 290, 305, 300])])).toBe(true);
+    expect(isSteady([...still, ...values("zookeeper", [300, 900, 310, 880, 870])])).toBe(false);
+    expect(isSteady(values("raft", [100, 120]))).toBe(false); // there is no third round to judge by
+    expect(isSteady([])).toBe(false);
+  });
+
+  test("by all arms of a round alike, and without a property only as often as with it", () => {
+    const [turn] = planned({ arms: ["raft"], rounds: 1, isFull: false, metrics: ["memory"] }, PROFILES.equal);
+    if (turn === undefined) throw new Error("nothing is planned");
+    const experiment = "an idle cluster";
+    const inRound = (round: number, measurements: readonly Measurement[]) =>
+      unsteady({ ...turn, round }, [{ experiment, measurements }], 3).length;
+    const steady = values("raft", [100, 101, 100, 102]);
+    expect([inRound(3, steady), inRound(4, steady), inRound(5, steady)]).toEqual([1, 0, 0]);
+    const moves = { ...values("raft", [900])[0], round: 4 } as Measurement; // of the same round, which another arm has begun
+    expect(inRound(4, [...steady.slice(0, 3), moves])).toBe(0);
+    expect(
+      inRound(4, [...steady, ...values("raft", [1, 50, 900]).map((one) => ({ ...one, without: "batches" }))]),
+    ).toBe(0);
+    expect(inRound(4, values("raft", [100, 500, 900]))).toBe(1);
+  });
+
+  test("no longer for what is always 0", () => {
+    expect(isSteady(values("raft", [0, 0, 0]))).toBe(true);
+    expect(isSteady(values("raft", [0, 0, 1, 1, 1]))).toBe(false);
+  });
+});
+
+describe("fairness", () => {
+  const plan = (arm: (typeof ARMS)[number]): ClusterPlan => ({
+    contender: { arm, without: null, switches: [] },
+    profile: PROFILES.equal,
+    nodes: [1, 2, 3].map((i) => ({
+      client: { port: 9_000 + i, advertised: 9_000 + i },
+      control: { port: 9_100 + i, advertised: 9_200 + i },
+    })),
+    zookeeper: arm === "raft" ? [] : [{ host: "127.0.0.1", port: 2_181 }],
+    name: "run",
+    folder: "/data",
+  });
+
+  test("all arms have one lease, and the same rule of what is acknowledged", () => {
+    const of = ARMS.map((arm) => readSettings(new Map(clusterSettings(plan(arm), 0))).settings);
+    const lease = (name: string) => of.filter((one) => one.has(name)).map((one) => one.number(name));
+    expect([...lease("broker.session.timeout.ms"), ...lease("zookeeper.session.timeout.ms")]).toEqual([
+      2_000, 2_000, 2_000,
+    ]);
+    for (const same of ["kontiki.acks.durable", "min.insync.replicas", "default.replication.factor"])
+      expect(new Set(of.map((one) => one.text(same))).size, same).toBe(1);
+  });
+
+  test("a session of that length is one that ZooKeeper gives", () => {
+    const { tickMs, leaseMs } = PROFILES.equal;
+    for (const arm of ARMS) {
+      expect(leaseMs(arm)).toBeGreaterThanOrEqual(2 * tickMs);
+      expect(leaseMs(arm)).toBeLessThanOrEqual(20 * tickMs);
+    }
+  });
+
+  test("nodes that are to be cut off from each other know the addresses of relays", () => {
+    const settings = clusterSettings(plan("raft"), 0);
+    expect(settings.get("controller.quorum.voters")).toBe("1@127.0.0.1:9201,2@127.0.0.1:9202,3@127.0.0.1:9203");
+    expect(settings.get("listeners")).toBe("PLAINTEXT://127.0.0.1:9001,CONTROLLER://127.0.0.1:9101");
+  });
+});
+
+describe("the phases of a failover", () => {
+  const at = (name: "no-leader" | "leads" | "controller-elected", atMs: number, loadMs?: number) => ({
+    atMs,
+    node: 2,
+    name,
+    ...(loadMs === undefined ? {} : { loadMs }),
+  });
+
+  test("sum up to the whole, as a quorum tells them", () => {
+    const events = [at("no-leader", 110), at("leads", 150), at("controller-elected", 151)];
+    expect(failoverPhases({ faultMs: 100, events, decidedMs: 160, appliedMs: 165 })).toEqual({
+      value: 65,
+      phases: { detect: 10, elect: 40, load: 1, decide: 9, apply: 5 },
+    });
+  });
+
+  test("sum up where a controller had to load first, and a broker knew before the client did", () => {
+    const events = [at("controller-elected", 2_900, 800)];
+    expect(failoverPhases({ faultMs: 100, events, decidedMs: 2_950, appliedMs: 2_940 })).toEqual({
+      value: 2_850,
+      phases: { detect: 2_000, elect: 0, load: 800, decide: 50, apply: 0 },
+    });
+  });
+
+  test("of a partition end with the first record that another leader takes", () => {
+    const events = [
+      { atMs: 50, node: 3, name: "leader-elected" },
+      { atMs: 300, node: 2, name: "broker-fenced" },
+      { atMs: 310, node: 3, name: "leader-elected" },
+    ] as const;
+    expect(leaderPhases({ faultMs: 100, events, acknowledgedMs: 330 })).toEqual({
+      value: 230,
+      phases: { detect: 200, apply: 10, acknowledge: 20 },
+    });
+  });
+
+  test("events are found by their fields, whatever the words", () => {
+    const line = (fields: object) => JSON.stringify({ time: "1970-01-01T00:00:01.000Z", msg: "reworded", ...fields });
+    const read = (text: string) => readEvent(text, 3, (wallMs) => wallMs + 1)?.name ?? null;
+    expect(read(line({ event: "controller-elected" }))).toBe("controller-elected");
+    expect(read(line({ leader: 3, self: true, ready: true }))).toBe("leads");
+    expect(read(line({ leader: null, self: false, ready: false }))).toBe("no-leader");
+    expect(read(line({ leader: 1, self: false, ready: false }))).toBeNull();
+    expect(read(line({ event: "topic-created", topic: '"ready":' }))).toBeNull();
+    expect(read('not a line of "ready": the log')).toBeNull();
+  });
+});
+
+describe("what a client felt", () => {
+  const acknowledged = [
+    { sequence: 0, atMs: 10, by: 1 },
+    { sequence: 1, atMs: 20, by: 1 },
+    { sequence: 2, atMs: 90, by: 2 },
+  ];
+
+  test("the longest gap may be the last one, which is not over", () => {
+    expect(longestGapMs(acknowledged, { fromMs: 0, untilMs: 100 })).toBe(70);
+    expect(longestGapMs(acknowledged, { fromMs: 0, untilMs: 190 })).toBe(100);
+    expect(longestGapMs([], { fromMs: 5, untilMs: 9 })).toBe(4);
+  });
+
+  test("the first record by another leader counts from the fault on", () => {
+    expect(firstByAnother(acknowledged, 1, 15)?.atMs).toBe(90);
+    expect(firstByAnother(acknowledged, 2, 95)).toBeNull();
+  });
+
+  test("an acknowledged record that is not there is missing, one that is there unacknowledged is not", () => {
+    expect(missing(acknowledged, new Set([0, 2, 3]))).toEqual([1]);
+  });
+
+  test("something goes on, stops, or comes back while the fault lasts", () => {
+    const span = { fromMs: 0, untilMs: 5_000 };
+    const every = (fromMs: number, untilMs: number) =>
+      Array.from({ length: (untilMs - fromMs) / 100 }, (_, i) => ({ atMs: fromMs + i * 100 }));
+    expect(courseOf(every(0, 5_000), span)).toBe("goes on");
+    expect(courseOf(every(0, 1_000), span)).toBe("stops");
+    expect(courseOf([...every(0, 1_000), ...every(3_000, 5_000)], span)).toBe("comes back");
+    expect(courseOf(every(6_000, 7_000), span)).toBe("stops");
+    expect(worstCourse(["goes on", "comes back", "goes on"])).toBe("comes back");
+  });
+});
+
+test("a cut that goes one way leaves the other way open, whoever has dialled", () => {
+  const text = (cuts: ReturnType<typeof betweenNodes>) => cuts.map(({ from, to }) => `${from} > ${to}`);
+  expect(text(betweenNodes(1, [2], "outgoing"))).toEqual(["node 1 > control port 2", "control port 1 > node 2"]);
+  expect(text(betweenNodes(1, [2], "incoming"))).toEqual(["node 2 > control port 1", "control port 2 > node 1"]);
+  expect(betweenNodes(1, [2, 3], "both ways")).toHaveLength(8);
+  expect(text(fromService(1, "incoming"))).toEqual(["coordination service > node 1"]);
+});
+
+test("messages and bytes are counted of the processes that are asked for", () => {
+  const output = `0 0 127.0.0.1:1 127.0.0.1:2 users:(("node",pid=7,fd=20))
+\t cubic bytes_sent:100 bytes_acked:100 data_segs_out:4 data_segs_in:3
+0 0 127.0.0.1:2 127.0.0.1:1 users:(("java",pid=8,fd=4),("java",pid=9,fd=4))
+\t cubic bytes_sent:50 data_segs_out:3
+`;
+  expect(trafficIn(output, new Set([7]))).toEqual({ sockets: 1, messages: 4, bytes: 100 });
+  expect(trafficIn(output, new Set([7, 9]))).toEqual({ sockets: 2, messages: 7, bytes: 150 });
+  expect(trafficIn("", new Set([7]))).toEqual({ sockets: 0, messages: 0, bytes: 0 });
+});
+
+describe("the command line", () => {
+  const given = { zookeeper: "none", profile: "equal" } as const;
+
+  test("without Java two arms take part, and real ZooKeeper where it is asked for", () => {
+    expect(compareOptions(given)).toMatchObject({ arms: ["raft", "zookeeper-design"], isFull: false, metrics: null });
+    expect(compareOptions({ ...given, zookeeper: "auto" }).arms).toEqual(ARMS);
+    expect(compareOptions({ ...given, arms: ["raft", "zookeeper"] }).arms).toEqual(["raft", "zookeeper"]);
+  });
+
+  test("rounds are a number, or a range whose end the medians decide", () => {
+    const rounds = (typed: string | null, full = false) => {
+      const options = compareOptions({ ...given, full, ...(typed === null ? {} : { rounds: typed }) });
+      return [options.leastRounds, options.rounds];
+    };
+    expect([rounds(null), rounds(null, true), rounds("3", true), rounds("4-9")]).toEqual([
+      [2, 2],
+      [5, 12],
+      [3, 3],
+      [4, 9],
+    ]);
+    for (const wrong of ["0", "5-3", "-1", "1.5", "many", ""])
+      expect(() => rounds(wrong)).toThrow("--rounds: must be a number, or a range such as 5-12");
+  });
+
+  test("unknown arms and metrics are refused, with those that there are", () => {
+    expect(() => compareOptions({ ...given, arms: ["raft", "zk"] })).toThrow("--arms: zk is none of raft, zookeeper,");
+    expect(() => compareOptions({ ...given, arms: ["raft"] })).toThrow("name at least two");
+    expect(() => compareOptions({ ...given, metrics: ["speed"] })).toThrow("--metrics: speed is none of controller-");
+  });
+});

@@ -1,0 +1,36 @@
+import { expect, test } from "vitest";
+import { serveFeed } from "../../../src/controller/quorum/feed-server.js";
+import { MetadataMachine } from "../../../src/controller/quorum/machine.js";
+import { decodeCall, encodeCall } from "../../../src/controller/coordination/calls/envelope.js";
+import { FEED } from "../../../src/controller/coordination/wire.js";
+import { FullFeeds } from "../../../src/testing/lab/nodes/full-feeds.js";
+import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
+import type { FeedMessage } from "../../../src/controller/metadata/publisher.js";
+import { encodeBatch } from "../../../src/controller/metadata/records.js";
+import { TestNet } from "../../controller/quorum/world.js";
+
+test("a broker that has all metadata is sent it again, whole", async () => {
+  const net = new TestNet();
+  const controller = net.node("c").world;
+  const machine = new MetadataMachine(
+    controller,
+    () => [],
+    () => undefined,
+    () => undefined,
+  );
+  const payload = encodeBatch([{ kind: "cluster", clusterId: "c1" }], ClusterImage.empty);
+  machine.apply({ index: 1, term: 1, kind: "data", payload });
+  serveFeed(controller, machine);
+  net.open.add("c:1");
+
+  const feeds = new FullFeeds(net.node("b").world.rpc);
+  const received: FeedMessage[] = [];
+  const stream = feeds.open({ host: "c", port: 1 }, FEED);
+  stream.onMessage((bytes) => void received.push(decodeCall<FeedMessage>(bytes).message));
+  stream.send(encodeCall(0, { kind: "follow", from: machine.image.position, clusterId: "c1" }));
+  await net.run(10);
+  expect(received.map(({ kind }) => kind)).toEqual(["current"]);
+  feeds.takeWhole("c1");
+  await net.run(10);
+  expect(received.map(({ kind }) => kind)).toContain("snapshot");
+});

@@ -1,0 +1,66 @@
+/** Metadata nodes under a coordinator in memory, in simulated time. */
+import { afterEach, expect, test } from "vitest";
+import { nodeId, uuid } from "../../../src/platform/base/ids.js";
+import { Settings } from "../../../src/node/settings.js";
+import { MetadataNode } from "../../../src/testing/lab/nodes/metadata-node.js";
+import { PROBE } from "../../../src/testing/lab/nodes/seen.js";
+import { LiveSimulation } from "../sim-host/live-simulation.js";
+import { MemoryController } from "../../controller/coordination/memory-controller.js";
+
+const sim = new LiveSimulation();
+afterEach(() => sim.close());
+
+test("creates topics, tells when they were applied, and changes ISRs of what it leads", async () => {
+  const controller = new MemoryController(sim.world("controller"), new Settings(new Map()));
+  let looks = 0; // a coordinator in memory answers at once: time passes by looking at it
+  const machineMs = () => sim.nowMs + looks++ / 10;
+  const nodes = [1, 2, 3].map((id) => {
+    const world = sim.world(`n${id}`);
+    const coordination = controller.coordination(world, nodeId(id));
+    const parts = {
+      nodeId: nodeId(id),
+      coordination,
+      machineMs,
+      counters: () => Promise.resolve({}),
+    };
+    const work = new MetadataNode(world, parts);
+    coordination.start({
+      clusterId: "",
+      nodeId: nodeId(id),
+      incarnation: world.random.uuid(),
+      directories: [uuid(`${"D".repeat(20)}${id}A`)],
+      listeners: [],
+      nodePort: { host: `n${id}`, port: 1 },
+      rack: null,
+      previousBrokerEpoch: -1n,
+      cleanShutdown: false,
+    });
+    return { work, coordination };
+  });
+  const [first, second] = nodes;
+  if (first === undefined || second === undefined) throw new Error("there are three nodes");
+  await sim.until("all have a lease", () => nodes.every(({ coordination }) => coordination.leased));
+
+  const wanted = { prefix: "t", count: 30, partitions: 4, replicas: 3, together: 7, inFlight: 2 };
+  const span = await first.work.createTopics(wanted);
+  expect(await second.work.countSeen({ topics: 30, withinMs: 1_000 })).toBeGreaterThanOrEqual(span.beganMs);
+  expect((await second.work.standing()).topics).toBe(30);
+
+  const name = `${PROBE}1`;
+  expect(await second.work.topicSeen({ name, withinMs: 50 })).toBeNull();
+  const probed = await first.work.probe({ name, withinMs: 1_000 });
+  expect(await second.work.topicSeen({ name, withinMs: 1_000 })).toBeGreaterThanOrEqual(probed?.beganMs ?? Infinity);
+
+  await first.work.createTopics({ ...wanted, prefix: `${PROBE}isr`, count: 1 });
+  const probe = { name: `${PROBE}isr000000`, isWhole: false };
+  await Promise.all(nodes.map(({ work }) => work.topicSeen({ name: probe.name, withinMs: 1_000 })));
+  const altered = (await Promise.all(nodes.map(({ work }) => work.alterProbe(probe)))).filter((one) => one !== null);
+  expect(altered).toHaveLength(1); // by its leader
+  const asked = { ...probe, partitionEpoch: altered[0]?.partitionEpoch ?? Infinity, withinMs: 1_000 };
+  expect(await second.work.partitionSeen(asked)).toBeGreaterThanOrEqual(altered[0]?.beganMs ?? Infinity);
+
+  const done = await first.work.changeIsrs({ forMs: 100, together: 5, inFlight: 2 });
+  expect(done.taken).toBeGreaterThan(0);
+  expect(done.refused).toBe(0);
+  expect(await first.work.fillIsrs()).toBe(0); // the last turn has taken everybody back
+});

@@ -1,0 +1,200 @@
+import fc from "fast-check";
+import { describe, expect, test } from "vitest";
+import type { Measurement, Results } from "../../../src/testing/lab/compare/results.js";
+import { rowsOf, summarize, type Summary } from "../../../src/testing/lab/compare/summary.js";
+import { isClear } from "../../../src/testing/lab/compare/summary/causes.js";
+import { worstOutcome } from "../../../src/testing/lab/compare/summary/worst-outcome.js";
+import { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
+import { sampleResults } from "./sample-results.js";
+
+const sample = sampleResults(1);
+
+/** Of one metric, case and size. */
+function measured(
+  arm: Measurement["arm"],
+  values: readonly number[],
+  without: string | null = null,
+): readonly Measurement[] {
+  return values.map((value, i) => ({
+    metric: "controller-failover",
+    arm,
+    without,
+    case: "killed",
+    partitions: 1_000,
+    round: i + 1,
+    value,
+  }));
+}
+
+function summaryOf(...measurements: readonly (readonly Measurement[])[]): Summary {
+  return summarize({ ...sample, faults: [], timelines: [], measurements: measurements.flat() });
+}
+
+test("a row has median and range of each arm, and how it compares with the first", () => {
+  const { arms, rows } = summaryOf(measured("zookeeper", [1_900, 2_100, 2_000]), measured("raft", [95, 105, 100]));
+  expect(arms).toEqual(["raft", "zookeeper"]);
+  expect(rows).toHaveLength(1);
+  const [row] = rows;
+  expect(row).toMatchObject({ case: "killed", partitions: 1_000, base: "raft" });
+  expect(row?.figures.map(({ arm, median, least, most }) => [arm, median, least, most])).toEqual([
+    ["raft", 100, 95, 105],
+    ["zookeeper", 2_000, 1_900, 2_100],
+  ]);
+  expect(row?.versus).toEqual([
+    { arm: "zookeeper", ratio: expect.closeTo(20, 6), noise: expect.closeTo(0.02, 6), rounds: 3, verdict: "worse" },
+  ]);
+});
+
+test("more is better for some metrics", () => {
+  const changes = (arm: Measurement["arm"], values: readonly number[]) =>
+    measured(arm, values).map((one): Measurement => ({ ...one, metric: "isr-changes" }));
+  const { rows } = summaryOf(changes("raft", [100, 110, 105]), changes("zookeeper", [900, 1_000, 950]));
+  expect(rows[0]?.versus[0]?.verdict).toBe("better");
+});
+
+describe("the verdict", () => {
+  test("is open after one round, however large the gap", () => {
+    expect(summaryOf(measured("raft", [1]), measured("zookeeper", [1_000])).rows[0]?.versus[0]?.verdict).toBe("open");
+  });
+
+  test("is a tie between an arm and its copy", () => {
+    const copy = sample.measurements
+      .filter(({ arm, without }) => arm === "raft" && without === null)
+      .flatMap((one): Measurement[] => [one, { ...one, arm: "zookeeper" }]);
+    const { rows } = summarize({ ...sample, measurements: copy });
+    expect(rows.length).toBeGreaterThan(10);
+    expect(rows.flatMap(({ versus }) => versus.map(({ verdict }) => verdict))).toEqual(rows.map(() => "tie"));
+  });
+
+  test("is a tie where an arm differs from itself as much as from the other", () => {
+    const arms = [measured("raft", [100, 101, 102]), measured("zookeeper", [120, 121, 122])] as const;
+    expect(summaryOf(...arms).rows[0]?.versus[0]?.verdict).toBe("worse");
+    const again = measured("raft", [130, 80, 125], "nothing");
+    expect(summaryOf(...arms, again).rows[0]?.versus[0]?.verdict).toBe("tie");
+    expect(summaryOf(...arms, again).causes).toEqual([]);
+  });
+});
+
+describe("ranges that do not overlap", () => {
+  const wild = [measured("raft", [200, 800, 260, 700]), measured("zookeeper", [900, 850, 9_000, 1_000])] as const;
+  const inRounds = (rounds: number) => summaryOf(...wild.map((some) => some.slice(0, rounds))).rows[0]?.versus[0];
+
+  test("are never a tie: they decide from four rounds on, and leave it open before", () => {
+    expect(inRounds(4)?.verdict).toBe("worse");
+    expect(inRounds(3)).toMatchObject({ verdict: "open", rounds: 3 });
+    expect(inRounds(2)).toMatchObject({ verdict: "open", rounds: 2 });
+  });
+
+  test("whatever was measured, a tie is only where a reader sees the ranges overlap", () => {
+    const rounds = fc.array(fc.double({ min: 1, max: 1e4, noNaN: true }), { minLength: 1, maxLength: 8 });
+    fc.assert(
+      fc.property(rounds, rounds, rounds, (raft, zookeeper, again) => {
+        const { rows } = summaryOf(
+          measured("raft", raft),
+          measured("zookeeper", zookeeper),
+          measured("raft", again, "nothing"),
+        );
+        const [a, b] = rows[0]?.figures ?? [];
+        if (a === undefined || b === undefined || rows[0]?.versus[0]?.verdict !== "tie") return;
+        expect(a.least <= b.most && b.least <= a.most).toBe(true);
+      }),
+    );
+  });
+});
+
+test("an arm that is measured alone, and twice, is compared with itself", () => {
+  const { arms, compared, rows } = summaryOf(
+    measured("raft", [100, 105, 95]),
+    measured("raft", [102, 99, 101], "nothing"),
+  );
+  expect([arms, compared]).toEqual([["raft"], ["raft"]]);
+  expect(rows[0]?.versus).toMatchObject([{ arm: "raft", verdict: "tie" }]);
+  expect(rows[0]?.itself).toEqual(rows[0]?.versus);
+});
+
+test("what is counted needs no second round", () => {
+  const counted = (arm: Measurement["arm"], count: number) =>
+    measured(arm, [count]).map((one): Measurement => ({ ...one, metric: "processes" }));
+  expect(summaryOf(counted("raft", 3), counted("zookeeper", 6)).rows[0]?.versus).toEqual([
+    { arm: "zookeeper", ratio: 2, noise: 0, rounds: 1, verdict: "worse" },
+  ]);
+  expect(summaryOf(counted("raft", 3), counted("zookeeper", 3)).rows[0]?.versus[0]?.verdict).toBe("tie");
+});
+
+test("a fault that was tried several times counts by its worst", () => {
+  const [one] = sample.faults.filter(({ arm }) => arm === "raft");
+  if (one === undefined) throw new Error("the sample has faults");
+  const bad = { ...one, gapMs: 9_000, produce: "stops", lostAcknowledged: 2 } as const;
+  expect(worstOutcome([one, bad, ...sample.faults.slice(1)], one.fault, "raft")).toEqual(bad);
+  expect(worstOutcome([bad, one], one.fault, "raft")).toEqual(bad);
+  expect(worstOutcome([bad], one.fault, "zookeeper")).toBeUndefined();
+});
+
+describe("a cause", () => {
+  const gap = [measured("raft", [100, 110, 90]), measured("zookeeper", [1_100, 1_110, 1_090])] as const;
+
+  test("explains the part of the gap that goes with it", () => {
+    const { causes } = summaryOf(...gap, measured("zookeeper", [350, 360, 340], "reading it all anew"));
+    expect(causes).toHaveLength(1);
+    expect(causes[0]).toMatchObject({ arm: "zookeeper", against: "raft", before: 1_100, after: 350 });
+    expect(causes[0]?.share).toBeCloseTo(0.75, 9);
+    expect(causes.map(isClear)).toEqual([true]);
+  });
+
+  test("can be what the better arm has: without it that one comes nearer to the other", () => {
+    const { causes } = summaryOf(...gap, measured("raft", [600, 610, 590], "a warm standby"));
+    expect(causes[0]).toMatchObject({ arm: "raft", against: "zookeeper" });
+    expect(causes[0]?.share).toBeCloseTo(0.5, 9);
+  });
+
+  test("widens the gap where the arm is worse without it", () => {
+    expect(summaryOf(...gap, measured("zookeeper", [2_100, 2_110, 2_090], "batches")).causes[0]?.share).toBeCloseTo(
+      -1,
+      9,
+    );
+  });
+
+  test("is not clear within the noise", () => {
+    const { causes } = summaryOf(...gap, measured("zookeeper", [900, 1_400, 1_000], "luck"));
+    expect(causes.map(isClear)).toEqual([false]);
+  });
+
+  test("is not looked for where there is no gap", () => {
+    const equal = [measured("raft", [100, 110, 90]), measured("zookeeper", [105, 100, 95])];
+    expect(summaryOf(...equal, measured("raft", [900, 910, 890], "a warm standby")).causes).toEqual([]);
+  });
+});
+
+test("phases sum up to the median, and keep their order", () => {
+  const rows = rowsOf(summarize(sample), "controller-failover");
+  expect(rows).toHaveLength(5);
+  for (const { median, phases } of rows.flatMap(({ figures }) => figures)) {
+    expect(phases.reduce((sum, { ms }) => sum + ms, 0)).toBeCloseTo(median, 6);
+    expect(phases[0]?.phase).toBe("detect");
+  }
+});
+
+test("the order of measurements changes nothing", () => {
+  const expected = summarize(sample);
+  for (const seed of [1, 2, 3]) {
+    const shuffled = SeededRandom.from(seed).shuffled(sample.measurements);
+    expect(shuffled).not.toEqual(sample.measurements);
+    expect(summarize({ ...sample, measurements: shuffled })).toEqual(expected);
+  }
+});
+
+test("rounds under other numbers give the same verdicts", () => {
+  const verdicts = (results: Results) => summarize(results).rows.map(({ versus }) => versus);
+  const rounds = sample.conditions.rounds;
+  const turned = sample.measurements.map((one) => ({ ...one, round: ((one.round + 2) % rounds) + 1 }));
+  expect(verdicts({ ...sample, measurements: turned })).toEqual(verdicts(sample));
+});
+
+test("nothing measured gives nothing, not even an arm", () => {
+  expect(summarize({ ...sample, measurements: [], faults: [], timelines: [] })).toEqual({
+    arms: [],
+    compared: [],
+    rows: [],
+    causes: [],
+  });
+});

@@ -1,0 +1,74 @@
+/** What is known of damaged disks. What may be damaged is seen in whole runs. */
+import { expect, test } from "vitest";
+import { InvariantError } from "../../../src/platform/base/assert.js";
+import type { SimCluster } from "../../../src/testing/simulator/cluster/cluster.js";
+import { DamageTracker } from "../../../src/testing/simulator/faults/damage-tracker.js";
+import type { Observer } from "../../../src/testing/sim-host/observer.js";
+import { lineage } from "../../../src/testing/simulator/invariants/lineage.js";
+import { DiskFault } from "../../../src/platform/world/disk.js";
+import { Stage } from "./invariants/staging.js";
+
+test("a node counts as damaged when whoever watches its disk is told of the first flipped bit", () => {
+  const stage = new Stage(lineage);
+  const path = stage.append(2, [{ offset: 0 }]);
+  const { sim, cluster } = stage.run;
+  const damage = new DamageTracker(sim, cluster);
+  const told: boolean[] = [];
+  sim.scheduler.observer = { invalidated: () => void told.push(damage.isDamaged(2)) } as unknown as Observer; // nothing else happens to the disk
+  expect(damage.flip(2, path, 1_000_000, 3)).toBe(false);
+  expect(damage.isDamaged(2)).toBe(false);
+  expect(damage.flip(2, path, 20, 3)).toBe(true);
+  expect(told).toEqual([true]);
+});
+
+test("a flipped bit is still there after its file was renamed", () => {
+  const stage = new Stage(lineage);
+  const path = stage.append(2, [{ offset: 0 }]);
+  const { sim, cluster } = stage.run;
+  const damage = new DamageTracker(sim, cluster);
+  damage.flip(2, path, 20, 3);
+  expect(damage.lacks(2)).toBe(`byte 20 of ${path} of node 2 is still flipped`);
+  const { tree } = cluster.node(2).machine.disk;
+  tree.rename(path, `${path}.renamed`);
+  tree.makeDurable();
+  expect(damage.lacks(2)).toBe(`byte 20 of ${path}.renamed of node 2 is still flipped`);
+  tree.unlink(`${path}.renamed`);
+  tree.makeDurable();
+  expect(damage.lacks(2)).not.toContain("flipped");
+});
+
+test("a failing disk explains why a process ended, and never a slip of the code", () => {
+  const { sim, cluster } = new Stage(lineage).run;
+  const damage = new DamageTracker(sim, cluster);
+  const fault = new DiskFault("failed", "/data/x", "input/output error");
+  expect(damage.explainsFailure(2, fault)).toBe(false);
+  damage.beginFailing(2);
+  expect(damage.explainsFailure(2, fault)).toBe(true);
+  expect(damage.explainsFailure(1, fault)).toBe(false);
+  for (const slip of [new InvariantError("it holds"), new TypeError("x is undefined"), new RangeError("out of bounds")])
+    expect(damage.explainsFailure(2, slip)).toBe(false);
+});
+
+test("a voter that is removed on request counts with the damaged: both together leave a majority", () => {
+  const { sim } = new Stage(lineage).run;
+  const quorum = (id: number) => ({
+    nodeId: id,
+    standing: "voter",
+    repairing: false,
+    commitIndex: 5,
+    appliedIndex: 5,
+    durableIndex: 5,
+  });
+  const nodes = [1, 2, 3].map((id) => ({
+    id,
+    isUp: true,
+    current: { controller: { inspect: () => ({ quorum: quorum(id), image: { topics: () => [] } }) } },
+  }));
+  const damage = new DamageTracker(sim, { nodes, ensemble: [] } as unknown as SimCluster); // as much as it looks at
+  expect([1, 2, 3].map((id) => damage.mayDamage(id))).toEqual([true, true, true]);
+  expect(damage.removals.begin(3)).toBe(true);
+  expect([1, 2, 3].map((id) => damage.mayDamage(id))).toEqual([false, false, true]);
+  expect(damage.removals.begin(2)).toBe(false);
+  damage.removals.end(3);
+  expect(damage.mayDamage(1)).toBe(true);
+});

@@ -1,0 +1,79 @@
+/** What only some seeds get: racks, and share groups. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { buildBatch } from "../../../src/protocol/records/builder.js";
+import { valueOf } from "../../../src/testing/simulator/oracle/history.js";
+import { PARTS } from "../../../src/testing/simulator/parts.js";
+import { drawPlan } from "../../../src/testing/simulator/plan/draw.js";
+import { readPlan } from "../../../src/testing/simulator/plan/read.js";
+import { runPlan } from "../../../src/testing/simulator/run-plan.js";
+import { payload } from "../../../src/testing/simulator/workload/payload.js";
+import { acknowledgementBatches, acquiredIn } from "../../../src/testing/simulator/workload/share-session.js";
+
+test("extras add to a plan, and most seeds keep theirs", () => {
+  let kept = 0;
+  for (let seed = 1; seed <= 50; seed++) {
+    const plain = drawPlan(seed, { extras: [] });
+    const both = drawPlan(seed, { extras: ["racks", "share-groups"] });
+    const { topics, clients } = plain;
+    expect(readPlan(JSON.stringify(both))).toEqual(both);
+    expect(both.faults).toEqual(plain.faults);
+    expect(both.settings).toMatchObject(plain.settings);
+    expect(both.topics.slice(0, topics.length)).toEqual(topics);
+    expect(both.clients.slice(0, clients.length).map(({ name }) => name)).toEqual(clients.map(({ name }) => name));
+    expect(drawPlan(seed, { faults: ["kill"] })).toEqual(drawPlan(seed, { faults: ["kill"], extras: [] }));
+    if (JSON.stringify(drawPlan(seed)) === JSON.stringify(plain)) kept++;
+  }
+  expect(kept).toBeGreaterThan(25);
+  expect(kept).toBeLessThan(50);
+});
+
+test.each([
+  ["racks", ["records read from a follower", "consumer fell back from a follower"]],
+  [
+    "share-groups",
+    [
+      "last delivery of a record",
+      "record delivered again by another leader",
+      "dead letter written",
+      "share state pruned",
+    ],
+  ],
+])(
+  "the plan of the mutants of %s passes without them, and gets where it should",
+  async (name, points) => {
+    const plan = readPlan(readFileSync(join(__dirname, `../../mutants/plans/${name}.json`), "utf8"));
+    const { violations, sometimes } = await runPlan(plan, PARTS);
+    expect(violations).toEqual([]);
+    expect(Object.keys(sometimes)).toEqual(expect.arrayContaining(points));
+  },
+  120_000,
+);
+
+test("a member takes the acquired offsets of a batch, and those without a record as gaps", () => {
+  const values = [0, 1, 2].map((counter) => ({ key: null, value: payload(valueOf(1, counter), 20), timestamp: 1 }));
+  const records = buildBatch(values, { baseOffset: 10, leaderEpoch: 0 });
+  const range = { firstOffset: 12n, lastOffset: 13n, deliveryCount: 2 };
+  expect(acquiredIn({ records, acquiredRecords: [range] })).toEqual({
+    records: [
+      { offset: 12, value: valueOf(1, 2), count: 2 },
+      { offset: 13, value: null, count: 2 },
+    ],
+    damage: null,
+  });
+  expect(acquiredIn({ records, acquiredRecords: [range, range] }).damage).toContain("offset 12");
+});
+
+test("acknowledgements leave out abandoned records, and have one type where they can", () => {
+  const batches = acknowledgementBatches([
+    { offset: 1, verdict: "accept" },
+    { offset: 2, verdict: "accept" },
+    { offset: 4, verdict: "release" },
+    { offset: 5, verdict: "reject" },
+  ]);
+  expect(batches).toEqual([
+    { firstOffset: 1n, lastOffset: 2n, acknowledgeTypes: [1] },
+    { firstOffset: 4n, lastOffset: 5n, acknowledgeTypes: [2, 3] },
+  ]);
+});

@@ -1,0 +1,1073 @@
+/** Each invariant of metadata, partitions and disks fires on what breaks it, and says nothing on the same story told soundly. */
+import { describe, expect, test } from "vitest";
+import { epoch, nodeId, uuid } from "../../../../src/platform/base/ids.js";
+import type { MetadataRecord, PartitionChange } from "../../../../src/controller/metadata/records.js";
+import { encodeSnapshot } from "../../../../src/broker/log/producers/producer-snapshot.js";
+import { Producers } from "../../../../src/broker/log/producers/producer-state.js";
+import type { SimNode } from "../../../../src/testing/simulator/cluster/node.js";
+import { ackedDurable } from "../../../../src/testing/simulator/invariants/acked-durable.js";
+import { brokerEpoch } from "../../../../src/testing/simulator/invariants/broker-epoch.js";
+import { committedKept } from "../../../../src/testing/simulator/invariants/committed-kept.js";
+import { deletedStaysDeleted } from "../../../../src/testing/simulator/invariants/deleted-stays-deleted.js";
+import { followerBehindHw } from "../../../../src/testing/simulator/invariants/follower-behind-hw.js";
+import { fsyncFailureIsFinal } from "../../../../src/testing/simulator/invariants/fsync-failure-is-final.js";
+import { answersCommitted } from "../../../../src/testing/simulator/invariants/answers-committed.js";
+import { leaseConfirmed } from "../../../../src/testing/simulator/invariants/lease-confirmed.js";
+import { placeLost } from "../../../../src/testing/simulator/invariants/place-lost.js";
+import { isrByCompareAndSet } from "../../../../src/testing/simulator/invariants/isr-by-compare-and-set.js";
+import { leaderInIsrOrElr } from "../../../../src/testing/simulator/invariants/leader-in-isr-or-elr.js";
+import { laggardsLeave } from "../../../../src/testing/simulator/invariants/laggards-leave.js";
+import { lineage } from "../../../../src/testing/simulator/invariants/lineage.js";
+import { minIsr } from "../../../../src/testing/simulator/invariants/min-isr.js";
+import { noTruncationBelowHw } from "../../../../src/testing/simulator/invariants/no-truncation-below-hw.js";
+import { oneLeaderPerEpoch } from "../../../../src/testing/simulator/invariants/one-leader-per-epoch.js";
+import { partitionEpochs } from "../../../../src/testing/simulator/invariants/partition-epochs.js";
+import { producerIdBlocks } from "../../../../src/testing/simulator/invariants/producer-id-blocks.js";
+import { producerState } from "../../../../src/testing/simulator/invariants/producer-state.js";
+import { readsLeased } from "../../../../src/testing/simulator/invariants/reads-leased.js";
+import { replicasLeaveLast } from "../../../../src/testing/simulator/invariants/replicas-leave-last.js";
+import { sequencesContiguous } from "../../../../src/testing/simulator/invariants/sequences-contiguous.js";
+import { slowKeepsLeaders } from "../../../../src/testing/simulator/invariants/slow-keeps-leaders.js";
+import { topicIds } from "../../../../src/testing/simulator/invariants/topic-ids.js";
+import { visibleBelowHw } from "../../../../src/testing/simulator/invariants/visible-below-hw.js";
+import { emptyDiskFollows } from "../../../../src/testing/simulator/invariants/empty-disk-follows.js";
+import { leadersSettle } from "../../../../src/testing/simulator/invariants/leaders-settle.js";
+import { pressureSpares } from "../../../../src/testing/simulator/invariants/pressure-spares.js";
+import { servedElsewhere } from "../../../../src/testing/simulator/invariants/served-elsewhere.js";
+import { writesReturn } from "../../../../src/testing/simulator/invariants/writes-return.js";
+import type { Invariant } from "../../../../src/testing/simulator/invariants/invariant.js";
+import type { TopicPlan } from "../../../../src/testing/simulator/plan/plan.js";
+import type { Hello } from "../../../../src/controller/raft/wire.js";
+import { Life } from "../../../../src/testing/sim-host/life.js";
+import { RunAllowances } from "../../../../src/testing/simulator/workload/allowances.js";
+import { batchBytes, data, id, Stage, TOPIC, VOTERS } from "./staging.js";
+
+const one = [expect.anything()];
+const all = [1, 2, 3];
+const topicId = uuid(TOPIC);
+
+const registered = (n: number): MetadataRecord => ({
+  kind: "broker-registered",
+  id: nodeId(n),
+  incarnation: uuid(id(100 + n)),
+  directories: [uuid(id(n))],
+  rack: null,
+  listeners: [],
+  nodePort: { host: `n${n}`, port: 9092 },
+  features: { min: 1, max: 1 },
+  secret: "",
+});
+const HELLO: Hello = {
+  clusterId: uuid(id(9)),
+  nodeId: nodeId(2),
+  directoryId: uuid(id(2)),
+  starts: 1,
+  expected: "",
+  reads: 0,
+  parts: true,
+};
+/** Three brokers register at positions 2, 3 and 4, and are let in. */
+const BROKERS: readonly (readonly MetadataRecord[])[] = [
+  ...all.map((n) => [registered(n)]),
+  all.map((n) => ({ kind: "broker-changed", id: nodeId(n), epoch: BigInt(1 + n), fenced: false, stopping: false })),
+];
+const MADE: readonly MetadataRecord[] = [
+  { kind: "topic-made", topicId, name: "t" },
+  {
+    kind: "partitions-made",
+    topicId,
+    first: 0,
+    rows: [
+      {
+        replicas: all.map(nodeId),
+        directories: all.map((n) => uuid(id(n))),
+        isr: all.map(nodeId),
+        elr: [],
+        lastKnownElr: [],
+        leader: nodeId(1),
+        leaderEpoch: epoch(0),
+        partitionEpoch: 0,
+        recovering: false,
+      },
+    ],
+  },
+];
+
+/** How node 3 asks to be registered. */
+const ASK = {
+  nodeId: nodeId(3),
+  incarnation: uuid(id(103)),
+  directories: [uuid(id(3))],
+  lost: [],
+  listeners: [],
+  nodePort: { host: "n3", port: 1 },
+  rack: null,
+  previousBrokerEpoch: -1n,
+  cleanShutdown: false,
+  clusterId: "",
+  features: { min: 1, max: 1 },
+};
+
+interface Next {
+  readonly isr: readonly number[];
+  readonly elr?: readonly number[];
+  readonly leader: number | null;
+  readonly leaderEpoch: number;
+  readonly partitionEpoch: number;
+  readonly unclean?: boolean;
+}
+
+function row({ isr, elr = [], leader, leaderEpoch, partitionEpoch, unclean = false }: Next): PartitionChange {
+  return {
+    index: 0,
+    isr: isr.map(nodeId),
+    elr: elr.map(nodeId),
+    lastKnownElr: [],
+    leader: leader === null ? null : nodeId(leader),
+    leaderEpoch: epoch(leaderEpoch),
+    partitionEpoch,
+    recovering: false,
+    directories: null,
+    unclean,
+  };
+}
+const changed = (next: Next): readonly MetadataRecord[] => [{ kind: "partitions-changed", topicId, rows: [row(next)] }];
+
+/** What the metadata could not even take is told of as by its replay: the row alone. */
+function tellRow(stage: Stage, next: Next): void {
+  const { metadata } = stage.probes;
+  const before = metadata.image.topicById(topicId)?.partition(0);
+  if (before == null) throw new Error("there is no such partition");
+  metadata.onRow.emit({
+    position: 99,
+    topic: "t",
+    before,
+    change: row(next),
+    members: before,
+    image: metadata.image,
+    batch: [],
+  });
+}
+
+describe("metadata", () => {
+  test("broker-epoch: told an epoch that is no registration of its own, or registered while unfenced", () => {
+    const stage = new Stage(brokerEpoch);
+    for (const from of all) stage.probes.controllers.onHeartbeat.emit({ from, applied: BigInt(1 + from), ends: [] });
+    stage.metadata(...BROKERS);
+    stage.probes.controllers.onRegistered.emit({ to: 1, epoch: 2n });
+    stage.scan();
+    expect(stage.violations).toEqual([]);
+    stage.probes.controllers.onRegistered.emit({ to: 1, epoch: 3n });
+    stage.scan();
+    expect(stage.violations.splice(0)).toEqual(one);
+    stage.probes.metadata.onRecord.emit({ record: registered(1), position: 9, image: stage.probes.metadata.image });
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("broker-epoch: a broker is let in that does not know its own registration yet", () => {
+    const stage = new Stage(brokerEpoch);
+    for (const from of all)
+      stage.probes.controllers.onHeartbeat.emit({ from, applied: from === 3 ? 3n : 4n, ends: [] });
+    stage.metadata(...BROKERS);
+    expect(stage.violations).toEqual([expect.stringContaining("broker 3 is unfenced")]);
+  });
+
+  test("answers-committed: a controller answers as of an entry that only its own disk has", () => {
+    const stage = new Stage(answersCommitted);
+    stage.metadata(...BROKERS);
+    const answer = (position: number) => stage.probes.controllers.onAnswered.emit({ from: 1, to: 2, position });
+    answer(5);
+    stage.log(1, [VOTERS, ...Array.from({ length: 5 }, (_, i) => data(`t${i}`, 2))]);
+    stage.log(2, [VOTERS, ...Array.from({ length: 5 }, (_, i) => data(`t${i}`, 2))]);
+    answer(6); // on a majority, and nobody else was told yet
+    expect(stage.violations).toEqual([]);
+    stage.log(1, [VOTERS, ...Array.from({ length: 6 }, (_, i) => data(`t${i}`, 2))]);
+    answer(7);
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("answers-committed: a leader whose own disk is the last to have the entry may answer", () => {
+    const stage = new Stage(answersCommitted);
+    stage.metadata(...BROKERS);
+    const answer = (position: number) => stage.probes.controllers.onAnswered.emit({ from: 1, to: 2, position });
+    const longer = [VOTERS, ...Array.from({ length: 5 }, (_, i) => data(`t${i}`, 2))];
+    stage.vote(1, 2, 1);
+    stage.log(2, longer);
+    answer(6); // one of three
+    expect(stage.violations.splice(0)).toEqual(one);
+    stage.log(3, longer);
+    answer(6);
+    expect(stage.violations).toEqual([]);
+    answer(7); // on no disk
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("lease-confirmed: a fenced broker is told that its lease stands", () => {
+    const stage = new Stage(leaseConfirmed);
+    const fence = (n: number, fenced: boolean): MetadataRecord => ({
+      kind: "broker-changed",
+      id: nodeId(n),
+      epoch: BigInt(1 + n),
+      fenced,
+      stopping: false,
+    });
+    stage.metadata(...BROKERS, [fence(1, true)]);
+    const say = (broker: number, stands: boolean | null) =>
+      stage.probes.controllers.onConfirm.emit({ broker, controller: 3, call: 1, stands });
+    for (const [broker, stands] of [
+      [2, true],
+      [1, false],
+    ] as const) {
+      say(broker, null);
+      say(broker, stands);
+    }
+    expect(stage.violations).toEqual([]);
+    say(1, null);
+    say(1, true);
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("reads-leased: a group is read out by a broker that nobody has told that it stands", () => {
+    const stage = new Stage(readsLeased);
+    const read = (node: number) => {
+      const call = {};
+      stage.probes.clients.onGroupAsked.emit({ node, call });
+      stage.probes.clients.onGroupRead.emit({ node, call });
+    };
+    stage.probes.controllers.onStands.emit({ to: 1 });
+    read(1);
+    expect(stage.violations).toEqual([]);
+    read(2);
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("slow-keeps-leaders: others lead for a broker that is late, though its node was heard", async () => {
+    const stage = new Stage(slowKeepsLeaders);
+    const others = (n: number): MetadataRecord[] => [
+      { kind: "broker-changed", id: nodeId(n), epoch: BigInt(1 + n), fenced: false, stopping: true },
+    ];
+    stage.metadata(...BROKERS);
+    await stage.sim.run(1_000);
+    stage.arrive(2, 1);
+    await stage.sim.run(1_250);
+    stage.arrive(3, 1);
+    stage.arrive(2, 1, { hello: HELLO }); // opens a connection, and is not yet a sign of the voter
+    await stage.sim.run(1_460);
+    for (const node of [2, 3]) stage.arrive(node, 1);
+    await stage.sim.run(1_600);
+    stage.metadata(...BROKERS, others(2));
+    expect(stage.violations).toEqual([]);
+    stage.metadata(...BROKERS, others(2), others(3));
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("replicas-leave-last: old replicas leave before a new one is in sync, or within a reign", () => {
+    const tell = (isr: readonly number[], leaderEpoch: number) => {
+      const stage = new Stage(replicasLeaveLast);
+      stage.metadata(...BROKERS, MADE);
+      const { metadata } = stage.probes;
+      const before = metadata.image.topicById(topicId)?.partition(0);
+      if (before == null) throw new Error("there is no such partition");
+      metadata.onRow.emit({
+        position: 99,
+        topic: "t",
+        before,
+        change: row({ isr, leader: 2, leaderEpoch, partitionEpoch: 1 }),
+        members: { replicas: [4, 2].map(nodeId), adding: [], removing: [] },
+        image: metadata.image,
+        batch: [],
+      });
+      return stage.violations;
+    };
+    expect(tell([4, 2], 1)).toEqual([]);
+    expect(tell([2], 1)).toEqual(one);
+    expect(tell([4, 2], 0)).toEqual(one);
+  });
+
+  test("place-lost: another disk, or a loss that was told of, and still in the ISR", () => {
+    const fenced: MetadataRecord = { kind: "broker-changed", id: nodeId(3), epoch: 4n, fenced: true, stopping: false };
+    const renewed: MetadataRecord = {
+      ...(registered(3) as Extract<MetadataRecord, { kind: "broker-registered" }>),
+      directories: [uuid(id(33))],
+    };
+    const tell = (
+      lost: readonly { readonly topicId: typeof topicId; readonly partition: number }[],
+      record: MetadataRecord,
+      isr: readonly number[],
+    ) => {
+      const stage = new Stage(placeLost);
+      const { incarnation, directories } = record as typeof renewed;
+      stage.probes.controllers.onRegister.emit({ from: 3, ask: { ...ASK, incarnation, directories, lost } });
+      stage.metadata(
+        ...BROKERS,
+        MADE,
+        changed({ isr, leader: 1, leaderEpoch: 0, partitionEpoch: 1 }),
+        [fenced],
+        [record],
+      );
+      return stage.violations;
+    };
+    expect(tell([], registered(3), all)).toEqual([]);
+    expect(tell([], renewed, [1, 2])).toEqual([]);
+    expect(tell([{ topicId, partition: 0 }], registered(3), [1, 2])).toEqual([]);
+    expect(tell([], renewed, all)).toEqual(one);
+    expect(tell([{ topicId, partition: 0 }], registered(3), all)).toEqual(one);
+  });
+
+  test("partition-epochs: they leap, fall, or a leader changes within one", () => {
+    const stage = new Stage(partitionEpochs);
+    stage.metadata(...BROKERS, MADE, changed({ isr: [1, 2], leader: 1, leaderEpoch: 0, partitionEpoch: 1 }));
+    expect(stage.violations).toEqual([]);
+    tellRow(stage, { isr: [1, 2], leader: 1, leaderEpoch: 0, partitionEpoch: 3 });
+    expect(stage.violations.splice(0)).toEqual(one);
+    tellRow(stage, { isr: [1, 2], leader: 2, leaderEpoch: 0, partitionEpoch: 2 });
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("one-leader-per-epoch: two in the metadata, or a batch from somebody else", () => {
+    const stage = new Stage(oneLeaderPerEpoch);
+    stage.metadata(...BROKERS, MADE);
+    stage.append(1, [{ offset: 0 }]);
+    stage.append(2, [{ offset: 0 }]); // its copy
+    expect(stage.violations).toEqual([]);
+    stage.append(2, [{ offset: 1 }]);
+    expect(stage.violations.splice(0)).toEqual(one);
+    tellRow(stage, { isr: [2], leader: 2, leaderEpoch: 0, partitionEpoch: 1 });
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("leader-in-isr-or-elr: elected from outside, fenced, or not in its own ISR", () => {
+    const stage = new Stage(leaderInIsrOrElr);
+    stage.metadata(...BROKERS, MADE, changed({ isr: [1], elr: [2], leader: 1, leaderEpoch: 0, partitionEpoch: 1 }));
+    tellRow(stage, { isr: [2], elr: [1], leader: 2, leaderEpoch: 1, partitionEpoch: 2 });
+    expect(stage.violations).toEqual([]);
+    tellRow(stage, { isr: [3], leader: 3, leaderEpoch: 1, partitionEpoch: 2 });
+    expect(stage.violations.splice(0)).toEqual(one);
+    tellRow(stage, { isr: [1], leader: 2, leaderEpoch: 1, partitionEpoch: 2 });
+    expect(stage.violations.splice(0)).toEqual(one);
+    tellRow(stage, { isr: [3], leader: 3, leaderEpoch: 1, partitionEpoch: 2, unclean: true });
+    expect(stage.violations.splice(0)).toEqual(one);
+    stage.probes.controllers.uncleanAsked = true;
+    tellRow(stage, { isr: [3], leader: 3, leaderEpoch: 1, partitionEpoch: 2, unclean: true });
+    expect(stage.violations).toEqual([]);
+  });
+
+  test("leader-in-isr-or-elr: where nobody is eligible another log is longer", () => {
+    const stage = new Stage(leaderInIsrOrElr);
+    stage.metadata(...BROKERS, MADE, changed({ isr: [], leader: null, leaderEpoch: 1, partitionEpoch: 1 }));
+    [
+      [1, 0, 9],
+      [2, 1, 5],
+      [3, 1, 4],
+    ].forEach(([from = 0, lastEpoch = 0, end = 0]) =>
+      stage.probes.controllers.onHeartbeat.emit({
+        from,
+        applied: 9n,
+        ends: [{ topicId, partition: 0, lastEpoch, end }],
+      }),
+    );
+    const elect = (leader: number) =>
+      tellRow(stage, { isr: [leader], leader, leaderEpoch: 2, partitionEpoch: 2, unclean: true });
+    elect(2);
+    expect(stage.violations).toEqual([]);
+    elect(1);
+    elect(3);
+    expect(stage.violations).toEqual([
+      expect.stringContaining("another one has 5 in epoch 1"),
+      expect.stringContaining("another one has 5 in epoch 1"),
+    ]);
+  });
+
+  test("what was acknowledged may be gone where somebody was elected uncleanly, and only there", () => {
+    const stage = new Stage(partitionEpochs);
+    const terms = new RunAllowances(stage.run.plan, stage.run.uncleanlyLed, []);
+    const mayLose = () =>
+      [0, 1].map((index) => terms.mayLose({ topic: "t", topicId: TOPIC, index, number: index, text: `t-${index}` }));
+    const next = { isr: [2], leader: 2, leaderEpoch: 1, partitionEpoch: 1 };
+    stage.metadata(...BROKERS, MADE);
+    tellRow(stage, next);
+    expect(mayLose()).toEqual([false, false]);
+    tellRow(stage, { ...next, unclean: true });
+    expect(mayLose()).toEqual([true, false]);
+  });
+
+  test("isr-by-compare-and-set: it grows unasked, or with an incarnation that the leader did not see, or with a log that lacks something", () => {
+    const grown = { isr: [1, 2, 3], leader: 1, leaderEpoch: 0, partitionEpoch: 2 };
+    const ask = (stage: Stage, partitionEpoch: number, seen: bigint) => {
+      const controllers = stage.probes.controllers as unknown as { isrRequestsFor: () => Iterable<object> };
+      controllers.isrRequestsFor = () => [
+        {
+          from: 1,
+          topicId,
+          partition: 0,
+          leaderEpoch: 0,
+          partitionEpoch,
+          isr: all.map((n) => ({ id: n, brokerEpoch: n === 3 ? seen : -1n })),
+          recovered: false,
+        },
+      ];
+    };
+    const stage = new Stage(isrByCompareAndSet);
+    stage.metadata(...BROKERS, MADE, changed({ isr: [1, 2], leader: 1, leaderEpoch: 0, partitionEpoch: 1 }));
+    ask(stage, 1, 4n);
+    tellRow(stage, grown);
+    expect(stage.violations).toEqual([]);
+    ask(stage, 0, 4n);
+    tellRow(stage, grown);
+    expect(stage.violations.splice(0)).toEqual(one);
+    ask(stage, 1, 3n);
+    tellRow(stage, grown);
+    expect(stage.violations.splice(0)).toEqual(one);
+    ask(stage, 1, 4n);
+    for (const node of [1, 2]) stage.append(node, [{ offset: 0 }]);
+    stage.mark(1, { epoch: 0, highWatermark: 1, isr: [1, 2] });
+    stage.file(3, `${stage.folder(3)}/00000000000000000001.log`, new Uint8Array(0));
+    tellRow(stage, grown);
+    expect(stage.violations.splice(0)).toEqual(one);
+    const { facts } = stage.probes.logs.replica(1, "t", 0) ?? {};
+    if (facts === undefined) throw new Error("node 1 has the log");
+    facts.start = 1; // the leader's log begins there, and so may node 3's, whatever of its old one is still on the disk
+    tellRow(stage, grown);
+    expect(stage.violations).toEqual([]);
+  });
+
+  test("min-isr: who leaves below the minimum is not eligible any more, or the mark moves", () => {
+    const stage = new Stage(minIsr);
+    stage.metadata(...BROKERS, MADE, changed({ isr: [1, 2], leader: 1, leaderEpoch: 0, partitionEpoch: 1 }));
+    tellRow(stage, { isr: [1], elr: [2], leader: 1, leaderEpoch: 0, partitionEpoch: 2 });
+    expect(stage.violations).toEqual([]);
+    tellRow(stage, { isr: [1], leader: 1, leaderEpoch: 0, partitionEpoch: 2 });
+    expect(stage.violations.splice(0)).toEqual(one);
+    stage.append(1, [{ offset: 0 }]);
+    stage.mark(1, { epoch: 0, highWatermark: 1, isr: [1] }, { epoch: 0, highWatermark: 0, isr: [1] });
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("topic-ids: used again, or a name twice", () => {
+    const stage = new Stage(topicIds);
+    stage.metadata(...BROKERS, MADE, [{ kind: "topic-deleted", topicId }]);
+    expect(stage.violations).toEqual([]);
+    stage.probes.metadata.onRecord.emit({
+      record: { kind: "topic-made", topicId, name: "u" },
+      position: 9,
+      image: stage.probes.metadata.image,
+    });
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("producer-id-blocks: they overlap, or are not of the metadata", () => {
+    const stage = new Stage(producerIdBlocks);
+    stage.metadata(...BROKERS, [{ kind: "producer-ids", next: 2000n, broker: nodeId(1) }]);
+    const { onProducerIds } = stage.probes.controllers;
+    onProducerIds.emit({ from: 1, to: 1, first: 0n, count: 1000 });
+    onProducerIds.emit({ from: 1, to: 2, first: 1000n, count: 1000 });
+    stage.end();
+    expect(stage.violations).toEqual([]);
+    onProducerIds.emit({ from: 1, to: 3, first: 1500n, count: 10 });
+    expect(stage.violations.splice(0)).toEqual(one);
+    onProducerIds.emit({ from: 1, to: 3, first: 2000n, count: 10 });
+    stage.end();
+    expect(stage.violations).toEqual(one);
+  });
+});
+
+describe("partitions", () => {
+  const first = [{ offset: 0 }, { offset: 1 }];
+
+  test("acked-durable: the mark passes what a member has on its disk, or an answer leaves", () => {
+    const stage = new Stage(ackedDurable);
+    stage.metadata(...BROKERS, MADE);
+    for (const node of all) stage.append(node, first);
+    stage.mark(1, { epoch: 0, highWatermark: 2, isr: all });
+    expect(stage.violations).toEqual([]);
+    for (const node of all) stage.append(node, [{ offset: 2 }], node !== 3);
+    stage.probes.clients.onAcknowledged.emit({ node: 1, acks: -1, topic: "t", topicId: "", partition: 0, base: 2 });
+    expect(stage.violations.splice(0)).toEqual(one);
+    stage.mark(1, { epoch: 0, highWatermark: 3, isr: all }, { epoch: 0, highWatermark: 2, isr: all });
+    expect(stage.violations.splice(0)).toEqual(one);
+    stage.damaged.add(3);
+    stage.probes.clients.onAcknowledged.emit({ node: 1, acks: -1, topic: "t", topicId: "", partition: 0, base: 2 });
+    expect(stage.violations).toEqual([]);
+    stage.mark(1, { epoch: 0, highWatermark: 9, isr: [1] });
+    expect(stage.violations.length).toBeGreaterThan(0);
+  });
+
+  test("acked-durable: a leader that has not heard yet that its topic is deleted is not blamed for what the others have removed", () => {
+    const gone = [{ kind: "topic-deleted", topicId: uuid(TOPIC) }] as const;
+    for (const [records, found] of [
+      [[], 1],
+      [[gone], 0],
+    ] as const) {
+      const stage = new Stage(ackedDurable);
+      stage.metadata(...BROKERS, MADE, ...records);
+      stage.append(1, first);
+      stage.mark(1, { epoch: 0, highWatermark: 2, isr: all });
+      expect(stage.violations.length).toBe(found);
+    }
+  });
+
+  test("acked-durable: a replica may keep another batch where the leader has deleted the place at which their logs part", () => {
+    for (const [start, found] of [
+      [0, 1],
+      [2, 0],
+    ] as const) {
+      const stage = new Stage(ackedDurable);
+      stage.metadata(...BROKERS, MADE);
+      stage.append(1, [{ offset: 0 }, { offset: 1, epoch: 1 }]);
+      stage.append(2, first);
+      const replica = stage.probes.logs.replica(1, "t", 0);
+      if (replica !== null) replica.facts.start = start;
+      stage.mark(1, { epoch: 1, highWatermark: 2, isr: [1, 2] });
+      expect(stage.violations.length).toBe(found);
+    }
+  });
+
+  test("acked-durable: a leader tells of what it has not written", () => {
+    const stage = new Stage(ackedDurable);
+    stage.metadata(...BROKERS, MADE);
+    stage.append(1, first, false);
+    let leads = true;
+    stage.probes.brokers.leads = () => leads;
+    const acknowledge = (base: number) =>
+      stage.probes.clients.onAcknowledged.emit({ node: 1, acks: 1, topic: "t", topicId: "", partition: 0, base });
+    acknowledge(1);
+    expect(stage.violations).toEqual([]);
+    acknowledge(2);
+    expect(stage.violations.splice(0)).toEqual(one);
+    leads = false;
+    acknowledge(2);
+    expect(stage.violations).toEqual([]);
+  });
+
+  test("deleted-stays-deleted: a client is told of a start that a member of the ISR has not on its disk", () => {
+    const stage = new Stage(deletedStaysDeleted);
+    stage.metadata(...BROKERS, MADE);
+    for (const node of all) stage.append(node, first);
+    const note = (node: number, start: number, durable = true) =>
+      stage.file(node, "/data/log-start-offset-checkpoint", Buffer.from(`0\n1\nt 0 ${start}\n`), durable);
+    const tell = (node: number, start: number) =>
+      stage.probes.clients.onDeleted.emit({ node, topic: "t", partition: 0, start });
+    for (const node of all) note(node, 1, node !== 3);
+    tell(1, 1);
+    expect(stage.violations.splice(0)).toEqual(one);
+    tell(2, 1);
+    expect(stage.violations).toEqual([]);
+    note(3, 1);
+    tell(1, 1);
+    expect(stage.violations).toEqual([]);
+    tell(1, 2);
+    expect(stage.violations.splice(0)).toEqual(one);
+    stage.damaged.add(1).add(2).add(3);
+    tell(1, 2);
+    expect(stage.violations).toEqual([]);
+  });
+
+  test("laggards-leave: a member of the ISR lacks for long what its leader has, and the leader has not asked", async () => {
+    const behind = async (during: (stage: Stage, second: number) => void): Promise<readonly string[]> => {
+      const stage = new Stage(laggardsLeave);
+      stage.metadata(...BROKERS, MADE);
+      for (const node of all) stage.append(node, first);
+      stage.append(1, [{ offset: 2 }]);
+      stage.probes.brokers.rowsOf = ({ id: node }) =>
+        node === 1
+          ? [
+              {
+                topic: "t",
+                partition: 0,
+                role: "leader",
+                epoch: 0,
+                partitionEpoch: stage.probes.metadata.image.topic("t")?.partition(0)?.partitionEpoch ?? 0,
+                start: 0,
+                highWatermark: 2,
+                durableEnd: 3,
+                end: 3,
+                isr: [1, 2].map(nodeId),
+              },
+            ]
+          : [];
+      for (let second = 1; second <= 40; second++) {
+        await stage.sim.run(second * 1_000);
+        stage.probes.controllers.onHeartbeat.emit({ from: 1, applied: 5n, ends: [] });
+        during(stage, second);
+        stage.scan();
+      }
+      return stage.violations;
+    };
+    expect(await behind(() => undefined)).toContainEqual(
+      expect.stringContaining("node 2 is still in the ISR of t-0 with a durable log up to 2"),
+    );
+    expect(await behind((stage, second) => void (second === 20 && stage.append(2, [{ offset: 2 }])))).toEqual([]);
+    expect(await behind((stage) => stage.damaged.add(2))).toEqual([]);
+    const left = changed({ isr: [1, 3], leader: 1, leaderEpoch: 0, partitionEpoch: 1 });
+    const back = changed({ isr: all, leader: 1, leaderEpoch: 0, partitionEpoch: 2 });
+    expect(
+      await behind((stage, second) => void (second === 20 && stage.metadata(...BROKERS, MADE, left, back))),
+    ).toEqual([]);
+    const asked = {
+      topicId,
+      partition: 0,
+      leaderEpoch: epoch(0),
+      partitionEpoch: 0,
+      isr: [],
+      recovered: false,
+      from: 1,
+    };
+    expect(
+      await behind((stage) => (stage.probes.controllers.isrRequestsFor = () => [asked][Symbol.iterator]())),
+    ).toEqual([]);
+    expect(await behind((stage) => (stage.probes.raft.facts.at = () => [{} as never]))).toEqual([]); // written, and never committed
+  });
+
+  test("deleted-stays-deleted: who comes back into the ISR still has what was deleted meanwhile", () => {
+    const tell = (start: number) => {
+      const stage = new Stage(deletedStaysDeleted);
+      const shrunk = changed({ isr: [1, 2], leader: 1, leaderEpoch: 0, partitionEpoch: 1 });
+      const grown = changed({ isr: all, leader: 1, leaderEpoch: 0, partitionEpoch: 2 });
+      stage.metadata(...BROKERS, MADE, shrunk);
+      for (const node of all) {
+        stage.append(node, first);
+        stage.file(node, "/data/log-start-offset-checkpoint", Buffer.from(`0\n1\nt 0 ${node === 3 ? start : 1}\n`));
+      }
+      stage.probes.clients.onDeleted.emit({ node: 1, topic: "t", partition: 0, start: 1 });
+      expect(stage.violations).toEqual([]);
+      stage.metadata(...BROKERS, MADE, shrunk, grown);
+      return stage.violations;
+    };
+    expect(tell(1)).toEqual([]);
+    expect(tell(0)).toEqual(one);
+  });
+
+  test("lineage: other bytes under one offset and epoch, a hole, or an epoch that falls", () => {
+    const stage = new Stage(lineage);
+    stage.append(1, first);
+    stage.append(2, [{ offset: 0 }, { offset: 1, epoch: 1, value: "later" }]);
+    expect(stage.violations).toEqual([]);
+    stage.append(3, [{ offset: 0, value: "other" }]);
+    expect(stage.violations.splice(0)).toEqual(one);
+    stage.append(1, [{ offset: 3 }]);
+    expect(stage.violations.splice(0)).toEqual(one);
+    stage.append(2, [{ offset: 2, epoch: 0 }]);
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("no-truncation-below-hw: a committed batch is cut", () => {
+    const stage = new Stage(noTruncationBelowHw);
+    for (const node of all) stage.append(node, [...first, { offset: 2 }]);
+    stage.mark(1, { epoch: 0, highWatermark: 2, isr: all });
+    const path = `${stage.folder(2)}/00000000000000000000.log`;
+    const size = batchBytes({ offset: 0 }).length;
+    stage.truncate(2, path, 2 * size);
+    expect(stage.violations).toEqual([]);
+    stage.truncate(2, path, size);
+    expect(stage.violations).toEqual(one);
+  });
+
+  test.each([
+    ["compact", "never synced", []],
+    ["compact", "synced", one],
+    ["compact", "followed by another since", one],
+    ["delete", "never synced", one],
+  ])(
+    "no-truncation-below-hw: after a power loss, with cleanup.policy=%s, a batch is cut that was %s",
+    (policy, was, violations) => {
+      const stage = new Stage(noTruncationBelowHw);
+      const changes = [{ name: "cleanup.policy", value: policy }];
+      stage.metadata(...BROKERS, MADE, [{ kind: "config-changed", type: "topic", name: "t", changes }]);
+      stage.append(1, first);
+      stage.mark(1, { epoch: 0, highWatermark: 2, isr: [1] });
+      stage.append(2, [{ offset: 0 }]);
+      const path = stage.append(2, [{ offset: 1 }], was === "synced");
+      stage.run.cluster.node(2).machine.disk.losePower("all");
+      stage.run.cluster.node(2).machine.disk.losePower("all"); // again, before its recovery
+      if (was === "followed by another since") stage.append(2, [{ offset: 2 }]);
+      stage.truncate(2, path, batchBytes({ offset: 0 }).length);
+      expect(stage.violations).toEqual(violations);
+    },
+  );
+
+  test("committed-kept: a new leader, or a member of the ISR, lacks what is committed", () => {
+    const stage = new Stage(committedKept);
+    stage.metadata(...BROKERS, MADE);
+    for (const node of [1, 2]) stage.append(node, first);
+    stage.append(3, [{ offset: 0 }]);
+    stage.mark(1, { epoch: 0, highWatermark: 1, isr: all });
+    stage.scan();
+    expect(stage.violations).toEqual([]);
+    stage.mark(1, { epoch: 0, highWatermark: 2, isr: [1, 2] }, { epoch: 0, highWatermark: 1, isr: all });
+    stage.scan();
+    expect(stage.violations.splice(0)).toEqual(one);
+    stage.end();
+    expect(stage.violations.splice(0)).toEqual(one);
+    stage.mark(3, { epoch: 0, highWatermark: 1, isr: [3] });
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("committed-kept: of two copies of a log the newer one counts, unless its disk has failed", () => {
+    const stage = new Stage(committedKept, 3, { "log.dirs": "/data,/disk2" });
+    stage.metadata(...BROKERS, MADE);
+    for (const node of [1, 2]) stage.append(node, first);
+    stage.append(3, [{ offset: 0 }]);
+    stage.append(3, first, true, "/disk2");
+    stage.mark(1, { epoch: 0, highWatermark: 2, isr: all });
+    stage.scan();
+    expect(stage.violations).toEqual([]);
+    stage.run.cluster.node(3).machine.disk.volume("/disk2").failed = true;
+    stage.scan();
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("committed-kept: after a failed sync a member may lack what is committed, until it is registered anew", () => {
+    const stage = new Stage(committedKept);
+    stage.metadata(...BROKERS, MADE);
+    for (const node of [1, 2]) stage.append(node, first);
+    stage.append(3, [{ offset: 0 }]);
+    stage.mark(1, { epoch: 0, highWatermark: 2, isr: all });
+    const life = new Life(stage.sim.scheduler.thread("n3/node-1/broker"), () => undefined);
+    stage.probes.onSyncFailed.emit({ node: 3, life, path: "/data/x" });
+    life.halt("a sync failed");
+    const anew = { ...registered(3), incarnation: uuid(id(203)) } as MetadataRecord;
+    stage.scan();
+    stage.probes.controllers.onRegister.emit({ from: 3, ask: { ...ASK, incarnation: uuid(id(203)) } });
+    stage.scan();
+    expect(stage.violations).toEqual([]);
+    stage.metadata(...BROKERS, MADE, [anew]);
+    stage.scan();
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("visible-below-hw: a reader gets what is not committed, or another batch", () => {
+    const stage = new Stage(visibleBelowHw);
+    stage.metadata(...BROKERS, MADE);
+    for (const node of all) stage.append(node, first);
+    stage.mark(1, { epoch: 0, highWatermark: 1, isr: all });
+    const fact = stage.probes.logs.replica(1, "t", 0)?.batchAt(0);
+    const served = (base: number, crc: number) => {
+      stage.probes.clients.onServed.emit({
+        node: 1,
+        topic: "t",
+        topicId: "",
+        partition: 0,
+        base,
+        last: base,
+        epoch: 0,
+        crc,
+      });
+      stage.event();
+    };
+    served(0, fact?.crc ?? 0);
+    expect(stage.violations).toEqual([]);
+    served(1, 0);
+    expect(stage.violations.splice(0)).toEqual(one);
+    served(0, 123);
+    expect(stage.violations.splice(0)).toEqual(one);
+    stage.run.cluster.node(1).current = { process: { ended: true } } as never; // it was killed as it answered, and its mark is not known
+    served(1, 0);
+    expect(stage.violations).toEqual([]);
+    served(0, 123); // what was known to be committed still counts
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("visible-below-hw: what a leader commits and serves in the moment that it is deposed is committed", () => {
+    const stage = new Stage(visibleBelowHw);
+    stage.metadata(...BROKERS, MADE);
+    stage.append(1, [{ offset: 0 }, { offset: 1 }]);
+    const broker = { inspectReplicas: () => ({ partitions, image: stage.probes.metadata.image }) };
+    const node = { id: 1, isUp: true, current: { broker } } as unknown as SimNode; // all that is asked of it
+    const row = { topic: "t", partition: 0, partitionEpoch: 0, start: 0, durableEnd: 2, end: 2, isr: [] };
+    let partitions: readonly object[] = [{ ...row, role: "follower", epoch: 0, highWatermark: 2 }];
+    const served = () => {
+      stage.probes.brokers.look(node);
+      stage.probes.clients.onServed.emit({
+        node: 1,
+        topic: "t",
+        topicId: "",
+        partition: 0,
+        base: 1,
+        last: 1,
+        epoch: 0,
+        crc: stage.probes.logs.replica(1, "t", 0)?.batchAt(1)?.crc ?? 0,
+      });
+      stage.event();
+      return stage.violations.splice(0);
+    };
+    expect(served()).toEqual(one); // it never led
+    partitions = [{ ...row, role: "leader", epoch: 1, highWatermark: 1 }];
+    expect(served()).toEqual(one);
+    partitions = [{ ...row, role: "follower", epoch: 2, highWatermark: 2 }];
+    expect(served()).toEqual([]);
+  });
+
+  test("follower-behind-hw: a follower shows its own end, unless its leader was killed as it announced that", () => {
+    const stage = new Stage(followerBehindHw);
+    stage.metadata(...BROKERS, MADE);
+    for (const node of all) stage.append(node, [{ offset: 0 }, { offset: 1 }]);
+    const row = { topic: "t", partition: 0, partitionEpoch: 0, start: 0, durableEnd: 2, end: 2, isr: all };
+    const partitions = [{ ...row, role: "leader", epoch: 0, highWatermark: 1 }];
+    const broker = { inspectReplicas: () => ({ partitions, image: stage.probes.metadata.image }) };
+    const leader = { id: 1, isUp: true, current: { broker } } as unknown as SimNode; // all that is asked of it
+    stage.probes.brokers.look(leader);
+    stage.run.cluster.node(2).current = { process: { ended: false } } as never;
+    const shows = (highWatermark: number) => {
+      stage.probes.clients.onStable.emit({
+        node: 2,
+        topic: "t",
+        topicId: "",
+        partition: 0,
+        lastStable: 0,
+        highWatermark,
+      });
+      stage.event();
+      return stage.violations.splice(0);
+    };
+    expect([shows(0), shows(1), shows(2)]).toEqual([[], [], one]);
+    stage.probes.brokers.missed(leader);
+    expect([shows(2), shows(3)]).toEqual([[], one]);
+  });
+
+  test("sequences-contiguous: one is doubled, left out, or an old epoch goes on", () => {
+    const story = (...batches: readonly (readonly [epoch: number, sequence: number])[]) => {
+      const stage = new Stage(sequencesContiguous);
+      stage.append(
+        1,
+        batches.map(([producerEpoch, sequence], offset) => ({
+          offset,
+          producer: { id: 7n, epoch: producerEpoch, sequence },
+        })),
+      );
+      stage.mark(1, { epoch: 0, highWatermark: batches.length, isr: [1] });
+      return stage.violations;
+    };
+    expect(story([0, 0], [0, 1], [1, 0], [1, 1])).toEqual([]);
+    expect(story([0, 2 ** 31 - 1], [0, 0])).toEqual([]);
+    expect(story([0, 0], [0, 0])).toEqual(one);
+    expect(story([0, 0], [0, 2])).toEqual(one);
+    expect(story([1, 0], [0, 1])).toEqual(one);
+    expect(story([0, 0], [1, 1])).toEqual(one);
+  });
+
+  test.each([
+    ["there still", 0, one],
+    ["deleted, and unknown to a replica that began anew", 1, []],
+  ])("sequences-contiguous: a batch is written again while the first one is %s", (_, start, found) => {
+    const stage = new Stage(sequencesContiguous);
+    const producer = { id: 7n, epoch: 0, sequence: 0 };
+    stage.append(1, [{ offset: 0, producer }]);
+    stage.mark(1, { epoch: 0, highWatermark: 1, isr: [1] });
+    const facts = stage.probes.logs.replica(1, "t", 0)?.facts;
+    if (facts !== undefined) facts.start = start;
+    stage.append(1, [{ offset: 1, producer }]);
+    stage.mark(1, { epoch: 0, highWatermark: 2, isr: [1] });
+    expect(stage.violations).toEqual(found);
+  });
+
+  test.each([
+    [999, 1],
+    [1_000, 0],
+  ])(
+    "a leader takes again what it has, and a node's snapshot lacks it, %i ms after it heard of the producer: forgotten is what was silent for a second",
+    async (silentMs, found) => {
+      const settings = { "producer.id.expiration.ms": "1000" };
+      const stages = [new Stage(sequencesContiguous, 3, settings), new Stage(producerState, 3, settings)];
+      for (const [i, stage] of stages.entries()) {
+        const batch = { producer: { id: 7n, epoch: 0, sequence: 0 }, madeMs: 500 };
+        await stage.sim.run(500);
+        stage.append(1, [{ offset: 0, ...batch }]);
+        await stage.sim.run(500 + silentMs - 1); // clocks show whole milliseconds
+        if (i === 0) {
+          stage.append(1, [{ offset: 1, ...batch }]);
+          stage.mark(1, { epoch: 0, highWatermark: 2, isr: [1] });
+        } else {
+          stage.file(1, `${stage.folder(1)}/00000000000000000001.snapshot`, encodeSnapshot(new Producers()));
+          stage.end();
+        }
+        expect(stage.violations.length).toBe(found);
+      }
+    },
+  );
+
+  test("producer-state: a snapshot of producers says other than the log", () => {
+    const stage = new Stage(producerState);
+    stage.append(1, [{ offset: 0, producer: { id: 7n, epoch: 0, sequence: 4 } }]);
+    const kept = (sequence: number, name: string) => {
+      const producers = new Producers();
+      producers.restore(7n, {
+        epoch: 0,
+        coordinatorEpoch: -1,
+        lastTimestampMs: 1,
+        usedMs: 0,
+        openSince: null,
+        batches: [{ lastSequence: sequence, offsetDelta: 0, lastOffset: 0, timestampMs: 1 }],
+      });
+      stage.file(1, `${stage.folder(1)}/${name}.snapshot`, encodeSnapshot(producers));
+      stage.end();
+    };
+    kept(4, "00000000000000000001");
+    expect(stage.violations).toEqual([]);
+    kept(3, "00000000000000000000");
+    expect(stage.violations.splice(0)).toEqual(one); // nothing lies below offset 0
+    kept(3, "00000000000000000001");
+    expect(stage.violations.splice(0)).toEqual(one);
+    stage.append(1, [{ offset: 2 }]);
+    kept(3, "00000000000000000003"); // a loss of power has left a hole, which a start will find
+    expect(stage.violations).toEqual([]);
+  });
+
+  test("fsync-failure-is-final: the process goes on after it", () => {
+    const stage = new Stage(fsyncFailureIsFinal);
+    const life = (name: string) => new Life(stage.sim.scheduler.thread(name), () => undefined);
+    const [dead, alive] = [life("n1/node-1/broker"), life("n2/node-1/broker")];
+    stage.probes.onSyncFailed.emit({ node: 1, life: dead, path: "/data/x" });
+    dead.halt("a sync failed");
+    stage.event();
+    expect(stage.violations).toEqual([]);
+    stage.probes.onSyncFailed.emit({ node: 2, life: alive, path: "/data/x" });
+    stage.sim.scheduler.count++;
+    stage.probes.onSent.emit({ node: 2, life: alive });
+    stage.event();
+    expect(stage.violations).toHaveLength(2);
+  });
+});
+
+describe("volumes", () => {
+  const refusal = { node: 1, topic: "t", topicId: "", partition: 0, error: "KAFKA_STORAGE_ERROR" } as const;
+  const leaveFree = (stage: Stage, node: number, bytes: number) => {
+    stage.run.cluster.node(node).machine.disk.volume("/data").leaveFree(bytes);
+    stage.probes.room.look();
+  };
+  const pass = async (stage: Stage, ms: number) => {
+    stage.sim.at(stage.sim.nowMs + ms, () => stage.probes.room.look());
+    await stage.sim.run(stage.sim.nowMs + ms + 1);
+  };
+  const refuse = (stage: Stage) => {
+    const call = {};
+    stage.probes.clients.onProduce.emit({ call });
+    stage.probes.clients.onRefused.emit({ ...refusal, call });
+  };
+  /** Its nodes count as running for long. */
+  const filling = (invariant: Invariant, configs: TopicPlan["configs"] = {}) => {
+    const stage = new Stage(
+      invariant,
+      3,
+      {},
+      {
+        phases: { faultsMs: 1e6, coreMs: 0, healedMs: 0 },
+        topics: [{ name: "t", partitions: 1, replicas: 3, configs }],
+        faults: [{ kind: "disk-filled", atMs: 0, forMs: 1e6, nodes: all, with: {} }],
+      },
+    );
+    stage.probes.room.steadySinceMs = () => -1;
+    stage.metadata(...BROKERS, MADE);
+    for (const node of all) stage.append(node, [{ offset: 0 }]);
+    stage.mark(1, { epoch: 0, highWatermark: 1, isr: all });
+    return stage;
+  };
+
+  test("writes-return: a refusal more than a second after there is room", async () => {
+    const stage = filling(writesReturn);
+    leaveFree(stage, 1, 0);
+    await pass(stage, 5_000);
+    refuse(stage);
+    leaveFree(stage, 1, Infinity);
+    await pass(stage, 900);
+    refuse(stage);
+    expect(stage.violations).toEqual([]);
+    await pass(stage, 200);
+    refuse(stage);
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("writes-return: a node that has counted itself below its reserve may refuse just above it", async () => {
+    const stage = filling(writesReturn);
+    leaveFree(stage, 1, 2 ** 30 + 10_000);
+    leaveFree(stage, 1, 2 ** 30 * 1.05);
+    await pass(stage, 5_000);
+    refuse(stage);
+    expect(stage.violations).toEqual([]);
+    leaveFree(stage, 1, 2 ** 30 * 1.2);
+    await pass(stage, 1_100);
+    refuse(stage);
+    expect(stage.violations).toEqual(one);
+  });
+
+  test("writes-return: a node whose disk has never come close to its reserve may not refuse just above it", async () => {
+    const stage = filling(writesReturn);
+    leaveFree(stage, 1, 2 ** 30 * 1.05);
+    await pass(stage, 5_000);
+    refuse(stage);
+    expect(stage.violations).toEqual(one);
+  });
+
+  test.each([
+    [[1], one],
+    [[1, 2], []],
+  ])("served-elsewhere: a leader goes on refusing while nodes %j have no room", async (full, expected) => {
+    const stage = filling(servedElsewhere);
+    for (const node of full) leaveFree(stage, node, 0);
+    stage.scan();
+    refuse(stage);
+    await pass(stage, 2_000);
+    refuse(stage);
+    expect(stage.violations).toEqual([]);
+    await pass(stage, 10_000);
+    refuse(stage);
+    expect(stage.violations).toEqual(expected);
+  });
+
+  test.each([
+    [false, one],
+    [true, []],
+  ])("leaders-settle: five leaders in turn; the room changes meanwhile: %s", async (changes, expected) => {
+    const stage = filling(leadersSettle);
+    for (let i = 1; i <= 5; i++) {
+      await pass(stage, 100);
+      if (changes && i === 3) leaveFree(stage, 2, 0);
+      tellRow(stage, { isr: all, leader: 2 + (i % 2), leaderEpoch: i, partitionEpoch: i });
+    }
+    expect(stage.violations).toEqual(expected);
+  });
+
+  test.each([
+    ["delete", 0, 1, []],
+    ["keep", 0, 1, one],
+    ["delete", Infinity, 1, one],
+    ["delete", 0, 2, one],
+  ])(
+    "pressure-spares: a topic says %s, %d bytes are free, its start goes to %d",
+    async (says, free, start, expected) => {
+      const stage = filling(pressureSpares, { "kontiki.retention.under.pressure": says });
+      leaveFree(stage, 1, free);
+      await pass(stage, 6_000);
+      const led = { epoch: 0, highWatermark: 1, isr: all };
+      stage.mark(1, { ...led, start }, led);
+      expect(stage.violations).toEqual(expected);
+    },
+  );
+
+  test.each([
+    [true, []],
+    [false, one],
+  ])("empty-disk-follows: it leads after its disk was replaced; it has caught up: %s", (caughtUp, expected) => {
+    const stage = filling(emptyDiskFollows);
+    stage.probes.logs.lose(2, "/data");
+    if (!caughtUp) stage.truncate(2, `${stage.folder(2)}/00000000000000000000.log`, 0);
+    stage.mark(2, { epoch: 1, highWatermark: 0, isr: [2] });
+    expect(stage.violations).toEqual(expected);
+  });
+
+  test("fsync-failure-is-final: a broker with several folders goes on, but not in the one that has failed", () => {
+    const stage = new Stage(fsyncFailureIsFinal, 3, { "log.dirs": "/data,/disk2" });
+    for (const [node, path] of [
+      [1, "/disk2/x"],
+      [2, "/data/x"],
+    ] as const) {
+      const life = new Life(stage.sim.scheduler.thread(`n${node}/node-1/broker`), () => undefined);
+      stage.probes.onSyncFailed.emit({ node, life, path });
+    }
+    stage.sim.scheduler.count++;
+    stage.append(1, [{ offset: 0 }]);
+    stage.event();
+    expect(stage.violations).toEqual([]);
+    stage.append(2, [{ offset: 0 }]);
+    expect(stage.violations).toEqual(one);
+  });
+});

@@ -1,0 +1,190 @@
+import { expect, test } from "vitest";
+import { TransactionLogValue } from "../../../../src/protocol/wire/internal/transaction-log.js";
+import { encodeVersioned } from "../../../../src/protocol/wire/internal/prefix.js";
+import { buildBatch, type BatchOptions, type NewRecord } from "../../../../src/protocol/records/builder.js";
+import { buildMarker } from "../../../../src/protocol/records/control.js";
+import { stampBase } from "../../../../src/protocol/records/batch.js";
+import { compaction } from "../../../../src/testing/simulator/invariants/compaction.js";
+import { markersDecided } from "../../../../src/testing/simulator/invariants/markers-decided.js";
+import { stableDecided } from "../../../../src/testing/simulator/invariants/stable-decided.js";
+import { id, Stage, TOPIC } from "./staging.js";
+
+const PRODUCER = { id: 7n, epoch: 3 };
+const COMMITS = 2;
+const ABORTS = 3;
+
+/** One partition's log on one node, which grows by whole batches. */
+class Log {
+  readonly #path: string;
+  #size = 0;
+  #next = 0;
+
+  constructor(
+    readonly stage: Stage,
+    readonly node: number,
+    readonly topic = "t",
+    readonly epoch = 0,
+  ) {
+    const folder = `/data/${topic}-0`;
+    if (topic === "t") stage.folder(node);
+    else {
+      stage.run.cluster.node(node).machine.disk.tree.makeDirectory(folder);
+      stage.file(node, `${folder}/partition.metadata`, Buffer.from(`version: 0\ntopic_id: ${id(78)}`));
+      stage.file(node, `${folder}/00000000000000000000.log`, new Uint8Array(0));
+    }
+    this.#path = `${folder}/00000000000000000000.log`;
+  }
+
+  add(batch: Uint8Array, count = 1): void {
+    stampBase(batch, 0, { offset: this.#next, epoch: this.epoch });
+    this.stage.write(this.node, this.#path, this.#size, batch);
+    this.stage.sync(this.node, this.#path);
+    this.#size += batch.length;
+    this.#next += count;
+  }
+
+  commit(): void {
+    const replica = this.stage.probes.logs.replica(this.node, this.topic, 0);
+    if (replica === null) throw new Error("there is no such replica");
+    this.stage.probes.logs.marked(replica, this.#next);
+  }
+
+  /** Compaction leaves these batches of the segment. */
+  compact(...batches: readonly Uint8Array[]): void {
+    this.stage.file(this.node, `${this.#path}.cleaned`, Buffer.concat(batches));
+    this.stage.rename(this.node, `${this.#path}.cleaned`, `${this.#path}.swap`);
+  }
+}
+
+const data = (sequence: number) =>
+  buildBatch([{ key: null, value: Buffer.from("v"), timestamp: 1 }], {
+    transactional: true,
+    producer: { ...PRODUCER, sequence },
+  });
+const marker = (commit: boolean) =>
+  buildMarker({ producerId: PRODUCER.id, producerEpoch: PRODUCER.epoch, commit, coordinatorEpoch: 0 }, 1);
+const decision = (transactionStatus: number) =>
+  buildBatch([
+    {
+      key: Buffer.from("x"),
+      timestamp: 1,
+      value: encodeVersioned(TransactionLogValue, 1, {
+        producerId: PRODUCER.id,
+        producerEpoch: PRODUCER.epoch,
+        transactionTimeoutMs: 1_000,
+        transactionStatus,
+        transactionPartitions: [],
+        transactionLastUpdateTimestampMs: 1n,
+        transactionStartTimestampMs: 1n,
+        clientTransactionVersion: 1,
+      }),
+    },
+  ]);
+
+test("markers-decided: nothing was decided, or something else, or about an earlier transaction", () => {
+  const play = (decided: number | null, ...ends: readonly boolean[]) => {
+    const stage = new Stage(markersDecided);
+    const [log, state] = [new Log(stage, 1), new Log(stage, 2, "__transaction_state")];
+    if (decided !== null) state.add(decision(decided));
+    state.commit();
+    for (const [i, commit] of ends.entries()) {
+      log.add(data(i));
+      log.add(marker(commit));
+      stage.event();
+    }
+    return stage.violations;
+  };
+  expect(play(COMMITS, true)).toEqual([]);
+  expect(play(ABORTS, false)).toEqual([]);
+  expect(play(null, true)[0]).toContain("has not decided");
+  expect(play(ABORTS, true)[0]).toContain("decided to abort it");
+  expect(play(COMMITS, true, true)[0]).toContain("an earlier transaction");
+});
+
+test("markers-decided: a disk that hung writes an earlier leader's marker, whose producer has gone on elsewhere", () => {
+  const play = (...decided: readonly number[]) => {
+    const stage = new Stage(markersDecided);
+    const [hung, led, state] = [new Log(stage, 1), new Log(stage, 3, "t", 1), new Log(stage, 2, "__transaction_state")];
+    for (const one of decided) {
+      state.add(decision(one));
+      state.commit();
+      led.add(data(0));
+      led.add(marker(one === COMMITS));
+      stage.event();
+    }
+    hung.add(marker(true));
+    stage.event();
+    return stage.violations;
+  };
+  expect(play(COMMITS, ABORTS)).toEqual([]);
+  expect(play(ABORTS)[0]).toContain("decided to abort it");
+});
+
+test("markers-decided: a decision that was lost with its coordinator does not count for the next one", () => {
+  const play = (isLost: boolean) => {
+    const stage = new Stage(markersDecided);
+    const [log, state] = [new Log(stage, 1), new Log(stage, 2, "__transaction_state")];
+    state.add(decision(COMMITS));
+    state.commit();
+    log.add(data(0));
+    log.add(marker(true));
+    stage.event();
+    state.add(decision(ABORTS));
+    if (isLost) new Log(stage, 3, "__transaction_state", 1).add(marker(true)); // a later leader has written
+    log.add(marker(true));
+    stage.event();
+    return stage.violations;
+  };
+  expect(play(true)).toEqual([]);
+  expect(play(false)[0]).toContain("decided to abort it");
+});
+
+test("stable-decided: a last stable offset is told from beyond an open transaction", () => {
+  const stage = new Stage(stableDecided);
+  stage.run.cluster.start();
+  const log = new Log(stage, 1);
+  const tell = (lastStable: number) => {
+    stage.probes.clients.onStable.emit({
+      node: 1,
+      topic: "",
+      topicId: TOPIC,
+      partition: 0,
+      lastStable,
+      highWatermark: lastStable,
+    });
+    stage.event();
+  };
+  log.add(data(0));
+  log.commit();
+  tell(0);
+  log.add(marker(true));
+  tell(0);
+  expect(stage.violations).toEqual([]);
+});
+
+test("compaction: the last value of a key goes, a record changes, or an open transaction loses one", () => {
+  const record = (key: string, value: string | null): NewRecord => ({
+    key: Buffer.from(key),
+    value: value === null ? null : Buffer.from(value),
+    timestamp: 1,
+  });
+  const batch = (offset: number, one: NewRecord, options: BatchOptions = {}) =>
+    buildBatch([one], { ...options, baseOffset: offset, leaderEpoch: 0 });
+  const play = (left: readonly Uint8Array[], options: BatchOptions = {}) => {
+    const stage = new Stage(compaction);
+    const log = new Log(stage, 1, "__table");
+    log.add(batch(0, record("a", "1")));
+    log.add(batch(1, record("b", "1"), options));
+    log.add(batch(2, record("a", "2")));
+    log.commit();
+    log.compact(...left);
+    return stage.violations;
+  };
+  const [a, b] = [batch(2, record("a", "2")), batch(1, record("b", "1"))];
+  expect(play([b, a])).toEqual([]);
+  expect(play([a])[0]).toContain("the last value of its key");
+  expect(play([b, batch(2, record("a", "3"))])[0]).toContain("changes the record at 2");
+  expect(play([a], { transactional: true, producer: { ...PRODUCER, sequence: 0 } })[0]).toContain(
+    "of an open transaction",
+  );
+});

@@ -1,0 +1,75 @@
+/** Plans that failed once, played with the real clients and all invariants. Each is red when its fix is reverted. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { PARTS } from "../../../src/testing/simulator/parts.js";
+import type { Plan } from "../../../src/testing/simulator/plan/plan.js";
+import { runPlan } from "../../../src/testing/simulator/run-plan.js";
+
+const kept = (name: string) => JSON.parse(readFileSync(join(__dirname, "plans", `${name}.json`), "utf8")) as Plan;
+
+test("segments of one log leave the disk oldest first, also when a removal is slow and the next one begins", async () => {
+  const plan = kept("segments-removed-out-of-order");
+  const short: Plan = {
+    ...plan,
+    phases: { ...plan.phases, faultsMs: 25_000 },
+    faults: plan.faults.filter((fault) => fault.atMs < 25_000),
+  };
+  expect((await runPlan(short, PARTS)).violations).toEqual([]);
+}, 180_000); // its followers fetch 2 KiB at a time, which takes 20 s of a processor
+
+test.each([
+  [
+    "a replica that begins anew comes back into the ISR also where the log's start lies within a batch",
+    "start-within-a-batch",
+  ],
+  ["a node whose disk fails a sync while its broker starts says nothing more", "sync-fails-while-starting"],
+  [
+    "a replica that begins anew holds nothing of what was there before, though old segments waited for their removal",
+    "begun-anew-behind-old-segments",
+  ],
+  [
+    "a batch that a disk has changed is served to nobody, and is fetched again from another replica",
+    "damaged-batch-served",
+  ],
+  ["a follower whose log of the quorum is cut where one of its files begins goes on", "cut-where-a-file-begins"],
+  ["a log whose creation was interrupted keeps its topic id through a later power loss", "topic-id-never-synced"],
+  ["a cluster that has lost its name servers, and then a node, elects and follows as before", "no-name-servers"],
+  ["producers go on once clocks that were hours late are right again", "clocks-hours-late"],
+  [
+    "a voter whose sync has failed does not take the page cache for its disk when it starts again",
+    "quorum-log-after-a-failed-sync",
+  ],
+  [
+    "records that were deleted do not come back with a leader that was down meanwhile",
+    "deleted-back-with-the-next-leader",
+  ],
+  ["a batch that waited at a deposed leader may be too old for the next one", "a-batch-waits-at-a-deposed-leader"],
+  [
+    "a replica that was away while records were deleted comes back into the ISR without them",
+    "back-with-deleted-records",
+  ],
+  ["a leader that begins another reign acknowledges only what it has written", "acknowledged-between-two-reigns"],
+  ["a node starts although its interrupted move goes to a disk that is full", "resumed-move-on-a-full-disk"],
+  ["a segment that is being removed is not taken for the end of its log", "removed-segment-still-durable"],
+  ["a disk that hangs while nobody asks anything of it costs no place in the ISR", "a-disk-hangs-and-nobody-asks"],
+  ["an old copy of a log on a disk that works again is not taken for the replica", "old-copy-on-a-disk-that-returns"],
+  ["a broker gets ready although it cannot dial the node that leads the quorum", "leader-refuses-one-voter"],
+  ["others lead for a killed broker while its node's next process is heard as a voter", "voter-heard-broker-dead"],
+  ["a marker is written for a committed decision in the very turn in which its node halts", "marker-as-the-node-halts"],
+])("%s", async (_, name) => {
+  expect((await runPlan(kept(name), PARTS)).violations).toEqual([]);
+});
+
+test("a disk that is lost during a power loss of the others is replaced, unless it has the last complete copy", async () => {
+  const plan = kept("disk-lost-during-a-power-loss");
+  expect((await runPlan(plan, PARTS)).violations).toEqual([]);
+
+  const topics = plan.topics.map((topic) => ({
+    ...topic,
+    configs: { ...topic.configs, "kontiki.acks.durable": "false" },
+  }));
+  const { violations, lines } = await runPlan({ ...plan, topics }, PARTS, { text: true });
+  expect(violations).toMatchObject([{ rule: "healed-liveness" }]);
+  expect(lines.join("\n")).toMatch(/the operator is refused: .* has the last complete copy of kept-/);
+});

@@ -1,0 +1,109 @@
+/** A drawn plan, run whole: the same seed gives the same run whatever ran before it and whether lines are kept, and kills alone hurt nothing. */
+import { describe, expect, test } from "vitest";
+import { drawPlan } from "../../../src/testing/simulator/plan/draw.js";
+import { PARTS } from "../../../src/testing/simulator/parts.js";
+import type { FaultPlan } from "../../../src/testing/simulator/plan/plan.js";
+import { runPlan } from "../../../src/testing/simulator/run-plan.js";
+import type { RunResult } from "../../../src/testing/simulator/run.js";
+
+const LONG_MS = 120_000;
+const plan = (seed: string, faults: readonly string[] = ["kill"]) =>
+  drawPlan(seed, { nodes: 3, faults, faultsMs: 8_000 });
+const facts = ({ traceHash, diskHash, events, violations, bites }: RunResult) => ({
+  traceHash,
+  diskHash,
+  events,
+  violations,
+  bites,
+});
+
+describe("a run", () => {
+  test(
+    "of one plan is the same alone, after another one, and with lines for people",
+    async () => {
+      const alone = await runPlan(plan("d1"), PARTS);
+      const other = await runPlan(plan("d2", ["isolate", "kill"]), PARTS);
+      const after = await runPlan(plan("d1"), PARTS);
+      const told = await runPlan(plan("d1"), PARTS, { text: true });
+      expect(facts(after)).toEqual(facts(alone));
+      expect(facts(told)).toEqual(facts(alone));
+      expect(other.traceHash).not.toBe(alone.traceHash);
+    },
+    LONG_MS,
+  );
+
+  test(
+    "under kills takes effect, acknowledges records, and breaks nothing",
+    async () => {
+      const result = await runPlan(plan("k1"), PARTS);
+      expect(result.violations).toEqual([]);
+      expect(result.bites["kill"] ?? 0).toBeGreaterThan(0);
+      expect(result.acknowledged.all + result.acknowledged.leader).toBeGreaterThan(0);
+    },
+    LONG_MS,
+  );
+});
+
+test(
+  "a core of which one was cut off and the other has just started again takes writes without the third",
+  async () => {
+    const result = await runPlan(
+      {
+        ...plan("outside"),
+        settings: { "offsets.topic.num.partitions": "1" },
+        phases: { faultsMs: 12_000, coreMs: 45_000, healedMs: 40_000 },
+        core: [1, 2],
+        topics: [{ name: "t", partitions: 1, replicas: 3, configs: {} }],
+        clients: [
+          {
+            kind: "producer",
+            name: "p",
+            topic: "t",
+            acks: -1,
+            idempotent: true,
+            codec: "none",
+            recordsPerBatch: 5,
+            recordBytes: 50,
+            everyMs: 50,
+            inFlight: 1,
+            requestTimeoutMs: 3_000,
+          },
+        ],
+        faults: [
+          { kind: "isolate", atMs: 3_000, forMs: 60_000, nodes: [1], with: { state: "black-hole", clients: true } },
+          { kind: "one-sync-fails", atMs: 11_700, forMs: 300, nodes: [2], with: {} }, // it is back when the core is alone
+        ],
+      },
+      PARTS,
+    );
+    expect(result.violations).toEqual([]);
+    expect(result.bites).toEqual({ isolate: 1, "one-sync-fails": 1 });
+  },
+  LONG_MS,
+);
+
+test(
+  "disks that lie about their syncs lose what was acknowledged, and clients alone see it",
+  async () => {
+    const nodes = [1, 2, 3];
+    const lies: FaultPlan = { kind: "lying-disk", atMs: 5_000, forMs: 14_000, nodes, with: {} };
+    const darkness: FaultPlan = { kind: "power-loss", atMs: 15_000, forMs: 1_000, nodes, with: { apartMs: 0 } };
+    const play = async (faults: readonly FaultPlan[]) =>
+      (
+        await runPlan(
+          { ...drawPlan("lie-2", { nodes: 3, faults: "none", faultsMs: 20_000 }), faults },
+          { ...PARTS, invariants: () => [] },
+        )
+      ).violations;
+    expect(await play([darkness])).toEqual([]);
+    const [loss] = await play([lies, darkness]);
+    expect(["lost-write", "visible-then-gone", "end-goes-back", "sequence-forgotten"]).toContain(loss?.rule); // whoever comes first
+  },
+  LONG_MS,
+);
+
+test("a plan is data: drawn twice it is equal, and it survives JSON", () => {
+  const drawn = plan("p1", ["kill", "power-loss"]);
+  expect(plan("p1", ["kill", "power-loss"])).toEqual(drawn);
+  expect(JSON.parse(JSON.stringify(drawn))).toEqual(drawn);
+});

@@ -1,0 +1,64 @@
+/** What a scenario looks at: the committed metadata, each node's replica of the topic "t", and the bytes on its disk. */
+import type { NodeId } from "../../../../../src/platform/base/ids.js";
+import { DATA } from "../../../../../src/testing/simulator/cluster/node.js";
+import { controllerAmong, controllerViews } from "../../../../../src/testing/simulator/controllers.js";
+import type { ReplicaInspection } from "../../../../../src/broker/replication/replicas.js";
+import type { MetadataImage, PartitionImage } from "../../../../../src/controller/metadata/image.js";
+import type { QuorumInspection } from "../../../../../src/controller/raft/quorum.js";
+import { valuesIn } from "./records.js";
+import { type Stage, TOPIC } from "./stage.js";
+
+export function sight({ cluster, probes }: Stage) {
+  const ids = cluster.nodes.map((node) => node.id);
+  /** Batches that nodes took out of the end of their logs, by node. */
+  const cuts = new Map<number, number[]>();
+  probes.logs.onCut.on(({ replica, facts }) => {
+    if (replica.facts.topic === TOPIC)
+      cuts.set(replica.node, [...(cuts.get(replica.node) ?? []), ...facts.map((fact) => fact.base)]);
+  });
+
+  /** The partition as the quorum has committed it. */
+  const partition = (): PartitionImage => {
+    const found = probes.metadata.image.topic(TOPIC)?.partition(0) ?? null;
+    if (found === null) throw new Error("the topic is there");
+    return found;
+  };
+  const controllers = () => controllerViews(cluster, ids);
+  return {
+    partition,
+    leader: (): number | null => partition().leader,
+    isr: (): readonly number[] => partition().isr,
+    elr: (): readonly number[] => partition().elr,
+    /** The active controller: who leads the quorum in the newest term, or whom ZooKeeper has elected. */
+    controller: (): number | null => controllerAmong(cluster, ids)?.id ?? null,
+    /** What a node says of the quorum; null while it does not run. */
+    quorum: (id: number): QuorumInspection | null => controllers().find((one) => one.id === id)?.quorum ?? null,
+    /** The metadata that a controller has applied. */
+    image: (id: number): MetadataImage | null => controllers().find((one) => one.id === id)?.image ?? null,
+    /** Registered, unfenced, and up to date with the metadata. */
+    isServing: (id: number): boolean => cluster.node(id).isUp && cluster.node(id).current?.broker?.isReady() === true,
+    isFenced: (id: number): boolean => probes.metadata.image.broker(id as NodeId)?.fenced ?? true,
+    /** What a broker says of its replica; null while it has none. */
+    replica(id: number): ReplicaInspection | null {
+      const node = cluster.node(id);
+      if (!node.isUp) return null;
+      return node.current?.broker?.inspect().replicas.partitions.find(({ topic }) => topic === TOPIC) ?? null;
+    },
+    /** Offsets of batches that a node has truncated. */
+    truncated: (id: number): readonly number[] => cuts.get(id) ?? [],
+    /** The values in a node's log, with those that its process holds back. */
+    log(id: number): readonly string[] {
+      const folder = cluster
+        .node(id)
+        .machine.disk.tree.find(probes.logs.replica(id, TOPIC, 0)?.folder ?? `${DATA}/${TOPIC}-0`);
+      if (folder?.kind !== "directory") return [];
+      const values: string[] = [];
+      for (const name of [...folder.entries.keys()].sort()) {
+        const file = folder.entries.get(name);
+        if (file?.kind !== "file" || !name.endsWith(".log")) continue;
+        values.push(...valuesIn(file.peek()).values);
+      }
+      return values;
+    },
+  };
+}

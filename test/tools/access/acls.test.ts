@@ -1,0 +1,63 @@
+/** `kontiki acls` against a cluster that has an authorizer. */
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { startCluster, type Cluster } from "../../../src/node/cluster.js";
+import { addAcls, deleteAcls, listAcls } from "../../../src/tools/access/acls.js";
+import { filtersOf, rulesOf, type RuleWords } from "../../../src/tools/access/rules.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { withClient } from "../../broker/server/client.js";
+
+let cluster: Cluster;
+beforeAll(async () => {
+  cluster = await startCluster({
+    nodes: 1,
+    settings: {
+      "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+      "super.users": "User:ANONYMOUS",
+    },
+  });
+});
+afterAll(() => cluster.close());
+const run = <T>(command: (client: KafkaClient) => Promise<T>) => withClient(cluster, command);
+
+const add = (words: RuleWords) => run((client) => addAcls(client, rulesOf(words)));
+const list = (words: RuleWords) => run((client) => listAcls(client, filtersOf(words, "match")));
+const remove = (words: RuleWords, yes: boolean, asked: string[] = []) =>
+  run((client) => deleteAcls(client, filtersOf(words, "literal"), (text) => Promise.resolve((asked.push(text), yes))));
+
+test("ACLs are added, found by what they concern, and deleted as they were added", async () => {
+  expect((await list({})).text).toBe("no ACLs");
+  await add({ allow: ["alice"], operation: ["read"], topic: ["orders"] });
+  await add({ allow: ["shop"], producer: true, topic: ["ord"], prefixed: true });
+  await add({ allow: ["till"], consumer: true, topic: ["orders"], group: ["tills"] });
+  await add({ deny: ["*"], operation: ["all"], cluster: true, host: ["10.0.0.7"] });
+
+  expect((await list({})).text.split("\n")).toEqual([
+    "PRINCIPAL   PERMISSION  OPERATIONS               RESOURCE                        HOST",
+    "User:*      deny        all                      cluster                         10.0.0.7",
+    "User:till   allow       read                     group tills                     *",
+    "User:shop   allow       create, describe, write  all topics that begin with ord  *",
+    "User:alice  allow       read                     topic orders                    *",
+    "User:till   allow       describe, read           topic orders                    *",
+  ]);
+  expect((await list({ topic: ["orders"], operation: ["write"] })).data).toEqual([
+    {
+      type: "topic",
+      pattern: "prefixed",
+      name: "ord",
+      permission: "allow",
+      operation: "write",
+      host: "*",
+      principal: "User:shop",
+    },
+  ]);
+  expect((await list({ topic: ["ord"], prefixed: true })).data).toHaveLength(3);
+
+  const asked: string[] = [];
+  await expect(remove({ principal: ["till"] }, false, asked)).rejects.toThrow("nothing was deleted");
+  expect(asked).toEqual([expect.stringMatching(/User:till.*\n\nThese 3 ACLs are going to be deleted\.$/s)]);
+  expect((await list({ principal: ["till"] })).data).toHaveLength(3);
+  expect((await remove({ principal: ["till"] }, true)).data).toHaveLength(3);
+  expect((await remove({ allow: ["alice"], operation: ["read"], topic: ["orders"] }, false)).data).toHaveLength(1); // one is not asked about
+  await expect(remove({ topic: ["ord"] }, true)).rejects.toThrow("no ACL matches"); // it was added as a beginning
+  expect((await list({})).data).toHaveLength(4);
+});

@@ -1,0 +1,206 @@
+/** `kontiki apply` and `export` against test clusters, by real sockets. */
+import { Kafka, logLevel, Partitioners } from "kafkajs";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { applyFile, type ApplyOptions } from "../../../src/tools/apply/apply.js";
+import { exportCluster } from "../../../src/tools/apply/export.js";
+import { summaryOf } from "../../../src/cli/runs/apply.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { addresses } from "../../../src/cli/options.js";
+import { loadClusterFile } from "../../../src/tools/cluster-file/load.js";
+import { startTestCluster, type TestCluster } from "../../../src/testing.js";
+import { clientWorld } from "../../broker/server/client.js";
+import { SAMPLE } from "../cluster-file/sample.js";
+
+const world = clientWorld();
+let kafka: TestCluster;
+let login: readonly [user: string, password: string] | null = null;
+afterEach(() => kafka.reset());
+afterAll(() => world.halt("done"));
+
+async function connected<T>(run: (client: KafkaClient) => Promise<T>, as = login): Promise<T> {
+  const { network, clock, random } = world;
+  const sasl = as && ({ mechanism: "SCRAM-SHA-512", user: as[0], password: as[1] } as const);
+  const reach = { network, clock, random, security: { file: "test", tls: null, sasl } };
+  const client = await KafkaClient.connect(reach, addresses(kafka.bootstrapServers), 10_000);
+  return run(client).finally(() => client.close());
+}
+
+function apply(text: string, options: ApplyOptions = {}, as = login) {
+  const loaded = loadClusterFile("cluster.yaml", { bytes: Buffer.from(text) });
+  expect(loaded.problems).toEqual([]);
+  return connected((client) => applyFile(client, loaded, options), as);
+}
+
+const exported = async () => (await connected((client) => exportCluster(client, () => undefined))).text;
+const refused = (...problems: readonly (readonly [line: number | null, message: RegExp])[]) => ({
+  outcome: "refused",
+  problems: problems.map(([line, message]) => ({ line, message: expect.stringMatching(message) as string })),
+});
+
+describe("with logins and ACLs", () => {
+  const file = (password = "first") => SAMPLE.replace("passwordFrom: {file: shop.password}", `password: ${password}`);
+  beforeAll(async () => {
+    login = ["admin", "secret"];
+    kafka = await startTestCluster({
+      nodes: 3,
+      users: { admin: "secret", guest: "secret" },
+      settings: {
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users": "User:admin",
+      },
+    });
+  });
+  afterAll(() => kafka.close());
+
+  test("a dry run changes nothing, the first run all, the second nothing, and neither does the export", async () => {
+    const before = await exported();
+    expect(await apply(file(), { dryRun: true })).toMatchObject({ outcome: "planned", changes: { length: 11 } });
+    expect(await exported()).toBe(before);
+    const report = await apply(file());
+    expect(report).toMatchObject({ outcome: "applied", notes: [] });
+    expect(JSON.stringify(report)).not.toContain("first");
+    expect(await apply(file())).toEqual({ outcome: "unchanged", changes: [], problems: [], notes: [] });
+    expect(await kafka.partitions("orders")).toHaveLength(12);
+    expect(await kafka.settings("prices")).toMatchObject({ "cleanup.policy": "compact", "retention.ms": "259200000" });
+    const text = await exported();
+    expect(text).toContain("orders: {partitions: 12, replicas: 3, config: {retention.ms: 7d}}");
+    expect(text).toContain("- {allow: shop, group: shop-*, operations: [read]}");
+    expect(text).toContain("- {user: shop, producer_byte_rate: 10MiB}");
+    expect(await apply(text, { deleteTopics: true })).toMatchObject({ outcome: "unchanged" });
+  });
+
+  test("another password is noticed, and replaces the old one", async () => {
+    await apply(file());
+    expect((await apply(file("second"))).changes).toMatchObject([{ kind: "set-password", status: "done" }]);
+    await connected((client) => client.metadata([]), ["shop", "second"]);
+    await expect(connected((client) => client.metadata([]), ["shop", "first"])).rejects.toThrow(/refuses user shop/);
+  });
+
+  test("a user who may only create topics can apply topics, and nothing of a file with more", async () => {
+    await apply(
+      "acls: [{allow: guest, topic: '*', operations: [create, describe]}, {allow: guest, cluster: true, operations: describe}]",
+    );
+    const guest = ["guest", "secret"] as const;
+    expect(await apply("topics: [a]\nusers: {b: {password: x}}", {}, guest)).toMatchObject(
+      refused([2, /--operation alter/]),
+    );
+    expect(await apply("topics: [a]", {}, guest)).toMatchObject({ outcome: "applied" });
+  });
+});
+
+describe("without logins", () => {
+  beforeAll(async () => {
+    login = null;
+    kafka = await startTestCluster({ nodes: 3, topics: { old: { partitions: 2, replicas: 1 }, _schemas: {} } });
+  });
+  afterAll(() => kafka.close());
+
+  async function produce(ageMs: number): Promise<void> {
+    const client = new Kafka({ brokers: [...kafka.bootstrap], logLevel: logLevel.NOTHING });
+    const producer = client.producer({ createPartitioner: Partitioners.DefaultPartitioner });
+    await producer.connect();
+    const timestamp = String(Date.now() - ageMs);
+    await producer.send({ topic: "old", messages: [{ key: "k", value: "v".repeat(2_000), partition: 1, timestamp }] });
+    await producer.disconnect();
+  }
+
+  test("one entry that the cluster refuses stops all, and each is named with its line", async () => {
+    const before = await exported();
+    const text =
+      "topics:\n  good: {}\n  bad: {config: {segment.bytes: 1}}\n  wide: {replicas: 4}\n  old: {partitions: 1}\nacls: [{allow: a, produce: b}]\nsettings: {num.partitions: 2}";
+    const report = await apply(text);
+    expect({ ...report, problems: [...report.problems].sort((a, b) => Number(a.line) - Number(b.line)) }).toMatchObject(
+      refused(
+        [3, /segment\.bytes/],
+        [4, /4 replicas need as many brokers/],
+        [5, /would lose/],
+        [6, /no authorizer/],
+        [7, /num\.partitions/],
+      ),
+    );
+    expect(await exported()).toBe(before);
+  });
+
+  test.each([
+    ["topics: {old: {config: {retention.ms: 1h}}}", /older than 60 min: up to 1;/],
+    ["settings: {log.retention.hours: 1}", /topic old: log\.retention\.ms: 1h deletes/],
+    ["topics: {old: {config: {retention.bytes: 1KiB}}}", /a partition holds 2/],
+    ["topics: {old: {config: {cleanup.policy: compact}}}", /only the last record/],
+  ])("%s needs --delete-records where there are such records", async (text, said) => {
+    expect(await apply(text, { dryRun: true })).toMatchObject({ outcome: "planned" });
+    await produce(7_200_000);
+    expect(await apply(text)).toMatchObject(refused([1, said]));
+    expect(await apply(text, { deleteRecords: true })).toMatchObject({ outcome: "applied" });
+  });
+
+  test("a shorter retention that deletes nothing yet needs no word, unless a leader is down", async () => {
+    await produce(7_200_000);
+    const text = "topics: {old: {config: {retention.ms: 3h, retention.bytes: 1MiB}}}";
+    expect(await apply(text, { dryRun: true })).toMatchObject({ outcome: "planned" });
+    await kafka.broker((await kafka.partitions("old"))[1]?.leader ?? 0).stop();
+    expect(await apply(text, { dryRun: true })).toMatchObject(refused([1, /may delete/], [1, /may delete/]));
+  });
+
+  test("topics are deleted only with the option and a yes to their list", async () => {
+    const asked: string[] = [];
+    const answer = (yes: boolean) => ({
+      deleteTopics: true,
+      ask: (text: string) => (asked.push(text), Promise.resolve(yes)),
+    });
+    expect(await apply("topics: [a]", answer(false))).toMatchObject(refused([null, /not confirmed/]));
+    expect(asked).toEqual([
+      "Not in cluster.yaml, and going to be deleted with all records:\nTOPIC  PARTITIONS  RECORDS\nold             2        0",
+    ]);
+    expect(await exported()).not.toContain(" a:");
+    await apply("topics: [a]");
+    expect(await exported()).toContain("old:");
+    await apply("topics: [a]", answer(true));
+    expect((await exported()).match(/\w+(?=: {partitions)/g)).toEqual(["_schemas", "a"]);
+  });
+
+  test("more replicas are a move, of new partitions too, and the records stay", async () => {
+    await produce(0);
+    const text = "topics: {old: {partitions: 3, replicas: 3}}";
+    expect(await apply(text)).toMatchObject({ outcome: "applied", notes: [] });
+    expect((await kafka.partitions("old")).map(({ isr }) => isr.length)).toEqual([3, 3, 3]);
+    expect(await kafka.records("old")).toHaveLength(1);
+    expect(await apply(text)).toMatchObject({ outcome: "unchanged" });
+  });
+
+  test("a failure on the way says what is done, what may be, and what is not; the next run does the rest", async () => {
+    const text = "topics:\n  a: {}\nusers: {b: {password: x}}";
+    kafka.fail({ api: "AlterUserScramCredentials", close: true, times: 1 });
+    const report = await apply(text, { deleteTopics: true, ask: () => Promise.resolve(true) });
+    expect(report.changes.map(({ name, status }) => `${name} ${status}`)).toEqual([
+      "a done",
+      "old skipped",
+      "b unknown",
+    ]);
+    expect(summaryOf("cluster.yaml", report)).toMatch(/^1 of 3 changes made[^]*skipped +DELETE +topic old/);
+    expect((await apply(text)).changes).toMatchObject([{ kind: "create-user", status: "done" }]);
+  });
+
+  test("a password that cannot be compared is named, and set only on request", async () => {
+    const text = "users: {b: {password: x}}";
+    await apply(text);
+    expect(await apply(text)).toMatchObject({
+      outcome: "unchanged",
+      notes: [expect.stringMatching(/of b was not compared/)],
+    });
+    expect(await apply(text, { setPasswords: true })).toMatchObject({ outcome: "applied" });
+  });
+
+  test("a request that has changed nothing is sent again", async () => {
+    kafka.fail({ api: "CreateTopics", error: "REQUEST_TIMED_OUT", times: 1 });
+    kafka.fail({ api: "CreateTopics", error: "NOT_CONTROLLER", times: 1 });
+    expect(await apply("topics: [a]")).toMatchObject({ outcome: "applied" });
+  });
+
+  test("before an upgrade, replicas are held against the brokers to come, and ACLs need no authorizer yet", async () => {
+    const text = "topics: {a: {replicas: 4}, old: {replicas: 4}}\nacls: [{allow: a, produce: b}]";
+    expect(await apply(text, { dryRun: true, plannedBrokers: 4 })).toMatchObject({ outcome: "planned" });
+    expect(await apply("topics: {a: {replicas: 3}}", { dryRun: true, plannedBrokers: 2 })).toMatchObject(
+      refused([1, /there will be 2/]),
+    );
+  });
+});

@@ -1,0 +1,81 @@
+/** A topic that was deleted before the newest backup: what a restore advises, and what a prune says of its last backup. */
+import { expect, test } from "vitest";
+import { prune } from "../../../src/tools/backup/prune.js";
+import { clientWorld } from "../../broker/server/client.js";
+import { client, cluster, connected, producerOf, valuesOf } from "../../testing/kit/stage.js";
+import { commandsIn, follow } from "./restore-stage.js";
+import { messageOf } from "./shell.js";
+import { backedUp, emptyCluster, restored, stage } from "./stage.js";
+
+const world = clientWorld();
+
+async function afterDeletion() {
+  const { source, store, send } = await stage({ topics: { logs: {}, orders: {} } });
+  await send(["a", "b"]);
+  await send(["line"], { topic: "logs" });
+  const { id } = (await backedUp(source, store)).data;
+  const admin = await connected(client(source).admin());
+  await admin.deleteTopics({ topics: ["orders"] });
+  const makeAnew = async () => {
+    await admin.createTopics({ topics: [{ topic: "orders", numPartitions: 1 }] });
+    await (await producerOf(client(source))).send(["new"]);
+  };
+  return { source, store, id, makeAnew };
+}
+
+test("for a topic that was made anew, the advice names the backup of the deleted one", async () => {
+  const { source, store, id, makeAnew } = await afterDeletion();
+  await makeAnew();
+  await backedUp(source, store);
+  const refusal = (topics: string[] | null) => messageOf(restored(source, store, { topics }));
+  const message = await refusal(["orders"]);
+  expect(commandsIn(message).map((one) => one.includes(`--backup ${id}`))).toEqual([true, false, true]);
+  expect(commandsIn(await refusal(null))[0]).toBe(commandsIn(message)[0]);
+
+  // A night later the user may as well want the present topic back, so --replace does not lead to the deleted one.
+  await backedUp(source, store);
+  expect(commandsIn(await refusal(["orders"])).map((one) => one.includes(id))).toEqual([true, false, false]);
+
+  await follow(message, source);
+  expect(await valuesOf(source, "orders-restored")).toEqual(["a", "b"]);
+  expect(await follow(message, source, 2)).toContain("would delete orders with 1 record");
+  expect(await valuesOf(source)).toEqual(["new"]);
+});
+
+test.each([1, 2])("a topic that the last %i backups lack is offered first", async (nights) => {
+  const { source, store } = await afterDeletion();
+  for (let i = 0; i < nights; i++) await backedUp(source, store);
+  const message = await messageOf(restored(source, store));
+  expect(commandsIn(message)[0]).toBe(`kontiki restore --from ${store.location} --topic orders`);
+  await follow(message, source);
+  expect([await valuesOf(source), await valuesOf(source, "logs")]).toEqual([["a", "b"], ["line"]]);
+});
+
+test("a topic that was made anew after the newest backup is offered under another name", async () => {
+  const { source, store, id, makeAnew } = await afterDeletion();
+  await backedUp(source, store);
+  await makeAnew();
+  const [first] = commandsIn(await messageOf(restored(source, store)));
+  expect(first).toContain(`--backup ${id} --topic orders --as orders-restored`);
+});
+
+test("a prune names the topic whose last backup it removes, and a restore the other cluster that it falls back on", async () => {
+  const { source, store } = await afterDeletion();
+  await backedUp(source, store);
+  const next = await cluster({ topics: { logs: {}, orders: {} } });
+  await (await producerOf(client(next))).send(["line"], { topic: "logs" });
+  const nightly = async () => (await backedUp(next, store, { allowOtherClusters: true })).data;
+  await nightly();
+  await (await connected(client(next).admin())).deleteTopics({ topics: ["orders"] });
+  await nightly();
+  const { id, clusterId } = await nightly();
+  const dry = await prune(store, world, { keep: 2, spare: id, dryRun: true });
+  expect.soft(dry.text).toContain("no backup would be left of topic orders");
+  const { text, data } = await prune(store, world, { keep: 2, spare: id });
+  expect.soft(text).toContain("no backup is left of topic orders (only of another topic with that name)");
+  expect.soft(data).toMatchObject({ lostTopics: [{ topic: "orders", clusterId }] });
+  expect((await prune(store, world, { keep: 1, spare: id })).text).not.toContain("left of topic");
+
+  const { notes } = (await restored(await emptyCluster(), store, { topics: ["orders"] })).data;
+  expect(notes).toEqual([expect.stringMatching(`is of cluster .* the newest here is of cluster ${clusterId}`)]);
+});

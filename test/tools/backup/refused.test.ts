@@ -1,0 +1,141 @@
+/** Backups of a cluster that does not give everything, and the advice of their messages. */
+import { writeFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { addAcls } from "../../../src/tools/access/acls.js";
+import { adviceFor } from "../../../src/client/cluster/missing-right.js";
+import { rulesOf } from "../../../src/tools/access/rules.js";
+import { usersOf } from "../../../src/tools/access/users.js";
+import { backup } from "../../../src/tools/backup/backup.js";
+import { readCatalog, readManifest } from "../../../src/tools/backup/catalog.js";
+import { listBackups } from "../../../src/tools/backup/list.js";
+import { encodeManifest, manifestKey } from "../../../src/tools/backup/manifest.js";
+import { prune } from "../../../src/tools/backup/prune.js";
+import { commit } from "../../../src/tools/copy/groups.js";
+import { withCoordinator } from "../../../src/tools/groups/coordinator.js";
+import * as own from "../../../src/protocol/wire/internal/backup.js";
+import type { TestCluster } from "../../../src/testing.js";
+import { clientWorld, withClient } from "../../broker/server/client.js";
+import { cluster, valuesOf } from "../../testing/kit/stage.js";
+import { commandIn, messageOf, typed } from "./shell.js";
+import {
+  backedUp,
+  commitAt,
+  emptyCluster,
+  folderStore,
+  logIn,
+  offsetsIn,
+  restored,
+  silentLine,
+  stage,
+} from "./stage.js";
+
+const AUTHORIZER = { "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer" };
+const OPEN = { settings: { ...AUTHORIZER, "allow.everyone.if.no.acl.found": true } };
+const KEY = Buffer.alloc(32, 1).toString("base64");
+const credential = `salt=${KEY},stored_key=${KEY},server_key=${KEY},iterations=4096`;
+const credentials = [{ user: "alice", mechanism: "SCRAM-SHA-256", credential }];
+
+const reserve = (kafka: TestCluster, what: object) =>
+  withClient(kafka, (one) => addAcls(one, rulesOf({ allow: ["somebody-else"], ...what, operation: ["read"] })));
+
+test("without a login the records are saved and pruned, and the last backup with the users stays", async () => {
+  const { source, store, send } = await stage();
+  const { id } = (await backedUp(source, store)).data;
+  const manifest = await readManifest(store, id);
+  await store.put(
+    manifestKey(id),
+    encodeManifest({ ...manifest, cluster: { ...manifest.cluster, users: credentials } }),
+  );
+  await withClient(source, (one) =>
+    one.askOwn(own.ImportCredentialsRequest, own.ImportCredentialsResponse, { credentials }),
+  );
+  await send(["a"]);
+
+  const nightly = `kontiki backup create --to ${store.location} --keep 1`;
+  const refused = await typed(nightly, source);
+  expect(refused).toEqual({ code: 1, said: expect.not.stringContaining("acls add") });
+  const advised = await typed(`${nightly} ${/--if-allowed \w+/.exec(refused.said)?.[0]}`, source);
+  expect(advised).toEqual({ code: 0, said: expect.stringContaining("but: without users: cannot read the users") });
+  await send(["b"]);
+  const again = await typed(nightly, source, { KONTIKI_IF_ALLOWED: "users" });
+  expect(again).toEqual({ code: 0, said: expect.stringContaining("removed 1 backup") });
+  expect((await readCatalog(store)).headers).toMatchObject([{ id }, { without: ["users"] }]);
+  expect((await listBackups(store)).text).toContain("without users (refused)");
+
+  const target = await emptyCluster();
+  const { said } = await typed(`kontiki restore --from ${store.location}`, target);
+  expect(await valuesOf(target)).toEqual(["a", "b"]);
+  expect((await typed(commandIn(said), source)).code).toBe(0); // it names the target itself
+  expect(await withClient(target, (one) => usersOf(one, null))).toMatchObject([{ name: "alice" }]);
+});
+
+test("the group of another team does not end the backup of a topic, and is named", async () => {
+  const { source, store, send } = await stage(OPEN);
+  await send(["a"]);
+  for (const group of ["billing", "payroll"]) await commitAt(source, group, 1);
+  await reserve(source, { group: ["payroll"] });
+  const older = (await backedUp(source, store, { topics: ["orders"] })).data.id;
+  const { text } = await backedUp(source, store, { topics: ["orders"] });
+  expect(text).toContain("but: without the groups that its user may not describe: payroll");
+  expect((await prune(store, clientWorld(), { keep: 1 })).data.backups).toEqual([older]);
+  const target = await emptyCluster();
+  expect((await restored(target, store)).warnings).toContainEqual(expect.stringContaining("describe: payroll"));
+  expect(await offsetsIn(target)).toEqual({ "billing orders-0": 1 });
+
+  await expect(backedUp(source, store)).rejects.toThrow(/--group payroll .*; --if-allowed groups/);
+  expect((await backedUp(source, store, { ifAllowed: ["groups"] })).data.groups).toBe(1);
+  await reserve(source, { topic: ["__consumer_offsets"] });
+  await expect(backedUp(source, store, { topics: ["orders"] })).rejects.toThrow("--without groups");
+  expect((await backedUp(source, store, { ifAllowed: ["groups"] })).data).toMatchObject({
+    groups: 0,
+    topics: [{ offsets: 1 }],
+    refused: [{ part: "groups", text: expect.stringContaining("without groups") }],
+  });
+});
+
+test("each part of the cluster is left out by itself, and only one that may be", async () => {
+  const { source, store } = await stage(OPEN);
+  const rules = rulesOf({ allow: ["*"], cluster: true, operation: ["alter"] });
+  await withClient(source, (one) => addAcls(one, rules));
+  await expect(backedUp(source, store, { ifAllowed: ["users"] })).rejects.toThrow("--if-allowed quotas");
+  const { data } = await backedUp(source, store, { ifAllowed: ["users", "acls", "quotas", "settings"] });
+  expect(data).toMatchObject({ users: null, acls: 1, quotas: null, settings: null });
+  expect(data.refused.map(({ part }) => part)).toEqual(["users", "quotas", "settings"]);
+});
+
+test("the ACLs that refusals name, one after the other, lead to a whole backup", async () => {
+  const settings = { ...AUTHORIZER, "super.users": "User:admin" };
+  const [kafka, store] = [await cluster({ settings, users: { admin: "admin", saver: "saver" } }), await folderStore()];
+  const jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="admin";';
+  const file = `${store.location}/admin.properties`;
+  writeFileSync(file, `security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=${jaas}\n`);
+  const [admin, saver] = [await logIn(kafka, "admin", "admin"), await logIn(kafka, "saver", "saver")];
+  const offsets = [{ topic: "orders", partition: 0, offset: 0, metadata: "" }];
+  await withCoordinator(admin, "night shift", (at) => commit(at, "night shift", offsets));
+  await addAcls(admin, rulesOf({ allow: ["saver"], topic: ["orders"], operation: ["describe"] }));
+  const followed: string[] = [];
+  for (;;) {
+    const refusal = await backup(saver, store, { topics: null }, silentLine()).then(() => null, String);
+    if (refusal === null) break;
+    const command = commandIn(adviceFor("saver", refusal));
+    expect(followed, refusal).not.toContain(command);
+    followed.push(command);
+    expect(await typed(`${command} --command-config ${file}`, kafka), refusal).toMatchObject({ code: 0 });
+  }
+  const [header] = (await readCatalog(store)).headers;
+  expect(await readManifest(store, header?.id ?? "")).toMatchObject({
+    header: { without: [], warnings: [], topics: [{ name: "orders" }] },
+    groups: [{ group: "night shift" }],
+  });
+}, 120_000);
+
+test("the commands that a missing and a damaged backup name work as they stand", async () => {
+  const { source, store, send } = await stage();
+  await send(["a"]);
+  const { id } = (await backedUp(source, store)).data;
+  expect((await typed(commandIn(await messageOf(readManifest(store, "other"))), source)).said).toContain(id);
+  await store.put((await store.list("data/"))[0]?.key ?? "", Buffer.from("damaged"));
+  const verify = `kontiki backup verify --from ${store.location}`;
+  expect((await typed(commandIn((await typed(verify, source)).said), source)).code).toBe(0);
+  expect((await typed(verify, source)).code).toBe(0);
+});

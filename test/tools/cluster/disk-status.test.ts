@@ -1,0 +1,88 @@
+import { expect, test } from "vitest";
+import {
+  diskAdvice,
+  diskProblems,
+  diskStatuses,
+  disksText,
+  replicaTroubles,
+} from "../../../src/tools/cluster/disk-status.js";
+import { clientImpact, NO_ROOM, whyUnhealthy } from "../../../src/tools/cluster/health.js";
+import { sizesIn } from "../../../src/tools/cluster/topic-sizes.js";
+import { errorCode } from "../../../src/protocol/wire/errors.js";
+import { DescribeLogDirsResponse } from "../../../src/protocol/wire/messages/35-describe-log-dirs.js";
+import type { Input } from "../../../src/protocol/wire/schema.js";
+
+type Directory = NonNullable<Input<typeof DescribeLogDirsResponse>["results"]>[number];
+
+const mib = (count: number) => BigInt(count * 2 ** 20);
+
+/** Of 100 MiB, with partition 0 of each topic. */
+const disk = (logDir: string, level: string, free: number, topics: Readonly<Record<string, number>>): Directory => ({
+  logDir,
+  level,
+  totalBytes: mib(100),
+  usableBytes: mib(free),
+  reserveBytes: mib(10),
+  topics: Object.entries(topics).map(([name, size]) => ({ name, partitions: [{ partitionSize: mib(size) }] })),
+});
+const FAILED: Directory = { logDir: "/my disk", errorCode: errorCode("KAFKA_STORAGE_ERROR"), failure: "EIO" };
+
+/** Brokers 1, 2 and so on, through the codec. */
+const answers = (...brokers: readonly (readonly Directory[])[]) =>
+  new Map(
+    brokers.map((results, i) => {
+      const bytes = DescribeLogDirsResponse.toBytes({ results }, 5);
+      return [i + 1, DescribeLogDirsResponse.decode(bytes, 5)] as const;
+    }),
+  );
+
+const TROUBLED = answers(
+  [disk("/a", "reserve", 9, { small: 1, orders: 80, __consumer_offsets: 5 })],
+  [disk("/a", "ample", 90, { small: 1 }), FAILED],
+  [disk("/a", "near", 15, { orders: 5 })],
+);
+
+test("nothing is said of disks with room, nor of those of brokers that do not report a level", () => {
+  const disks = diskStatuses(answers([disk("/a", "ample", 50, { t: 1 })], [disk("/a", "", 0, { t: 1 })]));
+  expect(disks.map(({ state }) => state)).toEqual(["ample", "unknown"]);
+  expect([...diskProblems(disks), ...disksText(disks), ...diskAdvice(disks)]).toEqual([]);
+});
+
+test("status names each disk in trouble, what takes its room, and what mends it; near is not unhealthy", () => {
+  const disks = diskStatuses(TROUBLED);
+  expect(diskProblems(disks)).toEqual([
+    "disk /a of broker 1 has reached its reserve of 10 MiB and takes no records",
+    "disk /my disk of broker 2 has failed (EIO)",
+  ]);
+  expect(disksText(disks)[0]?.split("\n")).toEqual([
+    "BROKER  DISK      STATE                SIZE    LOGS    FREE  LARGEST TOPICS",
+    "     1  /a        at its reserve    100 MiB  86 MiB   9 MiB  orders 80 MiB, __consumer_offsets 5 MiB, small 1 MiB",
+    "     2  /my disk  failed                  -       -       -  -",
+    "     3  /a        near its reserve  100 MiB   5 MiB  15 MiB  orders 5 MiB",
+  ]);
+  expect(diskAdvice(disks)).toEqual([
+    expect.stringContaining(`"kontiki disks replace 2 '/my disk'"`),
+    expect.stringContaining('"kontiki topics alter orders --config retention.ms='),
+    expect.stringContaining("80 MiB of disk /a of broker 3 are not its logs"),
+  ]);
+});
+
+test("a replica that lacks room or its disk is not said to catch up", () => {
+  const troubleOf = replicaTroubles(TROUBLED);
+  const why = (name: string, leaderId: number, isrNodes: number[]) => {
+    const troubleOn = (id: number) => troubleOf(id, { name, isInternal: name.startsWith("__") }, 0);
+    return whyUnhealthy({ leaderId, isrNodes, replicaNodes: [1, 2, 3] }, { alive: new Set([1, 2, 3]), troubleOn }, 1);
+  };
+  expect(why("orders", 3, [3])).toBe("its disk has failed on broker 2; broker 1 is out of room");
+  expect(why("orders", -1, [2])).toBe("no leader: its disk has failed on broker 2");
+  expect(why("small", 3, [1, 3])).toBe("broker 2 is catching up");
+  expect(why("__consumer_offsets", 3, [2, 3])).toContain("broker 1 is catching up");
+  expect(clientImpact([NO_ROOM, "broker 1 is out of room"], 4)).toBe(
+    "1 of 4 partitions cannot be written until there is room; 1 of 4 partitions is under-replicated",
+  );
+});
+
+test("a topic's size counts each partition once, by its largest replica", () => {
+  const sizes = sizesIn([...TROUBLED.values()].flatMap(({ results }) => results));
+  expect(sizes.get("orders")).toEqual({ bytes: Number(mib(80)), diskBytes: Number(mib(85)) });
+});

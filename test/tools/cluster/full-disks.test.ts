@@ -1,0 +1,257 @@
+/** A node with a disk of 8 MiB in simulated time: how it gets out of a full disk, and what the commands and the console say of it. */
+import { afterEach, expect, test, vi } from "vitest";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { alterBrokers } from "../../../src/tools/cluster/alter-brokers.js";
+import { status } from "../../../src/tools/cluster/status.js";
+import { alterTopic, createTopic, describeTopic } from "../../../src/tools/cluster/topics.js";
+import { listDisks } from "../../../src/tools/disks/list.js";
+import { withCoordinator } from "../../../src/tools/groups/coordinator.js";
+import { consume } from "../../../src/tools/records/consume.js";
+import { produce } from "../../../src/tools/records/produce.js";
+import { ViewMemory } from "../../../src/tools/overview/activity/memory.js";
+import { overview } from "../../../src/tools/overview/overview.js";
+import { topicView } from "../../../src/tools/overview/topic.js";
+import type * as Founding from "../../../src/controller/coordination/decide/founding.js";
+import { UNDER_PRESSURE, UNDER_PRESSURE_DEFAULT } from "../../../src/controller/metadata/setting-layers.js";
+import { errorName } from "../../../src/protocol/wire/errors.js";
+import { OffsetCommitRequest, OffsetCommitResponse } from "../../../src/protocol/wire/messages/08-offset-commit.js";
+import { DiskCluster } from "../../broker/replication/disks/stage.js";
+
+const founder = vi.hoisted(() => ({ storesDelete: false }));
+vi.mock("../../../src/controller/coordination/decide/founding.js", async (original) => {
+  const real = await original<typeof Founding>();
+  const foundingRecords: typeof real.foundingRecords = (...given) => {
+    const changes = [{ name: UNDER_PRESSURE_DEFAULT, value: "delete" }];
+    const stored = { kind: "config-changed", type: "broker", name: "", changes } as const;
+    return [...real.foundingRecords(...given), ...(founder.storesDelete ? [stored] : [])];
+  };
+  return { ...real, foundingRecords };
+});
+
+const DISK_BYTES = 8 * 2 ** 20;
+const VALUE = "x".repeat(16 * 1024);
+/** So many records fill the disk. */
+const DISKFUL = DISK_BYTES / VALUE.length;
+const HOUR_MS = 3_600_000;
+const COMPACT = { "cleanup.policy": "compact" };
+
+type Settings = { readonly [name: string]: string };
+
+let stage: DiskCluster;
+afterEach(async () => {
+  founder.storesDelete = false;
+  expect(stage.faults).toEqual([]);
+  await stage.end();
+});
+
+const asked = <T>(run: (client: KafkaClient) => Promise<T>) => stage.withClient(1, run);
+const room = () => stage.replicas(1).directories.online[0]!.room;
+const statusText = async () => (await asked((client) => status(client))).text;
+
+async function start(settings: Settings = {}): Promise<void> {
+  stage = await DiskCluster.make(1, {
+    "log.dirs": "/a",
+    "offsets.topic.num.partitions": "2",
+    "offsets.topic.replication.factor": "1",
+    "transaction.state.log.replication.factor": "1",
+    "transaction.state.log.min.isr": "1",
+    ...settings,
+  });
+  stage.volume(1, "/a").capacityBytes = DISK_BYTES;
+  await room().measure();
+}
+
+const create = (name: string, settings: Settings = {}, partitions = 1) =>
+  asked((client) => createTopic(client, name, { partitions, replicas: 1, configs: Object.entries(settings) }));
+
+/** Gives up after `patienceMs` without progress. @returns how many records were acknowledged */
+async function write(topic: string, count: number, { keys = Infinity, patienceMs = 5_000 } = {}): Promise<number> {
+  let acknowledged = 0;
+  async function* input() {
+    for (let i = 0; i < count; i++) {
+      yield Buffer.from(`${i % keys}:${VALUE}\n`);
+      await stage.sim.sleep(10);
+    }
+  }
+  let isOver = false;
+  const stalled = async () => {
+    for (let before = -1; !isOver && before < acknowledged; await stage.sim.sleep(patienceMs)) before = acknowledged;
+  };
+  const options = { keySeparator: ":", onProgress: (lines: number) => (acknowledged = lines), stop: stalled() };
+  await asked((client) => produce(client, topic, input(), options)).then(
+    () => undefined,
+    () => undefined,
+  );
+  isOver = true;
+  return acknowledged;
+}
+
+async function keysOf(topic: string): Promise<readonly string[]> {
+  const keys: string[] = [];
+  await asked((client) =>
+    consume(
+      client,
+      topic,
+      { from: "beginning", follow: false },
+      {
+        show: (records) => Promise.resolve(void keys.push(...records.map(({ key }) => String(Buffer.from(key ?? []))))),
+        note: () => undefined,
+      },
+    ),
+  );
+  return keys;
+}
+
+/** Of about 40 KB each. @returns the errors */
+function commit(times: number): Promise<readonly string[]> {
+  const partitions = Array.from({ length: 10 }, (_, partitionIndex) => ({
+    partitionIndex,
+    committedMetadata: "m".repeat(4_000),
+  }));
+  const request = { groupId: "busy", generationIdOrMemberEpoch: -1, topics: [{ name: "events", partitions }] };
+  const topicId = stage.image.topic("events")!.id;
+  return asked((client) =>
+    withCoordinator(client, "busy", async (coordinator) => {
+      const errors = new Set<string>();
+      for (let i = 0; i < times; i++, await stage.sim.sleep(100)) {
+        const topics = request.topics.map((one) => ({ ...one, topicId }));
+        const answer = await coordinator.ask(OffsetCommitRequest, OffsetCommitResponse, { ...request, topics });
+        errors.add(errorName(answer.topics[0]?.partitions[0]?.errorCode ?? -1));
+      }
+      return [...errors].filter((error) => error !== "NONE" && error !== "COORDINATOR_LOAD_IN_PROGRESS");
+    }),
+  );
+}
+
+/** Runs the first command in the text that changes a setting. */
+async function follow(text: string, values: Settings = {}): Promise<void> {
+  const [, topic, name = "", value = ""] =
+    /"kontiki (?:topics alter (\S+)|brokers alter) --config (\S+)=([^\s"]+)[^"]*"/.exec(text) ?? expect.fail(text);
+  const config = [[name, values[value] ?? value] as const];
+  await asked((client) => (topic ? alterTopic(client, topic, { config }) : alterBrokers(client, { config })));
+}
+
+test("by default a busy topic costs a quiet one nothing, and the advice makes room", async () => {
+  await start();
+  await create("quiet");
+  await create("busy");
+  expect(await write("quiet", 100)).toBe(100);
+  expect(await write("busy", DISKFUL)).toBeLessThan(DISKFUL - 100);
+  expect(await keysOf("quiet")).toHaveLength(100);
+  const said = await statusText();
+  expect(said).toContain("has reached its reserve");
+  await follow(said, { MILLISECONDS: "1000" });
+  expect(await write("quiet", 10)).toBe(10);
+  expect(await statusText()).toMatch(/all healthy$/m);
+});
+
+test("commits of three times the disk's size are all taken", async () => {
+  await start();
+  await create("events", {}, 10);
+  expect(await commit(600)).toEqual([]);
+  expect(await write("events", 1)).toBe(1);
+});
+
+test("commits go on for good on a disk that records have filled", async () => {
+  await start();
+  await create("events", {}, 10);
+  await commit(1);
+  await write("events", DISKFUL);
+  expect(room().level).toBe("reserve");
+  expect(await commit(150)).toEqual([]);
+});
+
+test.each([
+  ["a few keys", 10],
+  ["keys for half of the disk, which never reach the dirty ratio", 0.55 * DISKFUL],
+])("a compacted topic with %s takes three times the disk's size", async (_, count) => {
+  await start();
+  await create("state", COMPACT);
+  const keys = Math.floor(count);
+  expect(await write("state", 3 * DISKFUL, { keys })).toBe(3 * DISKFUL);
+  expect(new Set(await keysOf("state")).size).toBe(keys);
+});
+
+test("a disk that commits have filled beyond the reserve, in one segment, is freed by compaction", async () => {
+  await start({ "kontiki.disk.reserve.percent": "0" });
+  await create("events", {}, 10);
+  while (stage.volume(1, "/a").freeBytes > 250_000) expect(await commit(1)).toEqual([]);
+  await asked((client) => alterBrokers(client, { config: [["kontiki.disk.reserve.percent", "5"]] }));
+  await room().measure();
+  expect(room().level).toBe("none");
+  await stage.until("there is room", () => room().level === "ample");
+  expect(await write("events", 1)).toBe(1);
+});
+
+test("the advice for a compacted topic names what holds it back, and never retention", async () => {
+  await start();
+  await create("state", { ...COMPACT, "min.compaction.lag.ms": String(HOUR_MS) });
+  expect(await write("state", DISKFUL, { keys: 10 })).toBeLessThan(DISKFUL);
+  await follow(await statusText());
+  expect(await write("state", DISKFUL)).toBeGreaterThan(DISKFUL / 2);
+  const said = await statusText();
+  expect(said).toContain("move or delete state: it is compacted");
+  expect(said).not.toContain("retention");
+});
+
+test("what was deleted early is named everywhere, also after a restart, and for a day", async () => {
+  await start();
+  await create("orders", { [UNDER_PRESSURE]: "delete" });
+  await create("other");
+  expect(await write("orders", DISKFUL)).toBe(DISKFUL);
+  await stage.sim.sleep(30_000);
+  const gone = DISKFUL - (await keysOf("orders")).length;
+  const said = async () => [
+    await statusText(),
+    (await asked((client) => listDisks(client, () => undefined))).text,
+    (await asked((client) => describeTopic(client, "orders"))).text,
+    (await asked((client) => overview(client, new ViewMemory()))).verdict.notes.join(),
+    (await asked((client) => topicView(client, new ViewMemory(), "orders"))).notes.join(),
+  ];
+  const named = new RegExp(`broker 1 deleted ${gone} records \\(.*\\) of orders before their time`);
+  for (const text of await said()) expect(text).toMatch(named);
+  expect(await statusText()).toContain("all healthy, but records of orders were deleted early");
+  expect((await asked((client) => describeTopic(client, "orders"))).data).toMatchObject({
+    deletedEarly: [{ partition: 0, broker: 1, from: 0, to: gone, records: gone }],
+  });
+  expect((await asked((client) => describeTopic(client, "other"))).text).not.toContain("deleted");
+
+  await stage.restart(1, () => undefined);
+  await stage.sim.sleep(HOUR_MS);
+  for (const text of await said()) expect(text).toMatch(named);
+
+  await follow(await statusText());
+  expect(await write("orders", DISKFUL)).toBeLessThan(DISKFUL / 2);
+  vi.spyOn(stage.replicas(1).world.clock, "wallMs").mockReturnValue(stage.wallMs + 23.1 * HOUR_MS);
+  for (const text of await said()) expect(text).not.toContain("deleted");
+});
+
+test("a topic that asks for deletion under pressure is told if that has no effect on it", async () => {
+  await start();
+  await create("logs", { "retention.bytes": "1000000000" });
+  const alter = async (...config: (readonly [string, string])[]) =>
+    (await asked((client) => alterTopic(client, "logs", { config }))).text;
+  const spared = "has no effect on logs, since it has a retention.bytes";
+  expect(await alter([UNDER_PRESSURE, "delete"])).toContain(spared);
+  expect((await asked((client) => describeTopic(client, "logs"))).text).toContain(spared);
+  expect(await alter([UNDER_PRESSURE, "delete"], ["retention.bytes", "-1"])).not.toContain("note");
+});
+
+test("a cluster that has stored delete says so at each start and in status, until the advice is followed", async () => {
+  founder.storesDelete = true;
+  await start();
+  const warnsAtRestart = async () => {
+    const sinceMs = stage.sim.nowMs;
+    await stage.restart(1);
+    return stage.sim.trace.lines().some(({ atMs, text }) => atMs > sinceMs && text.includes("deletes-by-default"));
+  };
+  expect(await warnsAtRestart()).toBe(true);
+  await create("orders");
+  const said = await statusText();
+  expect(said).toContain("note: this cluster deletes the oldest records");
+  await follow(said);
+  expect(await warnsAtRestart()).toBe(false);
+  expect(await statusText()).not.toContain("note");
+  expect(await write("orders", DISKFUL)).toBeLessThan(DISKFUL);
+  expect((await keysOf("orders"))[0]).toBe("0");
+});

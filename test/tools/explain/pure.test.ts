@@ -1,0 +1,60 @@
+/** States that last too briefly in a small cluster to be asked about. */
+import { expect, test } from "vitest";
+import { diagnosePartition } from "../../../src/tools/explain/diagnose-partition.js";
+import type { BrokerFacts, PartitionFacts } from "../../../src/tools/explain/facts.js";
+import type { ClusterEvent } from "../../../src/platform/base/events.js";
+
+const broker = (id: number): BrokerFacts => ({
+  id,
+  address: `n${id}:9092`,
+  isFenced: false,
+  reach: "answered",
+  state: null,
+  byPeer: null,
+  disks: [],
+});
+
+function causeOf(events: readonly ClusterEvent[], facts: Partial<PartitionFacts> = {}) {
+  const brokers = new Map([1, 2].map((id) => [id, broker(id)]));
+  const cluster = { nowMs: 600_000, brokers, noQuorum: null, isOnZooKeeper: false, events, revive: null };
+  const place = { topic: "t", partition: 0, leader: 1, isr: [1], replicas: [1, 2], elr: [], adding: [], minIsr: 1 };
+  const log = { offsets: { start: 0, stable: 9, end: 9 }, damagedFrom: null, transaction: null };
+  return diagnosePartition(cluster, { ...place, ...log, diskTroubles: new Map(), ...facts })[0].cause;
+}
+
+const LAGGED = {
+  kind: "replica-lagged",
+  replica: 2,
+  behindMs: 30_000,
+  unfetchedMs: 30_000,
+  atMs: 40_000,
+  by: 1,
+  topics: [{ topic: "t", partitions: [0] }],
+  unlisted: 0,
+} as const;
+
+test("a replica that catches up is behind, whatever has put it there", () => {
+  const link = { leader: 1, node: 2, by: 2 };
+  const cut = [LAGGED, { ...link, kind: "leader-unreachable", fault: "timeout", atMs: 41_000 }] as const;
+  expect(causeOf(cut)).toBe("broker-cut-off");
+  expect(causeOf([...cut, { ...link, kind: "leader-reached", atMs: 50_000 }])).toBe("replica-behind");
+  expect(causeOf([{ ...LAGGED, diskMs: 31_000 }])).toBe("replica-behind");
+});
+
+test("brokers that run, and have not elected or begun to serve yet", () => {
+  expect(causeOf([], { leader: -1, offsets: null })).toBe("no-leader");
+  expect(causeOf([], { isr: [1, 2], offsets: null })).toBe("no-leader");
+});
+
+test("the only replica is down: starting it comes first, and the last resort is no command to copy", () => {
+  const brokers = new Map([[2, { ...broker(2), isFenced: true, reach: "refused" } as const]]);
+  const cluster = { nowMs: 0, brokers, noQuorum: null, isOnZooKeeper: false, events: [], revive: "kontiki revive" };
+  const place = { topic: "t", partition: 3, leader: -1, isr: [], replicas: [2], elr: [2], adding: [], minIsr: 1 };
+  const log = { offsets: null, damagedFrom: null, transaction: null, diskTroubles: new Map() };
+  const [{ evidence, remedies }] = diagnosePartition(cluster, { ...place, ...log });
+  expect(evidence[0]).toBe("no leader; its only replica is on broker 2");
+  expect(remedies.map(({ command }) => command)).toEqual(["kontiki revive", null]);
+  expect(remedies[1]?.text).toMatch(
+    /^the last resort.*brokers unregister 2".*then "kontiki topics give-up t:3 --dry-run/,
+  );
+});

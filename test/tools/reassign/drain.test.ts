@@ -1,0 +1,152 @@
+/** Brokers come and go under clients that write, in virtual time: the commands run as an operator runs them, on a machine of their own, and the history of all clients is judged at the end. */
+import { expect, test } from "vitest";
+import { balanceBrokers } from "../../../src/tools/reassign/balance.js";
+import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
+import { drainBrokers, drainMoves, uncordon } from "../../../src/tools/reassign/drain.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { moveTopic } from "../../../src/tools/reassign/move-topic.js";
+import { operated, plan, producer, shape, throttles } from "../../cli/operated.js";
+
+test("three brokers become six and three again, and nothing acknowledged is lost", async () => {
+  const notes: string[] = [];
+  const topics = ["a", "b"].map((name) => ({ name, partitions: 6, replicas: 3, configs: {} }));
+  const reader = {
+    kind: "reader",
+    name: "reads a",
+    topic: "a",
+    maxWaitMs: 200,
+    isolation: "read-uncommitted",
+  } as const;
+  const result = await operated(
+    plan("three to six to three", 6, { topics, clients: [producer("a"), producer("b"), reader] }, 100_000),
+    async (client) => {
+      await drainBrokers(client, [4, 5, 6]); // as if they had just come
+      const three = await shape(client);
+      expect(three).toMatchObject({ held: [12, 12, 12, 0, 0, 0], cordoned: [4, 5, 6] });
+
+      await uncordon(client, [4, 5, 6]);
+      const planned = await balanceBrokers(client, { dryRun: true });
+      expect(planned.data).toMatchObject({ replicas: 18 });
+      expect((await shape(client)).held).toEqual(three.held);
+      await balanceBrokers(client, { throttle: 1_000_000 });
+      expect(await shape(client)).toMatchObject({ held: [6, 6, 6, 6, 6, 6], cordoned: [] });
+
+      const drained = await drainBrokers(client, [4, 5, 6], {
+        throttle: 200_000,
+        everyMs: 500,
+        note: (text) => notes.push(text),
+      });
+      expect(drained.text).toMatch(/^brokers 4, 5, 6 are drained and get no new replicas: \d+ partitions moved$/);
+      expect(await shape(client)).toEqual({ held: [12, 12, 12, 0, 0, 0], cordoned: [4, 5, 6], factors: new Set([3]) });
+      expect((await drainBrokers(client, [4, 5, 6])).data).toEqual({ brokers: [4, 5, 6], moved: 0, left: 0 });
+    },
+  );
+  expect(notes[0]).toMatch(/^moving \d+ partitions off brokers 4, 5, 6$/);
+  expect(notes[1]).toMatch(/^\d+ of \d+ partitions moved, [\d.]+ [KM]iB of [\d.]+ [KM]iB, [\d.]+ ([KM]iB|bytes)\/s/);
+  expect(result.acknowledged.all).toBeGreaterThan(10_000);
+  expect(result.troubles).toEqual([]); // each record was acknowledged, some by a second try where a leader had moved
+}, 180_000);
+
+test.each(["by the command", "leader", "follower"] as const)(
+  "a throttled move takes as long as its size and the rate say, and clients are not held up by it: %s",
+  async (side) => {
+    const [rate, written] = [200_000, 50_000];
+    const own = side !== "by the command";
+    const topics = [
+      {
+        name: "t",
+        partitions: 1,
+        replicas: 1,
+        configs: own ? { [`${side}.replication.throttled.replicas`]: "*" } : {},
+      },
+    ];
+    const clients = [
+      producer("t", { recordsPerBatch: 10, recordBytes: 1_000, everyMs: (10 * 1_000 * 1_000) / written }),
+    ];
+    let [bytes, tookMs] = [0, 0];
+    const planned = plan(`throttled ${side}`, 2, { topics, clients }, 60_000);
+    const settings = own
+      ? { ...planned.settings, [`${side}.replication.throttled.rate`]: String(rate) }
+      : planned.settings;
+    await operated({ ...planned, settings }, async (client, world) => {
+      await world.clock.sleep(25_000);
+      const talk = new ClusterClient(client);
+      const { partitions } = await talk.describe();
+      const [one] = partitions.filter(({ topic }) => topic === "t");
+      bytes = one?.bytes ?? 0;
+      const begunMs = world.clock.nowMs();
+      await moveTopic(client, "t", {
+        to: [one?.replicas[0] === 1 ? 2 : 1],
+        replicas: null,
+        throttle: own ? null : rate,
+        wait: true,
+        note: () => undefined,
+      });
+      tookMs = world.clock.nowMs() - begunMs;
+      talk.close();
+    });
+    expect(bytes).toBeGreaterThan(1_000_000);
+    expect(tookMs).toBeGreaterThan((bytes / rate - 1.5) * 1_000);
+    expect(tookMs).toBeLessThan((bytes / (rate - written) + 3) * 1_000); // what is written meanwhile comes along
+  },
+);
+
+test("a drain that was cut off goes on where it was, one that is cancelled is taken back, and what cannot be changes nothing", async () => {
+  const topics = [{ name: "t", partitions: 6, replicas: 2, configs: {} }];
+  await operated(
+    plan("cut off", 3, { topics, clients: [producer("t", { recordsPerBatch: 10, recordBytes: 1_000 })] }, 90_000),
+    async (client, world, run) => {
+      const before = await shape(client);
+      const refused = (ids: readonly number[]) =>
+        drainBrokers(client, ids).then(
+          () => "done",
+          (error: unknown) => String(error),
+        );
+      expect(await refused([2, 3])).toContain(
+        "t has 2 replicas of each partition, and 1 broker would be left for them (1)",
+      );
+      expect(await refused([3, 9])).toContain("broker 9 does not exist; the brokers are 1, 2, 3");
+      expect(await shape(client)).toEqual(before);
+
+      const other = run.sim.machine("cut off").start({ name: "cut off" }).world({ role: "operator" });
+      const cut = async () =>
+        void (await drainBrokers(await KafkaClient.connect(other, run.cluster.bootstrap, 30_000), [3], {
+          throttle: 10_000,
+        }));
+      other.clock.soon(() => other.own(cut(), "a drain"));
+      await world.clock.sleep(4_000);
+      run.sim.machine("cut off").crash();
+      const slow = await throttles(client);
+      expect(slow).toContain("t leader.replication.throttled.replicas");
+      expect(slow).toContain("3 follower.replication.throttled.rate");
+      expect((await drainBrokers(client, [3])).text).toContain("broker 3 is drained and gets no new replicas");
+      expect(await shape(client)).toMatchObject({ held: [6, 6, 0], cordoned: [3] });
+      expect(await throttles(client)).toEqual([]);
+
+      await uncordon(client, [3]);
+      await balanceBrokers(client);
+      expect((await drainBrokers(client, [3], { throttle: 10_000, wait: false })).data).toMatchObject({ left: 4 });
+      const back = await drainBrokers(client, [3], { cancel: true });
+      expect(back.text).toBe(
+        "4 partitions stay on broker 3, which gets new replicas again; partitions that have moved already stay where they are",
+      );
+      expect(await shape(client)).toMatchObject({ held: [4, 4, 4], cordoned: [] });
+      expect(await throttles(client)).toEqual([]);
+    },
+  );
+});
+
+test("what has no leader cannot move, and what an earlier run has begun is not planned anew", () => {
+  const brokers = [1, 2, 3].map((id) => ({ id, rack: null, disk: null, isUp: true, isCordoned: id === 3 }));
+  const one = { topic: "t", partition: 0, bytes: 10, leader: 1, adding: [], removing: [], replicas: [1, 3] };
+  expect(drainMoves({ brokers, partitions: [one] }, new Set([3]))).toMatchObject([
+    { before: [1, 3], replicas: [1, 2] },
+  ]);
+  expect(
+    drainMoves({ brokers, partitions: [{ ...one, replicas: [1, 2], adding: [2], removing: [3] }] }, new Set([3])),
+  ).toMatchObject([{ before: [1, 3], replicas: [1, 2] }]);
+  expect(drainMoves({ brokers, partitions: [{ ...one, replicas: [1, 2] }] }, new Set([3]))).toEqual([]);
+  expect(() => drainMoves({ brokers, partitions: [{ ...one, leader: -1 }] }, new Set([3]))).toThrow(
+    "t-0 cannot move without a leader: start the brokers that hold it",
+  );
+});

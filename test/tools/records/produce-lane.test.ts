@@ -1,0 +1,104 @@
+/** Batches of one partition as its leader answers them: cut, sent again, and named by lines. */
+import { expect, test } from "vitest";
+import { Lane, type Answer } from "../../../src/tools/records/produce-lane.js";
+import { Tally } from "../../../src/tools/records/produce-tally.js";
+import { readBatchHeader } from "../../../src/protocol/records/batch.js";
+
+const laneOf = (lines: number, first = 1) => {
+  const lane = new Lane(0, { id: 7n, epoch: 0 });
+  lane.add(
+    Array.from({ length: lines }, (_, i) => ({
+      number: first + i,
+      record: { key: null, value: Buffer.alloc(100), timestamp: 0 },
+    })),
+  );
+  return lane;
+};
+const next = (lane: Lane, maxBytes = Infinity) => {
+  const { recordCount, baseSequence } = readBatchHeader(lane.next(maxBytes));
+  return { records: recordCount, sequence: baseSequence };
+};
+const tooLarge: Answer = { error: "MESSAGE_TOO_LARGE", message: "no", wrong: [] };
+
+test("a batch stays what it is until it is answered, the next one counts on from it", () => {
+  const lane = laneOf(10);
+  expect(next(lane, 600)).toEqual({ records: 4, sequence: 0 });
+  expect(lane.next(100_000)).toBe(lane.next(1)); // sent again, the same bytes
+  expect(lane.inFlight).toEqual([1, 2, 3, 4]);
+  expect(lane.acknowledged()).toEqual([1, 2, 3, 4]);
+  expect(next(lane)).toEqual({ records: 6, sequence: 4 });
+  lane.acknowledged();
+  expect(lane.isEmpty).toBe(true);
+});
+
+test("a refused batch takes no numbers; it is halved until the line at fault is alone", () => {
+  const lane = laneOf(4);
+  expect(next(lane)).toEqual({ records: 4, sequence: 0 });
+  expect(lane.refused(tooLarge)).toEqual([]);
+  expect(next(lane)).toEqual({ records: 2, sequence: 0 });
+  lane.refused(tooLarge);
+  expect(next(lane)).toEqual({ records: 1, sequence: 0 });
+  expect(lane.refused(tooLarge)).toEqual([{ line: 1, reason: "no (MESSAGE_TOO_LARGE)" }]);
+  expect(next(lane)).toEqual({ records: 1, sequence: 0 });
+  expect(lane.acknowledged()).toEqual([2]);
+});
+
+test("where the leader names the records, the others go without them", () => {
+  const lane = laneOf(5, 11);
+  next(lane);
+  expect(
+    lane.refused({
+      error: "INVALID_RECORD",
+      message: "some",
+      wrong: [
+        { index: 1, message: "late" },
+        { index: 3, message: null },
+      ],
+    }),
+  ).toEqual([
+    { line: 12, reason: "late (INVALID_RECORD)" },
+    { line: 14, reason: "some (INVALID_RECORD)" },
+  ]);
+  expect(next(lane)).toEqual({ records: 3, sequence: 0 });
+  expect(lane.acknowledged()).toEqual([11, 13, 15]);
+});
+
+test("a leader that names a record which the batch does not have is asked with half of it, not for ever the same", () => {
+  const lane = laneOf(4);
+  next(lane);
+  expect(lane.refused({ error: "INVALID_RECORD", message: "no", wrong: [{ index: 9, message: null }] })).toEqual([]);
+  expect(next(lane)).toEqual({ records: 2, sequence: 0 });
+});
+
+test("an error that is not about records is returned to the caller, and leaves no line in doubt", () => {
+  const lane = laneOf(2);
+  next(lane);
+  expect(lane.refused({ error: "TOPIC_AUTHORIZATION_FAILED", message: null, wrong: [] })).toBeNull();
+  expect(lane.inFlight).toEqual([]);
+});
+
+test("unless it was sent before: the first answer that did not come may have been a yes", () => {
+  const lane = laneOf(2);
+  next(lane);
+  next(lane);
+  expect(lane.refused({ error: "TOPIC_AUTHORIZATION_FAILED", message: null, wrong: [] })).toBeNull();
+  expect(lane.inFlight).toEqual([1, 2]);
+});
+
+test("which lines are in the log, in words", () => {
+  const told = (through: number, acknowledged: readonly number[], unknown: readonly number[]) => {
+    const tally = new Tally();
+    tally.passed(through);
+    for (const line of acknowledged) tally.acknowledged.add(line);
+    for (const line of unknown) tally.unknown.add(line);
+    return tally.text();
+  };
+  expect(told(0, [], [])).toBe("no line was written");
+  expect(told(1, [], [])).toBe("line 1 was written, nothing from line 2 on");
+  expect(told(10, [12, 11], [])).toBe("lines 1-12 were written, nothing from line 13 on");
+  expect(told(10, [12, 13, 20], [])).toBe("lines 1-10, 12-13, 20 were written, no other line was");
+  expect(told(10, [], [11, 12])).toBe(
+    "lines 1-10 were written, lines 11-12 may or may not have been, no other line was",
+  );
+  expect(told(0, [], [1])).toBe("line 1 may or may not have been written, no other line was");
+});

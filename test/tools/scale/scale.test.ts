@@ -1,0 +1,220 @@
+/** What Helm's hooks run around an upgrade: once, interrupted and repeated, and with an unhealthy cluster. */
+import { Command } from "../../../src/cli/command-line.js";
+import { expect, test, vi } from "vitest";
+import { scaleCommand } from "../../../src/cli/commands/scale.js";
+import { allowsRollingRestart, type Health } from "../../../src/tools/scale/rolling-restart.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { lastingPresence, presenceOf } from "../../../src/tools/scale/presence.js";
+import { scale, type ScaleOptions } from "../../../src/tools/scale/scale.js";
+import { createTopic } from "../../../src/tools/cluster/topics.js";
+import { BROKER_PORT } from "../../../src/testing/simulator/cluster/node.js";
+import type { Run } from "../../../src/testing/simulator/run.js";
+import type { SimWorld } from "../../../src/testing/sim-host/world.js";
+import { operated, plan, producer, shape } from "../../cli/operated.js";
+
+test("a cluster is absent only if every address says so", () => {
+  expect(presenceOf(["nameless", "nameless"])).toBe("absent");
+  expect(presenceOf(["nameless", "refused"])).toBe("down");
+  for (const silent of ["unresolved", "timed-out", "unreachable", "reset", null] as const)
+    expect(presenceOf(["refused", silent]), String(silent)).toBe("there");
+});
+
+const well = (id: number) => ({ id, state: "up" as const });
+const down = (id: number) => ({ id, state: "down" as const });
+const voter = (id: number, isAway = false) => ({
+  id,
+  directory: "",
+  role: "voter" as const,
+  end: 9,
+  lag: 0,
+  caughtUpMsAgo: isAway ? 60_000 : 10,
+});
+
+test("a change continues where it replaces the missing node first, and nowhere else", () => {
+  const combined = { voters: [0, 1, 2], brokers: [0, 1, 2] };
+  const one = (away: number, more: Partial<Health> = {}): Health => ({
+    problems: ["something"],
+    brokers: [0, 1, 2].map((id) => (id === away ? down(id) : well(id))),
+    quorum: { members: [0, 1, 2].map((id) => voter(id, id === away)) },
+    unhealthy: [{ leader: 1, isr: [0, 1, 2].filter((id) => id !== away), replicas: [0, 1, 2] }],
+    ...more,
+  });
+  expect([0, 1, 2].map((away) => allowsRollingRestart(one(away), combined))).toEqual([false, false, true]);
+  expect(allowsRollingRestart(one(0), { voters: [1, 2], brokers: [1, 2] })).toBe(true); // it goes anyway
+  expect(allowsRollingRestart(one(2, { quorum: null }), combined)).toBe(true); // the brokers show which node is missing
+  expect(allowsRollingRestart(one(2, { quorum: null }), { voters: [7], brokers: [0, 1, 2] })).toBe(false);
+  expect(allowsRollingRestart(one(2, { unhealthy: [{ leader: 1, isr: [1, 2], replicas: [0, 1, 2] }] }), combined)).toBe(
+    false,
+  ); // 0 is up and catches up
+  expect(allowsRollingRestart(one(2), { voters: [0, 1, 2], brokers: [0, 1, 2, 100] })).toBe(true); // 100 is still to come
+  expect(
+    allowsRollingRestart(one(2, { brokers: [well(0), well(1), down(2), well(100)] }), {
+      voters: [0, 1, 2],
+      brokers: [0, 1, 2, 100],
+    }),
+  ).toBe(false); // another set is rolled at the same time
+  expect(allowsRollingRestart({ ...one(9), brokers: [well(0), well(1), well(2)] }, combined)).toBe(false); // something is wrong, and no node is missing
+  expect(allowsRollingRestart({ ...one(9), problems: [] }, combined)).toBe(true);
+});
+
+const SLOW = { everyMs: 1_000 };
+const where = (world: SimWorld, run: Run) =>
+  [world, () => KafkaClient.connect(world, run.cluster.bootstrap, 30_000), run.cluster.bootstrap] as const;
+const options = (ids: readonly number[], more: Partial<ScaleOptions> = {}): ScaleOptions => ({
+  voters: ids,
+  brokers: ids,
+  throttle: null,
+  waitMs: 30_000,
+  force: false,
+  note: () => undefined,
+  ...more,
+});
+const firstLine = ({ text }: { readonly text: string }) => text.split("\n")[0]; // notes about topics follow
+const said = (result: Promise<{ readonly text: string }>) =>
+  result.then(
+    ({ text }) => text,
+    (error: unknown) => String(error),
+  );
+
+test("four nodes become three, although the first try is cut off, and four again; only the leaving one is drained", async () => {
+  const topics = [
+    { name: "t", partitions: 6, replicas: 2, configs: {} },
+    { name: "single", partitions: 4, replicas: 1, configs: {} },
+  ];
+  await operated(
+    plan("scale four three four", 4, { topics, clients: [producer("t", SLOW), producer("single", SLOW)] }, 110_000),
+    async (client, world, run) => {
+      const here = where(world, run);
+      const other = run.sim.machine("cut off").start({ name: "cut off" }).world({ role: "operator" });
+      other.clock.soon(() =>
+        other.own(
+          scale(...where(other, run), "before", options([1, 2, 3], { throttle: 10_000 })).then(() => undefined),
+          "a hook",
+        ),
+      );
+      await world.clock.sleep(6_000);
+      run.sim.machine("cut off").crash();
+      expect((await shape(client)).cordoned).toEqual([4]);
+
+      expect((await scale(...here, "before", options([1, 2, 3]))).text).toBe(
+        "ready for the change: 1 broker (4) drained; voter 4 removed",
+      );
+      expect((await shape(client)).held[3]).toBe(0);
+      run.cluster.node(4).stop();
+      expect(firstLine(await scale(...here, "after", options([1, 2, 3])))).toBe("3 voters, 3 brokers; unregistered: 4");
+      expect(firstLine(await scale(...here, "after", options([1, 2, 3])))).toBe("3 voters, 3 brokers");
+      expect(await said(scale(...here, "before", options([1, 2, 3])))).toBe("ready for the change: no node leaves");
+
+      expect((await scale(...here, "before", options([1, 2, 3, 4]))).text).toBe("ready for the change: no node leaves");
+      run.cluster.node(4).start();
+      expect(firstLine(await scale(...here, "after", options([1, 2, 3, 4])))).toBe("4 voters, 4 brokers");
+      expect((await shape(client)).cordoned).toEqual([]); // it was drained once, and is back
+
+      const started = { ...options([1, 2, 3, 4]), voters: [1, 2, 3], isSameRevision: true }; // `kubectl apply` has begun it already
+      expect((await scale(...here, "before", started)).text).toBe("ready for the change: voter 4 removed");
+      expect(firstLine(await scale(...here, "after", options([1, 2, 3, 4])))).toBe("4 voters, 4 brokers");
+    },
+  );
+});
+
+test("a cluster that one more failure would stop refuses the change, with the reason; the node that is replaced first may be missing", async () => {
+  await operated(
+    plan(
+      "scale degraded",
+      3,
+      { topics: [{ name: "t", partitions: 3, replicas: 3, configs: {} }], clients: [producer("t", SLOW)] },
+      120_000,
+    ),
+    async (client, world, run) => {
+      const here = where(world, run);
+      const all = [1, 2, 3];
+      const stopped = async (id: number) => {
+        run.cluster.node(id).stop();
+        await world.clock.sleep(15_000);
+      };
+      await stopped(1);
+      const refusal = await said(scale(...here, "before", options(all, { waitMs: 5_000 })));
+      expect(refusal).toMatch(
+        /the cluster is not healthy enough for this change: broker 1 is down; .*\n {2}nothing was changed/,
+      );
+      expect(await said(scale(...here, "before", options(all, { force: true })))).toContain("ready for the change");
+      const beganMs = world.clock.nowMs();
+      const same = { isSameRevision: true };
+      expect(await said(scale(...here, "before", options(all, same)))).toBe(
+        "this change touches no node: nothing to do",
+      );
+      expect(firstLine(await scale(...here, "after", options(all)))).toBe("3 voters, 3 brokers"); // it was there before, so nothing is owed to it
+      expect(world.clock.nowMs() - beganMs).toBeLessThan(10_000);
+      expect(await said(scale(...here, "before", options([1, 2], { ...same, waitMs: 5_000 })))).toMatch(
+        /t has 3 replicas|not healthy enough/,
+      ); // node 3 was added by hand
+      run.cluster.node(1).start();
+      expect(await said(scale(...here, "before", options(all)))).toContain("ready for the change"); // it waits until node 1 is back
+
+      await stopped(3);
+      const notes: string[] = [];
+      expect(
+        await said(scale(...here, "before", options(all, { waitMs: 0, note: (text) => notes.push(text) }))),
+      ).toContain("ready for the change");
+      expect(notes.join("\n")).toMatch(/^broker 3 is down; .*: this change may repair it[^]*kubectl delete pod NAME$/);
+      run.cluster.node(3).start();
+
+      expect(await said(scale(...here, "before", options([1])))).toContain(
+        "t has 3 replicas of each partition, and 1 broker would be left for them (1)",
+      );
+      expect((await shape(client)).cordoned).toEqual([]);
+    },
+  );
+});
+
+test("a change may repair a cluster that has lost most of its voters", async () => {
+  await operated(plan("scale leaderless", 3, { topics: [], clients: [] }, 120_000), async (_, world, run) => {
+    const all = [1, 2, 3];
+    const votersAt = run.cluster.bootstrap;
+    for (const id of [1, 2]) run.cluster.node(id).stop();
+    await world.clock.sleep(15_000);
+    const change = (more: Partial<ScaleOptions>) =>
+      said(scale(...where(world, run), "before", options(all, { waitMs: 5_000, ...more })));
+    expect(await change({})).toContain("the cluster is not healthy enough for this change");
+    expect(await change({ votersAt })).toMatch(/^there is no cluster yet, or too few of its voters run/);
+    run.cluster.node(1).start();
+    run.cluster.node(2).start();
+    await world.clock.sleep(5_000);
+  });
+});
+
+test("without a cluster there is nothing to do; one whose only node restarts is there", async () => {
+  await operated(plan("scale nobody", 1, { topics: [], clients: [] }, 90_000), async (client, world, run) => {
+    const none = [{ host: "kontiki-nodes", port: BROKER_PORT }];
+    expect(await scale(world, () => Promise.reject(new Error("not called")), none, "before", options([1]))).toEqual({
+      text: "kontiki-nodes does not exist yet: nothing to do",
+      data: { presence: "absent" },
+    });
+    await createTopic(client, "t", { partitions: 3, replicas: 1, configs: [] });
+    const node = run.cluster.node(1);
+    node.machine.crash(); // it is started again after a moment
+    expect(await lastingPresence(world, run.cluster.bootstrap)).toBe("there");
+    node.machine.crash();
+    expect((await scale(...where(world, run), "after", options([1]))).text).toBe("1 voter, 1 broker"); // it began before any broker answered
+    node.stop();
+    await world.clock.sleep(10_000);
+    expect(await said(scale(...where(world, run), "before", options([1])))).toBe(
+      "nothing listens at n1: the cluster is down, and this change may bring it back",
+    );
+    node.start();
+    await world.clock.sleep(5_000);
+  });
+});
+
+test("the chart sets options in the environment that older builds do not have", async () => {
+  vi.stubEnv("KONTIKI_REVISION", "a");
+  vi.stubEnv("KONTIKI_CURRENT_REVISION", "b");
+  vi.stubEnv("KONTIKI_VOTERS_AT", "n{id}:8080");
+  const program = new Command();
+  scaleCommand(program);
+  const [command] = program.commands;
+  command?.action(() => undefined);
+  await program.parseAsync(["scale", "--before", "--voters", "0-2", "--brokers", "0-2"], { from: "user" });
+  expect(command?.opts()).toMatchObject({ revision: "a", currentRevision: "b", votersAt: "n{id}:8080" });
+  vi.unstubAllEnvs();
+});

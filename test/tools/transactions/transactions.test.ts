@@ -1,0 +1,144 @@
+/** `kontiki transactions` with a client's open transaction, and with one that no coordinator knows. */
+import { Kafka, logLevel } from "kafkajs";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { startCluster, type Cluster } from "../../../src/node/cluster.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { createTopic } from "../../../src/tools/cluster/topics.js";
+import { abortById, abortHanging } from "../../../src/tools/transactions/abort.js";
+import type { Filters } from "../../../src/tools/transactions/coordinated.js";
+import { durationText } from "../../../src/platform/format/text.js";
+import { describeOne, listAll } from "../../../src/tools/transactions/list.js";
+import { NO_UUID } from "../../../src/platform/base/ids.js";
+import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
+import {
+  InitProducerIdRequest,
+  InitProducerIdResponse,
+} from "../../../src/protocol/wire/messages/22-init-producer-id.js";
+import { buildBatch } from "../../../src/protocol/records/builder.js";
+import { withClient } from "../../broker/server/client.js";
+
+let cluster: Cluster;
+beforeAll(async () => {
+  cluster = await startCluster({
+    nodes: 1,
+    settings: { "transaction.state.log.num.partitions": "2", "transaction.partition.verification.enable": "false" },
+  });
+  await run((client) => createTopic(client, "orders", { partitions: 2, replicas: 1, configs: [] }));
+});
+afterAll(() => cluster.close());
+const run = <T>(command: (client: KafkaClient) => Promise<T>) => withClient(cluster, command);
+
+/** Answers each question, and keeps it. */
+function person(says: boolean) {
+  const asked: string[] = [];
+  return { asked, ask: (text: string) => Promise.resolve((asked.push(text), says)) };
+}
+
+test("an open transaction is listed, described, and aborted after a confirmation", async () => {
+  const kafka = new Kafka({ brokers: [...cluster.bootstrap], logLevel: logLevel.NOTHING, retry: { retries: 20 } });
+  const producer = kafka.producer({ transactionalId: "copy-1", maxInFlightRequests: 1, idempotent: true });
+  await producer.connect();
+  const transaction = await producer.transaction();
+  await transaction.send({ topic: "orders", messages: [{ partition: 1, value: "a" }] });
+
+  const listed = await run((client) => listAll(client, {}));
+  expect(listed.data).toEqual({
+    transactions: [
+      {
+        transactionalId: "copy-1",
+        state: "Ongoing",
+        producerId: expect.any(Number) as number,
+        coordinator: 1,
+        startedMs: expect.any(Number) as number,
+        partitions: 1,
+      },
+    ],
+    hanging: [],
+  });
+  expect(listed.text).toMatch(
+    /^TRANSACTIONAL ID +STATE +PRODUCER +COORDINATOR +OPEN FOR +PARTITIONS\ncopy-1 +Ongoing +\d+ +1 +\d+ s +1$/,
+  );
+  const described = await run((client) => describeOne(client, "copy-1"));
+  expect(described.text).toMatch(/^copy-1 {2}Ongoing\n/);
+  expect(described.text).toMatch(/TOPIC +PARTITION +START OFFSET\norders +1 +0$/);
+
+  const no = person(false);
+  await expect(run((client) => abortById(client, "copy-1", no.ask))).rejects.toThrow("nothing was aborted");
+  expect(no.asked).toEqual([expect.stringContaining("1 partition: orders-1")]);
+  const yes = person(true);
+  expect((await run((client) => abortById(client, "copy-1", yes.ask))).text).toBe(
+    "aborted the transaction of copy-1 in 1 partition",
+  );
+  await expect(transaction.commit()).rejects.toThrow(); // its producer is fenced
+  await producer.disconnect();
+  await expect(run((client) => abortById(client, "copy-1", yes.ask))).rejects.toThrow("has no open transaction");
+  await expect(run((client) => abortById(client, "copy-2", yes.ask))).rejects.toThrow(
+    'there is no transactional id copy-2; "kontiki transactions list" shows all of them',
+  );
+});
+
+test("the broker filters, and an unknown state is refused", async () => {
+  const ids = async (filters: Filters) => {
+    const { data } = await run((client) => listAll(client, filters));
+    return (data as { transactions: readonly { transactionalId: string }[] }).transactions.map(
+      (one) => one.transactionalId,
+    );
+  };
+  expect(await ids({})).toEqual(["copy-1"]);
+  expect(await ids({ state: ["Ongoing"] })).toEqual([]);
+  expect(await ids({ openFor: 0 })).toEqual([]);
+  expect(await ids({ producerId: [999_999] })).toEqual([]);
+  await expect(ids({ state: ["Running"] })).rejects.toThrow("there is no state Running; the states are Empty, Ongoing");
+});
+
+test("a transaction that no coordinator knows is shown as hanging, with the command that ends it", async () => {
+  const startOffset = await run(async (client) => {
+    const { producerId, producerEpoch } = await client.ask(InitProducerIdRequest, InitProducerIdResponse, {
+      transactionalId: null,
+      transactionTimeoutMs: 60_000,
+    });
+    const records = buildBatch([{ key: null, value: Buffer.from("b"), timestamp: Date.now() }], {
+      producer: { id: producerId, epoch: producerEpoch, sequence: 0 },
+      transactional: true,
+    });
+    const answer = await client.ask(
+      ProduceRequest,
+      ProduceResponse,
+      {
+        transactionalId: "ghost",
+        acks: -1,
+        timeoutMs: 10_000,
+        topicData: [{ name: "orders", topicId: NO_UUID, partitionData: [{ index: 0, records }] }],
+      },
+      11, // the last version in which the leader adds no partition by itself
+    );
+    const [partition] = answer.responses[0]?.partitionResponses ?? [];
+    expect(partition?.errorCode).toBe(0);
+    return Number(partition?.baseOffset);
+  });
+  const { text, data } = await run((client) => listAll(client, {}));
+  expect(data).toMatchObject({ hanging: [{ topic: "orders", partition: 0, startOffset, leader: 1 }] });
+  expect(text).toContain(`kontiki transactions abort --topic orders --partition 0 --start-offset ${startOffset}`);
+
+  const place = { topic: "orders", partition: 0 };
+  const yes = person(true);
+  await expect(run((client) => abortHanging(client, place, startOffset + 7, yes.ask))).rejects.toThrow(
+    `those that are begin at ${startOffset}`,
+  );
+  expect((await run((client) => abortHanging(client, place, startOffset, yes.ask))).text).toBe(
+    `aborted the transaction in orders-0 from offset ${startOffset}`,
+  );
+  expect((await run((client) => listAll(client, {}))).data).toMatchObject({ hanging: [] });
+});
+
+test("durations are shown in the largest unit that fits twice", () => {
+  expect([-5, 900, 119_999, 120_000, 7_199_999, 7_200_000, 172_800_000].map(durationText)).toEqual([
+    "0 s",
+    "0 s",
+    "119 s",
+    "2 min",
+    "119 min",
+    "2 h",
+    "2 d",
+  ]);
+});

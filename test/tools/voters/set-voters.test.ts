@@ -1,0 +1,167 @@
+/** What `kontiki voters` says of a quorum, and the one change that comes next on the way to the voters that are wanted. */
+import { describe, expect, test } from "vitest";
+import { adviceFor, nextVoterStep } from "../../../src/tools/voters/set-voters.js";
+import {
+  activityText,
+  summarize,
+  describeMembers,
+  tolerableFailures,
+  type QuorumMember,
+} from "../../../src/tools/voters/members.js";
+import { uuid } from "../../../src/platform/base/ids.js";
+
+const disk = (id: number, at = 0) => uuid(`d${String(id * 10 + at).padStart(21, "0")}`);
+const one = (id: number, more: Partial<QuorumMember> = {}): QuorumMember => ({
+  id,
+  directory: disk(id),
+  role: "voter",
+  end: 100,
+  lag: 0,
+  caughtUpMsAgo: 100,
+  silentMs: 100,
+  state: "in-step",
+  ...more,
+});
+const leader = (id: number) => one(id, { role: "leader" });
+const learner = (id: number, more: Partial<QuorumMember> = {}) => one(id, { role: "learner", ...more });
+const gone = (silentMs: number | null): Partial<QuorumMember> => ({ state: "gone", silentMs });
+
+describe("the next step", () => {
+  const next = (members: readonly QuorumMember[], wanted: readonly number[]) => {
+    const step = nextVoterStep(members, wanted);
+    return step.do === "wait" ? `wait for ${step.why}` : step.do === "done" ? "done" : `${step.do} ${step.member.id}`;
+  };
+
+  test("adds missing voters one by one as they catch up, before any is removed", () => {
+    expect(next([leader(0)], [0, 1, 2])).toBe(
+      "wait for node 1, which does not follow the quorum yet, and node 2, which does not follow the quorum yet",
+    );
+    expect(next([leader(0), learner(1, { state: "catches-up", lag: 1_200 }), learner(2)], [0, 1, 2])).toBe("add 2");
+    expect(next([leader(0), learner(1, { state: "catches-up", lag: 1_200 }), one(2)], [0, 1, 2])).toBe(
+      "wait for node 1, which is 1,200 entries behind",
+    );
+    expect(next([leader(0), one(9), learner(1)], [0, 1])).toBe("add 1");
+    expect(next([leader(0), one(9), learner(1, gone(8_000))], [0, 1])).toContain(
+      "wait for node 1, which does not follow",
+    );
+  });
+
+  test("says what to do for nodes that may never come by themselves", () => {
+    expect(adviceFor([leader(0), one(1), learner(2, { state: "catches-up" })], [0, 1, 2])).toBe("");
+    expect(adviceFor([leader(0), one(1, gone(60_000))], [0, 1])).toBe(". Start node 1 again, or leave it out");
+    expect(adviceFor([leader(1)], [2, 3])).toMatch(
+      /^\. Start node 2 and 3 with all nodes in controller\.quorum\.voters; .*"kontiki voters add 2 --at host:port --directory ID"/,
+    );
+  });
+
+  test("removes the others, the leader last, and none while a remaining voter is not in step", () => {
+    expect(next([0, 1, 2, 3].map((id) => one(id)).concat(leader(4)), [0, 1, 2])).toBe("remove 3");
+    expect(next([...[0, 1, 2].map((id) => one(id)), leader(4)], [0, 1, 2])).toBe("remove 4");
+    expect(next([one(0), one(1), one(2, gone(60_000)), leader(3), one(4)], [0, 1, 2])).toBe(
+      "wait for voter 2, which is gone: no voter is removed before it has caught up",
+    );
+    expect(next([one(0), one(1), one(2, gone(60_000)), leader(3), one(4)], [0, 1, 3])).toBe("remove 4"); // the dead voter is not listed, so the change continues
+  });
+
+  test("removes learners that have stopped, and keeps those that follow", () => {
+    expect(next([leader(0), learner(1), learner(2, gone(null))], [0])).toBe("forget 2");
+    expect(next([leader(0), learner(1, { silentMs: 3_000 })], [0])).toBe(
+      "wait for nodes that have just stopped, to remove them",
+    );
+    expect(next([leader(0), learner(1)], [0])).toBe("done");
+    expect(nextVoterStep([leader(0), learner(1, gone(20_000))], [0], new Set([disk(1)]))).toEqual({ do: "done" }); // once is enough
+  });
+
+  test("is none where all is as wanted, also with a voter down or on its way back", () => {
+    expect(next([leader(0), one(1), one(2, gone(60_000))], [0, 1, 2])).toBe("done");
+    expect(
+      next(
+        [leader(0), one(1), one(2, gone(8_000)), learner(2, { directory: disk(2, 1), state: "returns" })],
+        [0, 1, 2],
+      ),
+    ).toBe("done");
+  });
+});
+
+describe("the state of the quorum", () => {
+  const NOW = 1_000_000;
+  const replica = (id: number, { end = 100, heard = 100, caughtUp = 100, at = 0 } = {}) => ({
+    replicaId: id,
+    replicaDirectoryId: disk(id, at),
+    logEndOffset: BigInt(end),
+    lastFetchTimestamp: heard < 0 ? -1n : BigInt(NOW - heard),
+    lastCaughtUpTimestamp: caughtUp < 0 ? -1n : BigInt(NOW - caughtUp),
+  });
+  const quorum = (
+    currentVoters: readonly ReturnType<typeof replica>[],
+    observers: readonly ReturnType<typeof replica>[] = [],
+  ) =>
+    ({
+      partitionIndex: 0,
+      errorCode: 0,
+      errorMessage: null,
+      leaderId: 0,
+      leaderEpoch: 7,
+      highWatermark: 100n,
+      currentVoters: [...currentVoters],
+      observers: [...observers],
+    }) as unknown as Parameters<typeof describeMembers>[0];
+  const own = replica(0, { heard: 0, caughtUp: 0 });
+
+  test("members in step, behind, gone, or back on another disk, by the leader's clock", () => {
+    const { members } = describeMembers(
+      quorum(
+        [own, replica(1), replica(2, { heard: 60_000, caughtUp: 60_000, end: 40 })],
+        [
+          replica(2, { at: 1, end: 90, caughtUp: -1 }),
+          replica(3, { end: 10, caughtUp: -1 }),
+          replica(4),
+          replica(5, { heard: -1, caughtUp: -1, end: 1 }),
+        ],
+      ),
+    );
+    expect(members.map(({ id, role, state, lag }) => `${id} ${role} ${state} ${lag}`)).toEqual([
+      "0 leader in-step 0",
+      "1 voter in-step 0",
+      "2 voter gone 60",
+      "2 learner returns 10",
+      "3 learner catches-up 90",
+      "4 learner in-step 0",
+      "5 learner gone 99",
+    ]);
+    expect(tolerableFailures(members)).toBe(0);
+    expect(summarize(members)).toEqual([
+      "2 of 3 voters in step: if one more fails, metadata cannot change",
+      `node 2 came back on another disk (${disk(2, 1)}, before ${disk(2)}): it is a learner and does not vote, and is 10 entries behind; it votes again by itself, in 1 second at the earliest. If the old disk still exists, start the node with that one`,
+      "node 3 is joining: it is 90 entries behind",
+      'node 4 follows the quorum as a learner: "kontiki voters add 4" makes it a voter',
+      'node 5 has no vote and does not follow the quorum: start it, or remove it with "kontiki voters remove 5" if it is gone for good',
+    ]);
+  });
+
+  test("a member that has just stopped is not catching up", () => {
+    const { members } = describeMembers(
+      quorum([own, replica(1, { heard: 4_000, caughtUp: 4_000, end: 84 }), replica(2, { caughtUp: 4_000, end: 84 })]),
+    );
+    expect(members.map((member) => activityText(member, members))).toEqual([
+      "leads",
+      "silent for 4 seconds",
+      "catching up: 16 entries behind",
+    ]);
+  });
+
+  test("how many may fail", () => {
+    expect(summarize(describeMembers(quorum([own])).members)).toEqual(["1 voter in step: none may fail"]);
+    expect(summarize(describeMembers(quorum([own, replica(1), replica(2)])).members)).toEqual([
+      "3 voters in step: 1 may fail",
+    ]);
+    expect(summarize(describeMembers(quorum([own, replica(1), replica(2, { heard: 9_000 })])).members)[1]).toContain(
+      "voter 2 is gone: start it again",
+    );
+    expect(
+      summarize(
+        describeMembers(quorum([own, replica(1), replica(2, { heard: 6_500 })], [replica(2, { at: 1 })])).members,
+      )[1],
+    ).toContain("it votes again by itself, in 4 seconds at the earliest");
+  });
+});
