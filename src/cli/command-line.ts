@@ -5,7 +5,15 @@ import { isError } from "../platform/base/realm.js";
 import { exit, printError } from "../platform/host/process/process.js";
 import type { KafkaClient } from "../client/cluster/kafka-client.js";
 import { traceOf, UsageError } from "../client/cluster/errors.js";
-import { addresses, byteCount, duration, INT16_MOST, INT32_MOST, type Reader, wholeNumber } from "./options.js";
+import { duration } from "./options.js";
+import {
+  addresses,
+  byteCount,
+  INT16_MOST,
+  INT32_MOST,
+  type Reader,
+  wholeNumber,
+} from "../tools/common/input-values.js";
 import { note } from "./output/note.js";
 import type { CommandResult } from "../tools/common/result.js";
 import type { QuorumNeed } from "./run-command.js";

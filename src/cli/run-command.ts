@@ -15,7 +15,7 @@ import { makeWorld, type HostWorld } from "../platform/host/world.js";
 import { KafkaClient, type Reach } from "../client/cluster/kafka-client.js";
 import { readClientConfig } from "./connect/client-config.js";
 import type { ClusterOptions } from "./command-line.js";
-import { addresses } from "./options.js";
+import { addresses } from "../tools/common/input-values.js";
 import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../client/cluster/quorum.js";
 import { note } from "./output/note.js";
 import type { CommandResult } from "../tools/common/result.js";

@@ -10,7 +10,7 @@ import { send } from "../../src/tools/apply/requests.js";
 import { summaryOf } from "../../src/cli/runs/apply.js";
 import { changesTable } from "../../src/tools/apply/text.js";
 import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
-import { addresses } from "../../src/cli/options.js";
+import { addresses } from "../../src/tools/common/input-values.js";
 import { confirmationOnTerminal } from "../../src/cli/output/confirm.js";
 import { loadClusterFile } from "../../src/tools/cluster-file/load.js";
 import { type Change, sameButForCase } from "../../src/tools/cluster-file/plan.js";

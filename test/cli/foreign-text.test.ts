@@ -4,7 +4,7 @@ import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { parse } from "yaml";
 import { LiveLine } from "../../src/cli/output/live-line.js";
-import { quoted } from "../../src/platform/format/text.js";
+import { quoted } from "../../src/platform/format/shell.js";
 import { forPeople, rememberForeign } from "../../src/platform/host/foreign-text.js";
 import { NodeEvents } from "../../src/platform/host/process/node-events.js";
 import { startTestCluster } from "../../src/testing.js";

@@ -1,17 +1,8 @@
 /** Options as people type them. */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import {
-  addresses,
-  byteCount,
-  duration,
-  nodeIds,
-  oneOf,
-  separator,
-  startAt,
-  timeOf,
-  timeText,
-  wholeNumber,
-} from "../../src/cli/options.js";
+import { duration, separator } from "../../src/cli/options.js";
+import { timeOf, timeText } from "../../src/platform/format/times.js";
+import { addresses, byteCount, nodeIds, oneOf, startAt, wholeNumber } from "../../src/tools/common/input-values.js";
 
 const before = process.env["TZ"];
 beforeEach(() => void (process.env["TZ"] = "Asia/Kolkata")); // five hours and a half ahead, all year

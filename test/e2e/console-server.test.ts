@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { addAcls } from "../../src/tools/access/acls.js";
 import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
-import { addresses } from "../../src/cli/options.js";
+import { addresses } from "../../src/tools/common/input-values.js";
 import { makeClientWorld } from "../../src/platform/host/client-world.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../src/protocol/wire/messages/19-create-topics.js";

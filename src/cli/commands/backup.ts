@@ -4,7 +4,8 @@ import type * as Run from "../runs/backup.js";
 import { addStoreOptions } from "../../tools/backup/store/options.js";
 import { type Command, count, offering, Option, parsed, repeatable } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { byteCount, longDuration, oneOf } from "../options.js";
+import { longDuration } from "../options.js";
+import { byteCount, oneOf } from "../../tools/common/input-values.js";
 
 const implementation = () => import("../runs/backup.js");
 type Given<Name extends keyof typeof Run> = Omit<Parameters<(typeof Run)[Name]>[0], "topics"> & {

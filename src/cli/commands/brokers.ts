@@ -9,7 +9,7 @@ import {
   throttleOption,
   type ClusterOptions,
 } from "../command-line.js";
-import { nodeIds } from "../options.js";
+import { nodeIds } from "../../tools/common/input-values.js";
 import { withProgress } from "../output/live-line.js";
 import { note } from "../output/note.js";
 import type { BalanceOptions } from "../../tools/reassign/balance.js";

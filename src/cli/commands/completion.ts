@@ -2,7 +2,7 @@
 import { print } from "../../platform/host/process/process.js";
 import { type Command, parsed } from "../command-line.js";
 import type { Shell } from "../completion/shells.js";
-import { oneOf } from "../options.js";
+import { oneOf } from "../../tools/common/input-values.js";
 
 const WHAT = `Print a script with which a shell completes commands, options and their values. The script asks this program at each Tab, so it stays right after an upgrade.
 

@@ -9,7 +9,8 @@ import {
   Option,
   parsed,
 } from "../command-line.js";
-import { oneOf, separator, startAt } from "../options.js";
+import { separator } from "../options.js";
+import { oneOf, startAt } from "../../tools/common/input-values.js";
 import { printLine } from "../output/note.js";
 import type { Consumed, ConsumeOptions } from "../../tools/records/consume.js";
 

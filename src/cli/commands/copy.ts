@@ -1,7 +1,7 @@
 /** `kontiki copy`. */
 import { type ClusterOptions, type Command, Option, parsed, repeatable, replicaCount } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { addresses, byteCount } from "../options.js";
+import { addresses, byteCount } from "../../tools/common/input-values.js";
 
 interface Given extends ClusterOptions {
   readonly from: string;

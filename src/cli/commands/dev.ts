@@ -5,7 +5,8 @@ import type { ControlledOptions } from "../dev/controlled.js";
 import type { DevOptions } from "../dev/dev.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { intendedCommand } from "../dev/npm-start.js";
-import { duration, oneOf } from "../options.js";
+import { duration } from "../options.js";
+import { oneOf } from "../../tools/common/input-values.js";
 import { oneFile } from "./apply.js";
 
 export function devCommand(program: Command): void {

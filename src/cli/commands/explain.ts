@@ -3,7 +3,7 @@ import type { Subject } from "../../protocol/reports/explanation.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { ClusterOptions, Command } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { INT32_MOST } from "../options.js";
+import { INT32_MOST } from "../../tools/common/input-values.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 
 const EXIT_CODES =

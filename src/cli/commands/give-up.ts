@@ -1,7 +1,7 @@
 /** `kontiki topics give-up`. */
 import { type Command, integerBetween } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { numberRanges } from "../options.js";
+import { numberRanges } from "../../platform/format/lists.js";
 import { type Ask, typedYes } from "../output/confirm.js";
 import { printLine } from "../output/note.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";

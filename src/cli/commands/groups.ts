@@ -6,7 +6,7 @@ import { UsageError } from "../../client/cluster/errors.js";
 import type { AlterGroupOptions } from "../../tools/groups/alter.js";
 import { readPlan, type TopicChoice, topicChoice } from "../../tools/groups/reset-plan.js";
 import { readFileOf } from "../input.js";
-import { startAt, type StartAt } from "../options.js";
+import { startAt, type StartAt } from "../../tools/common/input-values.js";
 import { typedYes } from "../output/confirm.js";
 import { note } from "../output/note.js";
 import { settings } from "./topics.js";

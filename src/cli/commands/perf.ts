@@ -11,7 +11,8 @@ import {
   replicaCount,
   timeOption,
 } from "../command-line.js";
-import { byteCount, oneOf, positiveDuration } from "../options.js";
+import { positiveDuration } from "../options.js";
+import { byteCount, oneOf } from "../../tools/common/input-values.js";
 import { acks, type PerfOptions, rate, recordCount, size, testName, TESTS } from "../../tools/perf/options.js";
 import { settings } from "./topics.js";
 

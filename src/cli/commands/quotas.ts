@@ -2,7 +2,7 @@
 import type { Entity } from "../../tools/access/quotas.js";
 import { type Command, Option, parsed } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { byteCount } from "../options.js";
+import { byteCount } from "../../tools/common/input-values.js";
 
 interface Given {
   readonly user?: string;

@@ -4,7 +4,8 @@ import type { runRestore } from "../runs/restore.js";
 import { addStoreOptions } from "../../tools/backup/store/options.js";
 import { type Command, parsed, repeatable, replicaCount } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { byteCount, moment } from "../options.js";
+import { moment } from "../options.js";
+import { byteCount } from "../../tools/common/input-values.js";
 import { fromStore, partsOf, topicsOf } from "./backup.js";
 
 type Given = Omit<Parameters<typeof runRestore>[0], "topics"> & { readonly topic?: readonly string[] };

@@ -1,6 +1,6 @@
 /** `kontiki revive`. */
 import { bootstrapOption, type ClusterOptions, type Command, parsed } from "../command-line.js";
-import { nodeIds } from "../options.js";
+import { nodeIds } from "../../tools/common/input-values.js";
 
 export function reviveCommand(program: Command): void {
   program

@@ -10,7 +10,7 @@ import {
   waitForNodesOption,
 } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { addresses, nodeIds } from "../options.js";
+import { addresses, nodeIds } from "../../tools/common/input-values.js";
 import { printLine } from "../output/note.js";
 import type { WantedFolders } from "../../tools/scale/dropped-folders.js";
 

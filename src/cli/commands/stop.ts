@@ -1,6 +1,6 @@
 /** `kontiki stop`. */
 import { type Command, parsed, repeatable, timeOption } from "../command-line.js";
-import { addresses } from "../options.js";
+import { addresses } from "../../tools/common/input-values.js";
 import type { StopOptions } from "../dev/stop.js";
 
 export function stopCommand(program: Command): void {

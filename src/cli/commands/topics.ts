@@ -2,7 +2,8 @@
 import type { AlterOptions } from "../../tools/cluster/topics.js";
 import { type Command, count, parsed, repeatable, repeated, replicaCount, throttleOption } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { nodeIds, numberRanges } from "../options.js";
+import { numberRanges } from "../../platform/format/lists.js";
+import { nodeIds } from "../../tools/common/input-values.js";
 import { confirmationOnTerminal } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
 import { giveUpCommand } from "./give-up.js";

@@ -2,7 +2,7 @@
 import { ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from "../../protocol/security/scram.js";
 import type { PasswordSource } from "../new-password.js";
 import { type Command, integerBetween, parsed } from "../command-line.js";
-import { oneOf } from "../options.js";
+import { oneOf } from "../../tools/common/input-values.js";
 
 interface PasswordGiven extends PasswordSource {
   readonly mechanism?: ScramMechanism;

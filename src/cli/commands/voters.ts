@@ -2,7 +2,8 @@
 import type { Address } from "../../client/cluster/kafka-client.js";
 import { type Command, numberFromZero, parsed, waitForNodesOption } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { addresses, directoryId, nodeIds } from "../options.js";
+import { directoryId } from "../options.js";
+import { addresses, nodeIds } from "../../tools/common/input-values.js";
 import { note } from "../output/note.js";
 
 export function votersCommands(program: Command): void {

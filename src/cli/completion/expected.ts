@@ -3,7 +3,7 @@
  * `<group>`. So a new command is completed without a word about it here.
  */
 import type { Argument, Command, Option } from "../command-line.js";
-import type { Reader } from "../options.js";
+import type { Reader } from "../../tools/common/input-values.js";
 
 export interface Candidate {
   readonly word: string;

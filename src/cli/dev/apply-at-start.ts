@@ -4,7 +4,7 @@ import { loadClusterFile, type LoadedFile } from "../../tools/cluster-file/load.
 import { print } from "../../platform/host/process/process.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { CliError, traceOf, UsageError } from "../../client/cluster/errors.js";
-import { addresses } from "../options.js";
+import { addresses } from "../../tools/common/input-values.js";
 import { note, printLine } from "../output/note.js";
 import { inWorld } from "../run-command.js";
 import { applyFile } from "../../tools/apply/apply.js";

@@ -7,7 +7,7 @@ import type { Remote } from "../../platform/world/network.js";
 import { DEFAULT_PORTS } from "../../tools/common/advice.js";
 import { CliError } from "../../client/cluster/errors.js";
 import { typedProgram } from "./npm-start.js";
-import { addresses } from "../options.js";
+import { addresses } from "../../tools/common/input-values.js";
 import type { CommandResult } from "../../tools/common/result.js";
 
 /** A node, or the ZooKeeper server, that was not ready when it was asked for. */

@@ -7,7 +7,7 @@ import { retryFor } from "../../client/cluster/retry.js";
 import * as topics from "../../tools/cluster/topics.js";
 import { type ClusterOptions, Command, configureHelp } from "../command-line.js";
 import { CliError } from "../../client/cluster/errors.js";
-import { INT32_MOST, wholeNumber } from "../options.js";
+import { INT32_MOST, wholeNumber } from "../../tools/common/input-values.js";
 import { note } from "../output/note.js";
 import { runUnconnected } from "../run-command.js";
 import { insteadOfZooKeeper, type Syntax, ToolArguments } from "./tool-arguments.js";

@@ -4,7 +4,7 @@ import type { ClusterOptions } from "../command-line.js";
 import { CliError, UsageError } from "../../client/cluster/errors.js";
 import { withProgress } from "../output/live-line.js";
 import type { CommandResult } from "../../tools/common/result.js";
-import { sizeText } from "../../platform/format/text.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import { runUnconnected } from "../run-command.js";
 import { collect } from "../../tools/bundle/bundle.js";
 import { bundleText, CONTAINS, OMITS } from "../../tools/bundle/text.js";

@@ -21,7 +21,7 @@ import type { Results } from "../../testing/lab/compare/results.js";
 import { summaryTable } from "../../testing/lab/compare/table.js";
 import { CliError, traceOf } from "../../client/cluster/errors.js";
 import { noteDuring, withProgress } from "../output/live-line.js";
-import { durationText } from "../../platform/format/text.js";
+import { durationText } from "../../platform/format/durations.js";
 
 export interface Outputs {
   readonly json?: boolean;

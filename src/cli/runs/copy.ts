@@ -2,7 +2,7 @@
 import { exit, onStopSignal } from "../../platform/host/process/process.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { ClusterOptions } from "../command-line.js";
-import { addresses } from "../options.js";
+import { addresses } from "../../tools/common/input-values.js";
 import { withProgress } from "../output/live-line.js";
 import { note } from "../output/note.js";
 import { reachOf, show, withWorld } from "../run-command.js";

@@ -32,7 +32,7 @@ import { errorMessage } from "../../platform/base/realm.js";
 import { CliError, UsageError } from "../../client/cluster/errors.js";
 import { readFileOf } from "../input.js";
 import { LiveLine } from "../output/live-line.js";
-import { quoted } from "../../platform/format/text.js";
+import { quoted } from "../../platform/format/shell.js";
 import { clock, describeViolation, progressText, seedsProgress, seedsTable } from "./view.js";
 
 /** As the command line has them. */

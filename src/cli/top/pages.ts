@@ -7,7 +7,8 @@ import type { Overview } from "../../protocol/reports/overview.js";
 import type { Rebalances } from "../../protocol/reports/rebalances.js";
 import type { PartitionHealth, TopicRow, TopicsView, TopicView } from "../../protocol/reports/topics.js";
 import { AWAITED_TEXTS } from "../../tools/explain/rebalances.js";
-import { durationText, sizeText } from "../../platform/format/text.js";
+import { durationText } from "../../platform/format/durations.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { Graph, Page, Row, Table, Tone } from "./page.js";
 

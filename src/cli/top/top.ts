@@ -9,7 +9,7 @@ import type { Timer } from "../../platform/world/clock.js";
 import { type Address, CliError, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
 import { ConnectionPool, type Lease } from "../../client/cluster/pool.js";
 import type { TopOptions } from "../commands/top.js";
-import { addresses } from "../options.js";
+import { addresses } from "../../tools/common/input-values.js";
 import { show, withCluster } from "../run-command.js";
 import { ViewMemory } from "../../tools/overview/activity/memory.js";
 import { type Content, frame, plainText } from "./frame.js";

@@ -1,6 +1,6 @@
 /** Connects to brokers at their advertised addresses. Another broker has answered before, so a failure here is not a wrong --bootstrap. */
 import { addressText } from "../../platform/world/address.js";
-import { named } from "../../platform/format/text.js";
+import { named } from "../../platform/format/lists.js";
 import { Unanswered } from "./faults.js";
 import { KafkaClient, Retriable, type Address, type ClusterConnections } from "./kafka-client.js";
 

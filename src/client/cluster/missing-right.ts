@@ -5,7 +5,7 @@ import { errorName } from "../../protocol/wire/errors.js";
 import type { AclOperation } from "../../protocol/security/acl/operation.js";
 import { Retriable } from "./faults.js";
 import { CliError } from "./errors.js";
-import { quoted } from "../../platform/format/text.js";
+import { quoted } from "../../platform/format/shell.js";
 
 /** The first right that each request of our commands needs. A test compares it with the brokers' own table. */
 export const FIRST_RIGHTS = {

@@ -1,5 +1,5 @@
 /** Durations as people write them. */
-import { timeMs } from "../../platform/base/time-units.js";
+import { timeMs } from "../../platform/format/durations.js";
 import type { Duration } from "./types.js";
 
 /** Timestamps stay valid dates, however often it is added. */

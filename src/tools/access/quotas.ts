@@ -10,7 +10,7 @@ import {
 } from "../../protocol/wire/messages/49-alter-client-quotas.js";
 import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { CommandResult } from "../common/result.js";
-import { sizeText } from "../../platform/format/text.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
 
 /** By the protocol's types of entities; null: the default, for all without a quota of their own. */

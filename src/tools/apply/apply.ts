@@ -10,7 +10,7 @@ import { answered } from "../../client/cluster/faults.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { Ask } from "../../cli/output/confirm.js";
 import { lossTable } from "../common/loss.js";
-import { someNames } from "../../platform/format/text.js";
+import { someNames } from "../../platform/format/lists.js";
 import type { ReassignOptions } from "../reassign/reassign.js";
 import { carryOut, type Status, validate } from "./carry-out.js";
 import { misspellings, withRecordCounts } from "./deletions.js";

@@ -6,7 +6,7 @@ import { DescribeUserScramCredentialsRequest } from "../../protocol/wire/message
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { configuredGroups, ownSettings } from "../groups/settings.js";
 import type { CommandResult } from "../common/result.js";
-import { someNames } from "../../platform/format/text.js";
+import { someNames } from "../../platform/format/lists.js";
 import { observe } from "./observe.js";
 
 /** @param note says what is left out */

@@ -4,7 +4,8 @@ import { groupBy } from "../../platform/base/group-by.js";
 import type { Risk } from "../cluster-file/data-loss.js";
 import { type ClusterClient, partitionSizes } from "../../client/cluster/cluster-client.js";
 import { EARLIEST, LATEST, type Led, offsetsOf } from "../../client/cluster/leader-offsets.js";
-import { durationText, sizeText } from "../../platform/format/text.js";
+import { durationText } from "../../platform/format/durations.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 
 export interface Loss {

@@ -1,6 +1,7 @@
 /** Work on many partitions or files, a few at a time. */
 import { noteDuring, type ProgressLine } from "../../cli/output/live-line.js";
-import { durationText, sizeText } from "../../platform/format/text.js";
+import { durationText } from "../../platform/format/durations.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import type { Clock } from "../../platform/world/clock.js";
 
 /** Each holds up to three data files in memory. */

@@ -13,7 +13,7 @@ import { withClusterClient } from "../../client/cluster/cluster-client.js";
 import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { Side } from "../../client/cluster/side.js";
-import { someNames } from "../../platform/format/text.js";
+import { someNames } from "../../platform/format/lists.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { VERSION } from "../../client/connection/version.js";
 import { eachAtOnce, type Line, Pace } from "./at-once.js";

@@ -1,7 +1,7 @@
 /** The backups in a store. One counts once its manifest is there. */
 import { rememberForeign } from "../../platform/host/foreign-text.js";
 import { CliError } from "../../client/cluster/errors.js";
-import { quoted } from "../../platform/format/text.js";
+import { quoted } from "../../platform/format/shell.js";
 import { eachAtOnce } from "./at-once.js";
 import {
   chunkKey,

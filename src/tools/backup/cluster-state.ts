@@ -7,7 +7,7 @@ import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafk
 import { ABOUT_RECORDS, type SourceSetting } from "../copy/settings.js";
 import type { Side } from "../../client/cluster/side.js";
 import { configuredGroups, ownSettings } from "../groups/settings.js";
-import { someNames } from "../../platform/format/text.js";
+import { someNames } from "../../platform/format/lists.js";
 import type { Refused, StoredCluster, StoredGroup, StoredGroupSettings } from "./manifest.js";
 import type { ClusterPart, Part } from "./parts.js";
 import { isRefusal, LoginNeeded } from "./refusals.js";

@@ -1,8 +1,9 @@
 /** `kontiki backup list`. */
 import { counted } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
-import { timeText } from "../../cli/options.js";
-import { sizeText, someNames } from "../../platform/format/text.js";
+import { timeText } from "../../platform/format/times.js";
+import { someNames } from "../../platform/format/lists.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import { commandFor, readCatalog } from "./catalog.js";
 import { DATA, type Header } from "./manifest.js";
 import { byCluster, clusterOf, unwantedIn } from "./series.js";

@@ -11,7 +11,7 @@ import type { Acl } from "../../protocol/security/acl/acl.js";
 import type { Committed } from "../copy/groups.js";
 import type { SourceSetting } from "../copy/settings.js";
 import { CliError } from "../../client/cluster/errors.js";
-import { sizeText } from "../../platform/format/text.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { Part } from "./parts.js";
 import { GET_MAX_BYTES } from "./store/store.js";

@@ -1,7 +1,7 @@
 /** Decides which backups in a store the next one follows, and whether it may be added there. Pure. */
 import { counted } from "../../platform/base/counted.js";
 import { CliError } from "../../client/cluster/errors.js";
-import { timeText } from "../../cli/options.js";
+import { timeText } from "../../platform/format/times.js";
 import { type Header, manifestKey } from "./manifest.js";
 
 /** Backups are ordered by their times. A backup waits so long at most for that of the newest, from a clock that is ahead. */

@@ -2,8 +2,8 @@
 import { counted, thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
-import { timeText } from "../../cli/options.js";
-import { sizeText } from "../../platform/format/text.js";
+import { timeText } from "../../platform/format/times.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import type { Job } from "./log-backup.js";
 import { bytesOf, type Manifest, sum } from "./manifest.js";
 

@@ -1,7 +1,7 @@
 /** Which backups follow one another, and which of them may go. Pure. All lists have the oldest first. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { CliError } from "../../client/cluster/errors.js";
-import { someNames } from "../../platform/format/text.js";
+import { someNames } from "../../platform/format/lists.js";
 import type { Header, Measured } from "./manifest.js";
 import { type Part, PARTS } from "./parts.js";
 

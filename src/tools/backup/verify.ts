@@ -1,6 +1,6 @@
 /** `kontiki backup verify`: reads all that a restore would, without a cluster. */
 import { counted } from "../../platform/base/counted.js";
-import { sizeText } from "../../platform/format/text.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { eachAtOnce, type Pace } from "./at-once.js";
 import { commandFor, readManifest, requireCatalog } from "./catalog.js";

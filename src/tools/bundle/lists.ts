@@ -8,7 +8,8 @@ import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js
 import { TOPIC } from "../cluster/settings.js";
 import { topicSizes } from "../cluster/topic-sizes.js";
 import { eventText, missingTexts, partitionsText } from "../events/event-text.js";
-import { named, sizeText } from "../../platform/format/text.js";
+import { named } from "../../platform/format/lists.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import { shownValue } from "./secrets.js";
 import { type Asking, bounded, type Content, reasonOf } from "./section.js";
 

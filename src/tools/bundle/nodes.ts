@@ -10,7 +10,7 @@ import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/
 import { allowedBy, errorOf } from "../../client/cluster/missing-right.js";
 import { type Address, CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
 import { BROKER } from "../cluster/settings.js";
-import { sizeText } from "../../platform/format/text.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import { shownValue } from "./secrets.js";
 import { type Asking, type Content, eachInTime } from "./section.js";
 

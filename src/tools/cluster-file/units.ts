@@ -1,5 +1,5 @@
 /** Numbers as people write them: `7d`, `1h30m`, `10MiB`, `1_000_000`. The name of a setting says what it counts. */
-import { TIME_UNITS, timeMs } from "../../platform/base/time-units.js";
+import { TIME_UNITS, timeMs } from "../../platform/format/durations.js";
 
 const SIZE = /^(\d+(?:\.\d+)?)\s*(?:([kmgt])(i?))?(?:b|bytes?)?(?:\/s)?$/i;
 const TEXT_MAX = 60;

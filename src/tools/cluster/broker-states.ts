@@ -4,7 +4,7 @@ import type { DescribeLogDirsResponse } from "../../protocol/wire/messages/35-de
 import { answered } from "../../client/cluster/faults.js";
 import { type Address, KafkaClient, type ReportedState } from "../../client/cluster/kafka-client.js";
 import { gather } from "../../client/cluster/gather.js";
-import { named } from "../../platform/format/text.js";
+import { named } from "../../platform/format/lists.js";
 
 const CONNECT_MS = 1_000;
 

@@ -4,7 +4,7 @@ import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/
 import { answered } from "../../client/cluster/faults.js";
 import { type KafkaClient, withConnections } from "../../client/cluster/kafka-client.js";
 import { gather } from "../../client/cluster/gather.js";
-import { sizeText } from "../../platform/format/text.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import { type DeletedEarly, deletedEarlyIn } from "./deleted-early.js";
 
 export interface PartitionCompaction {

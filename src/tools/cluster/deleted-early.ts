@@ -9,7 +9,9 @@ import { answered } from "../../client/cluster/faults.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { isDeletedEarly } from "../disks/room.js";
 import { gather } from "../../client/cluster/gather.js";
-import { durationText, named, sizeText } from "../../platform/format/text.js";
+import { durationText } from "../../platform/format/durations.js";
+import { named } from "../../platform/format/lists.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import { BROKER, describeConfigs, type Settings, UNDER_PRESSURE } from "./settings.js";
 
 /** Of one replica, as `--json` prints it. */

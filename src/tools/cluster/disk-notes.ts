@@ -1,7 +1,7 @@
 /** Notes about disks that may need an administrator: stray topics, and logs whose compaction has failed. */
 import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { someNames } from "../../platform/format/text.js";
+import { someNames } from "../../platform/format/lists.js";
 
 type Directory = DescribeLogDirsResponse["results"][number];
 

@@ -5,7 +5,7 @@ import { counted } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
 import type { PartitionHealth } from "../../protocol/reports/topics.js";
 import { commandOn } from "../common/advice.js";
-import { named } from "../../platform/format/text.js";
+import { named } from "../../platform/format/lists.js";
 import type { ReplicaTrouble } from "./disk-status.js";
 
 type Partition = MetadataResponse["topics"][number]["partitions"][number];

@@ -20,7 +20,8 @@ import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import { CliError, NO_UUID, type KafkaClient } from "../../client/cluster/kafka-client.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import type { CommandResult } from "../common/result.js";
-import { named, sizeText } from "../../platform/format/text.js";
+import { named } from "../../platform/format/lists.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import { table } from "../../platform/base/table.js";
 import { type Refusal, refusalOf } from "../../client/cluster/missing-right.js";
 

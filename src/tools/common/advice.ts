@@ -1,7 +1,7 @@
 /** Commands that are given as advice, so that they work as they are copied. */
 import { isLoopback } from "../../node/addresses.js";
-import { addresses } from "../../cli/options.js";
-import { quoted } from "../../platform/format/text.js";
+import { addresses } from "./input-values.js";
+import { quoted } from "../../platform/format/shell.js";
 
 /** Those of the default of --bootstrap-server. */
 export const DEFAULT_PORTS: readonly number[] = [9092, 9093, 9094];

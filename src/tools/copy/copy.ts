@@ -11,7 +11,8 @@ import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js
 import type { RoomVerdict } from "../disks/room.js";
 import { noteDuring, type ProgressLine } from "../../cli/output/live-line.js";
 import type { CommandResult } from "../common/result.js";
-import { quoted, someNames } from "../../platform/format/text.js";
+import { someNames } from "../../platform/format/lists.js";
+import { quoted } from "../../platform/format/shell.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { pressedTopics } from "./disk-survey.js";
 import { copyGroups } from "./groups.js";

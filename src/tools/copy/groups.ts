@@ -11,7 +11,7 @@ import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafk
 import { withCoordinator } from "../groups/coordinator.js";
 import { isAbsent, type Membership, membershipOf } from "../groups/members.js";
 import { setStartOffsets, startOffsets } from "../groups/share-offsets.js";
-import { quoted } from "../../platform/format/text.js";
+import { quoted } from "../../platform/format/shell.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { awaitCoordinator } from "./await-coordinator.js";
 import type { Sides } from "./partition.js";

@@ -9,7 +9,7 @@ import { groupBy } from "../../platform/base/group-by.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { CliError, Retriable } from "../../client/cluster/kafka-client.js";
-import { durationText } from "../../platform/format/text.js";
+import { durationText } from "../../platform/format/durations.js";
 import { pieceOf, type Piece, skip } from "./batches.js";
 import { emptyTailEnd, noRecordsText } from "./empty-tail.js";
 import type { PartitionCopy, Sides } from "./partition.js";

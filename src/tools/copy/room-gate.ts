@@ -7,7 +7,7 @@ import type { Clock } from "../../platform/world/clock.js";
 import { answered } from "../../client/cluster/faults.js";
 import { CliError, Retriable } from "../../client/cluster/kafka-client.js";
 import { roomOf, shortText, type TargetDisk } from "../disks/room.js";
-import { durationText } from "../../platform/format/text.js";
+import { durationText } from "../../platform/format/durations.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { surveyDisks } from "./disk-survey.js";
 import { NoRoom } from "./requests.js";

@@ -8,7 +8,7 @@ import { lookUpGroup } from "../groups/coordinator.js";
 import { ownersOf } from "../groups/members.js";
 import { allGroups } from "../groups/show.js";
 import type { ProgressLine } from "../../cli/output/live-line.js";
-import { someNames } from "../../platform/format/text.js";
+import { someNames } from "../../platform/format/lists.js";
 import { partitionOf } from "../../client/cluster/topic-partition.js";
 import { lettersIn, type LetterBox } from "./letter-box.js";
 

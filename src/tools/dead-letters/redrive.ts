@@ -8,7 +8,7 @@ import { sharePositions } from "../groups/share-offsets.js";
 import type { Ask } from "../../cli/output/confirm.js";
 import type { ProgressLine } from "../../cli/output/live-line.js";
 import type { CommandResult } from "../common/result.js";
-import { someNames } from "../../platform/format/text.js";
+import { someNames } from "../../platform/format/lists.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { dismiss } from "./dismiss.js";
 import { withLetterBox } from "./letter-box.js";

@@ -5,7 +5,9 @@ import { type KafkaClient, withConnections } from "../../client/cluster/kafka-cl
 import { deletedEarlyNotesFor } from "../cluster/deleted-early.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { CommandResult } from "../common/result.js";
-import { named, quoted, sizeText } from "../../platform/format/text.js";
+import { named } from "../../platform/format/lists.js";
+import { quoted } from "../../platform/format/shell.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { bytesOf, disksOf, type BrokerDisk } from "./disks.js";
 

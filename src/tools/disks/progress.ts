@@ -1,7 +1,8 @@
 /** The progress of replicas that are copied to a disk. */
 import type { Clock } from "../../platform/world/clock.js";
 import type { ProgressLine } from "../../cli/output/live-line.js";
-import { durationText, sizeText } from "../../platform/format/text.js";
+import { durationText } from "../../platform/format/durations.js";
+import { sizeText } from "../../platform/format/sizes.js";
 
 export class CopyProgress {
   /** At the last line. */

@@ -6,7 +6,7 @@ import { type ClusterClient, partitionSizes, withClusterClient } from "../../cli
 import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { ProgressLine } from "../../cli/output/live-line.js";
 import { UNHEALTHY, type CommandResult } from "../common/result.js";
-import { someNames } from "../../platform/format/text.js";
+import { someNames } from "../../platform/format/lists.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { diskNamed, disksOf } from "./disks.js";
 import { CopyProgress } from "./progress.js";

@@ -6,7 +6,8 @@
 import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { type Settings, UNDER_PRESSURE } from "../cluster/settings.js";
-import { sizeText, someNames } from "../../platform/format/text.js";
+import { someNames } from "../../platform/format/lists.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 
 /** Brokers take a retention of ten years to mean for ever. */

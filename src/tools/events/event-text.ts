@@ -8,7 +8,9 @@ import type {
   Reach,
   ReplicaCause,
 } from "../../platform/base/events.js";
-import { durationText, named, sizeText, someNames } from "../../platform/format/text.js";
+import { durationText } from "../../platform/format/durations.js";
+import { named, someNames } from "../../platform/format/lists.js";
+import { sizeText } from "../../platform/format/sizes.js";
 
 /** Without the partitions that it concerns: see `partitionsText`. */
 export function eventText(event: ClusterEvent): string {

@@ -3,7 +3,7 @@ import { counted, thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Finding } from "../../protocol/reports/explanation.js";
 import { commandOn } from "../common/advice.js";
-import { someNames } from "../../platform/format/text.js";
+import { someNames } from "../../platform/format/lists.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { diagnoseMembers, lagLines, lagOf, totalLag } from "./diagnose-members.js";
 import { damage, diagnosePartition, noQuorum, openTransaction, unreadable } from "./diagnose-partition.js";

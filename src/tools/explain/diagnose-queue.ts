@@ -4,7 +4,7 @@ import { openGivenUp } from "../../protocol/wire/internal/given-up.js";
 import type { Finding, Remedy } from "../../protocol/reports/explanation.js";
 import { commandOn } from "../common/advice.js";
 import { givenUpText, sumGivenUp } from "../groups/given-up.js";
-import { durationText } from "../../platform/format/text.js";
+import { durationText } from "../../platform/format/durations.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { lagLines, overdueOf, totalLag } from "./diagnose-members.js";
 import { type GroupFacts, type InFlight, PATIENCE_MS, type Reading } from "./facts.js";

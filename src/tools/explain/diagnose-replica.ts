@@ -2,7 +2,8 @@
 import type { ClusterEvent, NodeEvent, PartitionEvent } from "../../platform/base/events.js";
 import type { Cause, Remedy } from "../../protocol/reports/explanation.js";
 import { diskAdvice, diskProblems } from "../cluster/disk-status.js";
-import { durationText, sizeText } from "../../platform/format/text.js";
+import { durationText } from "../../platform/format/durations.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { BrokerFacts, ClusterFacts, PartitionFacts } from "./facts.js";
 import { pastEvent, remedy } from "./words.js";

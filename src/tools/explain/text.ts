@@ -1,7 +1,7 @@
 /** An explanation for a terminal. */
 import { table } from "../../platform/base/table.js";
 import type { Explanation, Finding } from "../../protocol/reports/explanation.js";
-import { timeText } from "../../cli/options.js";
+import { timeText } from "../../platform/format/times.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
 import { ago } from "./words.js";
 

@@ -3,7 +3,7 @@ import { counted, thousands } from "../../platform/base/counted.js";
 import type { ClusterEvent } from "../../platform/base/events.js";
 import type { Finding, Remedy, Severity } from "../../protocol/reports/explanation.js";
 import { eventText } from "../events/event-text.js";
-import { durationText } from "../../platform/format/text.js";
+import { durationText } from "../../platform/format/durations.js";
 
 /** Lines of evidence of one kind: partitions, members. */
 const LINES_MAX = 5;

@@ -1,7 +1,7 @@
 /** What `kontiki topics give-up` shows before it asks, and afterwards. */
 import { counted } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
-import { someNames } from "../../platform/format/text.js";
+import { someNames } from "../../platform/format/lists.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { Plan } from "./plan.js";
 

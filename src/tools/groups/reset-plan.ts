@@ -1,7 +1,7 @@
 /** The new offsets of `kontiki groups reset`, and the files that repeat or undo a reset. */
 import { decodeText } from "../../platform/base/text-file.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { numberRanges } from "../../cli/options.js";
+import { numberRanges } from "../../platform/format/lists.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { Bounds } from "./bounds.js";
 

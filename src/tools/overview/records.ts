@@ -12,7 +12,7 @@ import type { Direction, NewRecords, RecordsQuery, RecordsStep, ShownRecord } fr
 import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
 import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { INT32_MOST, startAt, wholeNumber } from "../../cli/options.js";
+import { INT32_MOST, startAt, wholeNumber } from "../common/input-values.js";
 import { type Cursor, cursorText, type Place, readCursor } from "./records/cursor.js";
 import { beginnings, type Extent, extentsOf, heldNotes, withBounds } from "./records/extents.js";
 import { Merge } from "./records/merge.js";

@@ -1,7 +1,7 @@
 /** What a person can ask of `kontiki perf`, and how its values are written. */
 import type { CodecName } from "../../protocol/records/batch.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { byteCount, type Reader } from "../../cli/options.js";
+import { byteCount, type Reader } from "../common/input-values.js";
 
 export const TESTS = ["produce", "consume", "end-to-end"] as const;
 export type TestName = (typeof TESTS)[number];

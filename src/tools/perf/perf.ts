@@ -10,7 +10,7 @@ import { initCodecs } from "../../protocol/records/codecs.js";
 import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
 import type { ProgressLine } from "../../cli/output/live-line.js";
 import type { CommandResult } from "../common/result.js";
-import { sizeText } from "../../platform/format/text.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import { Leaders } from "./leaders.js";
 import type { PerfOptions, TestName } from "./options.js";
 import { type Phase, type Plan, planOf, type TestPlan, WARM_UP_SHARE } from "./plan.js";

@@ -1,7 +1,7 @@
 /** How long each test of `kontiki perf` runs, how fast, and how much it may write. Pure. */
 import { thousands } from "../../platform/base/counted.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { sizeText } from "../../platform/format/text.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import type { PerfOptions } from "./options.js";
 
 /** A warm-up, or what is measured after it. It ends with the first limit that it reaches. */

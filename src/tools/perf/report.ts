@@ -2,7 +2,7 @@
 import { counted, thousands } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
 import type { CommandResult } from "../common/result.js";
-import { sizeText } from "../../platform/format/text.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import type { PerfOptions, TestName } from "./options.js";
 import type { TestResult } from "./result.js";
 import type { Topic } from "./topic.js";

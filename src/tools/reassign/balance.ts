@@ -4,7 +4,8 @@ import { possibleMoves, withClusterClient } from "../../client/cluster/cluster-c
 import { counted } from "../../platform/base/counted.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { clearThrottles } from "./throttle.js";
-import { named, sizeText } from "../../platform/format/text.js";
+import { named } from "../../platform/format/lists.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import { planBalance } from "./placement.js";
 import { table } from "../../platform/base/table.js";
 import type { CommandResult } from "../common/result.js";

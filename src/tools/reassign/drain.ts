@@ -13,7 +13,7 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { BROKER, brokerConfigs } from "../cluster/settings.js";
 import { alterSettings, clearThrottles, type SettingChange } from "./throttle.js";
 import { type Move, planDrain } from "./placement.js";
-import { named, someNames } from "../../platform/format/text.js";
+import { named, someNames } from "../../platform/format/lists.js";
 import type { CommandResult } from "../common/result.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 

@@ -7,7 +7,7 @@ import { describeSettings, TOPIC } from "../cluster/settings.js";
 import { accepted } from "../cluster/topics.js";
 import { cancelDiskMoves } from "../disks/move.js";
 import type { CommandResult } from "../common/result.js";
-import { named } from "../../platform/format/text.js";
+import { named } from "../../platform/format/lists.js";
 import { beforeOf, cancelReassignment, reassign, type ReassignOptions } from "./reassign.js";
 import type { Move } from "./placement.js";
 import { isThrottledByRule } from "./throttle.js";

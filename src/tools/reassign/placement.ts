@@ -5,7 +5,8 @@
 import { groupBy } from "../../platform/base/group-by.js";
 import { CliError } from "../../client/cluster/errors.js";
 import { counted } from "../../platform/base/counted.js";
-import { sizeText, someNames } from "../../platform/format/text.js";
+import { someNames } from "../../platform/format/lists.js";
+import { sizeText } from "../../platform/format/sizes.js";
 
 /** A partition as it will be once moves in progress are complete: its replicas, the preferred leader first. */
 export interface PlacedPartition {

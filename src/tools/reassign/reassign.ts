@@ -11,7 +11,8 @@ import { type ClusterClient, type PartitionState, partitionSizes } from "../../c
 import { counted } from "../../platform/base/counted.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
 import { clearThrottles, type EarlierRates, endThrottle, setThrottle } from "./throttle.js";
-import { durationText, sizeText } from "../../platform/format/text.js";
+import { durationText } from "../../platform/format/durations.js";
+import { sizeText } from "../../platform/format/sizes.js";
 import type { Move } from "./placement.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 

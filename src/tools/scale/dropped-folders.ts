@@ -5,7 +5,7 @@ import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { disksOf } from "../disks/disks.js";
 import { CliError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
-import { quoted } from "../../platform/format/text.js";
+import { quoted } from "../../platform/format/shell.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 
 /** The `log.dirs` of brokers after a change, by id. */

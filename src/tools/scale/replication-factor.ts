@@ -6,7 +6,7 @@ import { reassign } from "../reassign/reassign.js";
 import { type ClusterClient, possibleMoves } from "../../client/cluster/cluster-client.js";
 import { INTERNAL } from "../cluster/internal-topics.js";
 import { brokerConfigs } from "../cluster/settings.js";
-import { someNames } from "../../platform/format/text.js";
+import { someNames } from "../../platform/format/lists.js";
 import { planMoreReplicas } from "../reassign/placement.js";
 
 const DEFAULT = "default.replication.factor";

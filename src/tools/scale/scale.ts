@@ -15,7 +15,7 @@ import { askQuorum } from "../../client/cluster/quorum.js";
 import { setVoters } from "../voters/set-voters.js";
 import { status } from "../cluster/status.js";
 import { NO_CLUSTER_YET } from "../../platform/world/missing-nodes.js";
-import { named } from "../../platform/format/text.js";
+import { named } from "../../platform/format/lists.js";
 import type { CommandResult } from "../common/result.js";
 import { checkDroppedFolders, type WantedFolders } from "./dropped-folders.js";
 import { raiseInternalFactors } from "./replication-factor.js";

@@ -2,9 +2,9 @@
 import { counted, thousands } from "../../platform/base/counted.js";
 import { table, type Cell } from "../../platform/base/table.js";
 import type { TraceSlowResponse } from "../../protocol/wire/internal/trace-slow.js";
-import { timeText } from "../../cli/options.js";
+import { timeText } from "../../platform/format/times.js";
 import type { CommandResult } from "../common/result.js";
-import { sizeText } from "../../platform/format/text.js";
+import { sizeText } from "../../platform/format/sizes.js";
 
 export interface NodeTrace extends Pick<TraceSlowResponse, "kinds" | "requests"> {
   readonly node: number;

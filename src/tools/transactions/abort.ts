@@ -12,7 +12,7 @@ import { errorOf } from "../../client/cluster/missing-right.js";
 import { withAllBrokers } from "../../client/cluster/retry.js";
 import { PAUSE_MS } from "../../client/cluster/topic-leaders.js";
 import type { Ask } from "../../cli/output/confirm.js";
-import { durationText } from "../../platform/format/text.js";
+import { durationText } from "../../platform/format/durations.js";
 import type { CommandResult } from "../common/result.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { findTransaction } from "./coordinated.js";

@@ -4,8 +4,8 @@ import { table } from "../../platform/base/table.js";
 import type { ClusterConnections, KafkaClient } from "../../client/cluster/kafka-client.js";
 import { withAllBrokers } from "../../client/cluster/retry.js";
 import { gather } from "../../client/cluster/gather.js";
-import { timeText } from "../../cli/options.js";
-import { durationText } from "../../platform/format/text.js";
+import { timeText } from "../../platform/format/times.js";
+import { durationText } from "../../platform/format/durations.js";
 import type { CommandResult } from "../common/result.js";
 import {
   describeTransactions,

@@ -3,7 +3,7 @@ import { createTopic } from "../../../src/tools/cluster/topics.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { consume } from "../../../src/tools/records/consume.js";
 import { produce } from "../../../src/tools/records/produce.js";
-import type { StartAt } from "../../../src/cli/options.js";
+import type { StartAt } from "../../../src/tools/common/input-values.js";
 import type { PartitionImage } from "../../../src/controller/metadata/image.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";
 import { SimCluster } from "../../../src/testing/simulator/cluster/cluster.js";

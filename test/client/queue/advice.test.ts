@@ -8,7 +8,7 @@ import { rulesOf } from "../../../src/tools/access/rules.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { dismissGivenUp } from "../../../src/tools/dead-letters/dismiss.js";
 import { listLetters } from "../../../src/tools/dead-letters/list.js";
-import { addresses } from "../../../src/cli/options.js";
+import { addresses } from "../../../src/tools/common/input-values.js";
 import type { Job, QueueOptions } from "../../../src/queue.js";
 import { clientWorld, withClient } from "../../broker/server/client.js";
 import { commandIn, follow } from "../../cli/follow-advice.js";

@@ -9,7 +9,7 @@ import { type Cluster, startCluster } from "../../../src/node/cluster.js";
 import { addAcls } from "../../../src/tools/access/acls.js";
 import { deleteUser, upsertionOf } from "../../../src/tools/access/users.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
-import { addresses } from "../../../src/cli/options.js";
+import { addresses } from "../../../src/tools/common/input-values.js";
 import { FAILURES_MAX, LoginLimits } from "../../../src/console/server/login-limits.js";
 import type { Routes } from "../../../src/console/server/route.js";
 import { SESSION_IDLE_MS, SESSION_MAX_MS, SESSIONS_MAX } from "../../../src/console/server/sessions.js";

@@ -2,7 +2,7 @@
 import * as path from "node:path";
 import type { ApiSettings, ClusterAccess, LogLine } from "../../../src/node/console/api-call.js";
 import { type ConsoleOptions, serveConsole } from "../../../src/node/console/serve.js";
-import { addresses } from "../../../src/cli/options.js";
+import { addresses } from "../../../src/tools/common/input-values.js";
 import { ConsoleApi } from "../../../src/console/server/api.js";
 import type { Routes } from "../../../src/console/server/route.js";
 import { ROUTES } from "../../../src/console/server/table.js";

@@ -5,7 +5,7 @@ import { applyFile, type ApplyOptions } from "../../../src/tools/apply/apply.js"
 import { exportCluster } from "../../../src/tools/apply/export.js";
 import { summaryOf } from "../../../src/cli/runs/apply.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
-import { addresses } from "../../../src/cli/options.js";
+import { addresses } from "../../../src/tools/common/input-values.js";
 import { loadClusterFile } from "../../../src/tools/cluster-file/load.js";
 import { startTestCluster, type TestCluster } from "../../../src/testing.js";
 import { clientWorld } from "../../broker/server/client.js";

@@ -6,7 +6,7 @@ import { rulesOf } from "../../../src/tools/access/rules.js";
 import { configure } from "../../../src/tools/backup/restore/topics.js";
 import { StoreError } from "../../../src/tools/backup/store/store.js";
 import { Side } from "../../../src/client/cluster/side.js";
-import { quoted } from "../../../src/platform/format/text.js";
+import { quoted } from "../../../src/platform/format/shell.js";
 import { withClient } from "../../broker/server/client.js";
 import { client, connected, until, valuesOf } from "../../testing/kit/stage.js";
 import { commandsIn, follow, PROGRAM, started } from "./restore-stage.js";

@@ -10,7 +10,7 @@ import { rulesOf } from "../../../src/tools/access/rules.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { copy } from "../../../src/tools/copy/copy.js";
 import { appendCopied } from "../../../src/tools/copy/requests.js";
-import { addresses } from "../../../src/cli/options.js";
+import { addresses } from "../../../src/tools/common/input-values.js";
 import { reachOf } from "../../../src/cli/run-command.js";
 import { AppendCopiedRequest, AppendCopiedResponse } from "../../../src/protocol/wire/internal/append-copied.js";
 import { stampBase } from "../../../src/protocol/records/batch.js";

@@ -6,7 +6,7 @@ import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { alterTopic } from "../../../src/tools/cluster/topics.js";
 import { rebalancesAt } from "../../../src/tools/explain/rebalances.js";
 import { withCoordinator } from "../../../src/tools/groups/coordinator.js";
-import { addresses } from "../../../src/cli/options.js";
+import { addresses } from "../../../src/tools/common/input-values.js";
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,

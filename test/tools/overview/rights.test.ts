@@ -8,7 +8,7 @@ import { setPassword } from "../../../src/tools/access/users.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
-import { addresses } from "../../../src/cli/options.js";
+import { addresses } from "../../../src/tools/common/input-values.js";
 import { ViewMemory } from "../../../src/tools/overview/activity/memory.js";
 import { groupView } from "../../../src/tools/overview/group.js";
 import { groupsView } from "../../../src/tools/overview/groups.js";

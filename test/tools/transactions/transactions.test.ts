@@ -6,7 +6,7 @@ import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { abortById, abortHanging } from "../../../src/tools/transactions/abort.js";
 import type { Filters } from "../../../src/tools/transactions/coordinated.js";
-import { durationText } from "../../../src/platform/format/text.js";
+import { durationText } from "../../../src/platform/format/durations.js";
 import { describeOne, listAll } from "../../../src/tools/transactions/list.js";
 import { NO_UUID } from "../../../src/platform/base/ids.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";

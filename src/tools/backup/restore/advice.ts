@@ -1,7 +1,7 @@
 /** The commands that messages of a restore name. Each is whole: without its --bootstrap it would reach another cluster. Pure. */
 import { commandOn } from "../../common/advice.js";
-import { quoted } from "../../../platform/format/text.js";
-import { timeText } from "../../../cli/options.js";
+import { quoted } from "../../../platform/format/shell.js";
+import { timeText } from "../../../platform/format/times.js";
 import type { Store } from "../store/store.js";
 import type { RestoreOptions } from "./plan.js";
 

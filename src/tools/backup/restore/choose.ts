@@ -2,8 +2,10 @@
 import { counted } from "../../../platform/base/counted.js";
 import { didYouMean } from "../../../platform/base/similar-names.js";
 import { CliError } from "../../../client/cluster/errors.js";
-import { timeText } from "../../../cli/options.js";
-import { quoted, sizeText, someNames } from "../../../platform/format/text.js";
+import { timeText } from "../../../platform/format/times.js";
+import { someNames } from "../../../platform/format/lists.js";
+import { quoted } from "../../../platform/format/shell.js";
+import { sizeText } from "../../../platform/format/sizes.js";
 import { commandFor, readCatalog, requireCatalog, withRecordBytes } from "../catalog.js";
 import type { Header, Measured } from "../manifest.js";
 import { isWanted, PARTS, type WantedParts } from "../parts.js";

@@ -1,7 +1,7 @@
 /** The last step of a restore: where each partition begins and ends in the cluster, against the backup. */
 import type { Extent } from "../../copy/requests.js";
 import type { TargetLog } from "../../copy/target-log.js";
-import { someNames } from "../../../platform/format/text.js";
+import { someNames } from "../../../platform/format/lists.js";
 import { patiently, TopicGone } from "../leaders.js";
 
 export interface Compared {

@@ -1,7 +1,7 @@
 /** With --until: what the last backup before that time has, and the one that is restored has lost since. */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { CliError } from "../../../client/cluster/errors.js";
-import { someNames } from "../../../platform/format/text.js";
+import { someNames } from "../../../platform/format/lists.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { readCatalog, readManifest } from "../catalog.js";
 import { Damaged, type Manifest } from "../manifest.js";

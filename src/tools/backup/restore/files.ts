@@ -1,6 +1,6 @@
 /** Finds out whether the data files of a restore can be read, before anything has changed. */
 import { CliError } from "../../../client/cluster/errors.js";
-import { someNames } from "../../../platform/format/text.js";
+import { someNames } from "../../../platform/format/lists.js";
 import { eachAtOnce, Pace } from "../at-once.js";
 import { unreadableFiles } from "../catalog.js";
 import { chunkKey, type StoredLog } from "../manifest.js";

@@ -1,7 +1,7 @@
 /** How far a restore has come, so that one that fails or is stopped can say what it leaves behind. */
 import type { Clock, Timer } from "../../../platform/world/clock.js";
 import { Stopped } from "../../copy/room-gate.js";
-import { someNames } from "../../../platform/format/text.js";
+import { someNames } from "../../../platform/format/lists.js";
 import { type Placed, restoreAgain } from "./advice.js";
 import type { Plan } from "./plan.js";
 

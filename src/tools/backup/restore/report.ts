@@ -1,9 +1,10 @@
 /** What a restore says at its end. */
 import { counted, thousands } from "../../../platform/base/counted.js";
 import { table } from "../../../platform/base/table.js";
-import { timeText } from "../../../cli/options.js";
+import { timeText } from "../../../platform/format/times.js";
 import { lossTable, type TopicLoss } from "../../common/loss.js";
-import { sizeText, someNames } from "../../../platform/format/text.js";
+import { someNames } from "../../../platform/format/lists.js";
+import { sizeText } from "../../../platform/format/sizes.js";
 import { sum } from "../manifest.js";
 import { seconds } from "../report.js";
 import { chunksOf } from "./committed.js";

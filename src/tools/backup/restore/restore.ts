@@ -13,7 +13,7 @@ import { Side } from "../../../client/cluster/side.js";
 import { TargetLog } from "../../copy/target-log.js";
 import { checkTarget } from "../../copy/topics.js";
 import { CliError } from "../../../client/cluster/errors.js";
-import { timeText } from "../../../cli/options.js";
+import { timeText } from "../../../platform/format/times.js";
 import { eachAtOnce, type Line, Pace } from "../at-once.js";
 import { readManifest } from "../catalog.js";
 import { sum } from "../manifest.js";

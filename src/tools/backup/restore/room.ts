@@ -7,7 +7,7 @@ import { checkRoom, surveyDisks } from "../../copy/disk-survey.js";
 import type { Side } from "../../../client/cluster/side.js";
 import { type Incoming, nearBytesOf } from "../../disks/room.js";
 import { CliError } from "../../../client/cluster/errors.js";
-import { someNames } from "../../../platform/format/text.js";
+import { someNames } from "../../../platform/format/lists.js";
 import { sum } from "../manifest.js";
 import { alterTopic, listingAt, type Placed } from "./advice.js";
 import { replacedIn } from "./in-the-way.js";

@@ -2,7 +2,8 @@
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { retentionOf, settingsFor } from "../../copy/settings.js";
 import { isDeletedEarly } from "../../disks/room.js";
-import { durationText, sizeText } from "../../../platform/format/text.js";
+import { durationText } from "../../../platform/format/durations.js";
+import { sizeText } from "../../../platform/format/sizes.js";
 import { type StoredTopic, sum } from "../manifest.js";
 import { chunksOf, type Cut } from "./committed.js";
 

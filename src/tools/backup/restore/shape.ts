@@ -2,7 +2,7 @@
 import { counted } from "../../../platform/base/counted.js";
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import type { Side } from "../../../client/cluster/side.js";
-import { someNames } from "../../../platform/format/text.js";
+import { someNames } from "../../../platform/format/lists.js";
 import { topicSettings } from "../cluster-state.js";
 import { alterTopic, type Placed } from "./advice.js";
 import type { Plan, TopicPlan } from "./plan.js";

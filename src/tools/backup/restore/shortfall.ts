@@ -2,8 +2,8 @@
 import { counted } from "../../../platform/base/counted.js";
 import { eachRecord } from "../../../protocol/records/record.js";
 import { CliError } from "../../../client/cluster/errors.js";
-import { timeText } from "../../../cli/options.js";
-import { someNames } from "../../../platform/format/text.js";
+import { timeText } from "../../../platform/format/times.js";
+import { someNames } from "../../../platform/format/lists.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { loadChunk } from "../chunk.js";
 import { Damaged, isCompacted } from "../manifest.js";

@@ -1,7 +1,7 @@
 /** The options of commands that open a store. Credentials are not among them: other users can read a command line. */
 import { type Command, Option, parsed } from "../../../cli/command-line.js";
-import { oneOf } from "../../../cli/options.js";
-import { quoted } from "../../../platform/format/text.js";
+import { oneOf } from "../../common/input-values.js";
+import { quoted } from "../../../platform/format/shell.js";
 
 export interface StoreOptions {
   readonly s3Endpoint?: string;

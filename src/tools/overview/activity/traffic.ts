@@ -2,7 +2,7 @@
 import { SPANS, spanStartMs, type Span } from "../../../platform/base/history.js";
 import type { DescribeActivityResponse } from "../../../protocol/wire/internal/describe-activity.js";
 import type { Flows, Traffic } from "../../../protocol/reports/live.js";
-import { named } from "../../../platform/format/text.js";
+import { named } from "../../../platform/format/lists.js";
 import type { Answers, Visit } from "./visit.js";
 
 type Sent = DescribeActivityResponse["traffic"][number];

@@ -14,7 +14,8 @@ import { within } from "../../../platform/world/within.js";
 import { refusalOf } from "../../../client/cluster/missing-right.js";
 import { answered } from "../../../client/cluster/faults.js";
 import { type Address, type ClusterConnections, KafkaClient, Retriable } from "../../../client/cluster/kafka-client.js";
-import { durationText, named } from "../../../platform/format/text.js";
+import { durationText } from "../../../platform/format/durations.js";
+import { named } from "../../../platform/format/lists.js";
 import type { Kept, Loaded } from "./kept.js";
 import type { ViewMemory } from "./memory.js";
 

@@ -7,7 +7,7 @@ import type { Applied, CreateTopic, Preview } from "../../../protocol/reports/ch
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { accepted, createTopic } from "../../cluster/topics.js";
 import { CliError, UsageError } from "../../../client/cluster/errors.js";
-import { INT16_MOST, INT32_MOST, wholeNumber } from "../../../cli/options.js";
+import { INT16_MOST, INT32_MOST, wholeNumber } from "../../common/input-values.js";
 import { typed } from "../typed.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";
 

@@ -6,8 +6,8 @@ import { type ClusterClient, withClusterClient } from "../../../client/cluster/c
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { accepted } from "../../cluster/topics.js";
 import { CliError, UsageError } from "../../../client/cluster/errors.js";
-import { byteCount, INT16_MOST, INT32_MOST, nodeIds, wholeNumber } from "../../../cli/options.js";
-import { sizeText } from "../../../platform/format/text.js";
+import { byteCount, INT16_MOST, INT32_MOST, nodeIds, wholeNumber } from "../../common/input-values.js";
+import { sizeText } from "../../../platform/format/sizes.js";
 import { minIsrWarning, plannedMoves } from "../../reassign/move-topic.js";
 import { reassign, toMove } from "../../reassign/reassign.js";
 import { typed } from "../typed.js";

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import type { Preview } from "../../../protocol/reports/changes.js";
 import { commandOn } from "../../common/advice.js";
 import { CliError } from "../../../client/cluster/errors.js";
-import { quoted } from "../../../platform/format/text.js";
+import { quoted } from "../../../platform/format/shell.js";
 
 const ROWS_MAX = 200;
 

@@ -6,7 +6,7 @@ import { UsageError } from "../../../client/cluster/errors.js";
 import { lookUpGroup } from "../../groups/coordinator.js";
 import { type Change, topicChoice, type Wanted } from "../../groups/reset-plan.js";
 import { resetGroup, type ResetOptions } from "../../groups/reset.js";
-import { startAt } from "../../../cli/options.js";
+import { startAt } from "../../common/input-values.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { typed } from "../typed.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";

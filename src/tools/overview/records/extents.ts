@@ -1,8 +1,9 @@
 /** The offsets that the partitions of a topic have, and where a query begins in them. */
 import { counted } from "../../../platform/base/counted.js";
 import type { Direction } from "../../../protocol/reports/records.js";
-import { type StartAt, timeOf } from "../../../cli/options.js";
-import { someNames } from "../../../platform/format/text.js";
+import { timeOf } from "../../../platform/format/times.js";
+import type { StartAt } from "../../common/input-values.js";
+import { someNames } from "../../../platform/format/lists.js";
 import type { Place } from "./cursor.js";
 import { rankOf } from "./scan-batch.js";
 import { EARLIEST, LATEST, MAX_TIMESTAMP, type TopicReader } from "./topic-reader.js";

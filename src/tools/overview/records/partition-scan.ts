@@ -9,7 +9,7 @@ import { type BatchHeader, isIntact, readBatchHeader, splitBatches } from "../..
 import { CodecError } from "../../../protocol/records/codecs.js";
 import { eachRecord, RecordFault, recordsSection } from "../../../protocol/records/record.js";
 import type { Direction } from "../../../protocol/reports/records.js";
-import { sizeText } from "../../../platform/format/text.js";
+import { sizeText } from "../../../platform/format/sizes.js";
 import type { Place } from "./cursor.js";
 import { beyond, type Hit, scanBatch } from "./scan-batch.js";
 import type { Matches } from "./search.js";

@@ -7,7 +7,7 @@ import { splitBatches } from "../../../protocol/records/batch.js";
 import { missingRight } from "../../../client/cluster/missing-right.js";
 import { CliError, type KafkaClient, Retriable } from "../../../client/cluster/kafka-client.js";
 import type { TopicLeaders } from "../../../client/cluster/topic-leaders.js";
-import { someNames } from "../../../platform/format/text.js";
+import { someNames } from "../../../platform/format/lists.js";
 import type { Answer } from "./partition-scan.js";
 
 /** Kafka's special timestamps. */

@@ -1,6 +1,6 @@
 /** What a failed request means: whether to try again, and what a user can do. */
 import { errorCode, errorMessage } from "../../../../platform/base/realm.js";
-import { durationText } from "../../../../platform/format/text.js";
+import { durationText } from "../../../../platform/format/durations.js";
 import { textOf } from "./xml.js";
 
 /** One attempt has failed. */

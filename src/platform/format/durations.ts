@@ -1,4 +1,4 @@
-/** Times as people write them: `250ms`, `1h30m`, `7 days`. */
+/** Durations, as people write and read them: `250ms`, `1h30m`, `7 days`. */
 
 export const TIME_UNITS: readonly (readonly [short: string, spellings: RegExp, ms: number])[] = [
   ["w", /^(w|weeks?)$/, 604_800_000],
@@ -18,4 +18,17 @@ export function timeMs(given: string): number {
   for (const [, count, unit = ""] of text.matchAll(TIME_PART))
     ms += Number(count) * (TIME_UNITS.find(([, spellings]) => spellings.test(unit))?.[2] ?? NaN);
   return Math.round(ms);
+}
+
+const UNITS = [
+  ["d", 86_400_000],
+  ["h", 3_600_000],
+  ["min", 60_000],
+  ["s", 1_000],
+] as const;
+
+/** In the largest unit that fits twice: `90 s`, `36 h`. */
+export function durationText(ms: number): string {
+  const [unit, size] = UNITS.find(([, one]) => ms >= 2 * one) ?? ["s", 1_000];
+  return `${Math.max(0, Math.floor(ms / size))} ${unit}`;
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { sizeText } from "../../../src/platform/format/text.js";
+import { sizeText } from "../../../src/platform/format/sizes.js";
 
 test("amounts of data as people read them", () =>
   expect([0, 1_023, 1_024, 52_428_800, 1_610_612_736, 163_840].map(sizeText)).toEqual([
