@@ -53,7 +53,7 @@ function withoutComment(line) {
 function kindOf({ language, lines }) {
   const body = lines.join("\n");
   if (language === "ts") return "program";
-  if (language === "js") return "followed"; // by testing/manual.test.ts
+  if (language === "js") return "followed"; // by test/testing/kit/manual.cluster.test.ts
   if (["sh", "text", "python", "java", "go", "yaml"].includes(language)) return "shown";
   if (language === "properties" && lines[0].startsWith("# ")) return "followed"; // by docs/runbook.mjs
   if (body === "npm start") return "start";
@@ -329,7 +329,7 @@ function checkSpoken(code) {
   const scripts = JSON.parse(readFileSync(join(clone, "package.json"), "utf8")).scripts;
   const words = code.split(" ");
   if (code.startsWith("kontiki ") && words.includes("|")) return checkSpoken(code.split(" | ")[0]);
-  if (/^npm (install|pack)\b/.test(code)) return false; // done for the program, and by test/e2e/installed.test.ts
+  if (/^npm (install|pack)\b/.test(code)) return false; // done for the program, and by test/e2e/installed.e2e.test.ts
   if (code === "--detectOpenHandles") return false; // Jest's
   if (/^kontiki\/\w+$/.test(code)) createRequire(join(clone, "package.json")).resolve(code);
   else if (code.startsWith("npm ")) {

@@ -1,4 +1,4 @@
-/** What is offered at the cursor. test/e2e/completion.test.ts types into the shells themselves. */
+/** What is offered at the cursor. test/e2e/completion.e2e.test.ts types into the shells themselves. */
 import { expect, test } from "vitest";
 import { placeOf } from "../../src/cli/completion/expected.js";
 import { candidateLines } from "../../src/cli/completion/shells.js";

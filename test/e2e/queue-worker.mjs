@@ -1,4 +1,4 @@
-/** A worker for queue.test.ts: `BROKERS TOPIC GROUP`. It retries jobs named `bad…`, and prints each delivery and each confirmed answer as it happens. */
+/** A worker for queue.e2e.test.ts: `BROKERS TOPIC GROUP`. It retries jobs named `bad…`, and prints each delivery and each confirmed answer as it happens. */
 import { writeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { openQueue } from "kontiki/queue";

@@ -326,7 +326,7 @@ export const SCENARIOS = {
             `${ROOT}/test/vitest.config.mts`,
             "--root",
             ROOT,
-            `${ROOT}/test/kubernetes/ipv6.test.ts`,
+            `${ROOT}/test/kubernetes/ipv6.e2e.test.ts`,
           ],
           { forMs: 400_000 },
         ),

@@ -409,7 +409,7 @@ describe("without a right nothing is done, and the client is told which kind it 
 
   test("of every API that names something", () => {
     const askedNothing = ["SaslHandshake", "ApiVersions", "SaslAuthenticate", "DescribeCluster"];
-    const inAccessTable = /Share|Streams|Telemetry/; // access-table.test.ts, against real coordinators
+    const inAccessTable = /Share|Streams|Telemetry/; // access-table.cluster.test.ts, against real coordinators
     const inTestGroups =
       /^(Offset(Commit|Fetch|Delete)|FindCoordinator|(Join|Sync|Leave|List|Describe|Delete)Groups?|Heartbeat)$/;
     const missing = APIS.map(({ name }) => name).filter((name) => !TABLE.some(([api]) => api === name));

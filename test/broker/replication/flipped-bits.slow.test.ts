@@ -1,4 +1,4 @@
-/** A flipped bit outside a batch's checksum, in a whole cluster. test/broker/log/flipped-bits.test.ts goes through all bits. */
+/** A flipped bit outside a batch's checksum, in a whole cluster. test/broker/log/flipped-bits.slow.test.ts goes through all bits. */
 import { afterEach, expect, test } from "vitest";
 import { DamagedCluster } from "./damaged-cluster.js";
 

@@ -1,6 +1,6 @@
 /**
  * Real nodes 200 ms apart, by real sockets: HTTP/2's windows and all that comes before a message. What takes longer there, and elections under it, is in
- * test/testing/simulator/scenarios/distance.test.ts, where no busy machine can spoil the time.
+ * test/testing/simulator/scenarios/distance.slow.test.ts, where no busy machine can spoil the time.
  */
 import { Kafka, logLevel } from "kafkajs";
 import { afterEach, expect, test } from "vitest";
