@@ -1,4 +1,4 @@
-// Makes everything that is published, from the last commit, and publishes nothing. docs/development.md#releases
+// Makes everything that is published, from the last commit, and publishes nothing. docs/internals/development.md#releases
 //
 //   npm run release [-- FOLDER]     by default into release/
 //   npm run release -- --pin        writes today's versions of the image's packages to release/pins.json beside this file

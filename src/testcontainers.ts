@@ -1,5 +1,5 @@
 /**
- * `import { KontikiContainer } from "kontiki/testcontainers"`: a test cluster in a container. docs/testing-control.md is the manual.
+ * `import { KontikiContainer } from "kontiki/testcontainers"`: a test cluster in a container. docs/develop/testing.md is the manual.
  *
  * Brokers have to advertise the mapped ports, which are known only when the container runs. So it starts idle, and gets them with the other options by POST /start.
  * The control port stays on the container's loopback: each call is an exec of `kontiki control`.

@@ -1,6 +1,6 @@
 // Does what README.md and the pages in docs/ tell a newcomer to do, for real and in a fresh clone, and compares what comes with what is shown there: the
 // same lines, with other numbers, times and ids in them. One line a check, as the foreign clients have; red for a block, command or option that is not known.
-// Blocks are told by what is in them; one marked `sh` is not run, its commands are looked up, and one of text or another language is only read. docs/security.md alone is followed from its
+// Blocks are told by what is in them; one marked `sh` is not run, its commands are looked up, and one of text or another language is only read. docs/operate/security.md alone is followed from its
 // beginning to its end, by docs/runbook.mjs.
 //
 //   node test/readme.mjs [README]     another text instead, for trying this file itself
@@ -24,7 +24,7 @@ import { followSecurity } from "./docs/runbook.mjs";
 const REPOSITORY = resolve(import.meta.dirname, "..");
 const WAIT_MS = 30_000;
 const INSTALL_MS = 240_000;
-const DOCS = readdirSync(join(REPOSITORY, "docs")).filter((name) => name.endsWith(".md"));
+const DOCS = readdirSync(join(REPOSITORY, "docs"), { recursive: true }).filter((name) => name.endsWith(".md"));
 const PAGES = ["README.md", ...DOCS.map((name) => `docs/${name}`)];
 const text = (process.argv[2] === undefined ? PAGES.map((page) => join(REPOSITORY, page)) : [process.argv[2]])
   .map((page) => readFileSync(page, "utf8"))
@@ -428,7 +428,11 @@ async function main() {
   );
   await check("clusters in a test process", () => Promise.resolve(program(programs.flatMap(({ lines }) => lines))));
   if (process.argv[2] === undefined)
-    await followSecurity(readFileSync(join(clone, "docs/security.md"), "utf8"), join(clone, "dist/main.js"), check);
+    await followSecurity(
+      readFileSync(join(clone, "docs/operate/security.md"), "utf8"),
+      join(clone, "dist/main.js"),
+      check,
+    );
 }
 
 try {

@@ -25,7 +25,8 @@ export const say = (what) => console.error(`${process.uptime().toFixed(0).padSta
 /** @returns {Buffer} what it printed */
 export function run(program, words, options = {}) {
   const done = spawnSync(program, words, { maxBuffer: MAX_OUTPUT_BYTES, timeout: TIMEOUT_MS, ...options });
-  if (done.error?.code === "ENOENT") throw new Refusal(`${program} is not installed: see docs/development.md#releases`);
+  if (done.error?.code === "ENOENT")
+    throw new Refusal(`${program} is not installed: see docs/internals/development.md#releases`);
   if (done.status === 0) return done.stdout;
   const said = `${done.stdout?.subarray(-2000) ?? ""}${done.stderr ?? ""}${done.error?.message ?? ""}`.trim();
   throw new Refusal(`${program} ${words.join(" ")} ended with ${done.status ?? done.signal}:\n${said}`);

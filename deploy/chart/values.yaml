@@ -45,7 +45,7 @@ broker:
 # Kafka settings for all nodes: {log.retention.hours: 24}. A change restarts the nodes, one at a time.
 config: {}
 
-# As in a file for `kontiki apply`, see docs/apply.md. Checked before each install and upgrade, and applied after it; no node restarts. What is not named is left alone.
+# As in a file for `kontiki apply`, see docs/operate/apply.md. Checked before each install and upgrade, and applied after it; no node restarts. What is not named is left alone.
 topics: {} # orders: {partitions: 12, replicas: 3, config: {retention.ms: 7d}}
 users: {} # shop: {passwordFrom: {secret: NAME, key: password}}
 acls: [] # {allow: shop, produce: orders}; needs auth.acl.enabled
@@ -53,7 +53,7 @@ quotas: [] # {user: shop, producer_byte_rate: 10MiB}
 apply:
   deleteRecords: false # true allows a retention or a cleanup policy that deletes records at once
 
-# The web console, see docs/console-setup.md. It listens on the loopback interface of each broker's pod: open it with `kubectl port-forward`. A change restarts the brokers.
+# The web console, see docs/operate/console.md. It listens on the loopback interface of each broker's pod: open it with `kubectl port-forward`. A change restarts the brokers.
 console:
   enabled: false
   changes: true # false: it only shows
@@ -122,7 +122,7 @@ scaling:
   podLabels: {}
   sidecarQuitUrl: "" # called at the end if a service mesh's proxy would keep the pod running: http://localhost:15020/quitquitquit for Istio
 
-# A CronJob that runs `kontiki backup`, see docs/backup.md. Set s3.url or existingClaim. No node restarts for these values.
+# A CronJob that runs `kontiki backup`, see docs/operate/backup.md. Set s3.url or existingClaim. No node restarts for these values.
 backup:
   enabled: false
   schedule: "17 2 * * *"

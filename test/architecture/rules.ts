@@ -1,4 +1,4 @@
-/** The rules of the source tree (docs/architecture.md), each a function from sources to complaints; none is a complaint. */
+/** The rules of the source tree (docs/internals/architecture.md), each a function from sources to complaints; none is a complaint. */
 import ts from "typescript";
 import { globalsUsed, type Import, importsOf, moduleOf, packageOf, type Source, walk } from "./source.js";
 

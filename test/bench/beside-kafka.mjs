@@ -1,6 +1,6 @@
 /**
- * A table of docs/performance.md, from results of the benchmark that runs Kontiki and Apache Kafka in turn: a line of JSON for each measurement, with `scenario`,
- * `case`, `metric`, `system`, `round` and `value`. `node test/bench/beside-kafka.mjs beside RESULT.jsonl... | node test/bench/into-page.mjs docs/performance.md beside`, or `wire` or `steady` in both places.
+ * A table of docs/concepts/performance.md, from results of the benchmark that runs Kontiki and Apache Kafka in turn: a line of JSON for each measurement, with `scenario`,
+ * `case`, `metric`, `system`, `round` and `value`. `node test/bench/beside-kafka.mjs beside RESULT.jsonl... | node test/bench/into-page.mjs docs/concepts/performance.md beside`, or `wire` or `steady` in both places.
  */
 import { readFileSync } from "node:fs";
 import { short, table } from "./table.mjs";

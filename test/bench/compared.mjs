@@ -1,8 +1,8 @@
 /**
- * The measured part of docs/raft-or-zookeeper.md, from the results of a comparison:
+ * The measured part of docs/concepts/raft-or-zookeeper.md, from the results of a comparison:
  *
  *     kontiki compare --zookeeper auto --full --out results.json
- *     node test/bench/compared.mjs results.json | node test/bench/into-page.mjs docs/raft-or-zookeeper.md measured
+ *     node test/bench/compared.mjs results.json | node test/bench/into-page.mjs docs/concepts/raft-or-zookeeper.md measured
  */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";

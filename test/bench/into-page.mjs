@@ -1,4 +1,4 @@
-/** Puts a table into its place in a page. `node test/bench/limits.mjs | node test/bench/into-page.mjs docs/measurements.md limits`; `npm run format` lays it out. */
+/** Puts a table into its place in a page. `node test/bench/limits.mjs | node test/bench/into-page.mjs docs/internals/benchmarks.md limits`; `npm run format` lays it out. */
 import { readFileSync, writeFileSync } from "node:fs";
 
 const [page, name] = process.argv.slice(2);

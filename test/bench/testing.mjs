@@ -1,5 +1,5 @@
 /**
- * What a cluster inside a test costs: the table of docs/testing.md. Each round is a new process; values are medians.
+ * What a cluster inside a test costs: the table of docs/develop/testing.md. Each round is a new process; values are medians.
  *
  *   npm run bench:testing [-- --rounds 5]
  */

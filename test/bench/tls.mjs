@@ -62,7 +62,7 @@ process.on("exit", () => {
 });
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
 
-/** As docs/security.md has them made. */
+/** As docs/operate/security.md has them made. */
 function makeCertificates() {
   const openssl = (...args) => execFileSync("openssl", ["req", "-x509", ...args], { stdio: "ignore" });
   const key = (name) => ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", at(name)];

@@ -1,4 +1,4 @@
-/** The commands of docs/security.md that make certificates, run in a shell as a reader pastes them; `scp` copies to folders that stand for the nodes. */
+/** The commands of docs/operate/security.md that make certificates, run in a shell as a reader pastes them; `scp` copies to folders that stand for the nodes. */
 import { spawnSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -7,7 +7,7 @@ import { join } from "node:path";
 import * as tls from "node:tls";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
-const PAGE = readFileSync(join(__dirname, "../../docs/security.md"), "utf8");
+const PAGE = readFileSync(join(__dirname, "../../docs/operate/security.md"), "utf8");
 const NODES = [1, 2, 3];
 
 /** Those below a heading that call openssl, in their order. */

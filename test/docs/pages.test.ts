@@ -7,7 +7,7 @@ import { FEATURE_LEVEL } from "../../src/controller/metadata/records.js";
 import { PARTS } from "./written.js";
 
 const ROOT = resolve(__dirname, "../..");
-const PAGES = readdirSync(join(ROOT, "docs"))
+const PAGES = readdirSync(join(ROOT, "docs"), { recursive: true, encoding: "utf8" })
   .filter((name) => name.endsWith(".md"))
   .map((name) => `docs/${name}`);
 const READ = ["README.md", "deploy/README.md", "test/mutants/README.md", ...PAGES];
@@ -68,7 +68,7 @@ test.each(PAGES)("every file that %s names is there", (page) => {
 
 test("whoever comes from a released build finds it in upgrading.md", () => {
   const builds = readdirSync(join(ROOT, "test/released"), { withFileTypes: true }).filter((one) => one.isDirectory());
-  const page = text("docs/upgrading.md");
+  const page = text("docs/operate/upgrading.md");
   expect(builds.map(({ name }) => name).filter((name) => !page.includes(`| ${name} `))).toEqual([]);
   expect(page).toContain(`This build supports level ${FEATURE_LEVEL}.`);
 });

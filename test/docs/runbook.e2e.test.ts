@@ -1,4 +1,4 @@
-/** The run of docs/security.md ends where a step of it fails, whoever still writes then. */
+/** The run of docs/operate/security.md ends where a step of it fails, whoever still writes then. */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-// Does what docs/security.md says, word by word, with three nodes on addresses of this machine: first on a new cluster, then on one that is open and in use, while a client
+// Does what docs/operate/security.md says, word by word, with three nodes on addresses of this machine: first on a new cluster, then on one that is open and in use, while a client
 // writes. What stands in for a user's network: names and ports are those of this run, folders of a node lie below its own, `scp` copies there, and a password is typed by a pipe.
 //
 //   node test/docs/runbook.mjs        with the build in dist/
@@ -337,5 +337,5 @@ if (process.argv[1] === import.meta.filename) {
       return false;
     }
   };
-  await followSecurity(readFileSync(join(root, "docs/security.md"), "utf8"), join(root, "dist/main.js"), check);
+  await followSecurity(readFileSync(join(root, "docs/operate/security.md"), "utf8"), join(root, "dist/main.js"), check);
 }

@@ -32,7 +32,7 @@ function node(given: readonly string[], onLine: (line: string) => void): ChildPr
 }
 
 test("the manual's file and worker run as they stand, and the process ends by itself", async () => {
-  const manual = readFileSync(join(ROOT, "docs/queues.md"), "utf8");
+  const manual = readFileSync(join(ROOT, "docs/develop/queues.md"), "utf8");
   const block = (language: string) => new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\`$`, "m").exec(manual)?.[1] ?? "";
   const file = join(cluster.folder, "cluster.yaml");
   writeFileSync(file, block("yaml"));

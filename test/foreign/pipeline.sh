@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The log pipeline of docs/pipeline.md: Flume in, HBase out.
+# The log pipeline of docs/develop/pipeline.md: Flume in, HBase out.
 set -u
 cd "$(dirname "$0")"
 . ./lib.sh

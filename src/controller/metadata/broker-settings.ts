@@ -17,7 +17,7 @@ export interface BrokerSetting extends LayeredSetting {
   readonly use: "applied" | "none" | "guard";
   /** Has an effect only with this coordinator. */
   readonly coordinator?: Coordinator;
-  /** What a setting of ours does, for docs/configuration.md. */
+  /** What a setting of ours does, for docs/reference/configuration.md. */
   readonly says?: string;
 }
 

@@ -36,7 +36,7 @@ export const TOPIC_SETTINGS: readonly TopicSetting[] = [
   { name: "follower.replication.throttled.replicas", type: "list", default: "", pattern: /^(\*|\d+:\d+)$/, synonyms: [] },
   { name: "index.interval.bytes", type: "int", default: "4096", min: 0, synonyms: [{ name: "log.index.interval.bytes" }] },
   { name: "internal.segment.bytes", type: "int", default: null, synonyms: [], internal: true },
-  // True: a record is acknowledged once it is on the disk of every in-sync replica. False: Kafka's rule, see docs/guarantees.md.
+  // True: a record is acknowledged once it is on the disk of every in-sync replica. False: Kafka's rule, see docs/concepts/guarantees.md.
   { name: "kontiki.acks.durable", type: "boolean", default: "true", synonyms: [{ name: "kontiki.acks.durable" }] },
   { name: "kontiki.retention.under.pressure", type: "string", default: "keep", oneOf: ["delete", "keep"], synonyms: [{ name: "kontiki.retention.under.pressure" }] },
   { name: "leader.replication.throttled.replicas", type: "list", default: "", pattern: /^(\*|\d+:\d+)$/, synonyms: [] },

@@ -93,7 +93,7 @@ export interface HistoryEntry {
 export interface Verified {
   /** Entries of the history. */
   readonly entries: number;
-  /** Names of the rules that were applied, as in docs/invariants.md. */
+  /** Names of the rules that were applied, as in docs/internals/invariants.md. */
   readonly rules: readonly string[];
 }
 

@@ -1,5 +1,5 @@
 /**
- * `kontiki backup`: reads a running cluster as a client, and adds what is new to a store. docs/backup.md is the manual.
+ * `kontiki backup`: reads a running cluster as a client, and adds what is new to a store. docs/operate/backup.md is the manual.
  *
  *   compacted logs, so far ──▶ point.ts ──▶ their rest ──▶ all other logs (log-backup.ts) ──▶ manifest.ts
  *

@@ -1,5 +1,5 @@
 /**
- * The format of a backup, version 1; docs/backup.md describes it. Pure.
+ * The format of a backup, version 1; docs/operate/backup.md describes it. Pure.
  *
  *   data/TOPIC/PARTITION/OFFSET.HASH.log   batches as the broker has them. Never changed, and shared by all backups that name it
  *   backups/ID.jsonl                       a manifest, written last: a header, a line for each part, and the checksum of those lines

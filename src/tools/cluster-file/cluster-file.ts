@@ -1,5 +1,5 @@
 /**
- * A file that describes topics, groups, users, ACLs, quotas and settings of a cluster. What it does not name is left alone. docs/apply.md is the manual.
+ * A file that describes topics, groups, users, ACLs, quotas and settings of a cluster. What it does not name is left alone. docs/operate/apply.md is the manual.
  *
  *     bytes ─▶ yaml.ts ─▶ read.ts ─▶ ClusterFile ─┬─▶ plan.ts ─▶ changes ─▶ data-loss.ts
  *                                   ClusterState ─┴─▶ write.ts ─▶ text

@@ -17,7 +17,7 @@ const LONG = { timeout: ALL ? 3_600_000 : 120_000 };
 const UNCHECKED_BITS = 17 * 8;
 const TOOLS = { keysMaxBytes: 1 << 16, pace: () => Promise.resolve(true) };
 
-/** The two flips that nothing on this disk can tell from the truth: docs/damage.md. */
+/** The two flips that nothing on this disk can tell from the truth: docs/operate/recovery.md. */
 function isPlausible({ batches, kind }: Model, stop: Stop, i: number, bit: number): boolean {
   const [before, batch, after] = [batches[i - 1], batches[i] as Batch, batches[i + 1]];
   const bytes = Buffer.from(batch.content);

@@ -1,4 +1,4 @@
-/** What can be changed while nodes run: DescribeConfigs, docs/configuration.md and the answer to whoever tries agree, and differ from Kafka only where it is said here. */
+/** What can be changed while nodes run: DescribeConfigs, docs/reference/configuration.md and the answer to whoever tries agree, and differ from Kafka only where it is said here. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -106,8 +106,8 @@ test("the same settings as in Kafka, but for those that are read at the start", 
   expect(others.filter((name) => name !== "replica.alter.log.dirs.io.max.bytes.per.second")).toEqual(kafkas);
 });
 
-test("docs/configuration.md says of each whether it can be changed", async () => {
-  const page = readFileSync(join(__dirname, "../../../docs/configuration.md"), "utf8");
+test("docs/reference/configuration.md says of each whether it can be changed", async () => {
+  const page = readFileSync(join(__dirname, "../../../docs/reference/configuration.md"), "utf8");
   const told = await describe();
   const rows = [...page.matchAll(/^\| `([^`]+)` +\| [^|]+ \| (at the start|for a broker|for all or one) +\|$/gm)];
   expect(rows.length).toBeGreaterThan(100);

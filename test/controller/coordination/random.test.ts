@@ -1,4 +1,4 @@
-/** Any sequence of commands keeps the rules of the metadata (docs/guarantees.md): each image on its own, and each step from one to the next. */
+/** Any sequence of commands keeps the rules of the metadata (docs/concepts/guarantees.md): each image on its own, and each step from one to the next. */
 import { expect, test } from "vitest";
 import { changesBetween, ChangeLog } from "../../../src/controller/metadata/changes.js";
 import { checkImage } from "../../../src/controller/metadata/check-image.js";

@@ -1,5 +1,5 @@
 /**
- * The pictures of docs/console.md, and how soon the first page is shown:
+ * The pictures of docs/operate/console.md, and how soon the first page is shown:
  *
  *   npm run screenshots               after five minutes of traffic, so that the charts are full
  *   MINUTES=0 npm run screenshots     at once; OUT=FOLDER leaves those in docs/ alone
@@ -17,7 +17,7 @@ import { sentenceOf } from "./seen.js";
 import { openShop } from "./shop.js";
 import { Stage } from "./stage.js";
 
-const OUT = resolve(process.env["OUT"] ?? join(__dirname, "../../../docs/console"));
+const OUT = resolve(process.env["OUT"] ?? join(__dirname, "../../../docs/images/console"));
 const MINUTES = Number(process.env["MINUTES"] ?? 5);
 const WIDTH = 1_120;
 const HEIGHT_MAX = 1_500;

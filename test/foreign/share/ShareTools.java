@@ -104,7 +104,7 @@ public class ShareTools extends JavaTools {
   static void supported() throws Exception {
     check("kafka-features.sh", "describe", FeatureCommand::main, "", "^Feature: share.version\\s.*FinalizedVersionLevel: [12]\\s", "^Feature: streams.version\\s.*FinalizedVersionLevel: 1\\s", "\\A(?s)(?!.*Feature: (?!kraft)[^\\n]*FinalizedVersionLevel: 0\\s)");
     if (!OURS) return;
-    var page = Files.readString(Path.of("../../docs/protocol.md")).split("<!-- APIs not spoken")[1].split("<!-- end")[0];
+    var page = Files.readString(Path.of("../../docs/reference/protocol.md")).split("<!-- APIs not spoken")[1].split("<!-- end")[0];
     var listed = Pattern.compile("\\((\\d+)\\)").matcher(page).results().map(found -> found.group(1)).collect(Collectors.joining("|"));
     check("kafka-broker-api-versions.sh", "", BrokerApiVersionsCommand::main, "", "ShareFetch\\(78\\): 1 to 2", "\\A(?s)(?!.*\\((?!(" + listed + ")\\))\\d+\\): UNSUPPORTED)");
   }

@@ -1,4 +1,4 @@
-/** The tests in docs/testing.md, run as they stand there. */
+/** The tests in docs/develop/testing.md, run as they stand there. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
@@ -7,7 +7,7 @@ import { startTestCluster } from "../../../src/testing.js";
 import "../../../src/testing/kit/test-cluster.js"; // compiled here, not within the time of the first test
 
 const IMPORTED = { Kafka, logLevel, startTestCluster, afterAll, afterEach, beforeAll, expect, test, vi };
-const page = readFileSync(join(__dirname, "../../../docs/testing.md"), "utf8");
+const page = readFileSync(join(__dirname, "../../../docs/develop/testing.md"), "utf8");
 
 /** The code of a section, which may use what its own imports name. */
 function run(section: string): void {

@@ -1,4 +1,4 @@
-/** Appends produced batches: rejects, validates, appends, and waits until they are replicated as `acks` requires (docs/guarantees.md). */
+/** Appends produced batches: rejects, validates, appends, and waits until they are replicated as `acks` requires (docs/concepts/guarantees.md). */
 import { Coalesced } from "../../../platform/base/coalesced.js";
 import type { Eventually, Later } from "../../../platform/base/later.js";
 import { isPromise } from "../../../platform/base/realm.js";

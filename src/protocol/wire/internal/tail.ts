@@ -1,5 +1,5 @@
 /**
- * The frames by which followers that are in sync pull records, from feature level 5 on (docs/architecture.md). They share the connection of the follower's Fetch, but are
+ * The frames by which followers that are in sync pull records, from feature level 5 on (docs/internals/architecture.md). They share the connection of the follower's Fetch, but are
  * no requests and responses: neither waits for the other, or for a Fetch. A report begins with a key that no API has, and a delivery with a correlation id that no request has.
  *
  * A slot is a number that the follower gives to one partition in one leader epoch, and never again. Offsets are doubles, which hold them exactly.

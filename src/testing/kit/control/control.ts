@@ -1,5 +1,5 @@
 /**
- * The calls of a test cluster as JSON requests, for tests in any language. docs/testing-control.md is the manual.
+ * The calls of a test cluster as JSON requests, for tests in any language. docs/develop/testing.md is the manual.
  *
  *     curl, Java, Go, Python ──HTTP──▶ control ─▶ routes ─▶ session (ids of faults and snapshots) ─▶ TestCluster
  *     kontiki/testcontainers ─▶ remote ──exec──▶ kontiki control ──HTTP──┘

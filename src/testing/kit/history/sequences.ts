@@ -30,7 +30,7 @@ export function sequenceOf(batches: readonly Sent[]): Sequence {
   for (const one of batches) {
     const first = firstSequence(one);
     const candidates = byEnd.get(first) ?? [];
-    // A leader that has nothing of a producer accepts any batch, so the first ones may be missing (docs/guarantees.md).
+    // A leader that has nothing of a producer accepts any batch, so the first ones may be missing (docs/concepts/guarantees.md).
     const before =
       candidates.find(isFound) ??
       (firstFound < first || candidates.some(acknowledgement) ? candidates.at(-1) : undefined);

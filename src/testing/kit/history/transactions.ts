@@ -1,7 +1,7 @@
 /**
  * Finds the transactions in what producers sent. A transaction begins with its first batch or offset, and ends with an acknowledged EndTxn.
  *
- * Older clients keep their epoch from one transaction to the next, so a request without a response may take effect in a later one (docs/guarantees.md).
+ * Older clients keep their epoch from one transaction to the next, so a request without a response may take effect in a later one (docs/concepts/guarantees.md).
  * The rules get only the transactions, and the batches of them, about which there is no such doubt.
  */
 import { getOrInsert } from "../../simulator/maps.js";

@@ -10,7 +10,7 @@ export interface Invariant {
   readonly name: string;
   /** Origin of the property: a KIP, a KAFKA issue, a paper, or a rule of Kafka. */
   readonly source: string;
-  /** The property in a sentence or two, for docs/invariants.md. */
+  /** The property in a sentence or two, for docs/internals/invariants.md. */
   readonly says: string;
   /** Set if it applies only with this coordinator. */
   readonly only?: Plan["coordination"];

@@ -36,7 +36,7 @@ export interface Rule {
   readonly name: string;
   /** Origin of the property. */
   readonly source: string;
-  /** The property in a sentence or two, for docs/invariants.md. */
+  /** The property in a sentence or two, for docs/internals/invariants.md. */
   readonly says: string;
   /** @returns a function that checks every entry of the history in order, and reports violations to `violate` */
   watch(context: RuleContext, violate: (text: string) => void): (entry: Entry) => void;
