@@ -64,7 +64,7 @@ export function fail(error: unknown, usage = USAGE): never {
 }
 
 /** Names of errors that a user can solve. */
-const KNOWN = /^(CliError|UsageError|SettingsError|IdentityError|LogDirectoryRefused|NetworkFault|DiskFault)$/;
+const KNOWN = /^(UserError|UsageError|SettingsError|IdentityError|LogDirectoryRefused|NetworkFault|DiskFault)$/;
 
 /** Error codes for missing rights do not say what to do. */
 function withAdvice(message: string): string {

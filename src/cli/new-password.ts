@@ -1,7 +1,7 @@
 /** Reads a user's new password from a file or standard input, or has it typed twice. The command line, which other users of the machine can read, is the last resort. */
 import { decodeText } from "../platform/base/text-file.js";
 import { typedSecret } from "../platform/host/terminal/secret-input.js";
-import { CliError, UsageError } from "../client/cluster/errors.js";
+import { UserError, UsageError } from "../client/cluster/errors.js";
 import { openInput, readFileOf, readInput } from "./input.js";
 
 export interface PasswordSource {
@@ -12,7 +12,7 @@ export interface PasswordSource {
 /** A limit, since the wrong file or stream may be endless. */
 const BYTES_MAX = 4_096;
 
-/** @throws UsageError for a wrong file, CliError where no password is typed */
+/** @throws UsageError for a wrong file, UserError where no password is typed */
 export async function newPassword(user: string, { passwordFile, insecurePassword }: PasswordSource): Promise<string> {
   if (insecurePassword !== undefined) return checked(insecurePassword, "--insecure-password");
   if (passwordFile !== undefined && passwordFile !== "-")
@@ -25,8 +25,8 @@ export async function newPassword(user: string, { passwordFile, insecurePassword
 export async function typedTwice(user: string, ask: (prompt: string) => Promise<string | null>): Promise<string> {
   const first = await ask(`New password for ${user}: `);
   const second = first === null || first === "" ? first : await ask("Repeat the password: ");
-  if (first === null || second === null) throw new CliError("nothing was changed");
-  if (first !== second) throw new CliError("the two passwords differ; nothing was changed");
+  if (first === null || second === null) throw new UserError("nothing was changed");
+  if (first !== second) throw new UserError("the two passwords differ; nothing was changed");
   return checked(first, "the password");
 }
 

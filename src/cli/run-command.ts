@@ -20,7 +20,7 @@ import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../client/cluster
 import { note } from "./output/note.js";
 import type { CommandResult } from "../tools/common/result.js";
 import { adviceFor } from "../client/cluster/missing-right.js";
-import { CliError, traceOf } from "../client/cluster/errors.js";
+import { UserError, traceOf } from "../client/cluster/errors.js";
 
 const TIMEOUT_MS = 30_000;
 
@@ -92,7 +92,7 @@ export function withCluster<T>(
       return result;
     } catch (error) {
       const login = reach.security?.sasl ?? null;
-      if (error instanceof CliError && login !== null && "user" in login)
+      if (error instanceof UserError && login !== null && "user" in login)
         error.message = adviceFor(login.user, error.message);
       throw error;
     } finally {

@@ -167,13 +167,11 @@ export function checkDirections(sources: readonly Source[]): string[] {
 /** Who speaks Kafka's protocol: brokers, and clients of any kind. The rest of the server speaks in plain items and outcomes. */
 const SPEAKS_KAFKA = [
   "src/protocol/wire/",
-  "src/client/connection/",
+  "src/client/",
   "src/broker/server/",
   "src/broker/replication/follower/fetch-messages.ts",
   "src/broker/replication/follower/replica-client.ts",
   "src/node/probe-listener.ts", // a client of other brokers
-  "src/client/queue/",
-  "src/client/cluster/",
   "src/tools/",
   "src/testing/simulator/",
   "src/testing/kit/",

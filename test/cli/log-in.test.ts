@@ -1,6 +1,7 @@
 /** A command logs in before it sends a request, and reports a refused login in one line. The test's own server can fail in every way. */
 import { afterAll, expect, test } from "vitest";
-import { CliError, KafkaClient, Retriable } from "../../src/client/cluster/kafka-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../src/client/cluster/errors.js";
 import type { ClientSecurity } from "../../src/client/cluster/security.js";
 import { errorCode } from "../../src/protocol/wire/errors.js";
 import { MetadataRequest, MetadataResponse } from "../../src/protocol/wire/messages/03-metadata.js";
@@ -93,9 +94,9 @@ test.each([
   [[metadata], "secret", /is too old for a login by SASL$/],
 ])("%#: one line says what to change, and there is no retry", async (handlers, password, line) => {
   const error = await connect(handlers, as(password)).catch((one: unknown) => one);
-  expect(error).toBeInstanceOf(CliError);
+  expect(error).toBeInstanceOf(UserError);
   expect(error).not.toBeInstanceOf(Retriable);
-  expect((error as CliError).message).toMatch(line);
+  expect((error as UserError).message).toMatch(line);
 });
 
 test("a listener that wants a login, and a command that has none", async () => {

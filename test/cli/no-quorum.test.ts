@@ -102,7 +102,7 @@ test("a command that needs a decision fails within 3 s, names the missing nodes,
     ),
   );
   expect(String(value)).toBe(
-    "CliError: the metadata quorum has no leader: waiting for node 2 and node 3\n  nothing was changed",
+    "UserError: the metadata quorum has no leader: waiting for node 2 and node 3\n  nothing was changed",
   );
   expect(ms).toBeLessThan(MOST_MS);
   expect(new Set(one.asked)).toEqual(new Set([DescribeQuorumRequest.key]));

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { CliError } from "../../src/client/cluster/kafka-client.js";
+import { UserError } from "../../src/client/cluster/errors.js";
 import { drawOptions, replayCommand, simulate, type SimulateOptions } from "../../src/cli/simulate/simulate.js";
 import { LiveLine } from "../../src/cli/output/live-line.js";
 
@@ -27,7 +27,7 @@ test.each([
   [{ ...good, minutes: NaN }, "--minutes"],
   [{ ...good, minutes: 0 }, "--minutes"],
 ])("refused: %o", (options, told) => {
-  expect(() => drawOptions(options)).toThrow(CliError);
+  expect(() => drawOptions(options)).toThrow(UserError);
   expect(() => drawOptions(options)).toThrow(told);
 });
 

@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { startCluster } from "../../src/node/cluster.js";
 import { readClientConfig } from "../../src/cli/connect/client-config.js";
-import { CliError, KafkaClient, Retriable } from "../../src/client/cluster/kafka-client.js";
+import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../src/client/cluster/errors.js";
 import { check } from "../../src/tools/cluster/check.js";
 import { listTopics } from "../../src/tools/cluster/topics.js";
 import { clientWorld, portOf } from "../broker/server/client.js";
@@ -39,8 +40,8 @@ async function connect(port: number, lines: readonly string[] | null, host = "12
 /** One line for people, which trying again does not change. */
 async function refusal(...wanted: Parameters<typeof connect>): Promise<string> {
   const error = await connect(...wanted).catch((one: unknown) => one);
-  expect(error).toBeInstanceOf(CliError);
-  const { message } = error as CliError;
+  expect(error).toBeInstanceOf(UserError);
+  const { message } = error as UserError;
   expect(message).not.toContain("\n");
   return message;
 }

@@ -3,7 +3,7 @@ import { forDevelopment, problemsText } from "../../tools/cluster-file/cluster-f
 import { loadClusterFile, type LoadedFile } from "../../tools/cluster-file/load.js";
 import { print } from "../../platform/host/process/process.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { CliError, traceOf, UsageError } from "../../client/cluster/errors.js";
+import { UserError, traceOf, UsageError } from "../../client/cluster/errors.js";
 import { addresses } from "../../tools/common/input-values.js";
 import { note, printLine } from "../output/note.js";
 import { inWorld } from "../run-command.js";
@@ -33,7 +33,7 @@ export function fileAtStart(path: string, count: number): FileAtStart {
     apply: (...[bootstrap, nodes, then]: Parameters<FileAtStart["apply"]>) =>
       void applyAt(bootstrap, loaded).then(then, (error: unknown) => {
         if (nodes.stopping) return;
-        printLine(`kontiki: ${error instanceof CliError ? error.message : traceOf(error)}`);
+        printLine(`kontiki: ${error instanceof UserError ? error.message : traceOf(error)}`);
         file.hasFailed = true;
         nodes.stop();
       }),
@@ -49,7 +49,7 @@ async function applyAt(bootstrap: string, loaded: LoadedFile): Promise<void> {
   });
   const summary = summaryOf(path, report);
   if (report.problems.length > 0)
-    throw new CliError(
+    throw new UserError(
       `${problemsText(path, report.problems)}\n${summary}; change the file, or start without -f and use "kontiki apply"`,
     );
   print(`${report.outcome === "applied" ? `${path}: ` : ""}${summary}\n`);

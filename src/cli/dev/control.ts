@@ -3,7 +3,7 @@ import { askLocally } from "../../platform/host/http/local.js";
 import { exitCode, onOutputClosed, print, printError } from "../../platform/host/process/process.js";
 import { NetworkFault } from "../../platform/world/network.js";
 import { USAGE } from "../command-line.js";
-import { CliError, UsageError } from "../../client/cluster/errors.js";
+import { UserError, UsageError } from "../../client/cluster/errors.js";
 
 export interface ControlOptions {
   readonly port: number;
@@ -26,7 +26,7 @@ export async function control({ method, path, json = "" }: Request, { port, asci
   const request = { method: method.toUpperCase(), target: path, body: Buffer.from(json) };
   const { status, body } = await askLocally(port, request).catch((error: unknown) => {
     if (!(error instanceof NetworkFault) || error.code !== "refused") throw error;
-    throw new CliError(`nothing listens on port ${port}: start "kontiki dev --control ${port}"`);
+    throw new UserError(`nothing listens on port ${port}: start "kontiki dev --control ${port}"`);
   });
   const answer = parsed(body, port);
   onOutputClosed(() => undefined);
@@ -39,7 +39,7 @@ function parsed(body: string, port: number): { readonly error?: unknown } | null
   try {
     return JSON.parse(body) as { readonly error?: unknown } | null;
   } catch {
-    throw new CliError(`what listens on port ${port} is not the control API of "kontiki dev --control"`);
+    throw new UserError(`what listens on port ${port} is not the control API of "kontiki dev --control"`);
   }
 }
 

@@ -22,7 +22,7 @@ import { checkOptions } from "../../testing/kit/options.js";
 import type { Settings, TestCluster, TestClusterOptions } from "../../testing/kit/types.js";
 import { NetworkFault } from "../../platform/world/network.js";
 import type { DevOptions } from "./dev.js";
-import { CliError, UsageError } from "../../client/cluster/errors.js";
+import { UserError, UsageError } from "../../client/cluster/errors.js";
 import { note } from "../output/note.js";
 
 export interface ControlledOptions extends DevOptions {
@@ -93,13 +93,13 @@ const portInUse =
   (error: unknown): never => {
     if (!(error instanceof NetworkFault) || error.code !== "address-in-use") throw error;
     const port = /:(\d+)$/.exec(errorMessage(error.cause))?.[1];
-    throw new CliError(
+    throw new UserError(
       `${port === undefined ? "a port" : `port ${port}`} is in use: stop the program that listens there, or choose another ${option}; 0 picks a free one`,
     );
   };
 
 function refusedFile(error: unknown): never {
-  throw errorMessage(error).startsWith("from: ") ? new CliError(errorMessage(error).slice("from: ".length)) : error;
+  throw errorMessage(error).startsWith("from: ") ? new UserError(errorMessage(error).slice("from: ".length)) : error;
 }
 
 function closeOnStop(session: Session): void {

@@ -22,7 +22,7 @@ import { listFolder, makeTemporaryFolder, removeFolder } from "../../platform/ho
 import { counted } from "../../platform/base/counted.js";
 import { addressText } from "../../platform/world/address.js";
 import { DevProcesses } from "./processes.js";
-import { CliError, UsageError } from "../../client/cluster/errors.js";
+import { UserError, UsageError } from "../../client/cluster/errors.js";
 import { note } from "../output/note.js";
 import { reviveCommand, serveRevive } from "./revive.js";
 
@@ -127,12 +127,12 @@ function checkOptions({ nodes, port, coordination, zookeeper, ephemeral }: DevOp
     );
 }
 
-/** @param above ports of the controllers or the ZooKeeper server. @throws CliError */
+/** @param above ports of the controllers or the ZooKeeper server. @throws UserError */
 async function checkPorts(ports: readonly number[], above: readonly number[], data: string): Promise<void> {
   for (const one of [...ports, ...above]) {
     const use = ports.includes(one) ? "" : `, and the nodes coordinate on ports ${COORDINATION_OFFSET} above --port`;
     if (!(await isPortFree(ports.includes(one) ? "localhost" : HOST, one)))
-      throw new CliError(
+      throw new UserError(
         `port ${one} is in use${use}: stop the program that listens there, or choose another --port (beside a cluster that uses ${data} also another --data, or --ephemeral)`,
       );
   }
@@ -148,7 +148,7 @@ async function checkZooKeeper(connect: string): Promise<void> {
   if (wrong !== null) throw new UsageError(`--zookeeper: ${wrong}`);
 }
 
-/** The data directory must be empty, or belong to a stopped cluster with as many nodes and the same coordination. @throws CliError */
+/** The data directory must be empty, or belong to a stopped cluster with as many nodes and the same coordination. @throws UserError */
 async function checkDataDirectory({ data: given, nodes, coordination, zookeeper }: DevOptions): Promise<void> {
   const folder = absolutePath(given);
   const names = listFolder(folder) ?? [];
@@ -160,30 +160,30 @@ async function checkDataDirectory({ data: given, nodes, coordination, zookeeper 
   );
   const isFounded = clusters.size > 0; // an interrupted first start leaves empty folders of some nodes
   if (isFounded && present.length !== nodes)
-    throw new CliError(
+    throw new UserError(
       `${given} belongs to a cluster of ${counted(present.length, "node")}: start it with --nodes ${present.length}, or choose another folder with --data`,
     );
   if (clusters.size > 1)
-    throw new CliError(
+    throw new UserError(
       `${given} holds nodes of different clusters, ${[...clusters].join(" and ")}: choose another folder with --data`,
     );
   // The folder of a killed node is unlocked while other nodes of its cluster still run, so all are checked.
   for (const name of present) {
     const lock = await lockFile(`${folder}/${name}/.lock`);
     if (lock === null)
-      throw new CliError(
+      throw new UserError(
         `${given} is in use by a cluster that runs: stop it, or choose another folder with --data or --ephemeral`,
       );
     lock.release();
   }
   const before = coordinatorBelow(folder);
   if (before !== null && before !== coordination)
-    throw new CliError(
+    throw new UserError(
       `${given} belongs to a cluster that is coordinated by ${before}: start it with --coordination ${before}, or choose another folder with --data`,
     );
   const isElsewhere = coordination === "zookeeper" && isFounded && !names.includes(OWN_ZOOKEEPER);
   if (isElsewhere && zookeeper === undefined)
-    throw new CliError(
+    throw new UserError(
       `${given} belongs to a cluster on a ZooKeeper elsewhere: name that with --zookeeper, or choose another folder with --data`,
     );
 }

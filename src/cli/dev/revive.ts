@@ -5,7 +5,7 @@ import { environment } from "../../platform/host/process/process.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Remote } from "../../platform/world/network.js";
 import { DEFAULT_PORTS } from "../../tools/common/advice.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { typedProgram } from "./npm-start.js";
 import { addresses } from "../../tools/common/input-values.js";
 import type { CommandResult } from "../../tools/common/result.js";
@@ -53,17 +53,17 @@ export async function reviveAdvice(bootstrap: string): Promise<string | null> {
   return dev === null ? null : reviveCommand(dev.port, "kontiki");
 }
 
-/** @param ids null: all that are down. @throws CliError */
+/** @param ids null: all that are down. @throws UserError */
 export async function revive(bootstrap: string, ids: readonly number[] | null): Promise<CommandResult> {
   const dev = await devAmong(addresses(bootstrap));
   if (dev === null)
-    throw new CliError(
+    throw new UserError(
       `no "kontiki dev" on this machine runs a node at ${bootstrap}: start it, or name its port with --bootstrap. With --control, use "kontiki control POST /brokers/ID/start"`,
     );
   const answer = (await askName(nameOf(dev.port), ids, READY_MAX_MS + 5_000)) as Answer | undefined;
   if (answer === undefined)
-    throw new CliError(`"kontiki dev" at ${addressText(dev)} has ended or does not answer: see its terminal`);
-  if ("error" in answer) throw new CliError(answer.error);
+    throw new UserError(`"kontiki dev" at ${addressText(dev)} has ended or does not answer: see its terminal`);
+  if ("error" in answer) throw new UserError(answer.error);
   const { revived } = answer;
   const nothing = ids === null ? "no node is down" : "already running";
   return {

@@ -6,7 +6,7 @@ import { commandOverHttp } from "../../platform/host/http/command.js";
 import { environment, exit, pause, print, printError } from "../../platform/host/process/process.js";
 import { addressText } from "../../platform/world/address.js";
 import { NetworkFault } from "../../platform/world/network.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 
 export interface StopOptions {
   /** Files with the node's settings. */
@@ -36,10 +36,10 @@ export async function stopNode({ config, at = listenerOf(config), wait, prepare 
   for (let last: StopAnswer | null = null; ;) {
     const answer: StopAnswer | null = await ask(at, path, last !== null);
     if (answer === null && last?.phase !== "safe")
-      throw new CliError(`the node at ${where} exited before it reported that this is safe`);
+      throw new UserError(`the node at ${where} exited before it reported that this is safe`);
     if (last?.phase !== "safe") for (const wait of answer?.waits ?? []) printOnce(`waiting: ${wait}`);
     if (answer !== null) last = answer;
-    if (last?.phase === "stays") throw new CliError(`node ${last.node} keeps running: its stop was cancelled`);
+    if (last?.phase === "stays") throw new UserError(`node ${last.node} keeps running: its stop was cancelled`);
     if (last?.phase === "safe" && (answer === null || prepare)) {
       for (const one of last.broke) printOnce(`broken: ${one}`);
       for (const one of last.costs) printOnce(`until it is back: ${one}`);
@@ -56,7 +56,7 @@ async function ask(at: Address, path: string, wasThere: boolean): Promise<StopAn
   try {
     const { status, body } = await commandOverHttp({ ...at, path, timeoutMs: TIMEOUT_MS });
     if (status === 200) return JSON.parse(body) as StopAnswer;
-    throw new CliError(
+    throw new UserError(
       status === 403
         ? `${where} accepts this only from its own machine: run the command there`
         : `the program at ${where} is not a node that can be stopped this way (HTTP status ${status})`,
@@ -64,19 +64,19 @@ async function ask(at: Address, path: string, wasThere: boolean): Promise<StopAn
   } catch (error) {
     if (!(error instanceof NetworkFault)) throw error;
     if (wasThere && (error.code === "refused" || error.code === "reset")) return null;
-    throw new CliError(
+    throw new UserError(
       `no node answers at ${where}: ${error.message}. Give its settings with --config, or its kontiki.http.listener with --at`,
     );
   }
 }
 
-/** @throws CliError, SettingsError */
+/** @throws UserError, SettingsError */
 function listenerOf(files?: readonly string[]): Address {
   const { settings } = loadSettings(files ?? null, environment());
   const text = settings.text("kontiki.http.listener") ?? "";
   if (text === "" && files === undefined) return DEFAULT;
   if (text === "")
-    throw new CliError(
+    throw new UserError(
       "this node has no kontiki.http.listener to reach it: send its process a SIGTERM instead, which does the same",
     );
   const { host, port } = readAddress(text.replace(/^http:\/\//, ""), "kontiki.http.listener");

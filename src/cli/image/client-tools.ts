@@ -2,11 +2,11 @@
 import { environment } from "../../platform/host/process/process.js";
 import { ITERATIONS } from "../../protocol/security/scram.js";
 import { addressText } from "../../platform/world/address.js";
-import { type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import * as topics from "../../tools/cluster/topics.js";
 import { type ClusterOptions, Command, configureHelp } from "../command-line.js";
-import { CliError } from "../../client/cluster/errors.js";
 import { INT32_MOST, wholeNumber } from "../../tools/common/input-values.js";
 import { note } from "../output/note.js";
 import { runUnconnected } from "../run-command.js";
@@ -64,7 +64,7 @@ export function kafkaTopics(given: readonly string[]): Promise<void> {
       await topics.createTopic(client, name, { ...size, configs: line.pairs("config") });
       return `Created topic ${name}.`;
     }
-    if (name !== undefined && names.length === 0) throw new CliError(`topic ${name} does not exist`);
+    if (name !== undefined && names.length === 0) throw new UserError(`topic ${name} does not exist`);
     const each = action === "delete" ? topics.deleteTopic : topics.describeTopic;
     return (await Promise.all(names.map((one) => each(client, one)))).map(({ text }) => text).join("\n");
   });

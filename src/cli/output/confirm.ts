@@ -1,7 +1,7 @@
 /** Asks for confirmation before something is destroyed. */
 import { printError } from "../../platform/host/process/process.js";
 import { standardInput } from "../../platform/host/terminal/standard-input.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 
 /** Shows the text. @returns whether the user agrees */
 export type Ask = (text: string) => Promise<boolean>;
@@ -13,11 +13,13 @@ export const confirmation = (yes: boolean | undefined): Ask => (yes === true ? (
 export const confirmationOnTerminal = (yes: boolean | undefined): Ask =>
   confirmation(yes === true || standardInput().kind !== "typed");
 
-/** @throws CliError where standard input is no terminal */
+/** @throws UserError where standard input is no terminal */
 export async function typedYes(text: string): Promise<boolean> {
   const input = standardInput();
   if (input.kind !== "typed")
-    throw new CliError(`${text}\n\ncannot ask for confirmation, since the input is no terminal: add --yes to continue`);
+    throw new UserError(
+      `${text}\n\ncannot ask for confirmation, since the input is no terminal: add --yes to continue`,
+    );
   printError(`${text}\n\nType "yes" to continue: `);
   for await (const bytes of input.bytes) return Buffer.from(bytes).toString("utf8").trim() === "yes";
   return false;

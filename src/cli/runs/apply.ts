@@ -4,9 +4,9 @@ import { problemsText } from "../../tools/cluster-file/cluster-file.js";
 import { FILE_MAX_BYTES, loadClusterFile, type LoadedFile } from "../../tools/cluster-file/load.js";
 import { onOutputClosed, pause, print, uptimeMs } from "../../platform/host/process/process.js";
 import { commandOn } from "../../tools/common/advice.js";
-import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable, UsageError } from "../../client/cluster/errors.js";
 import { type ClusterOptions, USAGE } from "../command-line.js";
-import { UsageError } from "../../client/cluster/errors.js";
 import { readInput } from "../input.js";
 import { confirmation } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
@@ -82,18 +82,18 @@ async function reportOf(
     if (brokers !== undefined) await waitForBrokers(given, brokers);
     return await withCluster(given, "decision", apply, inWorld);
   } catch (error) {
-    if (error instanceof CliError && !error.message.includes(NOTHING)) error.message += `\n  ${NOTHING}`;
+    if (error instanceof UserError && !error.message.includes(NOTHING)) error.message += `\n  ${NOTHING}`;
     throw error;
   }
 }
 
 /** The upgrade may be what repairs the cluster, or what lets this command in. */
 function withoutCluster(error: unknown): Report {
-  if (!(error instanceof CliError) || error instanceof UsageError) throw error;
+  if (!(error instanceof UserError) || error instanceof UsageError) throw error;
   return { ...empty("planned"), notes: [`only the file was checked: ${error.message.replace(`\n  ${NOTHING}`, "")}`] };
 }
 
-/** @throws CliError with the last reason */
+/** @throws UserError with the last reason */
 async function waitForBrokers(given: ApplyGiven, count: number): Promise<void> {
   const untilMs = uptimeMs() + given.timeout;
   const look = async (client: KafkaClient) => {
@@ -104,7 +104,7 @@ async function waitForBrokers(given: ApplyGiven, count: number): Promise<void> {
     try {
       return await withCluster(given, "decision", look, inWorld);
     } catch (error) {
-      if (!(error instanceof CliError) || error instanceof UsageError || uptimeMs() >= untilMs) throw error;
+      if (!(error instanceof UserError) || error instanceof UsageError || uptimeMs() >= untilMs) throw error;
       const [reason = ""] = error.message.split("\n");
       if (reason !== said) note(`waiting for the cluster: ${reason}`);
       said = reason;

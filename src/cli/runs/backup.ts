@@ -3,7 +3,7 @@ import type { HostWorld } from "../../platform/host/world.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { ClusterOptions } from "../command-line.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { confirmationOnTerminal } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
 import type { CommandResult } from "../../tools/common/result.js";
@@ -54,7 +54,7 @@ export function runBackup(given: Given & ClusterOptions & BackupOptions & Keep &
 }
 
 function failedPrune(error: unknown) {
-  if (!(error instanceof CliError)) throw error;
+  if (!(error instanceof UserError)) throw error;
   return { text: `the backup is complete, but pruning failed: ${error.message}`, data: null };
 }
 

@@ -1,7 +1,7 @@
 /** Connects `kontiki bundle` to the terminal and its file. */
 import { whyUnwritable, writePrivateFile } from "../../platform/host/disk/private-file.js";
 import type { ClusterOptions } from "../command-line.js";
-import { CliError, UsageError } from "../../client/cluster/errors.js";
+import { UserError, UsageError } from "../../client/cluster/errors.js";
 import { withProgress } from "../output/live-line.js";
 import type { CommandResult } from "../../tools/common/result.js";
 import { sizeText } from "../../platform/format/sizes.js";
@@ -38,7 +38,7 @@ export function runBundle(options: BundleOptions): Promise<void> {
     if (file === "-") return { text: bundleText(bundle).trimEnd(), data };
     const content = json ? `${JSON.stringify(data, null, 2)}\n` : bundleText(bundle);
     const late = writePrivateFile(file, content, how);
-    if (late !== null) throw new CliError(refusal(late));
+    if (late !== null) throw new UserError(refusal(late));
     const bytes = Buffer.byteLength(content);
     const gaps = bundle.sections.filter((one) => one.missing.length > 0);
     const text = [

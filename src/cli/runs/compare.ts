@@ -19,7 +19,7 @@ import { reportPage } from "../../testing/lab/compare/report/page.js";
 import { readResults } from "../../testing/lab/compare/report/read-results.js";
 import type { Results } from "../../testing/lab/compare/results.js";
 import { summaryTable } from "../../testing/lab/compare/table.js";
-import { CliError, traceOf } from "../../client/cluster/errors.js";
+import { UserError, traceOf } from "../../client/cluster/errors.js";
 import { noteDuring, withProgress } from "../output/live-line.js";
 import { durationText } from "../../platform/format/durations.js";
 
@@ -36,15 +36,15 @@ const INTERRUPTED = 130;
 
 export async function runCompare(options: CompareOptions, outputs: Outputs): Promise<void> {
   const results = await measure(options, outputs);
-  if (results === null) throw new CliError("nothing could be measured; the notes say why");
+  if (results === null) throw new UserError("nothing could be measured; the notes say why");
   show(results, outputs);
 }
 
 export function replay(file: string, outputs: Outputs): void {
   const text = readTextFile(file);
-  if (text === null) throw new CliError(`--replay ${file}: there is no such file`);
+  if (text === null) throw new UserError(`--replay ${file}: there is no such file`);
   const results = readResults(text);
-  if ("wrong" in results) throw new CliError(`--replay: ${file} ${results.wrong}`);
+  if ("wrong" in results) throw new UserError(`--replay: ${file} ${results.wrong}`);
   show(results, outputs);
 }
 

@@ -2,7 +2,7 @@
 import { exit, onStopSignal, uptimeMs } from "../../platform/host/process/process.js";
 import { compareGroups, type GroupsOptions } from "../../testing/lab/old-consumer/compare-groups.js";
 import { summaryText } from "../../testing/lab/old-consumer/summary.js";
-import { CliError, UsageError } from "../../client/cluster/errors.js";
+import { UserError, UsageError } from "../../client/cluster/errors.js";
 import { withProgress } from "../output/live-line.js";
 import { show, withWorld } from "../run-command.js";
 
@@ -18,7 +18,7 @@ export async function oldConsumerLab({ json, ...options }: GroupsOptions & { rea
     onStopSignal(() => {
       if (uptimeMs() - stoppedMs >= IMPATIENT_MS) exit(1); // the second signal does not wait for the cleanup
       stoppedMs = Math.min(stoppedMs, uptimeMs());
-      reject(new CliError("stopped"));
+      reject(new UserError("stopped"));
     });
   });
   const costs = await withProgress(({ note }) =>

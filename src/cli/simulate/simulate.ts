@@ -29,7 +29,7 @@ import { Recorder } from "../../testing/simulator/watch/recorder.js";
 import { Workload } from "../../testing/simulator/workload/workload.js";
 import { counted } from "../../platform/base/counted.js";
 import { errorMessage } from "../../platform/base/realm.js";
-import { CliError, UsageError } from "../../client/cluster/errors.js";
+import { UserError, UsageError } from "../../client/cluster/errors.js";
 import { readFileOf } from "../input.js";
 import { LiveLine } from "../output/live-line.js";
 import { quoted } from "../../platform/format/shell.js";
@@ -329,9 +329,9 @@ async function runMany(options: SimulateOptions): Promise<void> {
   if (!options.json && tally.seeds > 0) print(`${seedsTable(tally, uptimeMs() - begun)}\n`);
   for (const { seed, kept } of options.json ? [] : failures)
     print(`Again: ${replayCommand(kept === null ? options : { ...options, plan: kept }, seed)}\n`);
-  if (stopped) throw new CliError(`stopped after ${tally.seeds} of ${options.seeds} seeds`);
+  if (stopped) throw new UserError(`stopped after ${tally.seeds} of ${options.seeds} seeds`);
   if (ends.length > 0 || tally.seeds < options.seeds)
-    throw new CliError(
+    throw new UserError(
       `${tally.seeds} of ${options.seeds} seeds ran${ends.map((end) => `; a process of the simulation ended with ${end}`).join("")}`,
     );
 }

@@ -1,6 +1,6 @@
 /** Asks the cluster for what a place shows. */
 import type { ListQuery, Span } from "../../protocol/reports/live.js";
-import { answered } from "../../client/cluster/faults.js";
+import { answered } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { advised } from "../../tools/explain/advised.js";
 import { groupRebalances } from "../../tools/explain/explain.js";

@@ -6,7 +6,8 @@
 import { environment, exit, terminalColumns } from "../../platform/host/process/process.js";
 import { hasScreen, openScreen, type Screen } from "../../platform/host/terminal/screen.js";
 import type { Timer } from "../../platform/world/clock.js";
-import { type Address, CliError, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { ConnectionPool, type Lease } from "../../client/cluster/pool.js";
 import type { TopOptions } from "../commands/top.js";
 import { addresses } from "../../tools/common/input-values.js";
@@ -127,7 +128,7 @@ class Top {
       const { page, order, nextMs } = await load(client, this.#memory, request);
       return { page, order, nextMs: Math.max(POLL_MS, nextMs * BROKERS_PART), error: null };
     } catch (error) {
-      if (!(error instanceof CliError)) throw error;
+      if (!(error instanceof UserError)) throw error;
       const old = this.#content.page === null ? "" : "not up to date: ";
       return { ...this.#content, error: old + error.message, nextMs: POLL_MS };
     }

@@ -1,8 +1,8 @@
 /** Connects to brokers at their advertised addresses. Another broker has answered before, so a failure here is not a wrong --bootstrap. */
 import { addressText } from "../../platform/world/address.js";
 import { named } from "../../platform/format/lists.js";
-import { Unanswered } from "./faults.js";
-import { KafkaClient, Retriable, type Address, type ClusterConnections } from "./kafka-client.js";
+import { KafkaClient, type Address, type ClusterConnections } from "./kafka-client.js";
+import { Retriable, Unanswered } from "./errors.js";
 
 /** Advice where a broker does not answer. */
 export const CHECK_ADVICE = '"kontiki check" shows whether it is down or clients get a wrong address';

@@ -10,8 +10,8 @@ import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/
 import type { Message } from "../../protocol/wire/schema.js";
 import type { PlacedPartition, CandidateBroker } from "../../tools/reassign/placement.js";
 import { byPartition, partitionKey, type TopicPartition } from "./topic-partition.js";
-import { answered } from "./faults.js";
-import { type Address, CliError, KafkaClient, Retriable } from "./kafka-client.js";
+import { type Address, KafkaClient } from "./kafka-client.js";
+import { answered, UserError, Retriable } from "./errors.js";
 import { retryFor } from "./retry.js";
 
 /** Longer than a node takes to restart, or a quorum to elect a leader. */
@@ -62,11 +62,15 @@ export class ClusterClient {
     this.#any = first;
   }
 
+  get user(): string | null {
+    return this.first.user;
+  }
+
   get clock(): KafkaClient["reach"]["clock"] {
     return this.first.reach.clock;
   }
 
-  /** Sends a request to any broker. @throws CliError when none has answered for two minutes */
+  /** Sends a request to any broker. @throws UserError when none has answered for two minutes */
   ask<Q, QIn extends object, R, RIn>(
     request: Message<Q, QIn>,
     response: Message<R, RIn>,
@@ -188,7 +192,8 @@ export class ClusterClient {
       { timeoutMs: ADMIN_MS, topics: null },
       ({ errorCode }) => [errorCode],
     );
-    if (answer.errorCode !== 0) throw new CliError(`cannot list the moves in progress: ${errorName(answer.errorCode)}`);
+    if (answer.errorCode !== 0)
+      throw new UserError(`cannot list the moves in progress: ${errorName(answer.errorCode)}`);
     return answer.topics.flatMap(({ name, partitions }) =>
       partitions.map((one) => ({
         topic: name,

@@ -2,13 +2,14 @@
 import { errorName } from "../../protocol/wire/errors.js";
 import { DescribeEventsRequest, DescribeEventsResponse } from "../../protocol/wire/internal/describe-events.js";
 import type { EventFilter, EventsView } from "../../platform/base/events.js";
-import { CliError, type KafkaClient } from "./kafka-client.js";
+import type { KafkaClient } from "./kafka-client.js";
+import { UserError } from "./errors.js";
 
 /**
  * Takes a second if a node does not answer.
  *
  * @returns null from a broker that does not know the API; it has closed the connection then
- * @throws CliError without DESCRIBE on what the filter asks for
+ * @throws UserError without DESCRIBE on what the filter asks for
  */
 export async function readEvents(client: KafkaClient, filter: EventFilter = {}): Promise<EventsView | null> {
   const answer = await client.askOwn(DescribeEventsRequest, DescribeEventsResponse, {
@@ -22,6 +23,6 @@ export async function readEvents(client: KafkaClient, filter: EventFilter = {}):
   });
   if (answer === null) return null;
   if (answer.errorCode !== 0)
-    throw new CliError(`cannot read events: ${answer.errorMessage ?? errorName(answer.errorCode)}`);
+    throw new UserError(`cannot read events: ${answer.errorMessage ?? errorName(answer.errorCode)}`);
   return JSON.parse(Buffer.from(answer.json).toString()) as EventsView; // as the broker's handler has made it
 }

@@ -1,22 +1,46 @@
-/** How a request of a command can fail, and whether a retry may help. */
-import { CliError } from "./errors.js";
+/** Why a request has failed, as a code and facts. Code decides by these, and never by an error's message. */
+import type { AclOperation } from "../../protocol/security/acl/operation.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import type { LoginRefusal } from "../connection/sasl-login.js";
 
-/** No broker there, or no response: the request may have been carried out. A retry may help, also at another broker. */
-export class Retriable extends CliError {}
-
-/** The connection was accepted and closed without a response: the listener may require TLS or a login. */
-export class Unanswered extends Retriable {}
-
-/** One side refuses the other's certificate, login or protocol: a retry does not help, the configuration has to change. */
-export class AccessRefused extends CliError {}
-
-/** The broker does not accept this password or token. */
-export class BadCredentials extends AccessRefused {}
-
-/** What a broker answers; null where it does not, or refuses. @param kind of errors that count as no answer */
-export function answered<T>(work: Promise<T>, kind: typeof CliError = CliError): Promise<T | null> {
-  return work.catch((error: unknown) => {
-    if (!(error instanceof kind)) throw error;
-    return null;
-  });
+/** What an ACL has to allow. */
+export interface Right {
+  readonly resource: "topic" | "group" | "cluster";
+  /** Empty for the cluster. */
+  readonly name: string;
+  readonly operations: readonly AclOperation[];
+  /** Null where the client does not know its user's name. */
+  readonly user: string | null;
 }
+
+/** A broker has answered with an error code. */
+export interface RefusalFault {
+  readonly code: "refused";
+  readonly error: ErrorName;
+  /** The broker's own message, if it has sent one. */
+  readonly detail: string | null;
+  /** The right that the user lacks, if that is the cause and it is known. */
+  readonly right: Right | null;
+}
+
+/** One broker cannot be used. */
+export type BrokerFault = { readonly where: string } & (
+  | { readonly code: "unreachable"; readonly why: string }
+  | { readonly code: "no-response"; readonly detail: string }
+  | { readonly code: "not-kafka" | "is-controller" }
+  | { readonly code: "not-serving"; readonly troubles: readonly string[] }
+  /** A listener that requires TLS or a login may close the connection without a response: `lacks` is a guess. */
+  | { readonly code: "closed"; readonly reason: string; readonly lacks: "tls" | "certificate" | "login" | null }
+  | { readonly code: "speaks-tls" | "no-tls" | "client-untrusted" }
+  | { readonly code: "broker-untrusted"; readonly why: string }
+  | { readonly code: "login-refused"; readonly refusal: LoginRefusal }
+  | { readonly code: "unsupported-api"; readonly key: number }
+);
+
+export type ConnectionFault =
+  | BrokerFault
+  | { readonly code: "no-broker"; readonly attempts: readonly BrokerFault[] }
+  /** The broker at `from` has answered, and has named an address that does not. */
+  | { readonly code: "advertised"; readonly from: string; readonly attempt: BrokerFault };
+
+export type Fault = RefusalFault | ConnectionFault;

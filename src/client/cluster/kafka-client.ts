@@ -1,5 +1,4 @@
 /** The client of our commands. It works with any Kafka-compatible cluster, and turns failures into advice. */
-import { NO_UUID } from "../../platform/base/ids.js";
 import { errorMessage } from "../../platform/base/realm.js";
 import { BrokerClient, type Reach as ClientReach, UnsupportedApi } from "../connection/broker-client.js";
 import { ConnectionLost } from "../connection/connection.js";
@@ -13,14 +12,13 @@ import { addressText } from "../../platform/world/address.js";
 import { NetworkFault, type Remote as Address } from "../../platform/world/network.js";
 import { refusalOf } from "./missing-right.js";
 import { gather } from "./gather.js";
-import { CliError } from "./errors.js";
-import { AccessRefused, answered, BadCredentials, Retriable, Unanswered } from "./faults.js";
+import { AccessRefused, answered, BadCredentials, UserError, Retriable, Unanswered } from "./errors.js";
 import { isAuthorized } from "./authorized-operations.js";
 import type { Lease } from "./pool.js";
 import { type ClientSecurity, diallingOf, lossFault, loginAdvice, tlsRefusal } from "./security.js";
 import { VERSION } from "../connection/version.js";
 
-export { type Address, CliError, NO_UUID, Retriable, type ReportedState };
+export type { Address, ReportedState };
 
 /** For the handshake: a frozen broker still accepts connections. */
 const FIRST_ANSWER_MS = 5_000;
@@ -36,6 +34,8 @@ const RIGHTS_SINCE = 8;
 export interface Reach extends ClientReach {
   /** Left out: plaintext, without a login. */
   readonly security?: ClientSecurity;
+  /** The name of the user, where the login does not have it. */
+  readonly user?: string;
   /** For the brokers' logs and quotas. */
   readonly clientId?: string;
   /** Left out: each client has a new connection, which ends with it. */
@@ -65,6 +65,12 @@ export class KafkaClient {
     return this.broker.options.timeoutMs;
   }
 
+  /** The name of its user, for advice; null where it is not known. */
+  get user(): string | null {
+    const login = this.reach.security?.sasl;
+    return this.reach.user ?? (login != null && "user" in login ? login.user : null);
+  }
+
   get ended(): boolean {
     return this.#isReturned || !this.broker.isOpen;
   }
@@ -90,7 +96,7 @@ export class KafkaClient {
     const headStartMs = Math.min(HEAD_START_MS, FIRST_ANSWER_MS / 2 / addresses.length);
     const found: KafkaClient[] = [];
     const waiting: KafkaClient[] = []; // not in their cluster yet: only used if no other broker answers
-    const failures: CliError[] = [];
+    const failures: UserError[] = [];
     const attempts: Promise<void>[] = [];
     for (const [i, address] of addresses.entries()) {
       const attempt = KafkaClient.#connectPatiently(reach, address, timeoutMs, untilMs).then(
@@ -100,7 +106,7 @@ export class KafkaClient {
         },
         (error: unknown) =>
           void (failures[i] =
-            error instanceof CliError ? error : new Retriable(`${addressText(address)}: ${errorMessage(error)}`)),
+            error instanceof UserError ? error : new Retriable(`${addressText(address)}: ${errorMessage(error)}`)),
       );
       attempts.push(attempt);
       await Promise.race([attempt, clock.sleep(headStartMs)]);
@@ -232,7 +238,7 @@ export class KafkaClient {
 
   /**
    * @param newest  the last version that the caller supports, if not the last one declared
-   * @throws CliError if the broker does not support the API, Retriable if it does not answer in time
+   * @throws UserError if the broker does not support the API, Retriable if it does not answer in time
    */
   ask<Q, QIn extends object, R, RIn>(
     request: Message<Q, QIn>,
@@ -274,7 +280,7 @@ function explained(error: unknown, where: string, security: ClientSecurity | und
   if (error instanceof ConnectionLost) return lossFault(where, error, security);
   if (error instanceof ProtocolError) return new Retriable(`${where} does not speak Kafka's protocol`);
   if (error instanceof UnsupportedApi)
-    return new CliError(`${where} does not support API ${error.key} in a version that this command knows`);
+    return new UserError(`${where} does not support API ${error.key} in a version that this command knows`);
   if (security === undefined) return error;
   if (error instanceof LoginRefused) {
     const advice = loginAdvice(where, error.refusal, security);

@@ -8,7 +8,7 @@ const TIMESTAMPS = { earliest: -2, latest: -1, "latest-stable": -1 };
 
 /**
  * @param which a number is a timestamp in ms: the first record from then on, -1 if there is none
- * @returns offsets by partition. @throws CliError, Retriable when the broker no longer leads them */
+ * @returns offsets by partition. @throws UserError, Retriable when the broker no longer leads them */
 export async function listOffsets(
   leader: KafkaClient,
   topic: string,

@@ -9,7 +9,7 @@ import type { BrokerClient } from "../connection/broker-client.js";
 import { type BrokerConnection, ConnectionLost } from "../connection/connection.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Clock, Timer } from "../../platform/world/clock.js";
-import { CliError } from "./errors.js";
+import { UserError } from "./errors.js";
 import type { Address, KafkaClient, Reach } from "./kafka-client.js";
 
 /** Older connections are not used again: brokers check a password only at the login, and this is how long a revoked one goes on working. */
@@ -92,9 +92,9 @@ export class Lease {
     for (const client of this.#held) client.close();
   }
 
-  /** @throws CliError, which no loop retries, after `end` */
+  /** @throws UserError, which no loop retries, after `end` */
   check(): void {
-    if (this.#hasEnded) throw new CliError("the request was cancelled");
+    if (this.#hasEnded) throw new UserError("the request was cancelled");
   }
 
   /** The handshake finds a frozen broker as soon as that of a new connection would. @returns null: open a new one. @throws ConnectionLost */

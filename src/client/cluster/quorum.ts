@@ -1,8 +1,8 @@
 /** The metadata quorum as any broker describes it. Commands that change something check first that it has a leader. */
 import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
 import { DescribeQuorumRequest, DescribeQuorumResponse } from "../../protocol/wire/messages/55-describe-quorum.js";
-import { answered } from "./faults.js";
-import { CliError, KafkaClient, Retriable } from "./kafka-client.js";
+import { KafkaClient } from "./kafka-client.js";
+import { answered, UserError, Retriable } from "./errors.js";
 
 type Partition = DescribeQuorumResponse["topics"][number]["partitions"][number];
 
@@ -89,10 +89,10 @@ export async function waitForElection(
   }
 }
 
-/** @throws CliError if there is no leader. Checked before the request is sent, or it could still be carried out after the command has failed. */
+/** @throws UserError if there is no leader. Checked before the request is sent, or it could still be carried out after the command has failed. */
 export async function requireQuorum(client: KafkaClient, note: (text: string) => void): Promise<void> {
   const answer = await waitForElection(client, note, { lastingMs: ELECTION_MS, passingMs: SLOW_ELECTION_MS });
-  if (answer.kind === "leaderless") throw new CliError(`${answer.why}\n  nothing was changed`);
+  if (answer.kind === "leaderless") throw new UserError(`${answer.why}\n  nothing was changed`);
 }
 
 /** @param means what brokers do without a leader, in words */

@@ -1,6 +1,7 @@
 /** Retries of what a command may repeat: leaders, coordinators and controllers move. */
 import type { Clock } from "../../platform/world/clock.js";
-import { type ClusterConnections, type KafkaClient, Retriable, withConnections } from "./kafka-client.js";
+import { type ClusterConnections, type KafkaClient, withConnections } from "./kafka-client.js";
+import { Retriable } from "./errors.js";
 import { PAUSE_MS } from "./topic-leaders.js";
 
 /** Coordinators move like leaders, and the first one of a cluster waits for its internal topic. */

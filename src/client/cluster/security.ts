@@ -4,8 +4,7 @@ import type { LoginRefusal } from "../connection/sasl-login.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import type { NetworkFault } from "../../platform/world/network.js";
 import type { TlsClientOptions, TlsIdentity } from "../../platform/world/tls.js";
-import type { CliError } from "./errors.js";
-import { AccessRefused, Retriable, Unanswered } from "./faults.js";
+import { AccessRefused, type UserError, Retriable, Unanswered } from "./errors.js";
 
 export interface ClientSecurity {
   /** Where this was read from, for messages. */
@@ -51,7 +50,7 @@ export function loginAdvice(where: string, refusal: LoginRefusal, { file, sasl }
 // ---- TLS
 
 /** Null for a network failure, where a retry may help. */
-export function tlsRefusal(fault: NetworkFault, where: string, { file }: ClientSecurity): CliError | null {
+export function tlsRefusal(fault: NetworkFault, where: string, { file }: ClientSecurity): UserError | null {
   if (fault.code === "reset")
     return new Unanswered(
       `${where} ended the connection before it spoke TLS; if it is a port in plain text, take SSL out of security.protocol in ${file}`,
@@ -61,7 +60,7 @@ export function tlsRefusal(fault: NetworkFault, where: string, { file }: ClientS
 }
 
 /** Says why a connection was lost, and what may help. */
-export function lossFault(where: string, lost: ConnectionLost, security: ClientSecurity | undefined): CliError {
+export function lossFault(where: string, lost: ConnectionLost, security: ClientSecurity | undefined): UserError {
   switch (lost.reason) {
     case "no-response":
       return new Retriable(`${where} did not answer ${lost.detail}`);

@@ -5,7 +5,8 @@ import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.
 import { errorOf, missingRight } from "./missing-right.js";
 import { connectAdvertised } from "./advertised.js";
 import { ClusterClient } from "./cluster-client.js";
-import { type Address, CliError, type KafkaClient, Retriable } from "./kafka-client.js";
+import type { Address, KafkaClient } from "./kafka-client.js";
+import { UserError, Retriable } from "./errors.js";
 import { partitionKey, type TopicPartition } from "./topic-partition.js";
 
 /** Longer than a failover takes: after that the request is retried, at this leader or the next. */
@@ -19,7 +20,7 @@ export async function at<T>(role: Role, work: () => T | Promise<T>): Promise<T> 
   try {
     return await work();
   } catch (error) {
-    if (role !== "cluster" && error instanceof CliError && !/^(source|target): /.test(error.message)) {
+    if (role !== "cluster" && error instanceof UserError && !/^(source|target): /.test(error.message)) {
       const { message } = error;
       const own = message.replaceAll("--bootstrap", "--from").replaceAll("--command-config", "--from-config");
       error.message = `${role}: ${role === "source" ? own : message}`;
@@ -110,7 +111,7 @@ export class Side {
     if (client?.ended === false) return client;
     if (this.#clients.get(key) !== known) return this.#connection(broker, key); // another caller has connected meanwhile
     const address = this.#metadata.brokers.get(broker);
-    if (this.#isClosed) throw new CliError("the command has ended");
+    if (this.#isClosed) throw new UserError("the command has ended");
     if (address === undefined) throw new Retriable(`broker ${broker} is not available`);
     const connecting = connectAdvertised(this.first, address, REQUEST_MS);
     this.#clients.set(key, connecting);

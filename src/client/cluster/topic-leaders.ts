@@ -1,6 +1,5 @@
 /** The leaders of a topic's partitions, and a connection to each. Callers refresh it when a leader has moved. */
 import { groupBy } from "../../platform/base/group-by.js";
-import type { Uuid } from "../../platform/base/ids.js";
 import { ClusterMetadata, type PartitionLeader } from "../connection/cluster-metadata.js";
 import { isRetriable } from "../connection/retriable.js";
 import { errorName } from "../../protocol/wire/errors.js";
@@ -8,7 +7,9 @@ import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.
 import { refusalOf } from "./missing-right.js";
 import { connectAdvertised } from "./advertised.js";
 import { isAuthorized, UNKNOWN_RIGHTS } from "./authorized-operations.js";
-import { CliError, KafkaClient, NO_UUID, Retriable } from "./kafka-client.js";
+import { KafkaClient } from "./kafka-client.js";
+import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
+import { Retriable, UnknownTopic } from "./errors.js";
 import { didYouMeanTopic } from "./similar-names.js";
 
 /** Longer than a failover takes: after that the request is retried, at this leader or the next. */
@@ -16,8 +17,6 @@ const REQUEST_MS = 10_000;
 /** How long a new topic may be unknown to some brokers. */
 const NEWS_MS = 1_000;
 export const PAUSE_MS = 100;
-
-export class UnknownTopic extends CliError {}
 
 export class TopicLeaders {
   readonly #metadata = new ClusterMetadata();
@@ -43,7 +42,7 @@ export class TopicLeaders {
     return this.#metadata.topic(this.topic)?.partitions ?? [];
   }
 
-  /** @throws CliError if there is no such topic, Retriable when no broker answers */
+  /** @throws UserError if there is no such topic, Retriable when no broker answers */
   async refresh(): Promise<void> {
     const { clock } = this.first.reach;
     for (const untilMs = clock.nowMs() + NEWS_MS; ; await clock.sleep(PAUSE_MS)) {

@@ -1,9 +1,8 @@
 /** One login at the cluster, or none in a cluster without logins: its connections, and the calls that run with them. All sessions with the same login share it. */
 import type { ClusterAccess } from "../../node/console/api-call.js";
-import { BadCredentials, Retriable } from "../../client/cluster/faults.js";
+import { BadCredentials, UserError, Retriable } from "../../client/cluster/errors.js";
 import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
 import { ConnectionPool } from "../../client/cluster/pool.js";
-import { CliError } from "../../client/cluster/errors.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Clock, Timer } from "../../platform/world/clock.js";
@@ -72,7 +71,7 @@ export class Account {
       abort.abort(new Refusal(503, `the cluster has not answered within ${CALL_MAX_MS / 1000} s`)),
     );
     const aborted = new Promise<never>((_, reject) =>
-      signal.addEventListener("abort", () => reject(signal.reason as CliError)),
+      signal.addEventListener("abort", () => reject(signal.reason as UserError)),
     );
     const kept: Call["kept"] = (kind) => this.#keep(kind);
     this.#running.add(abort);
@@ -119,7 +118,7 @@ export class Account {
       this.#last = addressText(client.address);
       return client;
     } catch (error) {
-      if (!(error instanceof CliError) || error instanceof BadCredentials) throw error;
+      if (!(error instanceof UserError) || error instanceof BadCredentials) throw error;
       const details = error.message.replace(/^no broker answers.*\n\s*/, "").replace(/\n\s*/g, "; "); // its advice is for commands
       throw new Retriable(`no broker answers: ${details}`);
     }

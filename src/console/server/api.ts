@@ -6,8 +6,8 @@
 import type { Api, ApiCall, ApiResponse, ApiSettings, ClusterAccess, LogLine } from "../../node/console/api-call.js";
 import { failure } from "../../node/console/api-call.js";
 import { errorMessage } from "../../platform/base/realm.js";
-import { BadCredentials, Retriable } from "../../client/cluster/faults.js";
-import { CliError, traceOf, UsageError } from "../../client/cluster/errors.js";
+import { BadCredentials, Retriable } from "../../client/cluster/errors.js";
+import { UserError, traceOf, UsageError } from "../../client/cluster/errors.js";
 import { VERSION } from "../../client/connection/version.js";
 import { AttemptLog } from "../../protocol/security/sasl/attempt-log.js";
 import type { SessionView } from "../../protocol/reports/session.js";
@@ -57,7 +57,7 @@ export class ConsoleApi implements Api {
         this.sessions.closeAll(account);
         return { ...failure(401, "the cluster no longer accepts this login: log in again"), session: null };
       }
-      if (error instanceof CliError) return errorResponse(error, account?.user ?? null);
+      if (error instanceof UserError) return errorResponse(error, account?.user ?? null);
       this.#logSeldom(call, "error", "console request failed", { route: call.name, cause: traceOf(error) });
       return failure(500, "the console has a bug: the log has the details");
     }

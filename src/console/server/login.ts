@@ -1,6 +1,6 @@
 /** A login at the console is a login at the cluster: the brokers check it, and the console knows no user of its own. */
 import type { ApiSettings, ClusterAccess } from "../../node/console/api-call.js";
-import { answered, BadCredentials } from "../../client/cluster/faults.js";
+import { answered, BadCredentials } from "../../client/cluster/errors.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { ANY_USER } from "../../protocol/security/acl/acl.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";

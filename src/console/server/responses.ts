@@ -2,9 +2,7 @@
 import { gzipSync } from "node:zlib";
 import { type ApiResponse, failure } from "../../node/console/api-call.js";
 import { adviceFor } from "../../client/cluster/missing-right.js";
-import { AccessRefused, Retriable } from "../../client/cluster/faults.js";
-import { UnknownTopic } from "../../client/cluster/topic-leaders.js";
-import { CliError, UsageError } from "../../client/cluster/errors.js";
+import { AccessRefused, UserError, Retriable, UnknownTopic, UsageError } from "../../client/cluster/errors.js";
 import { NotFound } from "./route.js";
 
 const RESPONSE_MAX_BYTES = 32 * 1024 * 1024;
@@ -12,7 +10,7 @@ const RESPONSE_MAX_BYTES = 32 * 1024 * 1024;
 const COMPRESS_FROM_BYTES = 1024;
 
 /** An error with a status of its own. */
-export class Refusal extends CliError {
+export class Refusal extends UserError {
   constructor(
     readonly status: number,
     message: string,
@@ -32,13 +30,13 @@ export function viewResponse(view: object, { acceptsGzip }: { readonly acceptsGz
   return { status: 200, body: gzipSync(body, { level: 1 }), isGzipped: true };
 }
 
-export function errorResponse(error: CliError, user: string | null): ApiResponse {
+export function errorResponse(error: UserError, user: string | null): ApiResponse {
   const response = failure(statusOf(error), user === null ? error.message : adviceFor(user, error.message));
   const retryAfterMs = error instanceof Refusal ? error.retryAfterMs : null;
   return retryAfterMs === null ? response : { ...response, retryAfterMs };
 }
 
-function statusOf(error: CliError): number {
+function statusOf(error: UserError): number {
   if (error instanceof Refusal) return error.status;
   if (error instanceof UsageError) return 400;
   if (error instanceof NotFound || error instanceof UnknownTopic) return 404;

@@ -1,10 +1,10 @@
 /**
  * A route of the console: `GET api/NAME?query` returns a view as JSON, `POST api/NAME` makes a change. Logins, limits and compression are not its business.
  *
- * What it throws becomes `{ error }`: UsageError 400, a missing right 403, UnknownTopic and NotFound 404, Retriable 503, any other CliError 422. All else is a bug: 500.
+ * What it throws becomes `{ error }`: UsageError 400, a missing right 403, UnknownTopic and NotFound 404, Retriable 503, any other UserError 422. All else is a bug: 500.
  */
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import type { Query } from "./query.js";
 
 export interface Call {
@@ -43,4 +43,4 @@ export interface Routes {
   readonly [name: string]: Route;
 }
 
-export class NotFound extends CliError {}
+export class NotFound extends UserError {}

@@ -8,16 +8,18 @@ import { DeleteAclsRequest, DeleteAclsResponse } from "../../protocol/wire/messa
 import type { AclFilter } from "../../protocol/security/acl/filter.js";
 import { OPERATION_CODES, RESOURCE_CODES } from "../../protocol/security/acl/operation.js";
 import { ANY, type Acl } from "../../protocol/security/acl/acl.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import type { Ask } from "../../cli/output/confirm.js";
 import type { CommandResult } from "../common/result.js";
-import { type Refusal, refusalOf } from "../../client/cluster/missing-right.js";
+import { refusalOf } from "../../client/cluster/missing-right.js";
+import type { Refusal } from "../../client/cluster/refusals.js";
 
 const ANY_CODE = 1;
 const PATTERN_CODES = { match: 2, literal: 3, prefixed: 4 } as const;
 const PERMISSION_CODES = { deny: 2, allow: 3 } as const;
 
-export class NoAuthorizer extends CliError {}
+export class NoAuthorizer extends UserError {}
 
 export async function listAcls(client: KafkaClient, filters: readonly AclFilter[]): Promise<CommandResult> {
   const rules = await rulesThatMatch(client, filters);
@@ -44,10 +46,10 @@ export async function addAcls(client: KafkaClient, rules: readonly Acl[]): Promi
 export async function deleteAcls(client: KafkaClient, filters: readonly AclFilter[], ask: Ask): Promise<CommandResult> {
   const rules = await rulesThatMatch(client, filters);
   if (rules.length === 0)
-    throw new CliError('no ACL matches, and none was deleted; "kontiki acls list" shows all ACLs');
+    throw new UserError('no ACL matches, and none was deleted; "kontiki acls list" shows all ACLs');
   const several = counted(rules.length, "ACL");
   if (rules.length > 1 && !(await ask(`${rulesTable(rules)}\n\nThese ${several} are going to be deleted.`)))
-    throw new CliError("nothing was deleted");
+    throw new UserError("nothing was deleted");
   const { filterResults } = await client.ask(DeleteAclsRequest, DeleteAclsResponse, {
     filters: rules.map(filterMessage),
   });
@@ -140,7 +142,7 @@ export function resourceWords({ type, pattern, name }: Acl): string {
   return name === ANY ? `all ${type}s` : `${type} ${name}`;
 }
 
-function failed(what: string, api: Parameters<typeof refusalOf>[2], refusal: Refusal): CliError {
+function failed(what: string, api: Parameters<typeof refusalOf>[2], refusal: Refusal): UserError {
   return errorName(refusal.errorCode) === "SECURITY_DISABLED"
     ? new NoAuthorizer(`${what}: this cluster has no authorizer; set authorizer.class.name on its nodes`)
     : refusalOf(what, refusal, api);

@@ -8,7 +8,8 @@ import {
   AlterClientQuotasRequest,
   AlterClientQuotasResponse,
 } from "../../protocol/wire/messages/49-alter-client-quotas.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import type { CommandResult } from "../common/result.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
@@ -74,7 +75,7 @@ export async function alterQuotas(
 export async function deleteQuotas(client: KafkaClient, entity: Entity): Promise<CommandResult> {
   const own = (await quotasOf(client)).find((one) => entityText(one.entity) === entityText(entity));
   if (own === undefined)
-    throw new CliError(`${entityText(entity)} has no quota; "kontiki quotas list" shows all quotas`);
+    throw new UserError(`${entityText(entity)} has no quota; "kontiki quotas list" shows all quotas`);
   await alterQuotas(client, entity, Object.fromEntries(Object.keys(own.values).map((name) => [name, null])));
   return { text: `deleted the quotas of ${entityText(entity)}`, data: own };
 }

@@ -18,7 +18,8 @@ import {
   SCRAM_MECHANISMS,
   type ScramMechanism,
 } from "../../protocol/security/scram.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import type { CommandResult } from "../common/result.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
 
@@ -56,7 +57,7 @@ interface PasswordOptions {
 export async function setPassword(client: KafkaClient, name: string, options: PasswordOptions): Promise<CommandResult> {
   const [known] = await usersOf(client, name);
   if (options.user === "new" && known !== undefined)
-    throw new CliError(`user ${name} exists; "kontiki users password ${name}" changes the password`);
+    throw new UserError(`user ${name} exists; "kontiki users password ${name}" changes the password`);
   if (options.user === "known" && known === undefined)
     throw await unknownUser(client, name, `"kontiki users add ${name}" adds one`);
   const { mechanism: only, iterations } = options;
@@ -98,10 +99,10 @@ export async function deleteUser(client: KafkaClient, name: string): Promise<Com
   return { text, data: { name, deleted: true } };
 }
 
-async function unknownUser(client: KafkaClient, name: string, advice: string): Promise<CliError> {
+async function unknownUser(client: KafkaClient, name: string, advice: string): Promise<UserError> {
   const known = (await usersOf(client, null)).map((one) => one.name);
   const near = didYouMean(name, known);
-  return new CliError(`there is no user ${name}${near === "" ? ";" : near} ${advice}`);
+  return new UserError(`there is no user ${name}${near === "" ? ";" : near} ${advice}`);
 }
 
 /** @param name null: all users. @returns sorted; empty for a user that does not exist */
@@ -128,7 +129,7 @@ function credentialText({ mechanism, iterations }: Credential): string {
   return `${mechanism} (${counted(iterations, "iteration")})`;
 }
 
-/** One request for each mechanism: Apache Kafka refuses one that changes a user twice. @throws CliError that says what was changed before */
+/** One request for each mechanism: Apache Kafka refuses one that changes a user twice. @throws UserError that says what was changed before */
 async function alterEach(
   client: KafkaClient,
   name: string,

@@ -6,7 +6,7 @@ import type { LoadedFile } from "../cluster-file/load.js";
 import { type Change, planChanges } from "../cluster-file/plan.js";
 import { commandOn } from "../common/advice.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered } from "../../client/cluster/faults.js";
+import { answered } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { Ask } from "../../cli/output/confirm.js";
 import { lossTable } from "../common/loss.js";
@@ -45,7 +45,7 @@ export interface Report {
   readonly notes: readonly string[];
 }
 
-/** @throws CliError only before the first change */
+/** @throws UserError only before the first change */
 export function applyFile(client: KafkaClient, loaded: LoadedFile, options: ApplyOptions): Promise<Report> {
   return withClusterClient(client, async (cluster): Promise<Report> => {
     const { changes, deleted, problems, notes } = await checkedPlan(cluster, loaded, options);

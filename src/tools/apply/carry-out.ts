@@ -3,15 +3,10 @@ import { counted } from "../../platform/base/counted.js";
 import type { ClusterState, Problem } from "../cluster-file/cluster-file.js";
 import { type Change, sameButForCase } from "../cluster-file/plan.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import {
-  type FIRST_RIGHTS,
-  missingRight,
-  type Refusal,
-  refusalOf,
-  allowedBy,
-} from "../../client/cluster/missing-right.js";
+import { missingRight, refusalOf, allowedBy } from "../../client/cluster/missing-right.js";
+import type { FIRST_RIGHTS, Refusal } from "../../client/cluster/refusals.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { CliError } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { groupRight } from "../groups/settings.js";
 import { reassign, type ReassignOptions } from "../reassign/reassign.js";
 import { batchesOf } from "./batches.js";
@@ -107,7 +102,7 @@ export async function carryOut(
           if (error !== "NONE") problems.push(problemOf(change, answer));
         }
     } catch (error) {
-      if (!(error instanceof CliError)) throw error;
+      if (!(error instanceof UserError)) throw error;
       problems.push({ line: batch[0]?.line ?? null, message: error.message });
     }
     if (problems.length > 0) break;

@@ -1,7 +1,7 @@
 /** The moves that give topics more replicas. */
 import type { Change } from "../cluster-file/plan.js";
 import { type ClusterClient, possibleMoves } from "../../client/cluster/cluster-client.js";
-import { Retriable } from "../../client/cluster/kafka-client.js";
+import { Retriable } from "../../client/cluster/errors.js";
 import { MAX_DISK_USAGE, planMoreReplicas } from "../reassign/placement.js";
 
 const METADATA_MS = 10_000;

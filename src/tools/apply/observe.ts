@@ -39,7 +39,7 @@ export interface Observed extends ClusterState {
   readonly hasAuthorizer: boolean;
 }
 
-/** @throws CliError */
+/** @throws UserError */
 export async function observe(client: KafkaClient, interest: Interest): Promise<Observed> {
   const metadata = await client.metadata(null);
   const removing = await movesOf(client);

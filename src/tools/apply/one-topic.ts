@@ -4,8 +4,8 @@ import { RETENTION, risksOf } from "../cluster-file/data-loss.js";
 import type { Change } from "../cluster-file/plan.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered } from "../../client/cluster/faults.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { answered, UserError } from "../../client/cluster/errors.js";
 import { PAUSE_MS } from "../../client/cluster/topic-leaders.js";
 import { describeSettings, TOPIC } from "../cluster/settings.js";
 import { accepted, type AlterOptions, alterTopic, deleteTopic } from "../cluster/topics.js";
@@ -39,7 +39,7 @@ export function deleteAfterAsking(client: KafkaClient, name: string, { dryRun, a
     }
     const list = loss === undefined ? `${name}, which this user cannot see` : lossTable([loss]);
     if (!(await ask(`Going to be deleted with all records:\n${list}`)))
-      throw new CliError(`deleting ${name} was not confirmed; ${NOTHING}`);
+      throw new UserError(`deleting ${name} was not confirmed; ${NOTHING}`);
     await deleteTopic(client, name);
     return { text: `deleted ${name} with ${lost}`, data: { ...data, deleted: true } };
   });
@@ -61,7 +61,7 @@ export function alterAfterAsking(
       return { text: [changesTable(changes), "", ...losses, NOTHING].join("\n"), data: { name, changed: [], losses } };
     }
     if (losses.length > 0 && !(await ask(losses.join("\n"))))
-      throw new CliError(`deleting records of ${name} was not confirmed; ${NOTHING}`);
+      throw new UserError(`deleting records of ${name} was not confirmed; ${NOTHING}`);
     const { text, data } = await alterTopic(client, name, options);
     return { text: [text, ...losses].join("\n"), data: { ...(data as object), losses } }; // alterTopic gives an object
   });
@@ -97,7 +97,7 @@ async function alterations(client: KafkaClient, name: string, settings: Settings
   return changes;
 }
 
-/** A broker may hear of a new topic a moment late. Other errors pass: a user may have the right to delete any topic, and not that to describe it. @throws CliError */
+/** A broker may hear of a new topic a moment late. Other errors pass: a user may have the right to delete any topic, and not that to describe it. @throws UserError */
 async function untilKnown(client: KafkaClient, name: string): Promise<void> {
   const { clock } = client.reach;
   for (const untilMs = clock.nowMs() + NEWS_MS; ; await clock.sleep(PAUSE_MS)) {
@@ -107,7 +107,7 @@ async function untilKnown(client: KafkaClient, name: string): Promise<void> {
   }
 }
 
-/** @param what begins the error. @throws CliError */
+/** @param what begins the error. @throws UserError */
 async function describeOne(client: KafkaClient, name: string, what: string) {
   return accepted(client, name, what, (await client.metadata([name])).topics[0], "Metadata");
 }
@@ -115,5 +115,5 @@ async function describeOne(client: KafkaClient, name: string, what: string) {
 async function refuseInvalid(cluster: ClusterClient, changes: readonly Change[]): Promise<void> {
   const up = (await cluster.first.metadata([])).brokers.length;
   const problems = await validate(cluster, changes, { up, planned: null });
-  if (problems.length > 0) throw new CliError(problems.map(({ message }) => message).join("\n"));
+  if (problems.length > 0) throw new UserError(problems.map(({ message }) => message).join("\n"));
 }

@@ -5,13 +5,14 @@ import type { ClusterState } from "../cluster-file/cluster-file.js";
 import { errorMessage } from "../../platform/base/realm.js";
 import type { PasswordLogin } from "../../protocol/security/sasl-client.js";
 import { isScram } from "../../protocol/security/scram.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 
 const LOGINS_AT_ONCE = 8;
 
 type Verdict = "same" | "stale" | "unknown";
 
-/** Of the users that exist. @throws CliError */
+/** Of the users that exist. @throws UserError */
 export async function comparePasswords(
   client: KafkaClient,
   passwords: ReadonlyMap<string, string>,
@@ -46,7 +47,7 @@ async function tryLogin({ reach, address, broker }: KafkaClient, login: Password
     return "same";
   } catch (error) {
     if (error instanceof LoginRefused) return error.refusal.kind === "bad-credentials" ? "stale" : "unknown";
-    throw new CliError(`cannot compare the password of ${login.user}: ${errorMessage(error)}`);
+    throw new UserError(`cannot compare the password of ${login.user}: ${errorMessage(error)}`);
   } finally {
     if (probe?.isOpen === true) probe.close();
   }

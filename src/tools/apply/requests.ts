@@ -23,9 +23,10 @@ import {
 import { assert } from "../../platform/base/assert.js";
 import { SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
 import { creationOf } from "../access/acls.js";
-import type { Refusal } from "../../client/cluster/missing-right.js";
+import type { Refusal } from "../../client/cluster/refusals.js";
 import { upsertionOf } from "../access/users.js";
-import { type KafkaClient, NO_UUID } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { NO_UUID } from "../../platform/base/ids.js";
 import { BROKER, configChanges, GROUP, TOPIC } from "../cluster/settings.js";
 
 /** Below the time for which the client waits, so that the broker's answer arrives. */

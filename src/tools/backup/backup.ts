@@ -10,7 +10,8 @@ import { toHex } from "../../platform/base/bytes.js";
 import { counted } from "../../platform/base/counted.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { withClusterClient } from "../../client/cluster/cluster-client.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { Side } from "../../client/cluster/side.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -88,7 +89,7 @@ export async function backup(client: KafkaClient, store: Store, options: BackupO
       };
       const { manifest, point, logs } = await readAll(job, options);
       const [fault] = await unreadableFiles(store, manifest.logs);
-      if (fault !== undefined) throw new CliError(`no backup was made: by its end ${fault}; run it again`);
+      if (fault !== undefined) throw new UserError(`no backup was made: by its end ${fault}; run it again`);
       await publish(store, manifest, running);
       const outrun = namesOf(logs.filter((one) => one.isOutrun));
       if (outrun !== "") line.warn(`records of ${outrun} were deleted before any backup had read them`);
@@ -117,7 +118,7 @@ async function readAll(job: Job, options: BackupOptions) {
   } catch (error) {
     if (!isRefusal(error) || !error.message.includes(OFFSETS_TOPIC)) throw error;
     if (options.ifAllowed?.includes("groups") !== true)
-      throw new CliError(`${error.message}; --without groups leaves the groups out`);
+      throw new UserError(`${error.message}; --without groups leaves the groups out`);
     return new Backup(job, options, [{ part: "groups", text: `without groups: ${error.message}` }]).run();
   }
 }
@@ -163,7 +164,9 @@ class Backup {
     const topics = options.topics && [...new Set(options.topics)].sort();
     const internal = topics?.find(isInternal);
     if (internal !== undefined)
-      throw new CliError(`${internal} is an internal topic: the offsets of groups come with the topics that they read`);
+      throw new UserError(
+        `${internal} is an internal topic: the offsets of groups come with the topics that they read`,
+      );
     this.#scope = {
       topics,
       groups: options.without?.includes("groups") !== true && !refused.some(({ part }) => part === "groups"),
@@ -199,7 +202,7 @@ class Backup {
       const changed = [...tails.changed, ...rest.changed];
       if (changed.length > 0 && points < POINTS_MAX) continue;
       if (changed.length > 0)
-        throw new CliError(`${someNames(changed)} lost records during each of ${points} attempts`);
+        throw new UserError(`${someNames(changed)} lost records during each of ${points} attempts`);
       if (hidden.length > 0) pace.line.warn(`the cluster does not show ${someNames(hidden)}: not in the backup`);
       const topics = described.filter(({ id }) => !this.#gone.has(id));
       const deleted = point.topics.filter(({ id }) => !topics.some((one) => one.id === id)).map(({ name }) => name);

@@ -1,6 +1,6 @@
 /** The backups in a store. One counts once its manifest is there. */
 import { rememberForeign } from "../../platform/host/foreign-text.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { quoted } from "../../platform/format/shell.js";
 import { eachAtOnce } from "./at-once.js";
 import {
@@ -63,7 +63,7 @@ export function commandFor(store: Store, verb: string, ...options: readonly stri
 export async function requireCatalog(store: Store): Promise<Catalog> {
   const catalog = await readCatalog(store);
   if (catalog.headers.length + catalog.damaged.length + catalog.archived.length === 0)
-    throw new CliError(`${store.location} has no backup: name the place that was given to "kontiki backup --to"`);
+    throw new UserError(`${store.location} has no backup: name the place that was given to "kontiki backup --to"`);
   return catalog;
 }
 
@@ -71,7 +71,7 @@ export async function requireCatalog(store: Store): Promise<Catalog> {
 export async function readManifest(store: Store, id: string): Promise<Manifest> {
   const bytes = idOf(manifestKey(id)) === null ? null : await store.get(manifestKey(id));
   if (bytes === null)
-    throw new CliError(`${store.location} has no backup ${id}; ${commandFor(store, "list")} shows them`);
+    throw new UserError(`${store.location} has no backup ${id}; ${commandFor(store, "list")} shows them`);
   const manifest = decodeManifest(id, bytes);
   rememberForeign({ ...manifest, logs: [] }); // clients chose the names; the logs have none, and are large
   return manifest;

@@ -3,7 +3,8 @@ import { errorName } from "../../protocol/wire/errors.js";
 import { ExportCredentialsRequest, ExportCredentialsResponse } from "../../protocol/wire/internal/backup.js";
 import { allowedBy, errorOf } from "../../client/cluster/missing-right.js";
 import { observe } from "../apply/observe.js";
-import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { ABOUT_RECORDS, type SourceSetting } from "../copy/settings.js";
 import type { Side } from "../../client/cluster/side.js";
 import { configuredGroups, ownSettings } from "../groups/settings.js";
@@ -58,7 +59,7 @@ export async function readCluster(side: Side, parts: readonly ClusterPart[], opt
     } catch (error) {
       if (!isRefusal(error)) throw error;
       if (!optional.includes(part))
-        throw new CliError(
+        throw new UserError(
           `${error.message}; --without ${part} leaves them out, and --if-allowed ${part} only while they are refused`,
         );
       refused.push({ part, text: `without ${part}: ${error.message}` });

@@ -3,7 +3,7 @@ import { groupBy } from "../../platform/base/group-by.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../protocol/wire/messages/02-list-offsets.js";
 import { errorOf } from "../../client/cluster/missing-right.js";
-import { CliError, Retriable } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import type { Place } from "../copy/requests.js";
 import type { Side } from "../../client/cluster/side.js";
@@ -14,7 +14,7 @@ export const PATIENCE = { forMs: 120_000, everyMs: 200 } as const;
 /** One broker may not know a new topic yet. */
 const GONE_AFTER_TRIES = 10;
 
-export class TopicGone extends CliError {}
+export class TopicGone extends UserError {}
 
 /** Runs it again, with the leader looked up anew, while it fails with errors that may pass. @throws TopicGone */
 export function patiently<T>(side: Side, { topic, topicId }: Place, attempt: () => Promise<T>): Promise<T> {

@@ -6,7 +6,8 @@
  *   compaction   files stay, with records that the log has dropped. Where it may have removed a tombstone or a marker that was never stored, all is read anew
  */
 import { errorName } from "../../protocol/wire/errors.js";
-import { type KafkaClient, CliError, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { emptyTailEnd } from "../copy/empty-tail.js";
 import { fetchError, fetchStored, type Place } from "../copy/requests.js";
 import type { Side } from "../../client/cluster/side.js";
@@ -88,7 +89,7 @@ export class LogBackup {
     return positionOf(await positions(this.job.side, [this.place], which), this.place).offset;
   }
 
-  /** @throws TopicGone, CliError */
+  /** @throws TopicGone, UserError */
   async extend(goal: Goal, lane: number): Promise<Outcome> {
     this.#raiseStart(Math.min(goal.start, goal.end.offset));
     await this.#dropUntrue(goal, lane);
@@ -180,7 +181,7 @@ export class LogBackup {
           }
           if (leaderEpoch > goal.end.epoch || lastOffset >= goal.end.offset) return "changed";
           if (!isSound(batch) || lastOffset < this.position)
-            throw new CliError(`${partitionKey(this.place)}: the batch at offset ${baseOffset} is corrupt`);
+            throw new UserError(`${partitionKey(this.place)}: the batch at offset ${baseOffset} is corrupt`);
           if (open.bytes + batch.bytes.length > chunkBytes) await close();
           open.batches.push(batch);
           open.bytes += batch.bytes.length;

@@ -10,7 +10,7 @@ import type { ClusterState } from "../cluster-file/cluster-file.js";
 import type { Acl } from "../../protocol/security/acl/acl.js";
 import type { Committed } from "../copy/groups.js";
 import type { SourceSetting } from "../copy/settings.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { Part } from "./parts.js";
@@ -131,7 +131,7 @@ type Line = Partial<{
 }>;
 
 /** Part of a backup is missing, or not what was written. */
-export class Damaged extends CliError {}
+export class Damaged extends UserError {}
 
 export const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
 export const manifestKey = (id: string): string => `${MANIFESTS}${id}.jsonl`;
@@ -161,7 +161,7 @@ export const isCompacted = (topic: StoredTopic): boolean => settingOf(topic, "cl
 export const NEWLINE = 10;
 const lineOf = (value: object) => Buffer.from(`${JSON.stringify(value)}\n`);
 
-/** @throws CliError if it is too large to be read back */
+/** @throws UserError if it is too large to be read back */
 export function encodeManifest(
   { header, cluster, topics, logs, groups, groupSettings }: Manifest,
   maxBytes = GET_MAX_BYTES,
@@ -176,13 +176,13 @@ export function encodeManifest(
   const body = Buffer.concat([header, ...lines].map(lineOf));
   const last = lineOf({ sha256: sha256(body) });
   if (body.length + last.length > maxBytes)
-    throw new CliError(
+    throw new UserError(
       `no backup was made: its manifest would have more than ${sizeText(maxBytes)}; --full merges small files, and --topic backs up fewer at a time`,
     );
   return Buffer.concat([body, last]);
 }
 
-/** Only `decodeManifest` verifies it. @throws Damaged, and CliError for a newer format */
+/** Only `decodeManifest` verifies it. @throws Damaged, and UserError for a newer format */
 export function decodeHeader(id: string, bytes: Uint8Array): Header {
   let header: Partial<Header> | null;
   try {
@@ -191,7 +191,7 @@ export function decodeHeader(id: string, bytes: Uint8Array): Header {
     header = null;
   }
   if ((header?.format ?? 0) > FORMAT)
-    throw new CliError(`backup ${id} has format ${header?.format}, which needs Kontiki ${header?.version} or later`);
+    throw new UserError(`backup ${id} has format ${header?.format}, which needs Kontiki ${header?.version} or later`);
   const hasLists = [header?.topics, header?.without, header?.warnings, header?.refused ?? []].every(Array.isArray);
   if (header?.format !== FORMAT || header.id !== id || !hasLists || header.scope === undefined)
     throw new Damaged(`${manifestKey(id)} does not begin with its header`);

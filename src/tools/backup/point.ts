@@ -12,7 +12,8 @@ import { HoldCommitsRequest, HoldCommitsResponse } from "../../protocol/wire/int
 import { OffsetFetchRequest, OffsetFetchResponse } from "../../protocol/wire/messages/09-offset-fetch.js";
 import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/wire/messages/16-list-groups.js";
 import { allowedBy, errorOf, missingRight } from "../../client/cluster/missing-right.js";
-import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import type { Side } from "../../client/cluster/side.js";
@@ -98,7 +99,7 @@ export function takePoint(side: Side, scope: Scope): Promise<Point> {
 async function checkBuild(side: Side, broker: number): Promise<void> {
   const ask = () => side.atBroker(broker, (one) => one.askOwn(HoldCommitsRequest, HoldCommitsResponse, { forMs: 0 }));
   if ((await ask()) === null && (await ask()) === null)
-    throw new CliError(`broker ${broker} is not Kontiki, or runs a build that cannot be backed up: upgrade it first`);
+    throw new UserError(`broker ${broker} is not Kontiki, or runs a build that cannot be backed up: upgrade it first`);
 }
 
 /** @param forMs 0 releases; negative: only waits for markers. @returns who coordinates what, to be compared */
@@ -129,7 +130,7 @@ async function topicsOf(side: Side, scope: Scope): Promise<Survey["topics"]> {
     const name = one.name ?? "";
     if (errorName(errorCode) === "UNKNOWN_TOPIC_OR_PARTITION") {
       if (name === OFFSETS_TOPIC) continue; // no group has committed yet
-      throw new CliError(`topic ${name} does not exist${await side.run((client) => didYouMeanTopic(client, name))}`);
+      throw new UserError(`topic ${name} does not exist${await side.run((client) => didYouMeanTopic(client, name))}`);
     }
     if (errorCode !== 0) throw errorOf(`topic ${name}`, one, missingRight("Fetch", errorCode, name));
     const replicas = partitions.reduce((least, { replicaNodes }) => Math.min(least, replicaNodes.length), Infinity);
@@ -143,7 +144,7 @@ async function groupsAt(coordinator: KafkaClient, { skipsRefusedGroups }: Scope)
   const refused: string[] = [];
   const skip = (group: string, error: unknown): [] => {
     if (!isRefusal(error)) throw error;
-    if (!skipsRefusedGroups) throw new CliError(`${error.message}; --if-allowed groups leaves such groups out`);
+    if (!skipsRefusedGroups) throw new UserError(`${error.message}; --if-allowed groups leaves such groups out`);
     refused.push(group);
     return [];
   };

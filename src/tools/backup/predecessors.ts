@@ -1,6 +1,6 @@
 /** Decides which backups in a store the next one follows, and whether it may be added there. Pure. */
 import { counted } from "../../platform/base/counted.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { timeText } from "../../platform/format/times.js";
 import { type Header, manifestKey } from "./manifest.js";
 
@@ -15,23 +15,23 @@ interface Next {
   readonly allowOtherClusters: boolean;
 }
 
-/** @param headers the oldest first. @returns those of the same cluster. @throws CliError */
+/** @param headers the oldest first. @returns those of the same cluster. @throws UserError */
 export function predecessors(headers: readonly Header[], next: Next): readonly Header[] {
   const { location, clusterId } = next;
   const last = headers.at(-1);
   if (last !== undefined && last.clusterId !== clusterId && !next.allowOtherClusters)
-    throw new CliError(
+    throw new UserError(
       `${location} has backups of cluster ${last.clusterId}, and this is ${clusterId}: give each cluster a folder or prefix of its own, or if this one replaces the other, add --allow-other-clusters, which leaves those backups as they are`,
     );
   const own = headers.filter((one) => one.clusterId === clusterId);
   const newest = own.at(-1);
   if (newest === undefined) return own;
   if (newest.topics.length > 0 && !next.hasTopics)
-    throw new CliError(
+    throw new UserError(
       `the cluster has no topics, and backup ${newest.id} has ${counted(newest.topics.length, "topic")}: restore it first, or use another folder or prefix`,
     );
   if (newest.pointMs - next.nowMs > AHEAD_MAX_MS)
-    throw new CliError(
+    throw new UserError(
       `backup ${newest.id} is dated ${timeText(newest.pointMs)}, in the future, and would count as newer than this one: correct this machine's clock, or if it is right, delete ${manifestKey(newest.id)} in ${location}`,
     );
   return own;

@@ -1,8 +1,8 @@
 /** `kontiki backup prune`: removes old manifests, and then the data files that no manifest names. */
 import { counted } from "../../platform/base/counted.js";
 import type { World } from "../../platform/world/world.js";
-import { answered } from "../../client/cluster/faults.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { answered } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { timeText } from "../../platform/format/times.js";
 import type { Ask } from "../../cli/output/confirm.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -36,12 +36,12 @@ export async function prune(store: Store, world: Pick<World, "clock" | "random">
     const versioned = store.keepsVersions === true;
     if (isBusy) {
       const text = "nothing was removed: a backup or another prune is running, or was killed within 5 minutes";
-      if (options.removeCluster !== undefined) throw new CliError(text);
+      if (options.removeCluster !== undefined) throw new UserError(text);
       return { text, data: { skipped: true, backups: [], files: 0, bytes: 0, versioned, lostTopics: [] } };
     }
     const { damaged, archived, ...catalog } = await requireCatalog(store);
     if (archived.length > 0)
-      throw new CliError(
+      throw new UserError(
         `nothing was removed: archived manifests may need any file; retrieve or delete ${someNames(archived.map(manifestKey))} in ${store.location}`,
       );
     const headers = await withRecordBytes(store, catalog.headers);
@@ -87,7 +87,7 @@ function lostText(lost: readonly { readonly topic: string }[], left: readonly He
   return someNames([...new Set(names)], NAMED_TOPICS);
 }
 
-/** Asks before the prune begins, since backups wait for one that runs. @throws CliError unless the answer is yes */
+/** Asks before the prune begins, since backups wait for one that runs. @throws UserError unless the answer is yes */
 export async function confirmRemoval(
   store: Store,
   cluster: string,
@@ -98,7 +98,7 @@ export async function confirmRemoval(
   const { pointMs, topics, bytes } = all.at(-1) as Header; // there is one
   const newest = `${timeText(pointMs)}, with ${counted(topics.length, "topic")} and ${sizeText(bytes)}`;
   if (!(await ask(`This removes ${counted(all.length, "backup")} of cluster ${cluster}. The newest is of ${newest}.`)))
-    throw new CliError("nothing was removed");
+    throw new UserError("nothing was removed");
 }
 
 function removable(headers: readonly Measured[], options: PruneOptions, nowMs: number): readonly Header[] {
@@ -108,17 +108,17 @@ function removable(headers: readonly Measured[], options: PruneOptions, nowMs: n
   return expired(own, options, nowMs).filter((one) => one !== spared);
 }
 
-/** @throws CliError if there is none, if the others would be no backup at all, or if it seems to be the living cluster */
+/** @throws UserError if there is none, if the others would be no backup at all, or if it seems to be the living cluster */
 function allOfCluster(headers: readonly Measured[], cluster: string, { yes }: Pick<PruneOptions, "yes">) {
   const all = ofCluster(headers, cluster);
   const others = headers.filter((one) => clusterOf(one) !== cluster);
   const [own, other] = [all.findLast(hasRecords), others.findLast(hasRecords)];
   if (others.length === 0 || (own !== undefined && other === undefined))
-    throw new CliError(
+    throw new UserError(
       `nothing was removed: no other cluster has a backup with records here; restore, and back up the new cluster first`,
     );
   if (own !== undefined && other !== undefined && other.pointMs <= own.pointMs && yes !== true)
-    throw new CliError(
+    throw new UserError(
       `nothing was removed: cluster ${cluster} has the newest backup with records, of ${timeText(own.pointMs)}, so it may be the one in use; the next is of cluster ${clusterOf(other)}, ${timeText(other.pointMs)}. Check the id, or add --yes`,
     );
   return all;
@@ -130,7 +130,7 @@ async function unusedFiles(store: Store, ids: readonly string[]) {
   for (const id of ids) {
     const { logs } = await readManifest(store, id).catch((error: unknown) => {
       if (!(error instanceof Damaged)) throw error;
-      throw new CliError(`nothing was removed: ${error.message}, so the files that it needs are unknown; delete it`);
+      throw new UserError(`nothing was removed: ${error.message}, so the files that it needs are unknown; delete it`);
     });
     for (const log of logs) for (const chunk of log.chunks) unused.delete(chunkKey(log, chunk));
   }

@@ -9,8 +9,8 @@
 import { toHex } from "../../platform/base/bytes.js";
 import { errorMessage } from "../../platform/base/realm.js";
 import type { World } from "../../platform/world/world.js";
-import { answered } from "../../client/cluster/faults.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { answered } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { isRefused, type Store } from "./store/store.js";
 
 const RUNNING = "running/";
@@ -26,7 +26,7 @@ type Kind = "backup" | "prune";
 export interface Running {
   /** Whether one of that kind runs elsewhere, by the store's clock. */
   sees(kind: Kind): Promise<boolean>;
-  /** @throws CliError if the others may have taken this process for dead */
+  /** @throws UserError if the others may have taken this process for dead */
   check(): void;
 }
 
@@ -82,7 +82,7 @@ export async function whileRunning<T>(
       },
       check() {
         if (isLapsed())
-          throw new CliError(`could not write to ${store.location} for minutes${failure}: run this again`);
+          throw new UserError(`could not write to ${store.location} for minutes${failure}: run this again`);
       },
     });
   } finally {

@@ -1,6 +1,6 @@
 /** Which backups follow one another, and which of them may go. Pure. All lists have the oldest first. */
 import { groupBy } from "../../platform/base/group-by.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { Header, Measured } from "./manifest.js";
 import { type Part, PARTS } from "./parts.js";
@@ -26,12 +26,12 @@ export const seriesIn = <H extends Header>(headers: readonly H[]): readonly (rea
 export const clusterOf = ({ clusterId }: Pick<Header, "clusterId">): string => clusterId ?? "unknown";
 export const byCluster = <H extends Header>(headers: readonly H[]) => groupBy(headers, clusterOf);
 
-/** @throws CliError if there is none */
+/** @throws UserError if there is none */
 export function ofCluster<H extends Header>(headers: readonly H[], cluster: string): readonly H[] {
   const clusters = byCluster(headers);
   const own = clusters.get(cluster);
   if (own === undefined)
-    throw new CliError(`there is no backup of cluster ${cluster}, only of ${someNames([...clusters.keys()])}`);
+    throw new UserError(`there is no backup of cluster ${cluster}, only of ${someNames([...clusters.keys()])}`);
   return own;
 }
 

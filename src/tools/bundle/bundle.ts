@@ -3,7 +3,8 @@ import { thousands } from "../../platform/base/counted.js";
 import type { EventsView } from "../../platform/base/events.js";
 import { adviceFor } from "../../client/cluster/missing-right.js";
 import { readEvents } from "../../client/cluster/events.js";
-import { CliError, KafkaClient } from "../../client/cluster/kafka-client.js";
+import { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { listDisks } from "../disks/list.js";
 import { noteDuring, type ProgressLine } from "../../cli/output/live-line.js";
 import type { CommandResult } from "../common/result.js";
@@ -51,7 +52,7 @@ export async function collect(
   const beganMs = clock.nowMs();
   const until = <T>(ms: number, work: Promise<T>) =>
     new Promise<T>((resolve, reject) => {
-      const late = () => reject(new CliError(`no answer within ${withinMs / 1_000} s (--timeout)`));
+      const late = () => reject(new UserError(`no answer within ${withinMs / 1_000} s (--timeout)`));
       const timer = clock.after(beganMs + ms - clock.nowMs(), late);
       work.then(resolve, reject).finally(() => timer.cancel());
     });

@@ -4,7 +4,8 @@ import { table } from "../../platform/base/table.js";
 import { DescribeConfigsRequest, DescribeConfigsResponse } from "../../protocol/wire/messages/32-describe-configs.js";
 import type { EventsView } from "../../platform/base/events.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { TOPIC } from "../cluster/settings.js";
 import { topicSizes } from "../cluster/topic-sizes.js";
 import { eventText, missingTexts, partitionsText } from "../events/event-text.js";
@@ -77,7 +78,7 @@ async function ownSettings(client: KafkaClient, topics: readonly string[]) {
 
 /** @param view null from a broker that keeps no events */
 export function eventsContent(view: EventsView | null): Content {
-  if (view === null) throw new CliError("the broker runs an older build or Apache Kafka, which keep no events");
+  if (view === null) throw new UserError("the broker runs an older build or Apache Kafka, which keep no events");
   const events = view.events.map((event) => ({
     at: new Date(event.atMs).toISOString(),
     by: event.by,

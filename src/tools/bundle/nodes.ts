@@ -8,7 +8,8 @@ import { DescribeMetricsRequest, DescribeMetricsResponse } from "../../protocol/
 import { DescribeConfigsRequest, DescribeConfigsResponse } from "../../protocol/wire/messages/32-describe-configs.js";
 import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/wire/messages/60-describe-cluster.js";
 import { allowedBy, errorOf } from "../../client/cluster/missing-right.js";
-import { type Address, CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { Address, KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { BROKER } from "../cluster/settings.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { shownValue } from "./secrets.js";
@@ -39,11 +40,11 @@ export async function brokersOf(client: KafkaClient): Promise<readonly Node[]> {
   return brokers.map(({ nodeId: id, host, port }) => ({ id, address: { host, port } }));
 }
 
-/** Checked first, or each broker would log a denied request. @throws CliError */
+/** Checked first, or each broker would log a denied request. @throws UserError */
 async function requireRight(client: KafkaClient): Promise<void> {
   if (await client.may("describe-configs")) return;
   const advice = allowedBy("--cluster --operation describe --operation describe-configs");
-  throw new CliError(`this user may not describe the cluster and its settings${advice}`);
+  throw new UserError(`this user may not describe the cluster and its settings${advice}`);
 }
 
 export type Reports = Awaited<ReturnType<typeof reportsOf>>;
@@ -58,8 +59,8 @@ export async function reportsOf(asking: Asking, nodes: readonly Node[]) {
       asking.connected(async (client) => {
         const request = { nodeId: id, seriesMax: SERIES_MAX };
         const answer = await client.askOwn(DescribeMetricsRequest, DescribeMetricsResponse, request);
-        if (answer === null) throw new CliError("the broker runs an older build or Apache Kafka, which do not tell");
-        if (answer.errorCode !== 0) throw new CliError(answer.errorMessage ?? errorOf("refused", answer).message);
+        if (answer === null) throw new UserError("the broker runs an older build or Apache Kafka, which do not tell");
+        if (answer.errorCode !== 0) throw new UserError(answer.errorMessage ?? errorOf("refused", answer).message);
         return { node: id, ...answer, metrics: answer.metrics.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
       }, address ?? undefined),
   );
@@ -103,7 +104,7 @@ export async function settingsContent(asking: Asking, nodes: readonly Node[]): P
     nodes,
     ({ id }) => `node ${id}`,
     async ({ id, address }) => {
-      if (address === null) throw new CliError("a controller without a broker does not describe its settings");
+      if (address === null) throw new UserError("a controller without a broker does not describe its settings");
       return asking.connected((client) => settingsOf(client, id), address);
     },
   );

@@ -1,7 +1,7 @@
 /** What only a broker itself knows: whether it reaches the controller, and whether its disks are damaged. */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
-import { answered } from "../../client/cluster/faults.js";
+import { answered } from "../../client/cluster/errors.js";
 import { type Address, KafkaClient, type ReportedState } from "../../client/cluster/kafka-client.js";
 import { gather } from "../../client/cluster/gather.js";
 import { named } from "../../platform/format/lists.js";

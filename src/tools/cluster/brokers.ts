@@ -8,12 +8,8 @@ import { counted } from "../../platform/base/counted.js";
 import { silenceText } from "../../client/cluster/advertised.js";
 import { gather } from "../../client/cluster/gather.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
-import {
-  CliError,
-  type KafkaClient,
-  type ClusterConnections,
-  withConnections,
-} from "../../client/cluster/kafka-client.js";
+import { type KafkaClient, type ClusterConnections, withConnections } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { askQuorum } from "../../client/cluster/quorum.js";
 import { table } from "../../platform/base/table.js";
 import type { CommandResult } from "../common/result.js";
@@ -85,7 +81,7 @@ export async function listBrokers(
 
 export async function unregisterBroker(client: KafkaClient, id: number): Promise<CommandResult> {
   if (!client.speaks(UnregisterBrokerRequest))
-    throw new CliError(
+    throw new UserError(
       `cannot unregister broker ${id}: the version that ${addressText(client.address)} runs does not support it; upgrade first`,
     );
   const reached = await withConnections(client, (connections) => Promise.resolve(connections));
@@ -93,9 +89,9 @@ export async function unregisterBroker(client: KafkaClient, id: number): Promise
   const states = brokerInfos(reached, { topics, brokers });
   const state = states.find((one) => one.id === id)?.state;
   if (state === undefined)
-    throw new CliError(`broker ${id} does not exist; the brokers are ${states.map((one) => one.id).join(", ")}`);
+    throw new UserError(`broker ${id} does not exist; the brokers are ${states.map((one) => one.id).join(", ")}`);
   if (state === "up" || state === "not answering")
-    throw new CliError(
+    throw new UserError(
       `broker ${id} is running, or was a moment ago: stop it first, since a running broker registers again`,
     );
   if (state === "down") {

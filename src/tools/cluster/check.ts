@@ -4,7 +4,8 @@ import { type ProbeResult, type ListenerRequirements, probeListener } from "../.
 import { DescribeConfigsRequest } from "../../protocol/wire/messages/32-describe-configs.js";
 import { addressText } from "../../platform/world/address.js";
 import { counted } from "../../platform/base/counted.js";
-import { CliError, type Address, type KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import type { Address, KafkaClient, Reach } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { diallingOf } from "../../client/cluster/security.js";
 import { table } from "../../platform/base/table.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
@@ -20,7 +21,7 @@ const ADVERTISED = "advertised.listeners";
 export async function check(client: KafkaClient): Promise<CommandResult> {
   const { brokers, clusterId } = await client.metadata([]);
   if (brokers.length === 0)
-    throw new CliError(`${addressText(client.address)} knows no broker that is up: "kontiki status" shows why`);
+    throw new UserError(`${addressText(client.address)} knows no broker that is up: "kontiki status" shows why`);
   const advertised = brokers.map(({ nodeId, host, port }) => ({ id: nodeId, host, port })).sort((a, b) => a.id - b.id);
   const [{ listener, isDialled }, found] = await Promise.all([
     listenerOf(client, advertised),

@@ -1,7 +1,7 @@
 /** What the brokers' disks know of a topic: the progress of compaction on its leaders, each of which compacts its own copy, and what any replica has deleted early. */
 import { table } from "../../platform/base/table.js";
 import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
-import { answered } from "../../client/cluster/faults.js";
+import { answered } from "../../client/cluster/errors.js";
 import { type KafkaClient, withConnections } from "../../client/cluster/kafka-client.js";
 import { gather } from "../../client/cluster/gather.js";
 import { sizeText } from "../../platform/format/sizes.js";

@@ -5,7 +5,7 @@ import { table } from "../../platform/base/table.js";
 import type { DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
 import { addressText } from "../../platform/world/address.js";
 import { allAimedAt, commandOn } from "../common/advice.js";
-import { answered } from "../../client/cluster/faults.js";
+import { answered } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { isDeletedEarly } from "../disks/room.js";
 import { gather } from "../../client/cluster/gather.js";

@@ -1,5 +1,6 @@
 /** Is a broker running that cannot be reached from here? The other nodes know, whatever its advertised address is. */
-import { Retriable, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { Retriable } from "../../client/cluster/errors.js";
 import { askQuorum, type QuorumAnswer } from "../../client/cluster/quorum.js";
 import { brokerSettings } from "./settings.js";
 

@@ -1,7 +1,7 @@
 /** Settings of topics and brokers, as a broker describes them. */
 import { DescribeConfigsRequest, DescribeConfigsResponse } from "../../protocol/wire/messages/32-describe-configs.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered } from "../../client/cluster/faults.js";
+import { answered } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 /** Types of resources, as the protocol numbers them. */

@@ -7,7 +7,8 @@ import { ApiVersionsRequest, ApiVersionsResponse } from "../../protocol/wire/mes
 import { InitProducerIdRequest, InitProducerIdResponse } from "../../protocol/wire/messages/22-init-producer-id.js";
 import { consume, type Consumed } from "../records/consume.js";
 import { counted } from "../../platform/base/counted.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { produce } from "../records/produce.js";
 import { askQuorum } from "../../client/cluster/quorum.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
@@ -37,7 +38,7 @@ export async function testCluster(client: KafkaClient, note: (text: string) => v
       lines.push({ check, result: "ok", detail: await run() });
       return true;
     } catch (error) {
-      if (!(error instanceof CliError)) throw error;
+      if (!(error instanceof UserError)) throw error;
       lines.push({ check, result: "failed", detail: error.message.replace(/\s*\n\s*/g, "; ") });
       return false;
     }
@@ -91,7 +92,7 @@ async function quorumInStep(client: KafkaClient): Promise<string> {
     const wrong = answer.kind === "leaderless" ? [answer.why] : laggingVoters(describeMembers(answer.quorum));
     if (answer.kind === "led" && wrong.length === 0)
       return `node ${answer.quorum.leaderId} leads, ${answer.quorum.currentVoters.length === 1 ? "the only voter" : `all ${answer.quorum.currentVoters.length} voters are caught up`}`;
-    if (clock.nowMs() >= untilMs) throw new CliError(wrong.join("; "));
+    if (clock.nowMs() >= untilMs) throw new UserError(wrong.join("; "));
   }
 }
 
@@ -134,7 +135,7 @@ async function readBack(
   await consume(client, topic, { from: "beginning", follow: false }, { show, note });
   const written = keys.map((key, partition) => `${partition} ${key} ${topic}`);
   if (found.sort().join("\n") !== written.sort().join("\n"))
-    throw new CliError(
+    throw new UserError(
       `${counted(written.length, "record")} written, but these were read: ${found.join(", ") || "none"}`,
     );
   return `${counted(found.length, "record")} read back as written`;
@@ -148,7 +149,7 @@ async function deleteLeftBehind(client: KafkaClient): Promise<string> {
     try {
       await deleteTopic(client, name);
     } catch (error) {
-      if (!(error instanceof CliError) || (await visibleTopics(client)).includes(name)) throw error; // otherwise another test has deleted it
+      if (!(error instanceof UserError) || (await visibleTopics(client)).includes(name)) throw error; // otherwise another test has deleted it
     }
   }
   return old.length === 0 ? "no earlier test has left anything behind" : `deleted ${old.join(", ")} of earlier tests`;

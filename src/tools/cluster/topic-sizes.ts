@@ -1,7 +1,8 @@
 /** How much of the brokers' disks each topic takes. */
 import type { DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
 import { allowedBy } from "../../client/cluster/missing-right.js";
-import { CliError, type KafkaClient, withConnections } from "../../client/cluster/kafka-client.js";
+import { type KafkaClient, withConnections } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { disksOf } from "./disk-notes.js";
 
 type Directory = DescribeLogDirsResponse["results"][number];
@@ -18,7 +19,7 @@ export async function topicSizes(
   client: KafkaClient,
 ): Promise<{ readonly sizes: ReadonlyMap<string, TopicSize>; readonly missing: readonly number[] }> {
   if (!(await client.may("describe")))
-    throw new CliError(
+    throw new UserError(
       `cannot show sizes: this user may not describe the cluster${allowedBy("--cluster --operation describe")}`,
     );
   return withConnections(client, async ({ clients, cluster }) => {

@@ -15,15 +15,17 @@ import { configChanges, describeConfigs, TOPIC, UNDER_PRESSURE } from "./setting
 import { compactionTable, topicOnDisks } from "./compaction.js";
 import { deletedEarlyNotesFor, deletedEarlyTable, sparedNotes } from "./deleted-early.js";
 import { topicSizes } from "./topic-sizes.js";
-import { answered } from "../../client/cluster/faults.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
-import { CliError, NO_UUID, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { NO_UUID } from "../../platform/base/ids.js";
+import { answered, UserError } from "../../client/cluster/errors.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import type { CommandResult } from "../common/result.js";
 import { named } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { table } from "../../platform/base/table.js";
-import { type Refusal, refusalOf } from "../../client/cluster/missing-right.js";
+import { refusalOf } from "../../client/cluster/missing-right.js";
+import type { Refusal } from "../../client/cluster/refusals.js";
 
 const TIMEOUT_MS = 30_000;
 /** The source of a setting that the topic has of its own. */
@@ -61,7 +63,7 @@ export async function listTopics(
   return { text: [table([...LISTED, "SIZE", "ON ALL DISKS"], rows), ...notes].join("\n"), data: sized };
 }
 
-export class TopicExists extends CliError {}
+export class TopicExists extends UserError {}
 
 export async function createTopic(
   client: KafkaClient,
@@ -177,7 +179,7 @@ export async function alterTopic(
     done.push(counted(partitions, "partition"));
   }
   if (done.length === 0)
-    throw new CliError("nothing to change: give --partitions, --config name=value or --remove-config name");
+    throw new UserError("nothing to change: give --partitions, --config name=value or --remove-config name");
   const isAsked = removeConfig.length === 0 && config.some(([key]) => key === UNDER_PRESSURE);
   const notes = isAsked ? await sparedAfter(client, name, config) : [];
   const text = [`${name}: ${done.join(", ")}`, ...notes.map((note) => `note: ${note}`)].join("\n");
@@ -191,7 +193,7 @@ async function sparedAfter(client: KafkaClient, name: string, changed: readonly 
   return sparedNotes(name, new Map([...configs.map((one) => [one.name, one.value] as const), ...changed]));
 }
 
-/** What a broker answers about a topic, unless it is an error. @throws CliError, with the topic that was probably meant where there is none of that name */
+/** What a broker answers about a topic, unless it is an error. @throws UserError, with the topic that was probably meant where there is none of that name */
 export async function accepted<T extends Refusal>(
   client: KafkaClient,
   name: string,
@@ -200,8 +202,8 @@ export async function accepted<T extends Refusal>(
   api: Parameters<typeof refusalOf>[2],
 ): Promise<T> {
   if (answer?.errorCode === 0) return answer;
-  if (answer === undefined) throw new CliError(`${what}: no answer`);
+  if (answer === undefined) throw new UserError(`${what}: no answer`);
   if (errorName(answer.errorCode) !== "UNKNOWN_TOPIC_OR_PARTITION") throw refusalOf(what, answer, api, name);
   const near = await didYouMeanTopic(client, name);
-  throw new CliError(`${what}: it does not exist${near || '; "kontiki topics list" shows all topics'}`);
+  throw new UserError(`${what}: it does not exist${near || '; "kontiki topics list" shows all topics'}`);
 }

@@ -1,5 +1,5 @@
 /** A cluster with too few brokers cannot create its offsets topic. Brokers that have yet to register look the same, so the cause is named at once, and waited out all the same. */
-import { Retriable } from "../../client/cluster/kafka-client.js";
+import { Retriable } from "../../client/cluster/errors.js";
 import { coordinatorOf } from "../groups/coordinator.js";
 import type { Side } from "../../client/cluster/side.js";
 
@@ -12,7 +12,7 @@ interface Advice {
   readonly wayOut: string;
 }
 
-/** @returns null once the group has a coordinator, or why the cluster can have none, if that has lasted for two minutes. @throws CliError for other causes */
+/** @returns null once the group has a coordinator, or why the cluster can have none, if that has lasted for two minutes. @throws UserError for other causes */
 export async function awaitCoordinator(side: Side, group: string, { warn, wayOut }: Advice): Promise<string | null> {
   const textOf = (error: unknown) => {
     const cause = error instanceof Retriable ? UNCREATABLE.exec(error.message)?.[1] : undefined;

@@ -23,7 +23,7 @@ import { assembleBatch, Section, varintBytes } from "../../protocol/records/buil
 import { codecName, compress } from "../../protocol/records/codecs.js";
 import { buildMarker } from "../../protocol/records/control.js";
 import { eachRecord, RecordCursor, recordsSection } from "../../protocol/records/record.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 
 const TRANSACTIONAL = 16;
 const DELETE_HORIZON = 64;
@@ -49,7 +49,7 @@ export const isCopied = (header: BatchHeader, origin: number): boolean =>
  * @param at.from the fetch offset, where the target's log ends
  * @param at.renewsTombstones their time begins anew: the target may get older values that the source had compacted away
  * @returns null if no whole batch reaches it
- * @throws CliError for a batch that is corrupt, or of an old format
+ * @throws UserError for a batch that is corrupt, or of an old format
  */
 export function pieceOf(
   fetched: Uint8Array,
@@ -60,18 +60,18 @@ export function pieceOf(
   const cleared = at.renewsTombstones === true ? TRANSACTIONAL | DELETE_HORIZON : TRANSACTIONAL;
   const { spans, end: rest } = splitBatches(fetched);
   if (spans.length === 0 && fetched.length >= UP_TO_MAGIC_BYTES && magicAt(fetched) < MAGIC)
-    throw new CliError(`offset ${at.from} is in a format of before Kafka 0.11, which only MirrorMaker can bring`);
-  if (spans.length === 0 && rest.reason.startsWith("bad")) throw new CliError(`offset ${at.from} is corrupt`);
+    throw new UserError(`offset ${at.from} is in a format of before Kafka 0.11, which only MirrorMaker can bring`);
+  if (spans.length === 0 && rest.reason.startsWith("bad")) throw new UserError(`offset ${at.from} is corrupt`);
   const hidden = new AbortedRecords(aborted);
   const batches: Uint8Array[] = [];
   let [filled, end, records] = [at.from, at.from, 0];
   for (const span of spans) {
     const batch = fetched.subarray(span.position, span.position + span.bytes);
     const header = readBatchHeader(batch);
-    if (!isIntact(batch, 0, span.bytes)) throw new CliError(`the batch at offset ${header.baseOffset} is corrupt`);
+    if (!isIntact(batch, 0, span.bytes)) throw new UserError(`the batch at offset ${header.baseOffset} is corrupt`);
     if (header.control) for (const marker of eachRecord(batch)) hidden.onMarker(header, marker);
     if (header.lastOffset < end) continue;
-    if (header.baseOffset < end && end > at.from) throw new CliError(`the batch after offset ${end - 1} is corrupt`);
+    if (header.baseOffset < end && end > at.from) throw new UserError(`the batch after offset ${end - 1} is corrupt`);
     end = header.lastOffset + 1;
     if (header.control || hidden.hides(header) || header.recordCount === 0) continue;
     const kept = header.baseOffset < filled ? cut(batch, header, { from: filled, to: end }) : whole(batch, header);

@@ -7,7 +7,8 @@ import { initCodecs } from "../../protocol/records/codecs.js";
 import { addressText } from "../../platform/world/address.js";
 import { adviceFor, allowedBy } from "../../client/cluster/missing-right.js";
 import { allAimedAt } from "../common/advice.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import type { RoomVerdict } from "../disks/room.js";
 import { noteDuring, type ProgressLine } from "../../cli/output/live-line.js";
 import type { CommandResult } from "../common/result.js";
@@ -71,7 +72,7 @@ export async function copy(
     const needs =
       isChecked || options.dryRun === true ? await during(needsOf(sides, plans), () => "looking for room") : null;
     const room = needs !== null && isChecked ? withWayOut(await roomForCopy(target, needs)) : UNCHECKED;
-    if (room.is === "short" && options.dryRun !== true) throw new CliError(`nothing was copied: ${room.text}`);
+    if (room.is === "short" && options.dryRun !== true) throw new UserError(`nothing was copied: ${room.text}`);
     if (room.is !== "enough" && isChecked) warn(room.text);
     const wanted = { names: options.groups, rewind: options.rewind === true };
     if (needs !== null && options.dryRun === true) {
@@ -88,7 +89,7 @@ export async function copy(
     await during(records.run(), () => progressText(partitions, spentMs(), follow));
     const ends = new Map(partitions.map(({ key, end }) => [key, end]));
     const copying = copyGroups(sides, { ...wanted, ends }).catch((error: unknown) => {
-      if (error instanceof CliError) error.message += `\n  ${arrivedText(partitions)}`;
+      if (error instanceof UserError) error.message += `\n  ${arrivedText(partitions)}`;
       throw error;
     });
     const { groups, rewind, hidden } = await during(copying, () => "copying the offsets of groups");
@@ -112,7 +113,7 @@ export async function copy(
     const outcome = { topics, partitions, groups, rewind, ...found, skipMissing, spentMs: spentMs() };
     return resultOf(outcome, final || (isStopped() && !follow));
   } catch (error) {
-    if (error instanceof CliError) error.message = advised(clients, error.message);
+    if (error instanceof UserError) error.message = advised(clients, error.message);
     throw error;
   } finally {
     source.close();

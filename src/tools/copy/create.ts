@@ -4,7 +4,7 @@ import { errorName } from "../../protocol/wire/errors.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../protocol/wire/messages/19-create-topics.js";
 import { allowedBy, errorOf, missingRight } from "../../client/cluster/missing-right.js";
 import { commandOn } from "../common/advice.js";
-import { CliError, Retriable } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import type { Settings } from "../cluster/settings.js";
 import { ABOUT_RECORDS, settingsFor, type SourceSetting } from "./settings.js";
 import type { Side } from "../../client/cluster/side.js";
@@ -18,7 +18,7 @@ export interface NewTopic {
   readonly settings: readonly SourceSetting[];
 }
 
-class SettingRefused extends CliError {}
+class SettingRefused extends UserError {}
 
 /**
  * Changes nothing.
@@ -53,7 +53,7 @@ export async function createTopic(target: Side, topic: NewTopic): Promise<boolea
   return (await ask(target, topic, "create")) !== null;
 }
 
-/** @throws CliError for a refused setting that decides which records are kept, since the default might delete some */
+/** @throws UserError for a refused setting that decides which records are kept, since the default might delete some */
 async function accepted(target: Side, topic: NewTopic) {
   const refusalOf = (settings: readonly SourceSetting[]) =>
     ask(target, { ...topic, settings }, "validate").then(
@@ -66,7 +66,7 @@ async function accepted(target: Side, topic: NewTopic) {
     const refusal = await refusalOf([...settings, one]);
     if (refusal !== null && ABOUT_RECORDS.includes(one.name)) {
       const command = commandOn("topics create", topic.name, `--partitions ${topic.partitions}`);
-      throw new CliError(
+      throw new UserError(
         `${refusal.message}; create it with "${command}" and the settings that you want, and run this again`,
       );
     }

@@ -1,8 +1,8 @@
 /** Looks at the disks of the cluster that a copy or a restore writes to, for disks/room.ts. */
 import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
 import { allowedBy, errorOf } from "../../client/cluster/missing-right.js";
-import { answered } from "../../client/cluster/faults.js";
-import { type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { answered, Retriable } from "../../client/cluster/errors.js";
 import { describeSettings, TOPIC, UNDER_PRESSURE } from "../cluster/settings.js";
 import {
   type Incoming,

@@ -16,7 +16,7 @@ import { fetchStored, type Place, SLOW_READ_MS } from "./requests.js";
 const TIERED: readonly string[] = ["remote.storage.enable", "confluent.tier.enable", "redpanda.remote.read"];
 const AT_ONCE_MS = SLOW_READ_MS / 5;
 
-/** @returns the high watermark, if no batch lies between the offset and it; else null. @throws CliError, Retriable */
+/** @returns the high watermark, if no batch lies between the offset and it; else null. @throws UserError, Retriable */
 export async function emptyTailEnd(leader: KafkaClient, place: Place, offset: number): Promise<number | null> {
   const settings = await describeConfigs(leader, TOPIC, place.topic, null);
   if (settings.length === 0 || settings.some(({ name, value }) => TIERED.includes(name) && value === "true"))

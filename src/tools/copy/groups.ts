@@ -7,7 +7,8 @@ import { OffsetFetchRequest, OffsetFetchResponse } from "../../protocol/wire/mes
 import { DescribeGroupsRequest, DescribeGroupsResponse } from "../../protocol/wire/messages/15-describe-groups.js";
 import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/wire/messages/16-list-groups.js";
 import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
-import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { withCoordinator } from "../groups/coordinator.js";
 import { isAbsent, type Membership, membershipOf } from "../groups/members.js";
 import { setStartOffsets, startOffsets } from "../groups/share-offsets.js";
@@ -83,7 +84,7 @@ type Both = Pick<Sides, "source" | "target" | "warn">;
 
 /** With DESCRIBE on the cluster, ListGroups also names the groups of others. */
 const isHidden = (error: unknown) =>
-  error instanceof CliError && /^source: .*GROUP_AUTHORIZATION_FAILED/s.test(error.message);
+  error instanceof UserError && /^source: .*GROUP_AUTHORIZATION_FAILED/s.test(error.message);
 
 export async function copyGroups(sides: Both, wanted: Wanted): Promise<CopiedGroups> {
   const { names, rewind, dryRun = false } = wanted;
@@ -98,7 +99,7 @@ export async function copyGroups(sides: Both, wanted: Wanted): Promise<CopiedGro
   );
   const copied = found.flatMap((one) => one?.copied ?? []);
   const without = names === null ? undefined : copied.find(({ offsets }) => offsets.length === 0);
-  if (without !== undefined) throw new CliError(`source: group ${without.group} has no offsets in the copied topics`);
+  if (without !== undefined) throw new UserError(`source: group ${without.group} has no offsets in the copied topics`);
   return {
     groups: copied.filter(({ offsets }) => offsets.length > 0),
     rewind: rewind ? found.flatMap((one) => one?.changes ?? []) : [],
@@ -109,7 +110,7 @@ export async function copyGroups(sides: Both, wanted: Wanted): Promise<CopiedGro
 async function requireCoordinator({ target, warn }: Both, group: string): Promise<void> {
   const advice = { warn: (text: string) => warn(`target: ${text}`), wayOut: "--no-groups copies only the records" };
   const cause = await awaitCoordinator(target, group, advice);
-  if (cause !== null) throw new CliError(`target: ${cause}`);
+  if (cause !== null) throw new UserError(`target: ${cause}`);
 }
 
 function listGroups(source: Side): Promise<readonly string[]> {
@@ -146,13 +147,13 @@ async function copyGroup(
   return atCoordinator(target, async (coordinator) => {
     const there = await membershipOf(coordinator, group);
     if (isOtherType(membership, there))
-      throw new CliError(
+      throw new UserError(
         `group ${group} is a share group in only one of the clusters: delete it here, or name others with --group`,
       );
     const [isActive, isMoved] = [membership.members.length > 0, there.members.length > 0];
     const own = new Map((await read(coordinator, group)).map((one) => [partitionKey(one), one.offset]));
     if (rewind && isMoved)
-      throw new CliError(`group ${group} has members here, so it cannot be set back: stop them first`);
+      throw new UserError(`group ${group} has members here, so it cannot be set back: stop them first`);
     const commits = committed.flatMap((one) => {
       const key = partitionKey(one);
       const offset = offsetFor(one.offset, { target: rewind ? null : (own.get(key) ?? null), end: ends.get(key) ?? 0 });

@@ -1,5 +1,5 @@
 /** The copy of one partition: how far it is, and how that is found out at the start and after any error. */
-import { CliError, Retriable } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { listOffsets } from "../../client/cluster/list-offsets.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { Extent, Place } from "./requests.js";
@@ -69,7 +69,7 @@ export class PartitionCopy {
     this.end = end;
   }
 
-  /** Finds the next offset to copy, and makes the target end there. @throws CliError if the copy cannot go on, Retriable */
+  /** Finds the next offset to copy, and makes the target end there. @throws UserError if the copy cannot go on, Retriable */
   async locate(sides: Sides): Promise<void> {
     const log = new TargetLog(sides.target, this.inTarget, this.of.origin);
     const target = await log.append(null); // first: whatever the target has, the source had before
@@ -82,9 +82,9 @@ export class PartitionCopy {
       meetsCopied: target.end > source.end && (await isCopiedAt(source.end - 1)),
       hasRecords: target.end > source.start || (await log.hasRecords(target)),
     });
-    if (step.do === "refuse") throw new CliError(`${this.key}: ${step.why}; copy into a new topic of this name`);
+    if (step.do === "refuse") throw new UserError(`${this.key}: ${step.why}; copy into a new topic of this name`);
     if (step.do === "skip" && !sides.skipMissing)
-      throw new CliError(`${this.key}: ${step.why}; --skip-missing goes on without them`);
+      throw new UserError(`${this.key}: ${step.why}; --skip-missing goes on without them`);
     await log.skip({ from: target.end, to: step.from });
     if (step.do === "begin" && target.start < step.from)
       await log.raiseStart(step.from, this.from === null ? sides.warn : () => undefined);

@@ -8,7 +8,7 @@
 import { groupBy } from "../../platform/base/group-by.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
 import type { Clock } from "../../platform/world/clock.js";
-import { CliError, Retriable } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { durationText } from "../../platform/format/durations.js";
 import { pieceOf, type Piece, skip } from "./batches.js";
 import { emptyTailEnd, noRecordsText } from "./empty-tail.js";
@@ -56,7 +56,7 @@ export class RecordsCopy {
     this.#gate = new RoomGate(sides.target, { warn: sides.warn, isStopped: options.isStopped });
   }
 
-  /** Until each partition has reached its goal, or it is stopped. Then looks at both sides once more. @throws CliError */
+  /** Until each partition has reached its goal, or it is stopped. Then looks at both sides once more. @throws UserError */
   async run(): Promise<void> {
     const { follow, isStopped } = this.options;
     const isOpen = (one: PartitionCopy) => follow || !one.isLocated || one.end < one.goal;
@@ -84,7 +84,7 @@ export class RecordsCopy {
       const isFollowing = this.options.follow && !this.options.isStopped();
       if (isFollowing || reached() > before) movedMs = nowMs;
       if (nowMs - movedMs >= PATIENCE_MS && goesOn())
-        throw new CliError(
+        throw new UserError(
           `no progress for ${durationText(PATIENCE_MS)}: ${this.#fault ?? "the source sends no records"}; the same command continues from here`,
         );
       if (this.#fault === null) [soundMs, this.#notedFault] = [nowMs, null];
@@ -168,7 +168,7 @@ export class RecordsCopy {
         const piece = found === undefined ? null : take(one, found, from);
         return piece === null ? [] : [{ one, piece }];
       } catch (error) {
-        if (error instanceof CliError) error.message = `source: ${error.message}`;
+        if (error instanceof UserError) error.message = `source: ${error.message}`;
         this.#fail([one], error);
         return [];
       }
@@ -217,7 +217,7 @@ export class RecordsCopy {
       const outcome = outcomes?.[i];
       one.waitsFor = 0;
       if (outcome instanceof NoRoom) this.#hold({ one, piece }, outcome);
-      else if (outcome instanceof CliError) this.#fail([one], outcome);
+      else if (outcome instanceof UserError) this.#fail([one], outcome);
       else if (outcome !== undefined) one.confirm(outcome.end);
     }
   }
@@ -251,7 +251,7 @@ export class RecordsCopy {
   }
 }
 
-/** @throws CliError, Retriable */
+/** @throws UserError, Retriable */
 function take(one: PartitionCopy, fetched: Fetched, from: number): Piece | null {
   const error = fetchError(one, fetched);
   if (error !== null) throw error;
@@ -261,6 +261,6 @@ function take(one: PartitionCopy, fetched: Fetched, from: number): Piece | null 
   try {
     return pieceOf(fetched.records, fetched.abortedTransactions ?? [], { from, origin: one.of.origin });
   } catch (fault) {
-    throw fault instanceof CliError ? new CliError(`${one.key}: ${fault.message}`) : fault;
+    throw fault instanceof UserError ? new UserError(`${one.key}: ${fault.message}`) : fault;
   }
 }

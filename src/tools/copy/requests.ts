@@ -7,7 +7,8 @@ import { FetchRequest, FetchResponse } from "../../protocol/wire/messages/01-fet
 import { baseOffsetAt, splitBatches } from "../../protocol/records/batch.js";
 import { allowedBy, errorOf, missingRight, refusalOf } from "../../client/cluster/missing-right.js";
 import { commandOn } from "../common/advice.js";
-import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { REQUEST_MS } from "../../client/cluster/side.js";
 
@@ -78,7 +79,7 @@ const waitOf = (maxWaitMs: number) =>
   maxWaitMs > 0 ? { maxWaitMs, minBytes: 1 } : { maxWaitMs: SLOW_READ_MS, minBytes: 0 };
 
 /** Null without an error. Retention may have moved the log's start, so an offset out of range is worth another look. */
-export function fetchError(where: TopicPartition, { errorCode }: Fetched): CliError | null {
+export function fetchError(where: TopicPartition, { errorCode }: Fetched): UserError | null {
   if (errorCode === 0) return null;
   const error = errorOf(partitionKey(where), { errorCode }, missingRight("Fetch", errorCode, where.topic));
   return errorName(errorCode) === "OFFSET_OUT_OF_RANGE" ? new Retriable(error.message) : error;
@@ -107,7 +108,7 @@ export class NoRoom extends Retriable {
 export async function appendCopied(
   client: KafkaClient,
   sent: readonly Sent[],
-): Promise<readonly (Extent | CliError)[]> {
+): Promise<readonly (Extent | UserError)[]> {
   const outcomes = [...(await appendOnce(client, sent))];
   for (const [i, one] of sent.entries())
     for (let rest = restOf(one.records, outcomes[i]); rest !== null; rest = restOf(rest, outcomes[i]))
@@ -118,13 +119,13 @@ export async function appendCopied(
 type Sent = Place & { readonly records: Uint8Array | null };
 
 /** A leader takes only the first batches where they begin many segments. @returns null if none is left, or none was taken */
-function restOf(records: Uint8Array | null, outcome: Extent | CliError | undefined): Uint8Array | null {
-  if (records === null || outcome === undefined || outcome instanceof CliError) return null;
+function restOf(records: Uint8Array | null, outcome: Extent | UserError | undefined): Uint8Array | null {
+  if (records === null || outcome === undefined || outcome instanceof UserError) return null;
   const next = splitBatches(records).spans.find(({ position }) => baseOffsetAt(records, position) === outcome.end);
   return next === undefined || next.position === 0 ? null : records.subarray(next.position);
 }
 
-async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<readonly (Extent | CliError)[]> {
+async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<readonly (Extent | UserError)[]> {
   const answer = await client.askOwn(AppendCopiedRequest, AppendCopiedResponse, {
     timeoutMs: REPLICATION_MS,
     partitions: sent.map(({ topicId, partition, records }) => ({ topicId, partition, records })),
@@ -134,7 +135,7 @@ async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<r
   if (answer.throttleTimeMs > 0) await client.reach.clock.sleep(answer.throttleTimeMs);
   return sent.map((where, i) => {
     const one = answer.partitions[i];
-    if (one === undefined) return new CliError(`target: the response lacks ${partitionKey(where)}`);
+    if (one === undefined) return new UserError(`target: the response lacks ${partitionKey(where)}`);
     if (one.errorCode === 0) return { start: Number(one.logStartOffset), end: Number(one.logEndOffset) };
     const name = errorName(one.errorCode);
     const error = errorOf(`target: ${partitionKey(where)}`, one, adviceFor(name, where));

@@ -4,8 +4,7 @@
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Clock } from "../../platform/world/clock.js";
-import { answered } from "../../client/cluster/faults.js";
-import { CliError, Retriable } from "../../client/cluster/kafka-client.js";
+import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
 import { roomOf, shortText, type TargetDisk } from "../disks/room.js";
 import { durationText } from "../../platform/format/durations.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -22,7 +21,7 @@ const TIGHT_BYTES = 256 * 1024 * 1024;
 const PATIENCE_MS = 120_000;
 
 /** The command was asked to stop. */
-export class Stopped extends CliError {}
+export class Stopped extends UserError {}
 
 interface Watched {
   readonly disk: TargetDisk;
@@ -46,7 +45,7 @@ export class RoomGate {
     this.#clock = side.first.reach.clock;
   }
 
-  /** Waits for room, and says so. @throws Stopped, CliError after two minutes without room, and what `append` throws */
+  /** Waits for room, and says so. @throws Stopped, UserError after two minutes without room, and what `append` throws */
   async pass<T>(where: TopicPartition, bytes: number, append: () => Promise<T>): Promise<T> {
     const untilMs = this.#clock.nowMs() + PATIENCE_MS;
     for (;;) {
@@ -54,7 +53,7 @@ export class RoomGate {
       const admitted = await this.admit(where, bytes);
       if (!(admitted instanceof NoRoom)) return append().finally(admitted);
       if (this.#clock.nowMs() >= untilMs)
-        throw new CliError(`no progress for ${durationText(PATIENCE_MS)}: ${admitted.message}`);
+        throw new UserError(`no progress for ${durationText(PATIENCE_MS)}: ${admitted.message}`);
       this.announce(admitted);
       await this.#clock.sleep(LOOK_AGAIN_MS);
     }

@@ -3,7 +3,8 @@ import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/
 import { allowedBy } from "../../client/cluster/missing-right.js";
 import { positionOf, positions } from "../backup/leaders.js";
 import { partitionSizes } from "../../client/cluster/cluster-client.js";
-import { type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { Retriable } from "../../client/cluster/errors.js";
 import type { Incoming, RoomVerdict } from "../disks/room.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { checkRoom } from "./disk-survey.js";

@@ -3,7 +3,8 @@ import { errorName } from "../../protocol/wire/errors.js";
 import { DeleteRecordsRequest, DeleteRecordsResponse } from "../../protocol/wire/messages/21-delete-records.js";
 import { readBatchHeader, splitBatches, type BatchHeader } from "../../protocol/records/batch.js";
 import { allowedBy, errorOf } from "../../client/cluster/missing-right.js";
-import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { isCopied, skip, SPAN_MAX } from "./batches.js";
 import { appendCopied, fetchCommitted, fetchError, type Extent, NoRoom, type Place } from "./requests.js";
@@ -52,7 +53,7 @@ export class TargetLog {
       this.#atLeader(async (leader) => {
         const [outcome = new Retriable("no response")] = await appendCopied(leader, [{ ...place, records }]);
         if (outcome instanceof NoRoom) gate?.announce(outcome);
-        if (outcome instanceof CliError) throw outcome;
+        if (outcome instanceof UserError) throw outcome;
         return outcome;
       });
     gate?.throwIfStopped();

@@ -1,11 +1,11 @@
 /** Before any record: checks that the target can take a copy, chooses the topics, and creates those that the target lacks. */
-import type { Uuid } from "../../platform/base/ids.js";
 import { counted } from "../../platform/base/counted.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { DescribeConfigsRequest, DescribeConfigsResponse } from "../../protocol/wire/messages/32-describe-configs.js";
 import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
 import { commandOn } from "../common/advice.js";
-import { CliError, NO_UUID, Retriable } from "../../client/cluster/kafka-client.js";
+import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import { type Settings, TOPIC } from "../cluster/settings.js";
 import { isDeletedEarly } from "../disks/room.js";
@@ -61,7 +61,7 @@ export async function planTopics(
   const chosen = await chooseTopics(source, names);
   const existing = new Set((await target.describe(null)).map(({ name }) => name));
   if (source.clusterId !== null && source.clusterId === target.clusterId)
-    throw new CliError(`--from and --bootstrap name the same cluster, ${source.clusterId}`);
+    throw new UserError(`--from and --bootstrap name the same cluster, ${source.clusterId}`);
   await checkTarget(target);
   const plans: TopicPlan[] = [];
   for (const topic of chosen) {
@@ -103,21 +103,21 @@ export async function newTopics(source: Side, known: readonly TopicPlan[]): Prom
   );
 }
 
-/** After a refresh of both sides. @throws CliError */
+/** After a refresh of both sides. @throws UserError */
 export function checkUnchanged({ source, target }: Both, topics: readonly CopiedTopic[]): void {
   for (const { name, partitions, sourceId, targetId } of topics) {
-    if (source.topicId(name) !== sourceId) throw new CliError(`source: topic ${name} was deleted during the copy`);
-    if (target.topicId(name) !== targetId) throw new CliError(`target: topic ${name} was deleted during the copy`);
+    if (source.topicId(name) !== sourceId) throw new UserError(`source: topic ${name} was deleted during the copy`);
+    if (target.topicId(name) !== targetId) throw new UserError(`target: topic ${name} was deleted during the copy`);
     if (source.partitionCount(name) > partitions) throw otherCount(name, source.partitionCount(name), partitions);
   }
 }
 
-function otherCount(name: string, source: number, target: number): CliError {
+function otherCount(name: string, source: number, target: number): UserError {
   const advice =
     target < source
       ? `run "${commandOn("topics alter", name, `--partitions ${source}`)}", and this again`
       : "keys would go to other partitions";
-  return new CliError(`${name} has ${counted(source, "partition")} in the source, ${target} in the target: ${advice}`);
+  return new UserError(`${name} has ${counted(source, "partition")} in the source, ${target} in the target: ${advice}`);
 }
 
 interface Chosen {
@@ -129,19 +129,19 @@ interface Chosen {
 async function chooseTopics(source: Side, names: readonly string[] | null): Promise<readonly Chosen[]> {
   const internal = names?.find(isOfCoordinator);
   if (internal !== undefined)
-    throw new CliError(`${internal} is an internal topic: the offsets of groups come with the topics that they read`);
+    throw new UserError(`${internal} is an internal topic: the offsets of groups come with the topics that they read`);
   const chosen: Chosen[] = [];
   for (const { name: given, errorCode, partitions } of await source.describe(names && [...new Set(names)])) {
     const name = given ?? "";
     if (names === null && isInternal(name)) continue;
     if (errorName(errorCode) === "UNKNOWN_TOPIC_OR_PARTITION")
-      throw new CliError(
+      throw new UserError(
         `source: topic ${name} does not exist${await source.run((one) => didYouMeanTopic(one, name))}`,
       );
     if (errorCode !== 0) throw errorOf(`source: ${name}`, { errorCode }, missingRight("Metadata", errorCode, name));
     chosen.push({ name, partitions: partitions.length, replicas: partitions[0]?.replicaNodes.length ?? 1 });
   }
-  if (chosen.length === 0) throw new CliError("source: there are no topics that this user may describe");
+  if (chosen.length === 0) throw new UserError("source: there are no topics that this user may describe");
   return chosen.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
@@ -149,7 +149,7 @@ async function chooseTopics(source: Side, names: readonly string[] | null): Prom
 export async function checkTarget(target: Side): Promise<void> {
   await target.run(async (client) => {
     if (client.broker.greeting.state === null)
-      throw new CliError(
+      throw new UserError(
         "only Kontiki takes records at their own offsets, and its earlier builds do not: upgrade them; MirrorMaker copies to Apache Kafka",
       );
     await target.describe([], 0);
@@ -162,7 +162,7 @@ export async function checkTarget(target: Side): Promise<void> {
             (error: unknown) => (error instanceof AppendUnanswered ? false : Promise.reject(error as Error)),
           );
       if (!(await isKnown()) && !(await isKnown()))
-        throw new CliError(`broker ${broker} runs a build that cannot take a copy: upgrade it first`);
+        throw new UserError(`broker ${broker} runs a build that cannot take a copy: upgrade it first`);
     }
   });
 }

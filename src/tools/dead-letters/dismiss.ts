@@ -7,7 +7,8 @@ import {
   openGivenUp,
 } from "../../protocol/wire/internal/given-up.js";
 import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { lookUpGroup, withCoordinator } from "../groups/coordinator.js";
 import { givenUpText, sumGivenUp } from "../groups/given-up.js";
 import { isAbsent } from "../groups/members.js";
@@ -20,9 +21,9 @@ const NOT_COUNTED = "what is given up is counted only where all brokers run a cu
 export async function dismissGivenUp(client: KafkaClient, group: string): Promise<CommandResult> {
   const { membership, committed } = await lookUpGroup(client, group);
   if (isAbsent(membership) && committed.size === 0) throw await unknownGroup(client, group);
-  if (membership.type !== "share") throw new CliError(`group ${group} is no share group: it gives up on no records`);
+  if (membership.type !== "share") throw new UserError(`group ${group} is no share group: it gives up on no records`);
   const positions = await withCoordinator(client, group, (at) => sharePositions(at, group));
-  if (positions.some(({ givenUp }) => givenUp === null)) throw new CliError(NOT_COUNTED);
+  if (positions.some(({ givenUp }) => givenUp === null)) throw new UserError(NOT_COUNTED);
   await dismiss(client, group, positions, (_, open) => open);
   const dismissed = sumGivenUp(positions);
   const text =
@@ -34,7 +35,7 @@ export async function dismissGivenUp(client: KafkaClient, group: string): Promis
 
 type Counts = Pick<GivenUp, "lettered" | "dropped">;
 
-/** @param positions as they were before the user saw the records. @param choose how many of a partition's. @throws CliError */
+/** @param positions as they were before the user saw the records. @param choose how many of a partition's. @throws UserError */
 export async function dismiss(
   client: KafkaClient,
   groupId: string,
@@ -53,7 +54,7 @@ export async function dismiss(
   for (const [topic, some] of groupBy(partitions, (one) => one.topic))
     await withCoordinator(client, groupId, async (at) => {
       const answer = await at.askOwn(DismissGivenUpRequest, DismissGivenUpResponse, { groupId, partitions: some });
-      if (answer === null) throw new CliError(NOT_COUNTED);
+      if (answer === null) throw new UserError(NOT_COUNTED);
       const { errorCode } = answer;
       const right = missingRight("Fetch", errorCode, topic) + missingRight("OffsetCommit", errorCode, groupId); // at most one of them
       if (errorCode !== 0)

@@ -1,7 +1,8 @@
 /** The dead letters of one share group, as they are when a command begins. Later ones are left for the next run, so records that fail again make no loop. */
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { commandOn } from "../common/advice.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { Side } from "../../client/cluster/side.js";
 import { ownSettings } from "../groups/settings.js";
 import { letterOf, type Letter } from "./letter.js";
@@ -38,7 +39,7 @@ export async function withLetterBox<T>(
     const logs = new Logs(side);
     const count = await logs.partitionCount(topic);
     if (count === 0)
-      throw new CliError(
+      throw new UserError(
         `topic ${topic} for the dead letters of group ${group} does not exist; "kontiki topics create ${topic} --config errors.deadletterqueue.group.enable=true" creates it`,
       );
     const progress = new Progress(side, group, topic);
@@ -70,7 +71,7 @@ async function configuredTopic(client: KafkaClient, group: string): Promise<stri
   if (topic !== "") return topic;
   throw (
     refused.get(group) ??
-    new CliError(
+    new UserError(
       `group ${group} has no dead letters, since its ${TOPIC_SETTING} is not set; "kontiki topics create dlq.NAME --config errors.deadletterqueue.group.enable=true" and then "${commandOn("groups alter", group, `--config ${TOPIC_SETTING}=dlq.NAME`)}" set it up, and --from TOPIC reads a topic that it had before`,
     )
   );

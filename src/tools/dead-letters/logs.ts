@@ -5,7 +5,8 @@ import { InitProducerIdRequest, InitProducerIdResponse } from "../../protocol/wi
 import { isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
 import { readRecords, type RecordView } from "../../protocol/records/record.js";
 import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
-import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { listOffsets } from "../../client/cluster/list-offsets.js";
 import { fetchStored } from "../copy/requests.js";
 import { REQUEST_MS, type Side } from "../../client/cluster/side.js";
@@ -134,7 +135,7 @@ function stretchOf(where: TopicPartition, from: number, bytes: Uint8Array): Stre
   const records = splitBatches(bytes).spans.flatMap(({ position, bytes: size }) => {
     const header = readBatchHeader(bytes, position);
     if (!isIntact(bytes, position, size))
-      throw new CliError(`${partitionKey(where)}: the batch at offset ${header.baseOffset} is corrupt`);
+      throw new UserError(`${partitionKey(where)}: the batch at offset ${header.baseOffset} is corrupt`);
     next = header.lastOffset + 1;
     return header.control ? [] : readRecords(bytes.subarray(position, position + size));
   });

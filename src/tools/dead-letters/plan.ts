@@ -1,8 +1,7 @@
 /** What a redrive will do, and what its user has to know first. */
 import { counted } from "../../platform/base/counted.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
-import { answered } from "../../client/cluster/faults.js";
-import { CliError } from "../../client/cluster/kafka-client.js";
+import { answered, UserError } from "../../client/cluster/errors.js";
 import { describeSettings, TOPIC } from "../cluster/settings.js";
 import { lookUpGroup } from "../groups/coordinator.js";
 import { ownersOf } from "../groups/members.js";
@@ -31,7 +30,7 @@ export interface Plan {
   readonly warnings: readonly string[];
 }
 
-/** @throws CliError */
+/** @throws UserError */
 export async function planRedrive(
   box: LetterBox,
   { to, topics }: Choice,
@@ -53,7 +52,7 @@ export async function planRedrive(
   const others = [...waiting.keys()].filter((one) => !sources.has(one));
   // A forged letter must not make this user's rights read or write a topic of the forger's choice.
   if (others.length > 0 && topics.length === 0)
-    throw new CliError(
+    throw new UserError(
       `letters in ${box.topic} name ${someNames(others)}, where group ${box.group} has no offsets. Name each topic whose records may be put back with --topic`,
     );
   const warnings = others.map(
@@ -61,9 +60,10 @@ export async function planRedrive(
   );
   const targets = new Map<string, number>();
   for (const topic of to === undefined ? sources : [to]) {
-    if (topic === box.topic) throw new CliError(`records cannot be put back into ${topic}, which has the dead letters`);
+    if (topic === box.topic)
+      throw new UserError(`records cannot be put back into ${topic}, which has the dead letters`);
     const count = await box.logs.partitionCount(topic);
-    if (count === 0) throw new CliError(`topic ${topic} does not exist: create it, or name another one with --to`);
+    if (count === 0) throw new UserError(`topic ${topic} does not exist: create it, or name another one with --to`);
     targets.set(topic, count);
     if (to !== undefined && !own.has(to))
       warnings.push(`group ${box.group} has not read ${to} so far: it may not get these records`);

@@ -5,7 +5,8 @@
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../protocol/wire/messages/08-offset-commit.js";
 import { OffsetFetchRequest, OffsetFetchResponse } from "../../protocol/wire/messages/09-offset-fetch.js";
 import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import type { Side } from "../../client/cluster/side.js";
 import { withCoordinator } from "../groups/coordinator.js";
 
@@ -48,14 +49,14 @@ export class Progress {
     );
   }
 
-  /** @param run tells this run's commits from another's. @throws CliError if another run has committed meanwhile */
+  /** @param run tells this run's commits from another's. @throws UserError if another run has committed meanwhile */
   async save(partition: number, { offset, ends }: Position, run: string): Promise<void> {
     const metadata = [run, ...[...ends].map(([key, end]) => `${key}@${end}`)].join(" ");
     const commit = { offset, metadata };
     await this.#atCoordinator(async (coordinator) => {
       const stored = (await this.#fetch(coordinator)).get(partition);
       if (![this.#known.get(partition), commit].some((one) => isSame(one, stored)))
-        throw new CliError("another redrive of this group is running: this one has stopped");
+        throw new UserError("another redrive of this group is running: this one has stopped");
       const partitions = [{ partitionIndex: partition, committedOffset: BigInt(offset), committedMetadata: metadata }];
       const topics = [{ name: this.topic, partitions }];
       const request = { groupId: this.#group, generationIdOrMemberEpoch: -1, memberId: "", topics };

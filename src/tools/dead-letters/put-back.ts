@@ -1,7 +1,7 @@
 /** Puts back the records of one partition of dead letters, in chunks: note the ends of their partitions, append, move on (progress.ts). */
 import { crc32c } from "../../platform/base/crc32c.js";
 import { partitionOfKey } from "../../protocol/wire/hashes.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import type { Line } from "../records/produce-lane.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { headerText, type Letter } from "./letter.js";
@@ -171,7 +171,7 @@ export class PutBack {
       for (const [i, one] of appended.entries()) {
         if (one.status === "rejected") throw one.reason;
         if (one.value !== null)
-          throw new CliError(
+          throw new UserError(
             `${chunk[i]?.key} refuses the record of letter ${this.#markOf(String(one.value.line))}: ${one.value.reason}`,
           );
       }

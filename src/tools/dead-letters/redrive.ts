@@ -1,8 +1,8 @@
 /** `kontiki dead-letters redrive`: appends the records of a group's dead letters to their topics again, or to another one. */
 import { counted, thousands } from "../../platform/base/counted.js";
 import { commandOn } from "../common/advice.js";
-import { answered } from "../../client/cluster/faults.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { answered, UserError } from "../../client/cluster/errors.js";
 import { withCoordinator } from "../groups/coordinator.js";
 import { sharePositions } from "../groups/share-offsets.js";
 import type { Ask } from "../../cli/output/confirm.js";
@@ -41,7 +41,7 @@ export async function redrive(
     const warned = warnings.map((one) => `note: ${one}`);
     const question = `Put back ${counted(Math.min(total, max), "dead letter")} of group ${group}?`;
     for (const warning of dryRun ? [] : warnings) line.warn(warning);
-    if (!dryRun && warnings.length > 0 && !(await options.ask(question))) throw new CliError("nothing was put back");
+    if (!dryRun && warnings.length > 0 && !(await options.ask(question))) throw new UserError("nothing was put back");
     const tally = new Tally();
     const onProgress = () => line.show(() => `${thousands(tally.letters)} of ${counted(total, "letter")}`);
     const [written, passed] = [new Set<string>(), new Map<string, number>()];
@@ -60,7 +60,7 @@ export async function redrive(
     try {
       for (const range of box.ranges) if (total > 0 && tally.putBack < max) await new PutBack(run, range).all();
     } catch (error) {
-      if (error instanceof CliError && !dryRun) error.message += "\nRun it again to continue where it has stopped.";
+      if (error instanceof UserError && !dryRun) error.message += "\nRun it again to continue where it has stopped.";
       throw error;
     }
     const left = Math.max(0, total - tally.letters);
@@ -71,7 +71,7 @@ export async function redrive(
         dropped: 0,
       }));
     } catch (error) {
-      if (!(error instanceof CliError)) throw error;
+      if (!(error instanceof UserError)) throw error;
       line.warn(
         `these records count as given up until "${commandOn("dead-letters dismiss", group)}": ${error.message}`,
       );

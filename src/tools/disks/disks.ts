@@ -2,7 +2,8 @@
 import { errorName } from "../../protocol/wire/errors.js";
 import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { type DeletedEarly, deletedEarlyIn } from "../cluster/deleted-early.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 
@@ -32,7 +33,7 @@ const STATES: { readonly [level: string]: BrokerDisk["state"] } = {
   none: "full",
 };
 
-/** @param of null: all partitions. @throws CliError */
+/** @param of null: all partitions. @throws UserError */
 export async function disksOf(
   client: KafkaClient,
   broker: number,
@@ -64,7 +65,7 @@ export async function disksOf(
   });
 }
 
-/** @param folder as in the broker's `log.dirs`; a shell completes it with a slash. @throws CliError */
+/** @param folder as in the broker's `log.dirs`; a shell completes it with a slash. @throws UserError */
 export function diskNamed(disks: readonly BrokerDisk[], broker: number, folder: string): BrokerDisk {
   const plain = (path: string) =>
     path
@@ -73,7 +74,7 @@ export function diskNamed(disks: readonly BrokerDisk[], broker: number, folder: 
       .replace(/(.)\/$/, "$1");
   const disk = disks.find((one) => plain(one.folder) === plain(folder));
   if (disk !== undefined) return disk;
-  throw new CliError(
+  throw new UserError(
     `broker ${broker} has no folder ${folder} in log.dirs; it has ${disks.map((one) => one.folder).join(", ")}`,
   );
 }

@@ -8,7 +8,8 @@ import {
 } from "../../protocol/wire/messages/34-alter-replica-log-dirs.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { accepted } from "../cluster/topics.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { ProgressLine } from "../../cli/output/live-line.js";
@@ -97,7 +98,7 @@ async function partitionsByBroker(cluster: ClusterClient, topic: string): Promis
   return new Map(Array.from(groups, ([broker, some]) => [broker, some.map(({ partition }) => partition)]));
 }
 
-/** @throws CliError */
+/** @throws UserError */
 function chosen(
   held: ReadonlyMap<number, readonly number[]>,
   topic: string,
@@ -106,7 +107,7 @@ function chosen(
   const all = new Set([...held.values()].flat());
   const unknown = partitions?.find((partition) => !all.has(partition));
   if (unknown !== undefined)
-    throw new CliError(`${topic} has no partition ${unknown}; it has ${counted(all.size, "partition")}, from 0 on`);
+    throw new UserError(`${topic} has no partition ${unknown}; it has ${counted(all.size, "partition")}, from 0 on`);
   const wanted = new Set(partitions ?? all);
   const some = [...held]
     .map(([broker, its]) => [broker, its.filter((partition) => wanted.has(partition))] as const)
@@ -114,20 +115,20 @@ function chosen(
   const ids = some.map(([broker]) => broker);
   const idle = brokers?.find((broker) => !ids.includes(broker));
   if (idle !== undefined)
-    throw new CliError(
+    throw new UserError(
       `broker ${idle} has no replica of ${partitions === null ? topic : "these partitions"}: they are on ${named("broker", ids)}`,
     );
   return new Map(some.filter(([broker]) => brokers?.includes(broker) ?? true));
 }
 
-/** Before any broker begins. @returns the move with the folder as its broker spells it. @throws CliError */
+/** Before any broker begins. @returns the move with the folder as its broker spells it. @throws UserError */
 function checked(move: BrokerMove, disks: readonly BrokerDisk[]): BrokerMove {
   const { broker, topic } = move;
   const target = diskNamed(disks, broker, move.folder);
   const { folder, failure, cordoned, freeBytes } = target;
   const elsewhere = disks.flatMap((disk) => (disk === target ? [] : disk.replicas));
   const bytes = bytesOf(elsewhere) - bytesOf(target.arriving);
-  const refuse = (why: string) => new CliError(`cannot move ${topic} to ${folder} on broker ${broker}: ${why}`);
+  const refuse = (why: string) => new UserError(`cannot move ${topic} to ${folder} on broker ${broker}: ${why}`);
   if (failure !== null) throw refuse(`that disk has failed (${failure})`);
   if (cordoned && elsewhere.length > 0) throw refuse("it is in cordoned.log.dirs");
   if (bytes > (freeBytes ?? Infinity))
@@ -137,7 +138,7 @@ function checked(move: BrokerMove, disks: readonly BrokerDisk[]): BrokerMove {
 
 async function mustAnswer<T>(cluster: ClusterClient, id: number, ask: (client: KafkaClient) => Promise<T>): Promise<T> {
   const answer = await cluster.atBroker(id, ask);
-  if (answer === null) throw new CliError(`broker ${id} is down or does not answer: name the others with --broker`);
+  if (answer === null) throw new UserError(`broker ${id} is down or does not answer: name the others with --broker`);
   return answer;
 }
 
@@ -156,7 +157,7 @@ async function submit(client: KafkaClient, move: BrokerMove, throttle: number | 
   throw refusalOf(what, wrong, "AlterReplicaLogDirs");
 }
 
-/** A broker that restarts resumes its moves, but has forgotten their throttle. @throws CliError when all have ended, and one has failed */
+/** A broker that restarts resumes its moves, but has forgotten their throttle. @throws UserError when all have ended, and one has failed */
 async function waitForMoves(cluster: ClusterClient, moves: readonly BrokerMove[], options: DiskMoveOptions) {
   const progress = new CopyProgress(cluster.clock, options);
   const silent = new Set<number>();
@@ -181,7 +182,7 @@ async function waitForMoves(cluster: ClusterClient, moves: readonly BrokerMove[]
     const count = `${moved} of ${counted(states.length, "replica")} moved`;
     const isOver = states.every(({ state }) => state === "moved" || state === "failed");
     if (isOver && failure === null) return;
-    if (isOver && failedBefore) throw new CliError(`${failure}; ${count}`);
+    if (isOver && failedBefore) throw new UserError(`${failure}; ${count}`);
     failedBefore = isOver; // a broker does not describe all its disks at one moment
     const copiedBytes = states.reduce((sum, one) => sum + one.copiedBytes, 0);
     if (progress.isDue) progress.show(count, { copiedBytes, bytes: states.reduce((sum, one) => sum + one.bytes, 0) });

@@ -3,7 +3,8 @@ import { counted } from "../../platform/base/counted.js";
 import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "../../protocol/wire/internal/replace-log-dir.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
 import { type ClusterClient, partitionSizes, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import type { ProgressLine } from "../../cli/output/live-line.js";
 import { UNHEALTHY, type CommandResult } from "../common/result.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -25,7 +26,7 @@ export function replaceDisk(client: KafkaClient, options: ReplaceOptions): Promi
     await cluster.leaders([]); // learns the brokers' addresses
     const replaced = await cluster.atBroker(broker, (one) => replace(one, options));
     if (replaced === null)
-      throw new CliError(`broker ${broker} is down, does not answer or does not exist: see "kontiki brokers list"`);
+      throw new UserError(`broker ${broker} is down, does not answer or does not exist: see "kontiki brokers list"`);
     const { folder, replicas, leaderless } = replaced;
     const stuck = wait ? await waitUntilInSync(cluster, replicas, { ...options, folder }) : [];
     const waiting = [...leaderless, ...stuck];
@@ -50,12 +51,12 @@ async function replace(client: KafkaClient, { broker, folder: given }: ReplaceOp
   const answer = await client.askOwn(ReplaceLogDirRequest, ReplaceLogDirResponse, { path: folder });
   const what = `cannot replace ${folder} of broker ${broker}`;
   if (answer === null)
-    throw new CliError(`${what}: it runs an older build or Apache Kafka, and takes a new disk when it is restarted`);
+    throw new UserError(`${what}: it runs an older build or Apache Kafka, and takes a new disk when it is restarted`);
   if (answer.errorCode !== 0) throw refusalOf(what, answer, "AlterReplicaLogDirs"); // which needs the same right
   return { folder, replicas: answer.replicas, leaderless: answer.leaderless };
 }
 
-/** @returns those that have lost their leader meanwhile. @throws CliError if the new disk fails too */
+/** @returns those that have lost their leader meanwhile. @throws UserError if the new disk fails too */
 async function waitUntilInSync(
   cluster: ClusterClient,
   replicas: readonly TopicPartition[],
@@ -68,7 +69,7 @@ async function waitUntilInSync(
     await cluster.leaders([]); // a broker that registers again is not listed for a moment
     const disks = await cluster.atBroker(broker, (one) => disksOf(one, broker));
     const disk = disks?.find((one) => one.folder === folder);
-    if (disk?.state === "failed") throw new CliError(`the new disk in ${folder} has failed too: ${disk.failure}`);
+    if (disk?.state === "failed") throw new UserError(`the new disk in ${folder} has failed too: ${disk.failure}`);
     const held = new Map(disks?.flatMap((one) => one.replicas).map((one) => [partitionKey(one), one.bytes]));
     // Another broker's metadata may be from before the replicas left the ISR.
     const own = await cluster.atBroker(broker, (one) => one.metadata(null));

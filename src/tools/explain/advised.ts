@@ -6,7 +6,7 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { reviveAdvice } from "../../cli/dev/revive.js";
 import { explainGroup, explainPartition } from "./explain.js";
 
-/** @throws UnknownTopic, UnknownGroup, CliError */
+/** @throws UnknownTopic, UnknownGroup, UserError */
 export async function advised(
   client: KafkaClient,
   subject: Subject,

@@ -9,10 +9,9 @@ import { errorName } from "../../protocol/wire/errors.js";
 import type { Explanation, LagReason } from "../../protocol/reports/explanation.js";
 import type { Rebalances } from "../../protocol/reports/rebalances.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
-import { answered } from "../../client/cluster/faults.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
-import { UnknownTopic } from "../../client/cluster/topic-leaders.js";
+import { answered, UnknownTopic } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import { withCoordinator } from "../groups/coordinator.js";
 import { unknownGroup } from "../groups/show.js";
@@ -35,7 +34,7 @@ export interface ExplainOptions {
   readonly revive?: string | null;
 }
 
-/** @throws UnknownTopic, also for a partition that the topic does not have; CliError */
+/** @throws UnknownTopic, also for a partition that the topic does not have; UserError */
 export async function explainPartition(
   client: KafkaClient,
   { topic, partition }: TopicPartition,
@@ -66,7 +65,7 @@ export async function explainPartition(
   return { subject, atMs: cluster.nowMs, ...first, also, timeline, unknown: [...survey.unknown] };
 }
 
-/** @throws UnknownGroup, CliError */
+/** @throws UnknownGroup, UserError */
 export async function explainGroup(
   client: KafkaClient,
   group: string,
@@ -116,7 +115,7 @@ export async function lagReasons(
   return new Map(found);
 }
 
-/** Null where the coordinator does not tell, or there is no such group. @throws CliError */
+/** Null where the coordinator does not tell, or there is no such group. @throws UserError */
 export function groupRebalances(client: KafkaClient, group: string): Promise<Rebalances | null> {
   return withCoordinator(client, group, (coordinator) => rebalancesAt(coordinator, group));
 }

@@ -9,7 +9,8 @@ import {
 } from "../../protocol/wire/messages/61-describe-producers.js";
 import type { EventFilter } from "../../platform/base/events.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
-import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
 import { committedOffsets, coordinatorOf } from "../groups/coordinator.js";
@@ -32,7 +33,7 @@ const INSPECTED_MAX = 100;
 const EVENT_TOPICS_MAX = 3;
 const WATCH_MS = 1_000;
 
-export class UnknownGroup extends CliError {}
+export class UnknownGroup extends UserError {}
 
 export interface GroupOptions {
   readonly revive: string | null;
@@ -40,7 +41,7 @@ export interface GroupOptions {
   readonly withTimeline: boolean;
 }
 
-/** @throws UnknownGroup, CliError without the right to describe it */
+/** @throws UnknownGroup, UserError without the right to describe it */
 export async function groupFacts(survey: Survey, group: string, options: GroupOptions): Promise<GroupFacts> {
   const asked = retryFor(survey.first.reach.clock, RETRY, () => fromCoordinator(survey, group)).catch(
     (error: unknown) => {

@@ -34,7 +34,7 @@ const REASON_TEXTS: { readonly [reason in RebalanceReason]: string } = {
 /**
  * Send it last on its connection: an older build closes that.
  * @returns null where the broker does not know the API, or has no such group
- * @throws CliError; Retriable where the broker is not the coordinator
+ * @throws UserError; Retriable where the broker is not the coordinator
  */
 export async function rebalancesAt(coordinator: KafkaClient, groupId: string): Promise<Rebalances | null> {
   if (coordinator.broker.greeting.state === null) return null;

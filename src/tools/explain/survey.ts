@@ -2,8 +2,8 @@
 import { DescribeQuorumRequest } from "../../protocol/wire/messages/55-describe-quorum.js";
 import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/wire/messages/60-describe-cluster.js";
 import { NetworkFault } from "../../platform/world/network.js";
-import { answered } from "../../client/cluster/faults.js";
-import { type Address, KafkaClient, type Reach, Retriable } from "../../client/cluster/kafka-client.js";
+import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import { answered, Retriable } from "../../client/cluster/errors.js";
 import { waitForElection } from "../../client/cluster/quorum.js";
 import type { BrokerFacts } from "./facts.js";
 
@@ -41,7 +41,7 @@ export class Survey {
     return new Survey(first, new Map(probes.map((one) => [one.id, one])), guide, maySeeCluster);
   }
 
-  /** @throws CliError; Retriable at once for a broker that has not answered before */
+  /** @throws UserError; Retriable at once for a broker that has not answered before */
   async ask<T>(broker: number | "guide", run: (client: KafkaClient) => Promise<T>): Promise<T> {
     const found = broker === "guide" ? this.guide : this.probes.get(broker);
     if (found?.reach !== "answered") throw new Retriable(`broker ${broker} does not answer`);

@@ -3,14 +3,8 @@ import { errorName } from "../../protocol/wire/errors.js";
 import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "../../protocol/wire/internal/give-up-partition.js";
 import { addressText } from "../../platform/world/address.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
-import { answered } from "../../client/cluster/faults.js";
-import {
-  CliError,
-  type ClusterConnections,
-  KafkaClient,
-  Retriable,
-  withConnections,
-} from "../../client/cluster/kafka-client.js";
+import { type ClusterConnections, KafkaClient, withConnections } from "../../client/cluster/kafka-client.js";
+import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor, retryWhileMoving } from "../../client/cluster/retry.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import { gather } from "../../client/cluster/gather.js";
@@ -45,7 +39,7 @@ export async function giveUp(
     const plans = all.map((facts) => planGiveUp(facts, firstOffset));
     const shown = plans.map((plan) => [planText(plan), ...hangingLines(plan)].join("\n")).join("\n\n");
     if (ask === null) return { text: `${shown}\n\nnothing was changed`, data: { isGivenUp: false, partitions: plans } };
-    if (!(await ask(`${shown}\n\nThis cannot be undone.`))) throw new CliError("not confirmed: nothing was changed");
+    if (!(await ask(`${shown}\n\nThis cannot be undone.`))) throw new UserError("not confirmed: nothing was changed");
     const lines: string[] = [];
     const done: object[] = [];
     for (const [i, plan] of plans.entries()) {
@@ -54,7 +48,7 @@ export async function giveUp(
         planGiveUp({ ...(all[i] as Facts), ...(await copiesOf(connections, plan)) }, firstOffset);
       const after = await (i === 0 ? carryOut(broker, plan) : carryOutIfSame(broker, plan, replan)).catch(
         (error: unknown) => {
-          throw error instanceof CliError ? new CliError([...lines, error.message].join("\n")) : error;
+          throw error instanceof UserError ? new UserError([...lines, error.message].join("\n")) : error;
         },
       );
       lines.push(doneText(plan, after));
@@ -72,7 +66,7 @@ function carryOutIfSame(broker: KafkaClient, confirmed: Plan, replan: () => Prom
       const now = await replan();
       if (lossOf(now) === lossOf(confirmed)) return await carryOut(broker, now);
     } catch (error) {
-      throw error instanceof CliError ? new Retriable(error.message) : error;
+      throw error instanceof UserError ? new Retriable(error.message) : error;
     }
     throw new Retriable(`cannot give up ${partitionKey(confirmed)}: it has changed since it was shown`);
   });
@@ -97,12 +91,12 @@ async function request(broker: KafkaClient, value: TopicPartition & Partial<Give
       value.partitionEpoch === undefined
         ? "if it runs an older version, upgrade it"
         : "see with --dry-run whether it was done";
-    throw new CliError(`${what}: ${addressText(broker.address)} has closed the connection; ${advice}`);
+    throw new UserError(`${what}: ${addressText(broker.address)} has closed the connection; ${advice}`);
   }
   const error = errorName(answer.errorCode);
   if (error === "UNKNOWN_TOPIC_OR_PARTITION")
-    throw new CliError(`${what}: it does not exist${await didYouMeanTopic(broker, value.topic)}`);
-  if (error === "POLICY_VIOLATION") throw new CliError(`${what}: ${answer.errorMessage}`);
+    throw new UserError(`${what}: it does not exist${await didYouMeanTopic(broker, value.topic)}`);
+  if (error === "POLICY_VIOLATION") throw new UserError(`${what}: ${answer.errorMessage}`);
   if (error !== "NONE") throw refusalOf(what, answer, "CreateAcls"); // it needs the same right
   return answer;
 }
@@ -142,11 +136,11 @@ async function copiesOf({ clients, cluster }: ClusterConnections, { topic, parti
   const which = { topic, partition };
   const silent = cluster.brokers.find(({ brokerId, isFenced }) => !isFenced && !clients.has(brokerId));
   if (silent !== undefined)
-    throw new CliError(`cannot give up ${partitionKey(which)}: broker ${silent.brokerId} is up and does not answer`);
+    throw new UserError(`cannot give up ${partitionKey(which)}: broker ${silent.brokerId} is up and does not answer`);
   const answers = await gather(clients, async ([id, broker]) => [[id, await request(broker, which)] as const]);
   const state = answers[0]?.[1];
   if (state === undefined || answers.some(([, one]) => one.partitionEpoch !== state.partitionEpoch))
-    throw new CliError(`cannot give up ${partitionKey(which)}: it is changing just now; try again`);
+    throw new UserError(`cannot give up ${partitionKey(which)}: it is changing just now; try again`);
   return { state, copies: new Map(answers.flatMap(([id, { copies }]) => copies.map((copy) => [id, copy] as const))) };
 }
 

@@ -1,6 +1,6 @@
 /** What giving up a partition keeps and loses, from what its brokers and coordinators have said. */
 import { FIRST_NEW_OFFSET_MAX, type GiveUpPartitionResponse } from "../../protocol/wire/internal/give-up-partition.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 
 /**
@@ -41,10 +41,10 @@ export interface Plan extends TopicPartition, Pick<Facts, "isInternal" | "groups
   readonly openAt: readonly number[];
 }
 
-/** @param firstOffset the operator's choice. @throws CliError */
+/** @param firstOffset the operator's choice. @throws UserError */
 export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
   const { topic, partition, isInternal, groups, transactions, state, copies } = facts;
-  const refuse = (why: string) => new CliError(`cannot give up ${partitionKey(facts)}: ${why}`);
+  const refuse = (why: string) => new UserError(`cannot give up ${partitionKey(facts)}: ${why}`);
   const survivors = state.replicas.filter((one) => one.state === "up").map(({ broker }) => broker);
   const epochOf = (broker: number) => copies.get(broker)?.lastEpoch ?? -1;
   const endOf = (broker: number) => Number(copies.get(broker)?.end ?? 0);

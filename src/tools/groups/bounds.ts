@@ -1,6 +1,6 @@
 /** First and last offsets of the partitions of a topic, and the offset for a time, from their leaders. */
 import { groupBy } from "../../platform/base/group-by.js";
-import { answered } from "../../client/cluster/faults.js";
+import { answered } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { listOffsets } from "../../client/cluster/list-offsets.js";
 import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
@@ -16,7 +16,7 @@ export interface Bounds {
 /**
  * @param partitions null: all of the topic
  * @returns by partition; without those that have no leader or do not exist
- * @throws UnknownTopic, CliError
+ * @throws UnknownTopic, UserError
  */
 export async function boundsOf(
   client: KafkaClient,

@@ -4,7 +4,8 @@ import { OffsetFetchRequest, OffsetFetchResponse } from "../../protocol/wire/mes
 import { FindCoordinatorRequest, FindCoordinatorResponse } from "../../protocol/wire/messages/10-find-coordinator.js";
 import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
 import { connectAdvertised } from "../../client/cluster/advertised.js";
-import { type Address, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { Address, KafkaClient } from "../../client/cluster/kafka-client.js";
+import { Retriable } from "../../client/cluster/errors.js";
 import { retryWhileMoving } from "../../client/cluster/retry.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { type Membership, membershipOf } from "./members.js";

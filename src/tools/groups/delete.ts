@@ -5,7 +5,7 @@ import { errorName } from "../../protocol/wire/errors.js";
 import { DeleteGroupsRequest, DeleteGroupsResponse } from "../../protocol/wire/messages/42-delete-groups.js";
 import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import type { CommandResult } from "../common/result.js";
 import { lookUpGroup, withCoordinator } from "./coordinator.js";
 import { isAbsent } from "./members.js";
@@ -44,7 +44,7 @@ async function deleteOne(client: KafkaClient, group: string, done: string): Prom
     const error = errorName(result.errorCode);
     if (error === "NONE" || error === "GROUP_ID_NOT_FOUND") return; // deleted by an earlier attempt, or by another client
     if (error === "NON_EMPTY_GROUP")
-      throw new CliError(`group ${group} is not deleted, since a member has joined: stop its consumers first${done}`);
+      throw new UserError(`group ${group} is not deleted, since a member has joined: stop its consumers first${done}`);
     const right = missingRight("DeleteGroups", result.errorCode, group);
     throw errorOf(`cannot delete group ${group}`, result, `${right}${done}`);
   });

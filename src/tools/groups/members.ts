@@ -15,7 +15,8 @@ import {
   StreamsGroupDescribeRequest,
   StreamsGroupDescribeResponse,
 } from "../../protocol/wire/messages/89-streams-group-describe.js";
-import { errorOf, missingRight, type Refusal } from "../../client/cluster/missing-right.js";
+import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
+import type { Refusal } from "../../client/cluster/refusals.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 

@@ -6,11 +6,12 @@ import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../protocol/wire/messages/08-offset-commit.js";
 import { OffsetDeleteRequest, OffsetDeleteResponse } from "../../protocol/wire/messages/47-offset-delete.js";
 import type { Infer } from "../../protocol/wire/schema.js";
-import { errorOf, missingRight, type Refusal } from "../../client/cluster/missing-right.js";
+import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
+import type { Refusal } from "../../client/cluster/refusals.js";
 import { commandOn } from "../common/advice.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UnknownTopic } from "../../client/cluster/topic-leaders.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UnknownTopic } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { timeOf, timeText } from "../../platform/format/times.js";
 import type { StartAt } from "../common/input-values.js";
 import type { Ask } from "../../cli/output/confirm.js";
@@ -40,11 +41,11 @@ export async function resetGroup(client: KafkaClient, group: string, options: Re
   refuseMembers(group, membership, options.dryRun ? "" : "; nothing was changed");
   const isNew = isAbsent(membership) && committed.size === 0;
   const isShare = isNew ? options.share === true : membership.type === "share";
-  if (options.share === true && !isShare) throw new CliError(`group ${group} is no share group; nothing was changed`);
+  if (options.share === true && !isShare) throw new UserError(`group ${group} is no share group; nothing was changed`);
   if (isNew && options.topics.length === 0 && !("wanted" in options.goal)) throw await unknownGroup(client, group);
   const changes = await planned(client, committed, options);
   if (changes.length === 0)
-    throw new CliError(`group ${group} has no committed offsets; name a --topic to commit some`);
+    throw new UserError(`group ${group} has no committed offsets; name a --topic to commit some`);
   const rows = changes.map((one) => [one.topic, one.partition, one.before ?? "-", one.after ?? "-", one.lag ?? "-"]);
   const shown = table(["TOPIC", "PARTITION", "BEFORE", "AFTER", "LAG AFTER"], rows);
   const data = {
@@ -66,17 +67,17 @@ export async function resetGroup(client: KafkaClient, group: string, options: Re
   const creates = isNew ? `There is no group ${group}: this creates it${isShare ? " as a share group" : ""}.\n` : "";
   const again = isShare && !isNew ? " Every record from there on is delivered again, also if it was done." : "";
   if (!(await options.ask(`${shown}\n\n${creates}Group ${group} is going to continue at AFTER in ${many}.${again}`)))
-    throw new CliError("nothing was changed");
+    throw new UserError("nothing was changed");
   await (isShare ? restart(client, group, changes, forgotten) : commit(client, group, changes));
   const undo = `"${commandOn("groups reset", group, "--undo FILE")}", with the table above or the output of --json in FILE, ${isShare ? "brings the start offsets back" : "undoes it"}`;
   return { text: `reset ${many} of ${group}; ${undo}`, data };
 }
 
-/** @throws CliError */
+/** @throws UserError */
 export function refuseMembers(group: string, { members }: Membership, after: string): void {
   if (members.length === 0) return;
   const named = [...new Set(members.map(({ name }) => name))].slice(0, 5).join(", ");
-  throw new CliError(
+  throw new UserError(
     `group ${group} has ${counted(members.length, "member")} (${named}): stop its consumers first, and wait until their session has ended if they were killed${after}`,
   );
 }
@@ -131,7 +132,7 @@ async function planned(
     if (bounds === undefined) return [];
     const missing = (choice.partitions ?? []).filter((one) => !bounds.has(one));
     if (missing.length > 0)
-      throw new CliError(
+      throw new UserError(
         `partition ${missing.join(", ")} of ${choice.topic} does not exist or has no leader: "kontiki topics describe ${choice.topic}" shows which; nothing was changed`,
       );
     return [...bounds]
@@ -163,13 +164,13 @@ function goalOf(goal: ResetOptions["goal"], sinceMs: number | null, key: string)
   return sinceMs !== null || typeof goal.to !== "number" ? "since" : { offset: goal.to };
 }
 
-/** A share group loses its offsets only in whole topics. @throws CliError where that would take others along */
+/** A share group loses its offsets only in whole topics. @throws UserError where that would take others along */
 function forgottenTopics(changes: readonly Change[], committed: ReadonlyMap<string, number>): readonly string[] {
   const topics = new Set(changes.filter((one) => one.after === null && one.before !== null).map((one) => one.topic));
   const named = new Set(changes.map(partitionKey));
   const other = [...committed.keys()].find((key) => topics.has(partitionOf(key).topic) && !named.has(key));
   if (other === undefined) return [...topics];
-  throw new CliError(
+  throw new UserError(
     `a share group can only lose the offsets of a whole topic, and the file leaves out ${other}: use --to; nothing was changed`,
   );
 }
@@ -230,9 +231,9 @@ function refuseErrors(group: string, api: Api, topics: Infer<typeof OffsetDelete
       if (one.errorCode !== 0) throw refusal(group, api, one, `${name}-${one.partitionIndex}`, name);
 }
 
-function refusal(group: string, api: Api, { errorCode }: Refusal, what: string, topic = ""): CliError {
+function refusal(group: string, api: Api, { errorCode }: Refusal, what: string, topic = ""): UserError {
   if (JOINED.has(errorName(errorCode)))
-    return new CliError(
+    return new UserError(
       `the offsets of group ${group} are unchanged, since a member has joined: stop its consumers first`,
     );
   const right = missingRight("Fetch", errorCode, topic) + missingRight(api, errorCode, group); // at most one of them

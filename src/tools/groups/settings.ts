@@ -9,8 +9,10 @@ import {
   ListConfigResourcesRequest,
   ListConfigResourcesResponse,
 } from "../../protocol/wire/messages/74-list-config-resources.js";
-import { allowedBy, type Refusal, refusalOf } from "../../client/cluster/missing-right.js";
-import type { CliError, KafkaClient } from "../../client/cluster/kafka-client.js";
+import { allowedBy, refusalOf } from "../../client/cluster/missing-right.js";
+import type { Refusal } from "../../client/cluster/refusals.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { UserError } from "../../client/cluster/errors.js";
 import { configChanges, GROUP } from "../cluster/settings.js";
 
 const GROUPS_PER_REQUEST = 500;
@@ -31,7 +33,7 @@ export async function configuredGroups(client: KafkaClient): Promise<readonly st
 /** @returns each group's own, and why those of the others cannot be read */
 export async function ownSettings(client: KafkaClient, groups: readonly string[]) {
   const settings = new Map<string, GroupSettings>();
-  const refused = new Map<string, CliError>();
+  const refused = new Map<string, UserError>();
   for (let i = 0; i < groups.length; i += GROUPS_PER_REQUEST) {
     const resources = groups
       .slice(i, i + GROUPS_PER_REQUEST)
@@ -74,7 +76,7 @@ export function groupRight(operation: "describe-configs" | "alter-configs", grou
   return isDenied ? allowedBy(`--group ${group} --operation ${operation}`) : "";
 }
 
-function settingsRefusal(operation: "describe-configs" | "alter-configs", group: string, refusal: Refusal): CliError {
+function settingsRefusal(operation: "describe-configs" | "alter-configs", group: string, refusal: Refusal): UserError {
   const verb = operation === "alter-configs" ? "change" : "read";
   const error = refusalOf(`cannot ${verb} the settings of group ${group}`, refusal);
   error.message += groupRight(operation, group, refusal.errorCode);

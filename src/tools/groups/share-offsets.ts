@@ -14,8 +14,10 @@ import {
   DeleteShareGroupOffsetsRequest,
   DeleteShareGroupOffsetsResponse,
 } from "../../protocol/wire/messages/92-delete-share-group-offsets.js";
-import { errorOf, missingRight, type Refusal } from "../../client/cluster/missing-right.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
+import type { Refusal } from "../../client/cluster/refusals.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 
 export interface SharePosition extends TopicPartition {
@@ -83,7 +85,7 @@ function check(group: string, like: "OffsetCommit" | "OffsetDelete", refusal: Re
   const { errorCode } = refusal;
   if (errorCode === 0) return;
   if (errorName(errorCode) === "NON_EMPTY_GROUP")
-    throw new CliError(
+    throw new UserError(
       `the offsets of group ${group} are unchanged, since a member has joined: stop its consumers first`,
     );
   const right = missingRight("Fetch", errorCode, topic) + missingRight(like, errorCode, group); // at most one of them

@@ -4,7 +4,7 @@ import { type Cell, table } from "../../platform/base/table.js";
 import { DescribeHeldRequest, DescribeHeldResponse } from "../../protocol/wire/internal/describe-held.js";
 import { openGivenUp } from "../../protocol/wire/internal/given-up.js";
 import { commandOn } from "../common/advice.js";
-import { answered } from "../../client/cluster/faults.js";
+import { answered } from "../../client/cluster/errors.js";
 import { type KafkaClient, withConnections } from "../../client/cluster/kafka-client.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { CommandResult } from "../common/result.js";

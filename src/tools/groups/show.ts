@@ -8,8 +8,8 @@ import { errorOf } from "../../client/cluster/missing-right.js";
 import { commandOn } from "../common/advice.js";
 import { silenceText } from "../../client/cluster/advertised.js";
 import { isAuthorized, UNKNOWN_RIGHTS } from "../../client/cluster/authorized-operations.js";
-import { answered } from "../../client/cluster/faults.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { answered, UserError } from "../../client/cluster/errors.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
 import { withAllBrokers } from "../../client/cluster/retry.js";
 import { gather } from "../../client/cluster/gather.js";
@@ -51,14 +51,14 @@ export function allGroups(client: KafkaClient) {
 export const typeOf = (type: string): string => (type === "" ? "classic" : type.toLowerCase());
 
 /** For a group that does not exist. */
-export async function unknownGroup(client: KafkaClient, group: string): Promise<CliError> {
+export async function unknownGroup(client: KafkaClient, group: string): Promise<UserError> {
   if ((await settingsOf(client, group)).size > 0)
-    return new CliError(
+    return new UserError(
       `group ${group} does not exist apart from its settings: it has no members or offsets; "${commandOn("groups describe", group)}" shows the settings`,
     );
   const known = (await allGroups(client)).groups.map((one) => one.group);
   const near = didYouMean(group, known);
-  return new CliError(
+  return new UserError(
     `group ${group} does not exist${near === "" ? ";" : near} "kontiki groups list" shows all groups`,
   );
 }

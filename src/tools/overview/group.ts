@@ -9,7 +9,8 @@ import type {
   MemberRow,
 } from "../../protocol/reports/groups.js";
 import type { Series, Span } from "../../protocol/reports/live.js";
-import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { committedOffsets, coordinatorOf } from "../groups/coordinator.js";
 import { isAbsent, type Member, type Membership, membershipOf, ownersOf } from "../groups/members.js";
 import { progress } from "../groups/show.js";
@@ -32,9 +33,9 @@ export const GROUP_PARTITION_SORTS: { readonly [sort in GroupPartitionSort]: Sor
   member: ({ members }) => members[0] ?? null,
 };
 
-export class UnknownGroup extends CliError {}
+export class UnknownGroup extends UserError {}
 
-/** @throws UnknownGroup; Retriable while its coordinator does not answer; CliError without the right to describe it */
+/** @throws UnknownGroup; Retriable while its coordinator does not answer; UserError without the right to describe it */
 export async function groupView(
   client: KafkaClient,
   memory: ViewMemory,
@@ -106,7 +107,7 @@ async function visibleMembers(visit: Visit, coordinator: KafkaClient, group: str
     try {
       return await membershipOf(coordinator, group);
     } catch (error) {
-      if (!(error instanceof CliError) || !error.message.includes("TOPIC_AUTHORIZATION_FAILED")) throw error;
+      if (!(error instanceof UserError) || !error.message.includes("TOPIC_AUTHORIZATION_FAILED")) throw error;
       memory.hidden = { group, untilMs: clock.nowMs() + HIDDEN_MS };
     }
   visit.note("the members are not shown: the group reads topics that this user may not describe");

@@ -7,8 +7,8 @@ import {
 import { joinBrokers } from "../../console/drawings/join-reports.js";
 import type { BrokerReport } from "../../protocol/reports/coordinator-report.js";
 import type { QuorumView } from "../../protocol/reports/quorum.js";
-import { answered } from "../../client/cluster/faults.js";
-import { type Address, CliError, KafkaClient } from "../../client/cluster/kafka-client.js";
+import { type Address, KafkaClient } from "../../client/cluster/kafka-client.js";
+import { answered, UserError } from "../../client/cluster/errors.js";
 
 /** For each other broker, which responds from memory. */
 const BROKER_MS = 700;
@@ -53,7 +53,7 @@ export async function quorumView(client: KafkaClient): Promise<QuorumView> {
 async function ask(client: KafkaClient, asksCoordinator: boolean): Promise<BrokerReport | null> {
   const answer = await client.askOwn(DescribeCoordinationRequest, DescribeCoordinationResponse, { asksCoordinator });
   if (answer !== null && answer.errorCode !== 0)
-    throw new CliError(`cannot describe the coordinator: ${errorName(answer.errorCode)}`);
+    throw new UserError(`cannot describe the coordinator: ${errorName(answer.errorCode)}`);
   return answer?.report == null ? null : (JSON.parse(Buffer.from(answer.report).toString()) as BrokerReport); // a broker of ours wrote it
 }
 

@@ -9,9 +9,9 @@
 import { Semaphore } from "../../platform/base/semaphore.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import type { Direction, NewRecords, RecordsQuery, RecordsStep, ShownRecord } from "../../protocol/reports/records.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, UsageError } from "../../client/cluster/errors.js";
 import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
-import { UsageError } from "../../client/cluster/errors.js";
 import { INT32_MOST, startAt, wholeNumber } from "../common/input-values.js";
 import { type Cursor, cursorText, type Place, readCursor } from "./records/cursor.js";
 import { beginnings, type Extent, extentsOf, heldNotes, withBounds } from "./records/extents.js";
@@ -42,7 +42,7 @@ export interface StepOptions {
   readonly turns?: StepTurns;
 }
 
-/** @throws UsageError, UnknownTopic, CliError where the user may not read the topic */
+/** @throws UsageError, UnknownTopic, UserError where the user may not read the topic */
 export async function recordsStep(
   client: KafkaClient,
   query: RecordsQuery,
@@ -126,7 +126,7 @@ export async function newRecords(
   });
 }
 
-/** One record, uncut. @throws CliError where it is gone */
+/** One record, uncut. @throws UserError where it is gone */
 export function wholeRecord(
   client: KafkaClient,
   topic: string,
@@ -142,7 +142,7 @@ export function wholeRecord(
     const [hit] = await inTurn(merge, turns);
     if (hit !== undefined) return shownRecord(hit, WHOLE);
     const gone = `partition ${partition} of ${topic} has no record at offset ${offset}: retention or compaction may have removed it`;
-    throw new CliError([...reader.notes, ...merge.notes][0] ?? gone);
+    throw new UserError([...reader.notes, ...merge.notes][0] ?? gone);
   });
 }
 

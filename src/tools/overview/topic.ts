@@ -5,7 +5,7 @@ import type { PartitionRow, PartitionSort, SettingRow, TopicQuery, TopicView } f
 import { refusalOf } from "../../client/cluster/missing-right.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UnknownTopic } from "../../client/cluster/topic-leaders.js";
+import { UnknownTopic } from "../../client/cluster/errors.js";
 import { deletedEarlyNotesFor } from "../cluster/deleted-early.js";
 import { healthOf } from "../cluster/health.js";
 import { describeConfigs, TOPIC } from "../cluster/settings.js";
@@ -34,7 +34,7 @@ const SOURCES: { readonly [source: number]: SettingRow["source"] } = {
   4: "file",
 };
 
-/** @throws UnknownTopic; CliError without the right to describe it */
+/** @throws UnknownTopic; UserError without the right to describe it */
 export async function topicView(
   client: KafkaClient,
   memory: ViewMemory,

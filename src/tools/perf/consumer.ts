@@ -3,7 +3,7 @@ import { BufferPool } from "../../platform/base/buffer-pool.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { FetchRequest, FetchResponse } from "../../protocol/wire/messages/01-fetch.js";
 import { type BatchHeader, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import type { Leaders, Range } from "./leaders.js";
 import { GIVE_UP_MS, type Link, Links, RETRY_MS } from "./links.js";
 import { Pump } from "./pump.js";
@@ -60,7 +60,7 @@ export class Consumer {
     for (const cursor of this.#cursors.values()) cursor.offset = cursor.start;
   }
 
-  /** @throws CliError */
+  /** @throws UserError */
   run(of: Consumption): Promise<Ending> {
     const pump: Pump = new Pump(this.links.reach.clock, (nowMs) => this.#step(pump, of, nowMs));
     return pump.done;
@@ -76,7 +76,7 @@ export class Consumer {
     for (const cursor of open) {
       if (cursor.atMs <= nowMs && cursor.end < Infinity) cursor.stuckMs ??= nowMs;
       if (nowMs - (cursor.stuckMs ?? nowMs) > GIVE_UP_MS)
-        throw new CliError(
+        throw new UserError(
           `no record of partition ${cursor.partition} within ${GIVE_UP_MS / 1_000} s: ${of.tally.trouble ?? 'see "kontiki status"'}`,
         );
     }
@@ -157,7 +157,7 @@ export class Consumer {
           cursor.offset = Math.max(start, Math.min(cursor.offset, end));
           cursor.atMs = nowMs;
         },
-        (error: CliError) => (leaders.failure = error),
+        (error: UserError) => (leaders.failure = error),
       );
   }
 }
@@ -165,7 +165,7 @@ export class Consumer {
 function read(of: Consumption, cursor: Cursor, records: Uint8Array, nowMs: number): void {
   const { spans, end } = splitBatches(records);
   if (spans.length === 0 && end.reason !== "incomplete")
-    throw new CliError(`partition ${cursor.partition} has no batch of format 2 at offset ${cursor.offset}`);
+    throw new UserError(`partition ${cursor.partition} has no batch of format 2 at offset ${cursor.offset}`);
   for (const { position, bytes } of spans) {
     const header = readBatchHeader(records, position);
     if (cursor.offset >= cursor.end || header.lastOffset < cursor.offset) continue;

@@ -3,14 +3,13 @@ import { groupBy } from "../../platform/base/group-by.js";
 import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import { ClusterMetadata } from "../../client/connection/cluster-metadata.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
-import { answered } from "../../client/cluster/faults.js";
-import { type Address, KafkaClient, type Reach, Retriable } from "../../client/cluster/kafka-client.js";
+import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
 import { listOffsets } from "../../client/cluster/list-offsets.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { isRetriable } from "../../client/connection/retriable.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { connectAdvertised } from "../../client/cluster/advertised.js";
-import { CliError } from "../../client/cluster/errors.js";
 
 /** A frozen broker must not delay the news of its own replacement. */
 const GUIDE_MS = 1_000;
@@ -28,7 +27,7 @@ export class Leaders {
   /** How often a partition has got another leader. */
   changes = 0;
   /** Why no retry can help any more. */
-  failure: CliError | null = null;
+  failure: UserError | null = null;
   /** Partitions by their leader; -1 for those without one. */
   byBroker: ReadonlyMap<number, readonly number[]> = new Map();
   readonly #metadata = new ClusterMetadata();
@@ -66,11 +65,11 @@ export class Leaders {
     this.#nextMs = Infinity;
     answered(this.#refresh(), Retriable).then(
       () => this.#isClosed || (this.#nextMs = clock.nowMs() + REFRESH_EVERY_MS),
-      (error: CliError) => (this.failure = error),
+      (error: UserError) => (this.failure = error),
     );
   }
 
-  /** The offsets of each partition, once all have a leader that answers. @throws CliError */
+  /** The offsets of each partition, once all have a leader that answers. @throws UserError */
   ranges(isStopped: () => boolean): Promise<ReadonlyMap<number, Range>> {
     const attempt = async () => {
       await this.#refresh();
@@ -80,7 +79,7 @@ export class Leaders {
     const patience = { forMs: READY_MS, everyMs: REFRESH_EVERY_MS };
     return retryFor(this.reach.clock, patience, attempt, isStopped).catch((error: unknown) => {
       if (!(error instanceof Retriable)) throw error;
-      throw new CliError(`topic ${this.topic} was not ready within ${READY_MS / 1_000} s: ${error.message}`);
+      throw new UserError(`topic ${this.topic} was not ready within ${READY_MS / 1_000} s: ${error.message}`);
     });
   }
 

@@ -1,9 +1,10 @@
 /** The connections of a producer or a consumer: some to each leader, opened in the background and again after a loss. */
 import { isRetriable } from "../../client/connection/retriable.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import { errorOf, missingRight, type Refusal } from "../../client/cluster/missing-right.js";
-import { answered } from "../../client/cluster/faults.js";
-import { CliError, KafkaClient, type Reach, Retriable } from "../../client/cluster/kafka-client.js";
+import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
+import type { Refusal } from "../../client/cluster/refusals.js";
+import { KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
 import type { Leaders } from "./leaders.js";
 import type { Tally } from "./tally.js";
 
@@ -47,7 +48,7 @@ export class Links {
     return best;
   }
 
-  /** Replaces lost connections, and drops those that wait for a broker that leads no longer. @throws CliError if nothing can help */
+  /** Replaces lost connections, and drops those that wait for a broker that leads no longer. @throws UserError if nothing can help */
   mend(nowMs: number): void {
     const { leaders } = this;
     if (leaders.failure !== null) throw leaders.failure;
@@ -63,7 +64,7 @@ export class Links {
       if (this.#lacking(broker) === 0) continue;
       leaders.doubt();
       if (nowMs >= (this.#dialAtMs.get(broker) ?? 0))
-        this.#dial(broker).catch((error: CliError) => (leaders.failure = error));
+        this.#dial(broker).catch((error: UserError) => (leaders.failure = error));
     }
   }
 
@@ -95,7 +96,7 @@ export class Links {
     this.leaders.doubt();
   }
 
-  /** Counts the error of a partition. @throws CliError unless a retry may help */
+  /** Counts the error of a partition. @throws UserError unless a retry may help */
   noteRefusal(api: "Produce" | "Fetch", partition: number, refusal: Refusal, tally: Tally): void {
     const { topic } = this.leaders;
     const name = errorName(refusal.errorCode);
@@ -104,7 +105,7 @@ export class Links {
       : missingRight(api, refusal.errorCode, topic);
     const { message } = errorOf(`partition ${partition} of ${topic}`, refusal, advice);
     tally.noteError(name, message);
-    if (!isRetriable(name)) throw new CliError(message);
+    if (!isRetriable(name)) throw new UserError(message);
     this.leaders.doubt();
   }
 

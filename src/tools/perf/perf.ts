@@ -7,7 +7,8 @@
  */
 import { thousands } from "../../platform/base/counted.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
-import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import type { ProgressLine } from "../../cli/output/live-line.js";
 import type { CommandResult } from "../common/result.js";
 import { sizeText } from "../../platform/format/sizes.js";
@@ -33,7 +34,7 @@ export interface Surroundings {
   readonly onTemporary?: (topic: string) => void;
 }
 
-/** @throws CliError if nothing could be measured */
+/** @throws UserError if nothing could be measured */
 export async function perf(client: KafkaClient, options: PerfOptions, around: Surroundings): Promise<CommandResult> {
   await initCodecs();
   const topic = await chooseTopic(client, options);
@@ -44,7 +45,7 @@ export async function perf(client: KafkaClient, options: PerfOptions, around: Su
   const leaders = new Leaders(client, topic.name);
   const run = new Run({ leaders, options, isStopped: around.isStopped }, topic, around);
   let isToRemove = false;
-  let failure: CliError | null = null;
+  let failure: UserError | null = null;
   let leftBecause: string | null = null;
   try {
     if (topic.isOwn && !around.isStopped()) {
@@ -57,7 +58,7 @@ export async function perf(client: KafkaClient, options: PerfOptions, around: Su
     }
     await run.all(plan, produces);
   } catch (error) {
-    if (!(error instanceof CliError)) throw error;
+    if (!(error instanceof UserError)) throw error;
     if (!around.isStopped()) failure = error;
   } finally {
     if (isToRemove) leftBecause = await remove(leaders);
@@ -66,7 +67,7 @@ export async function perf(client: KafkaClient, options: PerfOptions, around: Su
   const left =
     leftBecause === null ? null : `${leftBecause}; "kontiki topics delete ${topic.name}" removes the temporary topic`;
   if (failure !== null && run.results.every((one) => one.records === 0))
-    throw new CliError(left === null ? failure.message : `${failure.message}\n  ${left}`);
+    throw new UserError(left === null ? failure.message : `${failure.message}\n  ${left}`);
   return perfReport({
     topic: { ...topic, isRemoved: isToRemove && left === null },
     options,
@@ -109,7 +110,7 @@ class Run {
     if (options.tests.includes("consume") && !isStopped()) {
       const ranges = await leaders.ranges(isStopped);
       const stored = [...ranges.values()].reduce((sum, { start, end }) => sum + end - start, 0);
-      if (stored === 0) throw new CliError(`topic ${leaders.topic} has no records to consume`);
+      if (stored === 0) throw new UserError(`topic ${leaders.topic} has no records to consume`);
       const { warmUp, measured } = plan.consume;
       const records = Math.min(warmUp.records, Math.floor(stored * WARM_UP_SHARE));
       await this.#test("consume", { warmUp: { ...warmUp, records }, measured }, await consumeTest(bench, ranges));

@@ -1,7 +1,8 @@
 /** The producer of `kontiki perf`: sends what its schedule says to the leaders, and again after an error. It is not idempotent, since order and duplicates do not matter. */
 import { ProduceRequest, ProduceResponse } from "../../protocol/wire/messages/00-produce.js";
 import type { Infer } from "../../protocol/wire/schema.js";
-import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { GIVE_UP_MS, type Link, type Links, RETRY_MS } from "./links.js";
 import type { Acks } from "./options.js";
 import { Pump } from "./pump.js";
@@ -33,7 +34,7 @@ interface Outcome {
   readonly responses: Infer<typeof ProduceResponse>["responses"] | null;
 }
 
-/** Resolves when the schedule has ended and all is acknowledged. @throws CliError */
+/** Resolves when the schedule has ended and all is acknowledged. @throws UserError */
 export function produce(production: Production): Promise<Ending> {
   return new Producer(production).pump.done;
 }
@@ -72,7 +73,7 @@ class Producer {
     const isIdle = oldest === undefined && schedule.phase.perSecond < Infinity && schedule.overdue(nowMs) === 0;
     if (isIdle) this.#progressMs = nowMs;
     if (nowMs - (oldest?.slice.takenMs ?? this.#progressMs) > GIVE_UP_MS)
-      throw new CliError(
+      throw new UserError(
         `not acknowledged within ${GIVE_UP_MS / 1_000} s: ${tally.trouble ?? 'a leader does not answer: see "kontiki status"'}`,
       );
     return schedule.nextMs(nowMs);
@@ -133,7 +134,7 @@ class Producer {
     // Without a response, the speed of this machine's socket buffers would be measured. A broker answers in order, and hangs up after an error.
     const { connection, versions } = client.broker;
     const version = versions.newest(ProduceRequest);
-    if (version === null) throw new CliError("the broker knows no version of Produce that this command knows");
+    if (version === null) throw new UserError("the broker knows no version of Produce that this command knows");
     if (!connection.sendOneWay(ProduceRequest, version, request)) throw new Retriable("the connection has ended");
     return { throttleTimeMs: (await client.metadata([])).throttleTimeMs, responses: null };
   }

@@ -16,7 +16,7 @@ const ARRIVAL_MS = 10_000;
 const LOOK_MS = 2;
 
 export interface Test {
-  /** @throws CliError */
+  /** @throws UserError */
   run(phase: Phase, tally: Tally): Promise<Ending>;
   close(): void;
 }

@@ -2,11 +2,10 @@
 import { toHex } from "../../platform/base/bytes.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
-import { answered } from "../../client/cluster/faults.js";
-import { CliError, KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { answered, UserError, Retriable, UsageError } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { accepted, createTopic, deleteTopic } from "../cluster/topics.js";
-import { UsageError } from "../../client/cluster/errors.js";
 import type { Leaders } from "./leaders.js";
 import type { PerfOptions } from "./options.js";
 import { spareBytes } from "./plan.js";
@@ -26,7 +25,7 @@ export interface Topic {
   readonly replicas: number;
 }
 
-/** Changes nothing. @throws UsageError, CliError */
+/** Changes nothing. @throws UsageError, UserError */
 export async function chooseTopic(client: KafkaClient, options: PerfOptions): Promise<Topic> {
   const { topic: named, tests } = options;
   const { brokers, topics } = await client.metadata(named === undefined ? [] : [named]);
@@ -54,7 +53,7 @@ export async function chooseTopic(client: KafkaClient, options: PerfOptions): Pr
   };
 }
 
-/** @throws CliError; Retriable if it may have been created */
+/** @throws UserError; Retriable if it may have been created */
 export async function create(client: KafkaClient, topic: Topic, options: PerfOptions): Promise<void> {
   const configs = new Map([["cleanup.policy", "delete"]]);
   if (options.keep !== true) configs.set("retention.ms", String(RETENTION_MS + 3 * (options.duration ?? 0)));
@@ -62,9 +61,9 @@ export async function create(client: KafkaClient, topic: Topic, options: PerfOpt
   try {
     await createTopic(client, topic.name, { ...topic, configs: [...configs] });
   } catch (error) {
-    const isDenied = error instanceof CliError && error.message.includes("_AUTHORIZATION_FAILED");
+    const isDenied = error instanceof UserError && error.message.includes("_AUTHORIZATION_FAILED");
     if (!isDenied || options.topic !== undefined) throw error;
-    throw new CliError(`${error.message}\n  --topic gives the temporary topic a name that this user may create`);
+    throw new UserError(`${error.message}\n  --topic gives the temporary topic a name that this user may create`);
   }
 }
 
@@ -75,7 +74,7 @@ export async function remove(leaders: Leaders): Promise<string | null> {
     try {
       await deleteTopic(client, leaders.topic);
     } catch (error) {
-      if (!(error instanceof CliError)) throw error;
+      if (!(error instanceof UserError)) throw error;
       if (error.message.includes("it does not exist")) return; // an earlier attempt has worked
       throw /NOT_CONTROLLER|REQUEST_TIMED_OUT/.test(error.message) ? new Retriable(error.message) : error;
     } finally {
@@ -86,7 +85,7 @@ export async function remove(leaders: Leaders): Promise<string | null> {
     await retryFor(leaders.reach.clock, REMOVE, attempt);
     return null;
   } catch (error) {
-    if (!(error instanceof CliError)) throw error;
+    if (!(error instanceof UserError)) throw error;
     return error.message;
   }
 }

@@ -8,7 +8,7 @@
 import { beforeOf, cancelReassignment, reassign, type ReassignOptions } from "./reassign.js";
 import { type ClusterClient, type ClusterState, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { counted } from "../../platform/base/counted.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { BROKER, brokerConfigs } from "../cluster/settings.js";
 import { alterSettings, clearThrottles, type SettingChange } from "./throttle.js";
@@ -30,7 +30,7 @@ const LOOK_MS = 500; // each look asks every broker for its folders
 /** How often it looks for replicas that were placed on the brokers meanwhile. */
 const ROUNDS = 10;
 
-/** @throws CliError before anything is changed, where the other brokers have no room for the replicas */
+/** @throws UserError before anything is changed, where the other brokers have no room for the replicas */
 export async function drainBrokers(
   client: KafkaClient,
   ids: readonly number[],
@@ -57,7 +57,7 @@ export async function drainBrokers(
         };
       }
       if (round === ROUNDS)
-        throw new CliError(
+        throw new UserError(
           `new replicas keep appearing on ${named("broker", ids)}: ${someNames(moves.map(partitionKey))}`,
         );
       if (round === 0) note(`moving ${counted(moves.length, "partition")} off ${named("broker", ids)}`);
@@ -77,14 +77,14 @@ export async function uncordon(client: KafkaClient, ids: readonly number[]): Pro
   await withClusterClient(client, (cluster) => removeCordon(cluster, ids));
 }
 
-/** @throws CliError where a partition cannot move */
+/** @throws UserError where a partition cannot move */
 export function drainMoves({ brokers, partitions }: ClusterState, leaving: ReadonlySet<number>): readonly Move[] {
   const touched = partitions.filter(({ replicas, removing }) =>
     [...replicas, ...removing].some((id) => leaving.has(id)),
   );
   const leaderless = touched.filter(({ leader }) => leader < 0);
   if (leaderless.length > 0)
-    throw new CliError(
+    throw new UserError(
       `${someNames(leaderless.map(partitionKey))} cannot move without a leader: start the brokers that hold ${leaderless.length === 1 ? "it" : "them"} ("kontiki status" shows which), or see "kontiki topics give-up --help"`,
     );
   const candidates = brokers.filter(({ id, isUp, isCordoned }) => isUp && !isCordoned && !leaving.has(id));
@@ -139,7 +139,7 @@ function refuseUnknown({ brokers, partitions }: ClusterState, ids: readonly numb
   ]);
   const unknown = ids.filter((id) => !known.has(id));
   if (unknown.length > 0)
-    throw new CliError(
+    throw new UserError(
       `broker ${unknown.join(" and ")} does not exist; the brokers are ${brokers.map(({ id }) => id).join(", ")}`,
     );
 }

@@ -2,7 +2,8 @@
 import { nodeId, type NodeId } from "../../platform/base/ids.js";
 import { counted } from "../../platform/base/counted.js";
 import { type ClusterClient, type PartitionState, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { describeSettings, TOPIC } from "../cluster/settings.js";
 import { accepted } from "../cluster/topics.js";
 import { cancelDiskMoves } from "../disks/move.js";
@@ -39,7 +40,7 @@ async function cancelMove(cluster: ClusterClient, name: string): Promise<Command
   const moving = (await cluster.moving()).filter(({ topic }) => topic === name);
   if (moving.length > 0) await cancelReassignment(cluster, moving);
   const replicas = await cancelDiskMoves(cluster, name);
-  if (moving.length + replicas.length === 0) throw new CliError(`topic ${name} is not moving`);
+  if (moving.length + replicas.length === 0) throw new UserError(`topic ${name} is not moving`);
   const back = (count: number, noun: string, where: string) =>
     count === 0 ? [] : `${counted(count, noun)} of ${name} ${count === 1 ? "is" : "are"} back on the former ${where}`;
   const cancelled = [back(moving.length, "partition", "brokers"), back(replicas.length, "replica", "disks")].flat();
@@ -63,7 +64,7 @@ async function move(
   await reassign(cluster, moves, options);
   const left = wait ? await notMoved(cluster, moves) : 0;
   if (left > 0)
-    throw new CliError(
+    throw new UserError(
       `${counted(left, "partition")} of ${name} ${left === 1 ? "is" : "are"} not on the new brokers: another command has cancelled the move or changed it`,
     );
   const count = moves[0]?.replicas.length ?? 0;
@@ -78,7 +79,7 @@ async function move(
   };
 }
 
-/** A move for each of the partitions, also for those that stay where they are. @throws CliError */
+/** A move for each of the partitions, also for those that stay where they are. @throws UserError */
 export async function plannedMoves(
   cluster: ClusterClient,
   name: string,
@@ -92,13 +93,13 @@ export async function plannedMoves(
   const up = brokers.filter(({ isUp }) => isUp).map(({ id }) => id);
   const absent = to.filter((id) => !up.includes(id));
   if (absent.length > 0)
-    throw new CliError(
+    throw new UserError(
       `broker ${absent.join(" and ")} is down or does not exist; the brokers that are up are ${up.join(", ")}`,
     );
   const all = partitions.filter(({ topic }) => topic === name);
   const missing = only?.find((partition) => partition >= all.length);
   if (missing !== undefined)
-    throw new CliError(`${name} has no partition ${missing}: it has ${all.length}, numbered from 0`);
+    throw new UserError(`${name} has no partition ${missing}: it has ${all.length}, numbered from 0`);
   const chosen = new Set(only);
   const now = all.filter(({ partition }) => only === null || chosen.has(partition));
   const targets = targetsOf(now.map(beforeOf), to, replicas);
@@ -109,7 +110,7 @@ export async function plannedMoves(
  * The replicas of each partition after the move. Brokers of `to` that have a replica keep it; the others are chosen so that all hold and lead about as many.
  *
  * @param now replicas by partition, the preferred leader first
- * @throws CliError
+ * @throws UserError
  */
 export function targetsOf(
   now: readonly (readonly number[])[],
@@ -124,9 +125,9 @@ export function targetsOf(
   const count = (counts: Map<number, number>, id: number) => counts.set(id, (counts.get(id) ?? 0) + 1);
   return now.map((before) => {
     const wanted = replicas ?? before.length;
-    if (wanted < 1) throw new CliError("a partition needs at least 1 replica");
+    if (wanted < 1) throw new UserError("a partition needs at least 1 replica");
     if (wanted > brokers.length)
-      throw new CliError(
+      throw new UserError(
         `${counted(wanted, "replica")} need as many brokers, and --to names only ${brokers.length}: name more, or use --replicas ${brokers.length}`,
       );
     const chosen = before.filter((id) => brokers.includes(id)).slice(0, wanted);

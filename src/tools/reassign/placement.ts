@@ -3,7 +3,7 @@
  * numbers of replicas, then their sizes; and no disk is filled beyond a limit.
  */
 import { groupBy } from "../../platform/base/group-by.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { counted } from "../../platform/base/counted.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
@@ -84,7 +84,7 @@ class Loads {
 /**
  * Moves all replicas of the brokers in `leaving` to `candidates`.
  *
- * @throws CliError with the numbers, where a partition has more replicas than brokers are left, or a disk would be too full
+ * @throws UserError with the numbers, where a partition has more replicas than brokers are left, or a disk would be too full
  */
 export function planDrain(
   held: readonly PlacedPartition[],
@@ -201,7 +201,7 @@ function refuseFactors(
     ids.length === 0
       ? "no broker would be left for them"
       : `${counted(ids.length, "broker")} would be left for them (${ids.join(", ")})`;
-  throw new CliError(
+  throw new UserError(
     `${someNames(topics)} ${topics.length === 1 ? "has" : "have"} ${counted(first?.replicas.length ?? 0, "replica")} of each partition, and ${left}: keep more brokers${ids.length === 0 ? "" : `, or reduce the replicas first ("kontiki topics move ${topics[0] ?? ""} --to ${ids.join(",")} --replicas ${ids.length}")`}`,
   );
 }
@@ -211,7 +211,7 @@ function tooFull(
   candidates: readonly CandidateBroker[],
   leaving: ReadonlySet<number>,
   stuck: PlacedPartition | null,
-): CliError {
+): UserError {
   const coming = concerned.reduce(
     (sum, { replicas, bytes }) => sum + bytes * replicas.filter((id) => leaving.has(id)).length,
     0,
@@ -225,7 +225,7 @@ function tooFull(
   );
   const where =
     stuck === null ? "" : `; no broker has room for ${stuck.topic}-${stuck.partition} (${sizeText(stuck.bytes)})`;
-  return new CliError(
+  return new UserError(
     `${sizeText(coming)} would have to move, and a disk would be more than ${MAX_DISK_USAGE * 100} % full${where}:\n${disks.join("\n")}\n  larger disks, more brokers or a shorter retention help`,
   );
 }

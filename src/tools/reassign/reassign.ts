@@ -34,7 +34,7 @@ export interface ReassignOptions {
   readonly warn?: (text: string) => void;
 }
 
-/** @throws CliError when a move is refused: those in progress are cancelled then, and no throttle stays */
+/** @throws UserError when a move is refused: those in progress are cancelled then, and no throttle stays */
 export async function reassign(
   cluster: ClusterClient,
   moves: readonly Move[],

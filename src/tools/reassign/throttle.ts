@@ -24,7 +24,7 @@ export interface SettingChange {
   readonly set: readonly (readonly [name: string, value: string | null])[];
 }
 
-/** @throws CliError when a change is refused, except for a topic that was deleted meanwhile */
+/** @throws UserError when a change is refused, except for a topic that was deleted meanwhile */
 export async function alterSettings(cluster: ClusterClient, changes: readonly SettingChange[]): Promise<void> {
   const resources = changes
     .filter(({ set }) => set.length > 0)

@@ -4,7 +4,8 @@ import { FetchRequest, FetchResponse } from "../../protocol/wire/messages/01-fet
 import { isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { eachRecord, type RecordView } from "../../protocol/records/record.js";
-import { CliError, Retriable, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { AbortedRecords, type AbortedTransaction } from "../../protocol/records/aborted.js";
 import { listOffsets } from "../../client/cluster/list-offsets.js";
 import { timeOf, timeText } from "../../platform/format/times.js";
@@ -127,7 +128,7 @@ class Reader {
     const { partition } = this.options;
     this.#wanted = leaders.partitions.filter(({ index }) => partition === undefined || index === partition);
     if (this.#wanted.length === 0)
-      throw new CliError(
+      throw new UserError(
         `${leaders.topic} has no partition ${partition}: it has ${leaders.partitions.length}, numbered from 0`,
       );
     const without = this.#wanted.filter((one) => one.id < 0);
@@ -143,13 +144,13 @@ class Reader {
     this.#checkFault();
   }
 
-  /** Notes an error that lasts. @throws CliError with --no-follow after a while */
+  /** Notes an error that lasts. @throws UserError with --no-follow after a while */
   #checkFault(): void {
     const nowMs = this.#nowMs();
     this.#faultSinceMs = this.#fault === "" ? Infinity : Math.min(this.#faultSinceMs, nowMs);
     const lastsMs = nowMs - this.#faultSinceMs;
     if (!this.options.follow && lastsMs >= GIVE_UP_MS)
-      throw new CliError(`could not read everything within ${GIVE_UP_MS / 1000} s: ${this.#fault}`);
+      throw new UserError(`could not read everything within ${GIVE_UP_MS / 1000} s: ${this.#fault}`);
     if (lastsMs < NOTE_MS || this.#fault === this.#notedFault || this.#leaderless !== "") return;
     this.#notedFault = this.#fault;
     this.output.note(`${this.#fault}: trying again`);
@@ -273,12 +274,12 @@ class Reader {
     const { spans, end } = splitBatches(bytes);
     const hidden = new AbortedRecords(aborted);
     if (end.reason === "bad-magic" || end.reason === "bad-length")
-      throw new CliError(`partition ${partition} has a batch of an unknown format after offset ${position.at}`);
+      throw new UserError(`partition ${partition} has a batch of an unknown format after offset ${position.at}`);
     for (const span of spans) {
       const batch = bytes.subarray(span.position, span.position + span.bytes);
       const header = readBatchHeader(batch);
       if (!isIntact(batch, 0, span.bytes))
-        throw new CliError(`partition ${partition}: the batch at offset ${header.baseOffset} is corrupt`);
+        throw new UserError(`partition ${partition}: the batch at offset ${header.baseOffset} is corrupt`);
       if (header.control) for (const marker of eachRecord(batch)) hidden.onMarker(header, marker);
       else if (!hidden.hides(header)) {
         for (const record of eachRecord(batch)) {

@@ -5,7 +5,8 @@ import { partitionOfKey } from "../../protocol/wire/hashes.js";
 import { ProduceRequest, ProduceResponse } from "../../protocol/wire/messages/00-produce.js";
 import { InitProducerIdRequest, InitProducerIdResponse } from "../../protocol/wire/messages/22-init-producer-id.js";
 import { counted } from "../../platform/base/counted.js";
-import { CliError, Retriable, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryWhileMoving } from "../../client/cluster/retry.js";
 import { Lane, type Line, type Refused } from "./produce-lane.js";
 import { violationOf, topicLimits, type TopicLimits } from "./produce-rules.js";
@@ -78,17 +79,17 @@ export async function produce(
         const faults = read.map(({ record }) => violationOf(record, rules));
         const wrong = faults.findIndex((fault) => fault !== null);
         await producer.send(wrong < 0 ? read : read.slice(0, wrong));
-        if (wrong >= 0) throw new CliError(`${noun} ${tally.through + 1} ${faults[wrong]}`);
+        if (wrong >= 0) throw new UserError(`${noun} ${tally.through + 1} ${faults[wrong]}`);
         isKeyed ||= read.some(({ record }) => record.key !== null);
         bytes += lines.reduce((sum, line) => sum + line.length, 0);
         options.onProgress?.(tally.through, bytes);
       }
     } catch (error) {
       if (error instanceof LineTooLong)
-        throw new CliError(
+        throw new UserError(
           `line ${tally.through + 1} is too large: ${topic} accepts at most ${rules.lineMaxBytes} bytes (max.message.bytes, segment.bytes)\n  ${tally.text()}`,
         );
-      throw error instanceof CliError ? new CliError(`${error.message}\n  ${tally.text()}`) : error;
+      throw error instanceof UserError ? new UserError(`${error.message}\n  ${tally.text()}`) : error;
     }
     if (!isKeyed && tally.through > 0)
       note(`no line contains the key separator ${JSON.stringify(options.keySeparator)}: the records have no keys`);
@@ -153,7 +154,7 @@ async function* untilStopped(
 
 type ProducerId = Lane["producer"];
 
-/** @throws Retriable for a moment after the cluster has started, CliError */
+/** @throws Retriable for a moment after the cluster has started, UserError */
 async function producerOf(client: KafkaClient, topic: string): Promise<ProducerId> {
   const answer = await client.ask(InitProducerIdRequest, InitProducerIdResponse, {
     transactionalId: null,
@@ -194,7 +195,7 @@ class Producer {
     this.#stopping = new Stopping(context.stop?.then(() => leaders.first.reach.clock.sleep(STOP_MS)));
   }
 
-  /** @throws CliError for lines that are refused, once all others are acknowledged; after a timeout; or when stopped */
+  /** @throws UserError for lines that are refused, once all others are acknowledged; after a timeout; or when stopped */
   async send(lines: readonly Line[]): Promise<void> {
     const { clock } = this.leaders.first.reach;
     const untilMs = clock.nowMs() + GIVE_UP_MS;
@@ -207,7 +208,7 @@ class Producer {
         if (this.#fault === "") continue;
         this.#noteFault(untilMs - clock.nowMs());
         if (clock.nowMs() >= untilMs)
-          throw new CliError(`not acknowledged within ${GIVE_UP_MS / 1000} s: ${this.#fault}`);
+          throw new UserError(`not acknowledged within ${GIVE_UP_MS / 1000} s: ${this.#fault}`);
         await clock.sleep(PAUSE_MS);
         await this.#stopping.during(() => this.leaders.refresh().catch((error: unknown) => this.#retryAfter(error)));
       }
@@ -218,7 +219,7 @@ class Producer {
     const reasons = [...groupBy(refused, (one) => one.reason)].map(
       ([reason, ones]) => `${this.context.tally.names(spansOf(ones.map((one) => one.line)))}: ${reason}`,
     );
-    throw new CliError(reasons.join("\n  "));
+    throw new UserError(reasons.join("\n  "));
   }
 
   /** Notes an error that lasts, since the user may be waiting. */
@@ -273,7 +274,7 @@ class Producer {
       ],
     });
     const results = new Map((answer.responses[0]?.partitionResponses ?? []).map((one) => [one.index, one]));
-    const faults: CliError[] = [];
+    const faults: UserError[] = [];
     const refused = lanes.flatMap((lane) => {
       const one = results.get(lane.partition) ?? { errorCode: -1, errorMessage: null, recordErrors: [] };
       const error = errorName(one.errorCode);

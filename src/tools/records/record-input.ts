@@ -10,7 +10,7 @@
  */
 import { TextDecoder } from "node:util";
 import { isError } from "../../platform/base/realm.js";
-import { CliError } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 
 const TAB = 9;
 const LF = 10;
@@ -46,7 +46,7 @@ function hasNulsAt(line: Uint8Array, place: 0 | 1): boolean {
 /**
  * The input without its byte-order mark, in an encoding where LF is one byte, with LF at the ends of its lines.
  *
- * @throws CliError for invalid text, or where the input cannot be read
+ * @throws UserError for invalid text, or where the input cannot be read
  */
 export async function* asUtf8Lines(
   input: AsyncIterable<Uint8Array>,
@@ -94,7 +94,7 @@ function decoderOf(encoding: "utf-16le" | "utf-16be"): (chunk: Uint8Array | null
     try {
       return Buffer.from(chunk === null ? decoder.decode() : decoder.decode(chunk, { stream: true }));
     } catch {
-      throw new CliError("the input begins as UTF-16 but is not valid UTF-16: save it as UTF-8");
+      throw new UserError("the input begins as UTF-16 but is not valid UTF-16: save it as UTF-8");
     }
   };
 }
@@ -104,7 +104,7 @@ async function* readable(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8
     yield* input;
   } catch (error) {
     if (!isError(error) || !("code" in error)) throw error;
-    throw new CliError(`the input cannot be read: ${error.message}`);
+    throw new UserError(`the input cannot be read: ${error.message}`);
   }
 }
 
@@ -129,7 +129,7 @@ export function isLegacyEncoding(line: Uint8Array): boolean {
 const ALONE_BYTES = 64 * 1024;
 
 /** Thrown before the whole line is in memory. */
-export class LineTooLong extends CliError {}
+export class LineTooLong extends UserError {}
 
 /**
  * Yields all complete lines of a chunk at a time, without their line ends. The last line needs none.

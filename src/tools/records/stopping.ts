@@ -1,5 +1,5 @@
 /** Ends a wait when the user stops the command. */
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 
 export class Stopping {
   #isStopped = false;
@@ -16,11 +16,11 @@ export class Stopping {
   /**
    * One wait at a time. Promise.race() would leak memory, since `stop` outlives each wait.
    *
-   * @throws CliError once it is stopped; the work continues, and its outcome is ignored
+   * @throws UserError once it is stopped; the work continues, and its outcome is ignored
    */
   during<T>(work: () => Promise<T>, why = "stopped"): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.#wake = () => reject(new CliError(why));
+      this.#wake = () => reject(new UserError(why));
       if (this.#isStopped) this.#wake();
       else work().then(resolve, reject);
     });

@@ -3,7 +3,7 @@ import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { disksOf } from "../disks/disks.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import { quoted } from "../../platform/format/shell.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
@@ -13,7 +13,7 @@ export type WantedFolders = ReadonlyMap<number, readonly string[]>;
 
 const COMMANDS_SHOWN = 10;
 
-/** A broker that does not answer, and a folder that has failed, are not checked: the change may be their repair. @throws CliError */
+/** A broker that does not answer, and a folder that has failed, are not checked: the change may be their repair. @throws UserError */
 export async function checkDroppedFolders(cluster: ClusterClient, wanted: WantedFolders): Promise<void> {
   await cluster.leaders([]); // learns the brokers' addresses
   const dropped = await gather(wanted, async ([broker, folders]) => {
@@ -37,7 +37,7 @@ export async function checkDroppedFolders(cluster: ClusterClient, wanted: Wanted
     ({ topic, kept, broker, numbers }) =>
       `kontiki topics move ${quoted(topic)} --disk ${quoted(kept)} --broker ${broker} --partition ${numbers.join(",")}`,
   );
-  throw new CliError(
+  throw new UserError(
     [
       `this change takes ${folders} out of log.dirs, and ${counted(count, "partition")} would begin empty, with no replica elsewhere`,
       "no node was restarted; move them, and make the change again:",

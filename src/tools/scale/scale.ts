@@ -8,8 +8,8 @@ import { type ListedBroker, listBrokers, unregisterBroker } from "../cluster/bro
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { counted } from "../../platform/base/counted.js";
 import { drainBrokers, uncordon } from "../reassign/drain.js";
-import { answered } from "../../client/cluster/faults.js";
-import { type Address, CliError, type KafkaClient, type Reach, Retriable } from "../../client/cluster/kafka-client.js";
+import type { Address, KafkaClient, Reach } from "../../client/cluster/kafka-client.js";
+import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
 import { isQuorumDown, lastingPresence } from "./presence.js";
 import { askQuorum } from "../../client/cluster/quorum.js";
 import { setVoters } from "../voters/set-voters.js";
@@ -104,7 +104,7 @@ async function before(cluster: ClusterClient, options: ScaleOptions, deadline: D
   const left = voters.filter((id) => options.voters.includes(id));
   const removed = voters.filter((id) => !left.includes(id));
   if (left.length === 0)
-    throw new CliError(
+    throw new UserError(
       `none of the voters ${voters.join(", ")} would remain: keep at least one, and replace the others first`,
     );
   if (removed.length > 0)
@@ -187,7 +187,7 @@ async function brokersNow(client: KafkaClient): Promise<readonly ListedBroker[]>
 
 async function votersNow(client: KafkaClient): Promise<readonly number[]> {
   const answer = await askQuorum(client);
-  if (answer.kind === "undescribed") throw new CliError(answer.why);
+  if (answer.kind === "undescribed") throw new UserError(answer.why);
   if (answer.kind === "leaderless") throw new Retriable(answer.why);
   return answer.quorum.currentVoters.map((one) => one.replicaId);
 }
@@ -217,12 +217,12 @@ async function awaitHealth(cluster: ClusterClient, options: ScaleOptions, deadli
   });
   const state = await answered(found, DeadlineExceeded);
   if (state !== null) return state;
-  throw new CliError(
+  throw new UserError(
     `the cluster is not healthy enough for this change: ${problems.join("; ")}\n  nothing was changed; repair it first ("kontiki status" shows more), or continue anyway with --force (with Helm --no-hooks, but never when nodes are removed)`,
   );
 }
 
-class DeadlineExceeded extends CliError {}
+class DeadlineExceeded extends UserError {}
 
 type Attempt<T> = { readonly done: T } | { readonly waits: string };
 

@@ -4,7 +4,8 @@ import { errorName } from "../../protocol/wire/errors.js";
 import { TraceSlowRequest, TraceSlowResponse } from "../../protocol/wire/internal/trace-slow.js";
 import { allowedBy } from "../../client/cluster/missing-right.js";
 import { SEE_CHECK } from "../../client/cluster/advertised.js";
-import { CliError, type KafkaClient, withConnections } from "../../client/cluster/kafka-client.js";
+import { type KafkaClient, withConnections } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { CommandResult } from "../common/result.js";
 import { noteDuring, type ProgressLine } from "../../cli/output/live-line.js";
@@ -20,7 +21,7 @@ type Progress = Pick<ProgressLine, "everyMs" | "note">;
 /** How long the responses may take once the time is over. */
 const ANSWER_MS = 30_000;
 
-/** @throws CliError when a broker refuses, or none supports it */
+/** @throws UserError when a broker refuses, or none supports it */
 export async function traceSlow(
   first: KafkaClient,
   options: TraceOptions,
@@ -37,7 +38,7 @@ export async function traceSlow(
       else without.push({ node, reason: "runs an older build or Apache Kafka, and neither can trace" });
     }
     if (able.size === 0)
-      throw new CliError(
+      throw new UserError(
         `no broker can trace: ${without.map(({ node, reason }) => `node ${node} ${reason}`).join(", ")}`,
       );
     const { clock } = first.reach;
@@ -65,5 +66,5 @@ async function ask(node: number, client: KafkaClient, options: TraceOptions): Pr
   if (answer === null || answer.errorCode === 0) return answer;
   const error = errorName(answer.errorCode);
   const advice = error === "CLUSTER_AUTHORIZATION_FAILED" ? allowedBy("--cluster --operation alter") : "";
-  throw new CliError(`node ${node} does not trace: ${answer.errorMessage ?? error}${advice}`);
+  throw new UserError(`node ${node} does not trace: ${answer.errorMessage ?? error}${advice}`);
 }

@@ -7,7 +7,8 @@ import { InitProducerIdRequest, InitProducerIdResponse } from "../../protocol/wi
 import { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from "../../protocol/wire/messages/27-write-txn-markers.js";
 import { counted } from "../../platform/base/counted.js";
 import { CHECK_ADVICE } from "../../client/cluster/advertised.js";
-import { CliError, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { errorOf } from "../../client/cluster/missing-right.js";
 import { withAllBrokers } from "../../client/cluster/retry.js";
 import { PAUSE_MS } from "../../client/cluster/topic-leaders.js";
@@ -26,16 +27,16 @@ export async function abortById(client: KafkaClient, transactionalId: string, as
   const found = await withAllBrokers(client, (connections) => findTransaction(connections, transactionalId));
   const { state, partitions, startedMs, timeoutMs } = found;
   if (state === "PrepareCommit")
-    throw new CliError(
+    throw new UserError(
       `${transactionalId} is being committed, which cannot be undone: markers are missing in ${partitions.map(partitionKey).join(", ")}; "kontiki status" shows partitions without a leader`,
     );
   if (state !== "Ongoing" && state !== "PrepareAbort")
-    throw new CliError(`${transactionalId} has no open transaction: its state is ${state}`);
+    throw new UserError(`${transactionalId} has no open transaction: its state is ${state}`);
   const openFor = startedMs === null ? "" : `, open for ${durationText(client.reach.clock.wallMs() - startedMs)}`;
   const isConfirmed = await ask(
     `The transaction of ${transactionalId}${openFor}, has written to ${counted(partitions.length, "partition")}: ${partitions.map(partitionKey).join(", ")}. read_committed consumers will never see its records. If its producer still runs, it is fenced and has to be restarted.`,
   );
-  if (!isConfirmed) throw new CliError(NOTHING);
+  if (!isConfirmed) throw new UserError(NOTHING);
   await fence(client, transactionalId, found.coordinator, timeoutMs);
   return {
     text: `aborted the transaction of ${transactionalId} in ${counted(partitions.length, "partition")}`,
@@ -57,7 +58,7 @@ async function fence(client: KafkaClient, transactionalId: string, coordinator: 
     if (errorName(answer.errorCode) !== "CONCURRENT_TRANSACTIONS")
       throw errorOf(`cannot abort ${transactionalId}`, answer);
   }
-  throw new CliError(
+  throw new UserError(
     `${transactionalId} is being aborted, and markers are still missing; "kontiki transactions describe ${transactionalId}" shows where`,
   );
 }
@@ -72,18 +73,18 @@ export async function abortHanging(
   const found = await withAllBrokers(client, async (connections) => {
     const partitions = (await partitionsOf(client, place.topic)).filter((one) => one.partition === place.partition);
     if (partitions.length === 0)
-      throw new CliError(`there is no partition ${partitionKey(place)}, or it has no leader; see "kontiki status"`);
+      throw new UserError(`there is no partition ${partitionKey(place)}, or it has no leader; see "kontiki status"`);
     const open = await openTransactions(connections.clients, partitions);
     const one = open.find((other) => other.startOffset === startOffset);
     if (one === undefined) {
       const starts = open.map((other) => other.startOffset).join(", ");
-      throw new CliError(
+      throw new UserError(
         `no transaction is open in ${where}; ${starts === "" ? "none is open in that partition" : `those that are begin at ${starts}`}`,
       );
     }
     const hanging = await hangingTransactions(client, connections, partitions);
     if (!hanging.some((other) => other.startOffset === startOffset))
-      throw new CliError(
+      throw new UserError(
         `the transaction in ${where} does not hang: its coordinator will end it. "kontiki transactions list --producer-id ${one.producerId}" shows its transactional id, by which it can be aborted`,
       );
     return one;
@@ -91,7 +92,7 @@ export async function abortHanging(
   const isConfirmed = await ask(
     `The transaction in ${where}, of producer ${found.producerId}, is unknown to every coordinator. read_committed consumers will never see its records in this partition, even if it was committed in others.`,
   );
-  if (!isConfirmed) throw new CliError(NOTHING);
+  if (!isConfirmed) throw new UserError(NOTHING);
   await withAllBrokers(client, async ({ clients }) => {
     const { producerId, producerEpoch, coordinatorEpoch, leader } = found;
     const answer = await clients.get(leader)?.ask(WriteTxnMarkersRequest, WriteTxnMarkersResponse, {

@@ -11,9 +11,9 @@ import {
 } from "../../protocol/wire/messages/66-list-transactions.js";
 import { errorOf } from "../../client/cluster/missing-right.js";
 import { silenceText } from "../../client/cluster/advertised.js";
-import { CliError, type ClusterConnections, type KafkaClient, Retriable } from "../../client/cluster/kafka-client.js";
+import type { ClusterConnections, KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError, Retriable, UsageError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
-import { UsageError } from "../../client/cluster/errors.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 
 export interface Listed {
@@ -50,7 +50,7 @@ const BY_PATTERN = 2;
 const OPEN: ReadonlySet<string> = new Set(["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"]);
 export const isOpen = ({ state }: Pick<Listed, "state">): boolean => OPEN.has(state);
 
-/** @throws CliError; Retriable where a broker does not answer, since it may coordinate some */
+/** @throws UserError; Retriable where a broker does not answer, since it may coordinate some */
 export async function listTransactions(
   connections: ClusterConnections,
   filters: Filters = {},
@@ -63,7 +63,7 @@ export async function listTransactions(
   return [...found].sort(byId);
 }
 
-/** Those that one broker coordinates. @throws CliError */
+/** Those that one broker coordinates. @throws UserError */
 export async function transactionsAt(
   client: KafkaClient,
   coordinator: number,
@@ -72,7 +72,7 @@ export async function transactionsAt(
   if (!client.speaks(ListTransactionsRequest)) throw tooOld(coordinator);
   const answer = await client.ask(ListTransactionsRequest, ListTransactionsResponse, (version) => {
     if ((openFor !== undefined && version < BY_TIME) || (pattern !== undefined && version < BY_PATTERN))
-      throw new CliError(`the version that broker ${coordinator} runs cannot filter like this; upgrade first`);
+      throw new UserError(`the version that broker ${coordinator} runs cannot filter like this; upgrade first`);
     return {
       stateFilters: state,
       producerIdFilters: producerId?.map(BigInt),
@@ -95,8 +95,8 @@ export async function transactionsAt(
 const STATES = "Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit and CompleteAbort";
 const byId = (a: Listed, b: Listed): number => (a.transactionalId < b.transactionalId ? -1 : 1);
 
-function tooOld(broker: number): CliError {
-  return new CliError(`the version that broker ${broker} runs has no transactions; upgrade first`);
+function tooOld(broker: number): UserError {
+  return new UserError(`the version that broker ${broker} runs has no transactions; upgrade first`);
 }
 
 /** Ids that expired meanwhile are left out. */
@@ -120,7 +120,7 @@ export async function describeTransactions(
 /**
  * Asks every broker: FindCoordinator would name the right one, but create __transaction_state where it does not exist.
  *
- * @throws CliError where no coordinator knows the id
+ * @throws UserError where no coordinator knows the id
  */
 export async function findTransaction(connections: ClusterConnections, transactionalId: string): Promise<Described> {
   const answers = await gather(connections.clients, async ([broker, client]) => {
@@ -134,7 +134,7 @@ export async function findTransaction(connections: ClusterConnections, transacti
       `no broker coordinates ${transactionalId}: ${silenceText(connections, "and may coordinate it") ?? "there is no such id, or its coordinator is moving"}`,
     );
   if (found.error === "TRANSACTIONAL_ID_NOT_FOUND")
-    throw new CliError(
+    throw new UserError(
       `there is no transactional id ${transactionalId}; "kontiki transactions list" shows all of them`,
     );
   if (found.error !== "NONE") throw errorOf(`transactional id ${transactionalId}`, found.answer);

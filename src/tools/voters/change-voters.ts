@@ -1,11 +1,13 @@
 /** `kontiki voters add|remove`: changes the voters of the metadata quorum (KIP-853). */
-import { type Uuid, uuid } from "../../platform/base/ids.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { AddRaftVoterRequest, AddRaftVoterResponse } from "../../protocol/wire/messages/80-add-raft-voter.js";
 import { RemoveRaftVoterRequest, RemoveRaftVoterResponse } from "../../protocol/wire/messages/81-remove-raft-voter.js";
 import { counted } from "../../platform/base/counted.js";
-import { type Address, CliError, type KafkaClient, NO_UUID } from "../../client/cluster/kafka-client.js";
-import { type Refusal, refusalOf } from "../../client/cluster/missing-right.js";
+import type { Address, KafkaClient } from "../../client/cluster/kafka-client.js";
+import { NO_UUID, type Uuid, uuid } from "../../platform/base/ids.js";
+import { UserError } from "../../client/cluster/errors.js";
+import { refusalOf } from "../../client/cluster/missing-right.js";
+import type { Refusal } from "../../client/cluster/refusals.js";
 import { askQuorum, type QuorumAnswer } from "../../client/cluster/quorum.js";
 import type { CommandResult } from "../common/result.js";
 
@@ -23,13 +25,13 @@ export async function addVoter(
   const { currentVoters: voters, observers } = described.quorum;
   const found = [...voters, ...observers].find((one) => one.replicaId === id);
   if (found === undefined && known === null) {
-    throw new CliError(
+    throw new UserError(
       `node ${id} does not follow the quorum yet. Start it, with all nodes in its controller.quorum.voters. If the others were started without it, give --at host:port, where its controller listens, and --directory, the directory.id in its quorum/meta.properties`,
     );
   }
   const silentMs = found === undefined ? 0 : client.reach.clock.wallMs() - Number(found.lastFetchTimestamp);
   if (known === null && silentMs > SILENT_MS)
-    throw new CliError(`node ${id} does not answer the other nodes: start it, then try again`);
+    throw new UserError(`node ${id} does not answer the other nodes: start it, then try again`);
   const directory = known === null ? (found?.replicaDirectoryId ?? NO_UUID) : uuid(known.directory);
   const listeners = known === null ? listenersOf(described, id) : [{ name: "CONTROLLER", ...known.at }];
   const answer = await requestVoter(client, { id, directory, listeners, timeoutMs: CATCH_UP_MS });
@@ -42,10 +44,12 @@ export async function removeVoter(client: KafkaClient, id: number): Promise<Comm
   const { currentVoters: voters, observers } = (await describeQuorum(client)).quorum;
   const found = [...voters, ...observers].find((one) => one.replicaId === id);
   if (found === undefined)
-    throw new CliError(`node ${id} is not a voter; the voters are ${voters.map((one) => one.replicaId).join(", ")}`);
+    throw new UserError(`node ${id} is not a voter; the voters are ${voters.map((one) => one.replicaId).join(", ")}`);
   const answer = await requestRemoval(client, id, found.replicaDirectoryId);
   if (errorName(answer.errorCode) === "VOTER_NOT_FOUND")
-    throw new CliError(`node ${id} is not a voter but still follows the quorum: stop it, and remove it a moment later`);
+    throw new UserError(
+      `node ${id} is not a voter but still follows the quorum: stop it, and remove it a moment later`,
+    );
   if (answer.errorCode !== 0) throw refused(`cannot remove voter ${id}`, answer);
   return shown(id, "is no longer a voter", voters.filter((one) => one.replicaId !== id).length);
 }
@@ -88,13 +92,13 @@ function shown(id: number, what: string, voters: number): CommandResult {
 
 async function describeQuorum(client: KafkaClient): Promise<Led> {
   const answer = await askQuorum(client);
-  if (answer.kind !== "led") throw new CliError(answer.why);
+  if (answer.kind !== "led") throw new UserError(answer.why);
   return answer;
 }
 
-function refused(what: string, refusal: Refusal): CliError {
+function refused(what: string, refusal: Refusal): UserError {
   if (errorName(refusal.errorCode) === "REQUEST_TIMED_OUT")
-    return new CliError(
+    return new UserError(
       `the outcome is unknown, "kontiki voters" shows it: ${refusal.errorMessage ?? "no answer in time"}`,
     );
   return refusalOf(what, refusal);

@@ -1,6 +1,7 @@
 /** `kontiki voters list`: voters and learners, the state of each, and what to do about it. */
 import { table } from "../../platform/base/table.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { waitForElection } from "../../client/cluster/quorum.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
 import { activityText, describeMembers, summarize, tolerableFailures } from "./members.js";
@@ -8,7 +9,7 @@ import { activityText, describeMembers, summarize, tolerableFailures } from "./m
 /** The exit code is 2 where the quorum has no leader or a voter is not in step, as for `kontiki status`. */
 export async function listVoters(client: KafkaClient, note: (text: string) => void): Promise<CommandResult> {
   const answer = await waitForElection(client, note);
-  if (answer.kind === "undescribed") throw new CliError(answer.why);
+  if (answer.kind === "undescribed") throw new UserError(answer.why);
   if (answer.kind === "leaderless") {
     const last = 'if a majority of the voters is lost for good, "kontiki quorum recover --help" is the last resort';
     const data = { leader: null, members: [], goingOn: [answer.why] };

@@ -2,7 +2,7 @@
 import { openQuorumData, type QuorumRecovery, type Where } from "../../node/quorum-recovery.js";
 import type { World } from "../../platform/world/world.js";
 import { thousands } from "../../platform/base/counted.js";
-import { CliError } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { typedYes, type Ask } from "../../cli/output/confirm.js";
 import type { CommandResult } from "../common/result.js";
 import { inWorld } from "../../cli/run-command.js";
@@ -17,7 +17,7 @@ export function recoverFromTerminal(options: RecoverOptions): Promise<CommandRes
   return inWorld((world) => recover(world, options, typedYes), { root: "/", syncClass: "raft" });
 }
 
-/** @throws CliError */
+/** @throws UserError */
 export async function recover(world: World, options: RecoverOptions, ask: Ask): Promise<CommandResult> {
   const { survivor, goOnAlone } = await openQuorumData(world, options);
   const { nodeId, clusterId } = survivor.identity;
@@ -33,7 +33,7 @@ export async function recover(world: World, options: RecoverOptions, ask: Ask): 
   };
   if (options.dryRun) return { text: `${diskText(survivor)}\n\nnothing was changed`, data };
   if (!options.yes && !(await ask(`${diskText(survivor)}\n\n${warning(survivor)}`)))
-    throw new CliError("nothing was changed");
+    throw new UserError("nothing was changed");
   const copy = await goOnAlone();
   const next = [
     `node ${nodeId} is now the only voter. A copy of its former log is in ${copy}`,

@@ -5,7 +5,8 @@
 import { uuid } from "../../platform/base/ids.js";
 import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { CliError, type KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
 import { askQuorum, type QuorumAnswer } from "../../client/cluster/quorum.js";
 import type { CommandResult } from "../common/result.js";
@@ -91,7 +92,7 @@ const PASSING: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "NOT_CONTROLLER",
 ]);
 
-/** @throws CliError when the time is over; changes so far stay, and the next run continues from there */
+/** @throws UserError when the time is over; changes so far stay, and the next run continues from there */
 export async function setVoters(
   client: KafkaClient,
   ids: readonly number[],
@@ -110,7 +111,7 @@ async function changeVoters(
   const begunMs = clock.nowMs();
   const untilMs = begunMs + waitMs;
   const wanted = [...new Set(ids)].sort((a, b) => a - b);
-  if (wanted.length === 0) throw new CliError("a quorum needs at least one voter");
+  if (wanted.length === 0) throw new UserError("a quorum needs at least one voter");
   const forgotten = new Set<string>();
   let shownStep = "";
   const show = (text: string) => {
@@ -119,7 +120,7 @@ async function changeVoters(
   };
   for (;;) {
     const answer = await cluster.run(askQuorum, untilMs - clock.nowMs());
-    if (answer.kind === "undescribed") throw new CliError(answer.why);
+    if (answer.kind === "undescribed") throw new UserError(answer.why);
     const members = answer.kind === "led" ? describeMembers(answer.quorum).members : [];
     const step: VoterStep =
       answer.kind === "led" ? nextVoterStep(members, wanted, forgotten) : { do: "wait", why: answer.why };
@@ -133,7 +134,7 @@ async function changeVoters(
     }
     if (clock.nowMs() >= untilMs) {
       const votes = members.filter((one) => one.role !== "learner").map((one) => one.id);
-      throw new CliError(
+      throw new UserError(
         `${step.do === "wait" ? `still waiting for ${step.why}${adviceFor(members, wanted)}` : "there was not enough time"}. ${votes.length > 0 ? `The voters are now ${votes.join(", ")}. ` : ""}Run the same command again to continue`,
       );
     }

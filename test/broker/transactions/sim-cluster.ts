@@ -1,5 +1,6 @@
 /** Three nodes in simulated time, a producer that says one thing at a time, and what readers of committed data see in the end. */
-import { type KafkaClient, Retriable } from "../../../src/client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { Retriable } from "../../../src/client/cluster/errors.js";
 import { errorName, type ErrorName } from "../../../src/protocol/wire/errors.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages/01-fetch.js";

@@ -6,9 +6,8 @@ import { join } from "node:path";
 import { brotliDecompressSync, gunzipSync } from "node:zlib";
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { type Cluster, startCluster } from "../../../src/node/cluster.js";
-import { Retriable } from "../../../src/client/cluster/faults.js";
+import { UserError, Retriable } from "../../../src/client/cluster/errors.js";
 import { KafkaClient, withConnections } from "../../../src/client/cluster/kafka-client.js";
-import { CliError } from "../../../src/client/cluster/errors.js";
 import { CALLS_MAX } from "../../../src/console/server/api.js";
 import { type Call, NotFound, type Routes } from "../../../src/console/server/route.js";
 import { BODY_MAX_BYTES, WAITING_MAX } from "../../../src/platform/host/http/web-server.js";
@@ -24,9 +23,9 @@ let held: (Call & { readonly release: () => void })[] = [];
 const portOf = (client: KafkaClient) => client.broker.connection.connection.local.port;
 const ERRORS = {
   missing: new NotFound("no such group"),
-  denied: new CliError("orders: TOPIC_AUTHORIZATION_FAILED"),
+  denied: new UserError("orders: TOPIC_AUTHORIZATION_FAILED"),
   later: new Retriable("no leader"),
-  wrong: new CliError("it exists already"),
+  wrong: new UserError("it exists already"),
   bug: new Error("a secret"),
 };
 

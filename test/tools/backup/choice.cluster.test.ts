@@ -5,7 +5,7 @@ import { encodeManifest, type Header, manifestKey } from "../../../src/tools/bac
 import { prune } from "../../../src/tools/backup/prune.js";
 import { chooseFrom } from "../../../src/tools/backup/restore/choose.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
-import { CliError } from "../../../src/client/cluster/errors.js";
+import { UserError } from "../../../src/client/cluster/errors.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { clientWorld } from "../../broker/server/client.js";
 import { client, cluster, connected, producerOf, valuesOf } from "../../testing/kit/stage.js";
@@ -114,7 +114,7 @@ test("a backup that is named is restored although another manifest cannot be rea
   const failing = altered(store, {
     stream(key) {
       streamed.push(key);
-      if (key === manifestKey(old.id)) throw new CliError("access denied");
+      if (key === manifestKey(old.id)) throw new UserError("access denied");
       return store.stream(key);
     },
   });

@@ -1,7 +1,8 @@
 /** `kontiki copy` between two clusters, with real producers and consumers on both. */
 import { CompressionTypes } from "kafkajs";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { KafkaClient, Retriable } from "../../../src/client/cluster/kafka-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { Retriable } from "../../../src/client/cluster/errors.js";
 import { originOf, skip } from "../../../src/tools/copy/batches.js";
 import { appendCopied } from "../../../src/tools/copy/requests.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../../src/protocol/wire/messages/08-offset-commit.js";

@@ -1,7 +1,7 @@
 /** Three nodes in simulated time, with clients that write and read at a given pace, and somebody who asks why. */
 import { execFileSync } from "node:child_process";
 import { expect, onTestFinished, vi } from "vitest";
-import { answered } from "../../../src/client/cluster/faults.js";
+import { answered } from "../../../src/client/cluster/errors.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { listOffsets } from "../../../src/client/cluster/list-offsets.js";
 import { explainGroup, explainPartition } from "../../../src/tools/explain/explain.js";

@@ -1,7 +1,7 @@
 /** Decides which backup a restore uses. */
 import { counted } from "../../../platform/base/counted.js";
 import { didYouMean } from "../../../platform/base/similar-names.js";
-import { CliError } from "../../../client/cluster/errors.js";
+import { UserError } from "../../../client/cluster/errors.js";
 import { timeText } from "../../../platform/format/times.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { quoted } from "../../../platform/format/shell.js";
@@ -20,13 +20,13 @@ export interface Wanted extends WantedParts {
   readonly cluster?: string | undefined;
 }
 
-/** @throws CliError */
+/** @throws UserError */
 export async function chooseFrom(store: Store, wanted: Wanted): Promise<{ id: string; notes: readonly string[] }> {
   if (wanted.backup !== undefined) return { id: wanted.backup, notes: [] };
   const catalog = await requireCatalog(store);
   const { damaged, archived } = catalog;
   const choice = `choose one of ${commandFor(store, "list")} with --backup`;
-  if (damaged.length > 0) throw new CliError(`the manifest of ${someNames(damaged)} is damaged: ${choice}`);
+  if (damaged.length > 0) throw new UserError(`the manifest of ${someNames(damaged)} is damaged: ${choice}`);
   const { cluster } = wanted;
   const headers =
     cluster === undefined || catalog.headers.length === 0 ? catalog.headers : ofCluster(catalog.headers, cluster);
@@ -34,16 +34,16 @@ export async function chooseFrom(store: Store, wanted: Wanted): Promise<{ id: st
   const newest = wanted.untilMs === undefined ? (headers.at(-1)?.id ?? "") : "";
   const candidates = archived.filter((id) => id > newest);
   if (candidates.length > 0)
-    throw new CliError(`the manifest of ${someNames(candidates)} is archived: retrieve it, or ${choice}`);
+    throw new UserError(`the manifest of ${someNames(candidates)} is archived: retrieve it, or ${choice}`);
   const { chosen, notes } = chooseBackup(await withRecordBytes(store, headers), wanted);
   if (archived.length > 0) notes.push(`not considered, since the manifest is archived: ${someNames(archived)}`);
   return { id: chosen.id, notes };
 }
 
-/** @throws CliError if --backup and --cluster disagree */
+/** @throws UserError if --backup and --cluster disagree */
 export function requireCluster(chosen: Header, { cluster }: Wanted): void {
   if (cluster !== undefined && cluster !== clusterOf(chosen))
-    throw new CliError(
+    throw new UserError(
       `nothing was restored: backup ${chosen.id} is of cluster ${clusterOf(chosen)}, not of ${cluster}`,
     );
 }
@@ -53,7 +53,7 @@ export async function refusalsIn(store: Store, chosen: Header, wanted: Placed): 
   const refused = (chosen.refused ?? []).filter(({ part }) => isWanted(part, wanted));
   if (refused.length === 0) return [];
   const { headers } = await readCatalog(store).catch((error: unknown) => {
-    if (!(error instanceof CliError)) throw error;
+    if (!(error instanceof UserError)) throw error;
     return { headers: [] }; // the restore needs no other manifest
   });
   const earlier = headers.filter(
@@ -80,16 +80,16 @@ export function chooseBackup(headers: readonly Measured[], wanted: Wanted) {
   const withRecords = choices.filter(({ filled }) => filled !== undefined);
   if (withRecords.length > 1) {
     const lines = withRecords.map(({ chosen, filled = chosen }) => `  ${offerText(chosen, filled)}`);
-    throw new CliError(
+    throw new UserError(
       `nothing was restored: there are backups of ${withRecords.length} clusters, and the newest may be from after the loss; choose one:\n${lines.join("\n")}`,
     );
   }
   const choice = withRecords[0] ?? choices.at(-1);
   if (choice === undefined) {
     const absent = wanted.topics?.find((name) => !headers.some((one) => has(one, name)));
-    if (absent === undefined) throw new CliError("no one backup has all these topics: restore them one by one");
+    if (absent === undefined) throw new UserError("no one backup has all these topics: restore them one by one");
     const known = new Set(headers.flatMap((one) => one.topics.map(({ name }) => name)));
-    throw new CliError(`no backup has topic ${absent}${didYouMean(absent, [...known])}`);
+    throw new UserError(`no backup has topic ${absent}${didYouMean(absent, [...known])}`);
   }
   for (const { chosen, notes } of choices.filter((one) => one !== choice))
     choice.notes.push(

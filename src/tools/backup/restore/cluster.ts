@@ -7,9 +7,8 @@ import { addAcls } from "../../access/acls.js";
 import { errorOf } from "../../../client/cluster/missing-right.js";
 import { alterQuotas } from "../../access/quotas.js";
 import { observe } from "../../apply/observe.js";
-import { Retriable } from "../../../client/cluster/faults.js";
+import { UserError, Retriable } from "../../../client/cluster/errors.js";
 import type { Side } from "../../../client/cluster/side.js";
-import { CliError } from "../../../client/cluster/errors.js";
 import type { StoredCluster } from "../manifest.js";
 import type { ClusterPart } from "../parts.js";
 import { configure } from "./topics.js";
@@ -30,7 +29,7 @@ export async function planCluster(side: Side, stored: StoredCluster, parts: read
   const interest = { users: wants("users"), acls: wants("acls"), quotas: wants("quotas"), settings: wants("settings") };
   const state = await side.run((client) => observe(client, { configsOf: () => false, ...interest }));
   if (!state.hasAuthorizer)
-    throw new CliError(
+    throw new UserError(
       "the backup has ACLs, and this cluster has no authorizer: set authorizer.class.name on its nodes, or use --without acls",
     );
   const plan = <T>(

@@ -1,5 +1,5 @@
 /** Topics that were deleted before the chosen backup, and that an earlier one still has: a user who is refused may have come for these. */
-import { answered } from "../../../client/cluster/faults.js";
+import { answered } from "../../../client/cluster/errors.js";
 import { readCatalog } from "../catalog.js";
 import type { Header } from "../manifest.js";
 import type { Store } from "../store/store.js";

@@ -1,6 +1,6 @@
 /** With --until: what the last backup before that time has, and the one that is restored has lost since. */
 import { groupBy } from "../../../platform/base/group-by.js";
-import { CliError } from "../../../client/cluster/errors.js";
+import { UserError } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { readCatalog, readManifest } from "../catalog.js";
@@ -11,7 +11,7 @@ import { isThinned } from "./shortfall.js";
 
 /**
  * @param wanted.backup given by the user, who then gets it whatever it lacks
- * @returns notes. @throws CliError if a topic or partition may have nothing of that time
+ * @returns notes. @throws UserError if a topic or partition may have nothing of that time
  */
 export async function compareWithEarlier(
   store: Store,
@@ -34,7 +34,7 @@ export async function compareWithEarlier(
     const losses = lossesSince(earlier, some);
     const grave = losses.filter(({ isAll }) => isAll).map(({ text }) => text);
     if (grave.length > 0 && wanted.backup === undefined)
-      throw new CliError(
+      throw new UserError(
         `nothing was restored: the first backup after --until may have nothing of that time: ${someNames(grave, 3)}\n  --backup ${id} restores the last one before it, --backup ${header.id} this one all the same`,
       );
     const texts = losses.map(({ text }) => text);

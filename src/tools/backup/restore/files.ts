@@ -1,5 +1,5 @@
 /** Finds out whether the data files of a restore can be read, before anything has changed. */
-import { CliError } from "../../../client/cluster/errors.js";
+import { UserError } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { eachAtOnce, Pace } from "../at-once.js";
 import { unreadableFiles } from "../catalog.js";
@@ -15,10 +15,10 @@ const logsOf = (topics: readonly TopicPlan[]): readonly StoredLog[] =>
   );
 
 function refuse(faults: readonly string[]): void {
-  if (faults.length > 0) throw new CliError(`nothing was restored: ${someNames(faults, 3)}`);
+  if (faults.length > 0) throw new UserError(`nothing was restored: ${someNames(faults, 3)}`);
 }
 
-/** A listing shows neither the archive tiers of Intelligent-Tiering nor a missing right or key, so one byte of each partition's oldest file is read too. @throws CliError */
+/** A listing shows neither the archive tiers of Intelligent-Tiering nor a missing right or key, so one byte of each partition's oldest file is read too. @throws UserError */
 export async function checkFiles(store: Store, topics: readonly TopicPlan[]): Promise<void> {
   const logs = logsOf(topics);
   refuse(await unreadableFiles(store, logs));
@@ -31,7 +31,7 @@ export async function checkFiles(store: Store, topics: readonly TopicPlan[]): Pr
   });
 }
 
-/** Of all topics: a damaged file of any ends the restore, and would leave a replaced topic incomplete. @throws CliError */
+/** Of all topics: a damaged file of any ends the restore, and would leave a replaced topic incomplete. @throws UserError */
 export async function verifyFiles(store: Store, topics: readonly TopicPlan[], { clock, line }: Pace): Promise<void> {
   refuse([...(await damageIn(store, logsOf(topics), new Pace(clock, line))).faults.values()]);
 }

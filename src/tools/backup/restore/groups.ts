@@ -8,7 +8,7 @@ import { eachRecord, type RecordView } from "../../../protocol/records/record.js
 import { awaitCoordinator } from "../../copy/await-coordinator.js";
 import { type Committed, isOtherType, offsetsOf } from "../../copy/groups.js";
 import type { Side } from "../../../client/cluster/side.js";
-import { CliError } from "../../../client/cluster/errors.js";
+import { UserError } from "../../../client/cluster/errors.js";
 import { withCoordinator } from "../../groups/coordinator.js";
 import { membershipOf } from "../../groups/members.js";
 import { addSettings } from "../../groups/settings.js";
@@ -56,7 +56,7 @@ export async function groupsAt(store: Store, manifest: Manifest, untilMs: number
   return { groups: [...others, ...shared], isExact };
 }
 
-/** @throws CliError if there are groups, and the cluster cannot create the topic for their offsets */
+/** @throws UserError if there are groups, and the cluster cannot create the topic for their offsets */
 export async function requireCoordinator(
   side: Side,
   [first]: readonly StoredGroup[],
@@ -69,17 +69,17 @@ export async function requireCoordinator(
     without: [...(options.without ?? []), "groups"],
   });
   const cause = await awaitCoordinator(side, first.group, { warn, wayOut: `${command} leaves their offsets out` });
-  if (cause !== null) throw new CliError(`nothing was restored: ${cause}`);
+  if (cause !== null) throw new UserError(`nothing was restored: ${cause}`);
 }
 
-/** Those that have members in the target. @throws CliError for one that has another type there */
+/** Those that have members in the target. @throws UserError for one that has another type there */
 export async function activeGroups(side: Side, groups: readonly StoredGroup[]): Promise<readonly string[]> {
   const active: string[] = [];
   await eachAtOnce(groups, async (stored) => {
     const { group } = stored;
     const there = await side.run((client) => withCoordinator(client, group, (at) => membershipOf(at, group)));
     if (isOtherType(stored, there))
-      throw new CliError(
+      throw new UserError(
         `nothing was restored: group ${group} is a share group in only one of backup and cluster; delete it, or use --without groups`,
       );
     if (there.members.length > 0) active.push(group);

@@ -4,7 +4,7 @@ import { allowedBy, errorOf } from "../../../client/cluster/missing-right.js";
 import { isAuthorized } from "../../../client/cluster/authorized-operations.js";
 import { withClusterClient } from "../../../client/cluster/cluster-client.js";
 import type { Side } from "../../../client/cluster/side.js";
-import { CliError } from "../../../client/cluster/errors.js";
+import { UserError } from "../../../client/cluster/errors.js";
 import { timeText } from "../../../platform/format/times.js";
 import { countRecords, lossTable, lossText, type TopicLoss } from "../../common/loss.js";
 import { someNames } from "../../../platform/format/lists.js";
@@ -27,7 +27,7 @@ interface Context {
   readonly there: ReadonlySet<string | null>;
 }
 
-/** The harmless ways come first, and --replace only as a dry run. @throws CliError */
+/** The harmless ways come first, and --replace only as a dry run. @throws UserError */
 export async function refuseInTheWay(side: Side, store: Store, topics: readonly TopicPlan[], context: Context) {
   const { options, header, there } = context;
   const inTheWay = replacedIn(topics);
@@ -56,7 +56,7 @@ export async function refuseInTheWay(side: Side, store: Store, topics: readonly 
     `--replace deletes ${someNames(inTheWay.map(({ name }) => name))}, also the records that are newer than the backup; ${restoreAgain(options, { ...former, replace: true, dryRun: true })} counts them${former === null ? "" : ", for a restore of the deleted topic"}`,
   ];
   const refusal = `nothing was restored: this cluster has other records or partitions in ${someNames(names)}`;
-  throw new CliError([refusal, ...ways].join("\n  "));
+  throw new UserError([refusal, ...ways].join("\n  "));
 }
 
 /** For the latest deletions only: one command for the topics that are gone, and one for a topic that was made anew. */
@@ -73,7 +73,7 @@ function waysToDeleted(deleted: readonly DeletedTopic[], { options, there }: Con
   });
 }
 
-/** A restore that fails for a right, on any topic, would leave those empty that it has deleted. @param topics that exist. @throws CliError */
+/** A restore that fails for a right, on any topic, would leave those empty that it has deleted. @param topics that exist. @throws UserError */
 export async function checkRights(side: Side, topics: readonly TopicPlan[]): Promise<void> {
   if (topics.length === 0) return;
   const replaced = new Set(replacedIn(topics).map(({ name }) => name));
@@ -90,7 +90,7 @@ export async function checkRights(side: Side, topics: readonly TopicPlan[]): Pro
     const lacking = needed.filter((right) => !isAuthorized(one.topicAuthorizedOperations, right));
     if (lacking.length === 0) continue;
     const advice = allowedBy(`--topic ${quoted(name)} ${lacking.map((right) => `--operation ${right}`).join(" ")}`);
-    throw new CliError(`nothing was deleted: this user may not restore ${name}${advice}`);
+    throw new UserError(`nothing was deleted: this user may not restore ${name}${advice}`);
   }
 }
 

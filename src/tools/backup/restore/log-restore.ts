@@ -1,9 +1,8 @@
 /** The restore of one partition. Nothing is kept but the target's log: it goes on from its end, if its last batch is one of this restore. */
-import { CliError } from "../../../client/cluster/errors.js";
 import { pieceOf } from "../../copy/batches.js";
 import type { Extent } from "../../copy/requests.js";
 import type { TargetLog } from "../../copy/target-log.js";
-import { Retriable } from "../../../client/cluster/faults.js";
+import { UserError, Retriable } from "../../../client/cluster/errors.js";
 import type { Pace } from "../at-once.js";
 import type { Batch } from "../chunk.js";
 import { patiently } from "../leaders.js";
@@ -23,7 +22,7 @@ export async function resumeAt(target: TargetLog, { log, end }: Cut): Promise<Ex
 /** @returns the records that were appended */
 export async function restoreLog(store: Store, target: TargetLog, cut: Cut, pace: Pace): Promise<number> {
   const { side, place, origin } = target;
-  const foreign = () => new CliError(`${target.key} has records that are not of this restore: stop its producers`);
+  const foreign = () => new UserError(`${target.key} has records that are not of this restore: stop its producers`);
   const locate = async () => (await resumeAt(target, cut)) ?? Promise.reject(foreign());
   let at = await patiently(side, place, locate);
   /** After an error the log tells how much of it was appended. */

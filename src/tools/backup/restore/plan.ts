@@ -5,7 +5,7 @@ import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { originOf } from "../../copy/batches.js";
 import type { Side } from "../../../client/cluster/side.js";
 import { TargetLog } from "../../copy/target-log.js";
-import { CliError } from "../../../client/cluster/errors.js";
+import { UserError } from "../../../client/cluster/errors.js";
 import { timeText } from "../../../platform/format/times.js";
 import type { Ask } from "../../../cli/output/confirm.js";
 import { someNames } from "../../../platform/format/lists.js";
@@ -102,10 +102,10 @@ export async function planRestore(
   if (!isWanted("topics", options) && isWanted("groups", options) && manifest.groups.length > 0)
     notes.push("no offsets of groups are restored: they only come with their topics");
 
-  if (isInternal(options.as)) throw new CliError(`${options.as} is an internal topic: choose another name`);
+  if (isInternal(options.as)) throw new UserError(`${options.as} is an internal topic: choose another name`);
   const all = manifest.topics.filter(({ name }) => name !== OFFSETS_TOPIC);
   const absent = options.topics?.find((name) => !all.some((one) => one.name === name));
-  if (absent !== undefined) throw new CliError(`backup ${header.id} has no topic ${absent}`);
+  if (absent !== undefined) throw new UserError(`backup ${header.id} has no topic ${absent}`);
   const chosen = isWanted("topics", options) ? all.filter(({ name }) => options.topics?.includes(name) !== false) : [];
   const there = (await side.describe(null)).filter((one) => !one.isInternal);
   const names = new Set(there.map(({ name }) => name));
@@ -145,7 +145,7 @@ export async function planRestore(
   await requireCoordinator(side, groups, options, warn);
   const active = await activeGroups(side, groups);
   if (active.length > 0)
-    throw new CliError(
+    throw new UserError(
       `nothing was restored: consumers are running in ${someNames(active)}; stop them, or use --without groups`,
     );
 

@@ -6,13 +6,13 @@
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { initCodecs } from "../../../protocol/records/codecs.js";
-import { type KafkaClient, Retriable } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../../client/cluster/errors.js";
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { RoomGate, Stopped } from "../../copy/room-gate.js";
 import { Side } from "../../../client/cluster/side.js";
 import { TargetLog } from "../../copy/target-log.js";
 import { checkTarget } from "../../copy/topics.js";
-import { CliError } from "../../../client/cluster/errors.js";
 import { timeText } from "../../../platform/format/times.js";
 import { eachAtOnce, type Line, Pace } from "../at-once.js";
 import { readManifest } from "../catalog.js";
@@ -85,7 +85,7 @@ async function checkAll(job: Job) {
   if (isDeleting) {
     pace.line.warn(`--replace deletes ${deletedText(deleted)}`);
     if ((await options.ask?.(replaceQuestion(deleted, stateText(plan), notes))) === false)
-      throw new CliError("nothing was restored, and nothing was deleted");
+      throw new UserError("nothing was restored, and nothing was deleted");
   }
   throwIfStopped(options);
   return { plan, topics, notes, deleted };
@@ -159,7 +159,7 @@ async function prepareTopics(side: Side, topics: readonly Shaped[], progress: Pr
     if (old !== undefined) throw new Retriable(`a broker still has the old ${old.name}`);
   });
   const other = topics.find(({ name, stored }) => side.partitionCount(name) !== stored.partitions);
-  if (other !== undefined) throw new CliError(`a client has created ${other.name} meanwhile: stop it first`);
+  if (other !== undefined) throw new UserError(`a client has created ${other.name} meanwhile: stop it first`);
 }
 
 interface Work {

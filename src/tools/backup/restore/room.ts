@@ -6,7 +6,7 @@ import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { checkRoom, surveyDisks } from "../../copy/disk-survey.js";
 import type { Side } from "../../../client/cluster/side.js";
 import { type Incoming, nearBytesOf } from "../../disks/room.js";
-import { CliError } from "../../../client/cluster/errors.js";
+import { UserError } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { sum } from "../manifest.js";
 import { alterTopic, listingAt, type Placed } from "./advice.js";
@@ -22,7 +22,7 @@ export function bytesToRestore({ log, from, end }: Pick<PlannedCut, "log" | "fro
   });
 }
 
-/** @returns notes. @throws CliError */
+/** @returns notes. @throws UserError */
 export async function requireRoom(side: Side, topics: readonly Shaped[], options: Placed): Promise<readonly string[]> {
   if (options.sizeCheck === false) return [];
   const replaced = replacedIn(topics).map(({ name }) => name);
@@ -37,7 +37,7 @@ export async function requireRoom(side: Side, topics: readonly Shaped[], options
   };
   const verdict = await check(() => false);
   if (verdict.is === "short")
-    throw new CliError(
+    throw new UserError(
       `nothing was restored: ${listingAt(options.places, verdict.text)}\n  the size includes aborted records: with --no-size-check the restore begins, and waits when it reaches that limit`,
     );
   if (verdict.is === "unknown") return [verdict.text];

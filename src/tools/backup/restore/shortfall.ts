@@ -1,7 +1,7 @@
 /** Where --until brings less than its user expects: a partition that one timestamp ends early, and a topic that gets no record. */
 import { counted } from "../../../platform/base/counted.js";
 import { eachRecord } from "../../../protocol/records/record.js";
-import { CliError } from "../../../client/cluster/errors.js";
+import { UserError } from "../../../client/cluster/errors.js";
 import { timeText } from "../../../platform/format/times.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
@@ -63,7 +63,7 @@ interface Context {
   readonly there: ReadonlySet<string | null>;
 }
 
-/** A user who has not named the backup gets no empty topics, and loses no living topic for a part of what was asked for. @throws CliError */
+/** A user who has not named the backup gets no empty topics, and loses no living topic for a part of what was asked for. @throws UserError */
 export function refuseShortfall(topics: readonly TopicPlan[], untilMs: number, context: Context): void {
   const { options, backup, there } = context;
   if (options.backup !== undefined) return;
@@ -76,7 +76,7 @@ export function refuseShortfall(topics: readonly TopicPlan[], untilMs: number, c
   const thinned = (isAllEmptied ? topics : replaced).filter((one) => one.isEmptied && isThinned(one));
   const [first] = [...stopped, ...thinned];
   if (first !== undefined)
-    throw new CliError(
+    throw new UserError(
       [
         `nothing was restored: ${stopped.length > 0 ? stoppedText(stopped) : thinnedText(thinned)}`,
         wholeAdvice(first, { options, backup, there }),
@@ -85,7 +85,7 @@ export function refuseShortfall(topics: readonly TopicPlan[], untilMs: number, c
     );
   // A mistyped year would otherwise make empty topics.
   if (isAllEmptied)
-    throw new CliError(
+    throw new UserError(
       `nothing was restored: all records are later than --until ${timeText(untilMs)}; check the time, or add --backup ${backup} to get empty topics`,
     );
 }

@@ -9,7 +9,7 @@ import {
   IncrementalAlterConfigsResponse,
 } from "../../../protocol/wire/messages/44-incremental-alter-configs.js";
 import { allowedBy, errorOf, missingRight } from "../../../client/cluster/missing-right.js";
-import { Retriable } from "../../../client/cluster/faults.js";
+import { Retriable } from "../../../client/cluster/errors.js";
 import { BROKER, configChanges, TOPIC } from "../../cluster/settings.js";
 import type { Side } from "../../../client/cluster/side.js";
 import type { Values } from "./settings.js";

@@ -7,7 +7,7 @@
  * A key is names joined by `/`, none of them empty, `.` or `..`. No key may be the folder of another: `a` and `a/b`.
  * Calls may run at once. A store retries by itself what is worth it, so a StoreError is final.
  */
-import { CliError } from "../../../client/cluster/errors.js";
+import { UserError } from "../../../client/cluster/errors.js";
 
 export interface Store {
   /** For messages: an absolute path, or `s3://bucket/prefix`. */
@@ -53,7 +53,7 @@ export interface StoredObject {
   readonly archivedIn?: string;
 }
 
-export class StoreError extends CliError {
+export class StoreError extends UserError {
   constructor(
     readonly code: "missing" | "archived" | "refused" | "bad-key" | "too-large" | "failed",
     message: string,

@@ -4,7 +4,7 @@ import type { DescribeActivityResponse } from "../../../protocol/wire/internal/d
 import { ListGroupsRequest, ListGroupsResponse } from "../../../protocol/wire/messages/16-list-groups.js";
 import type { GroupRow, GroupType } from "../../../protocol/reports/groups.js";
 import { errorOf } from "../../../client/cluster/missing-right.js";
-import { answered } from "../../../client/cluster/faults.js";
+import { answered } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { gather } from "../../../client/cluster/gather.js";
 import { committedOffsets } from "../../groups/coordinator.js";

@@ -1,7 +1,7 @@
 /** In a few words, why the groups that lag most do: what `kontiki explain` finds, as far as the overview can wait for it. */
 import { counted } from "../../../platform/base/counted.js";
 import type { LaggingGroup } from "../../../protocol/reports/overview.js";
-import { answered } from "../../../client/cluster/faults.js";
+import { answered } from "../../../client/cluster/errors.js";
 import { lagReasons } from "../../explain/explain.js";
 import type { GroupLag } from "./lags.js";
 import { answeredWithin, COSTS, type Visit } from "./visit.js";

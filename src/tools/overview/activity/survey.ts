@@ -4,7 +4,7 @@ import type { DescribeActivityResponse } from "../../../protocol/wire/internal/d
 import type { DescribeLogDirsResponse } from "../../../protocol/wire/messages/35-describe-log-dirs.js";
 import type { Trouble } from "../../../protocol/reports/overview.js";
 import type { PartitionHealth } from "../../../protocol/reports/topics.js";
-import { Retriable } from "../../../client/cluster/kafka-client.js";
+import { Retriable } from "../../../client/cluster/errors.js";
 import { askQuorum, type QuorumAnswer } from "../../../client/cluster/quorum.js";
 import { assess, type Assessment, type DiskFindings, diskFindings } from "../../cluster/diagnosis.js";
 import { disksOf } from "../../cluster/disk-notes.js";

@@ -6,7 +6,7 @@ import { CreateTopicsRequest, CreateTopicsResponse } from "../../../protocol/wir
 import type { Applied, CreateTopic, Preview } from "../../../protocol/reports/changes.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { accepted, createTopic } from "../../cluster/topics.js";
-import { CliError, UsageError } from "../../../client/cluster/errors.js";
+import { UserError, UsageError } from "../../../client/cluster/errors.js";
 import { INT16_MOST, INT32_MOST, wholeNumber } from "../../common/input-values.js";
 import { typed } from "../typed.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";
@@ -54,10 +54,10 @@ async function planOf(client: KafkaClient, form: CreateTopic) {
     validateOnly: true,
   });
   if (errorName(topics[0]?.errorCode ?? 0) === "TOPIC_ALREADY_EXISTS")
-    throw new CliError(`topic ${name} exists already`);
+    throw new UserError(`topic ${name} exists already`);
   const { errorCode = 0, errorMessage = null } = topics[0] ?? {};
   if (errorName(errorCode).startsWith("INVALID_") && errorMessage)
-    throw new CliError(`cannot create topic ${name}: ${errorMessage}`);
+    throw new UserError(`cannot create topic ${name}: ${errorMessage}`);
   const checked = await accepted(client, name, `cannot create topic ${name}`, topics[0], "CreateTopics");
   // The answer has the counts only for users who may describe the topic's settings.
   return {

@@ -5,7 +5,7 @@ import { allowedBy } from "../../../client/cluster/missing-right.js";
 import { type ClusterClient, withClusterClient } from "../../../client/cluster/cluster-client.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { accepted } from "../../cluster/topics.js";
-import { CliError, UsageError } from "../../../client/cluster/errors.js";
+import { UserError, UsageError } from "../../../client/cluster/errors.js";
 import { byteCount, INT16_MOST, INT32_MOST, nodeIds, wholeNumber } from "../../common/input-values.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import { minIsrWarning, plannedMoves } from "../../reassign/move-topic.js";
@@ -76,7 +76,7 @@ async function planOf(cluster: ClusterClient, form: MoveReplicas) {
   const throttle = typed("throttle", form.throttle, byteCount);
   await accepted(client, topic, `cannot move topic ${topic}`, (await client.metadata([topic])).topics[0], "Metadata");
   if (!(await client.may("alter")))
-    throw new CliError(
+    throw new UserError(
       `you may not move replicas (CLUSTER_AUTHORIZATION_FAILED)${allowedBy("--cluster --operation alter")}`,
     );
   const moves = await plannedMoves(cluster, topic, {

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import type { Preview } from "../../../protocol/reports/changes.js";
 import { commandOn } from "../../common/advice.js";
-import { CliError } from "../../../client/cluster/errors.js";
+import { UserError } from "../../../client/cluster/errors.js";
 import { quoted } from "../../../platform/format/shell.js";
 
 const ROWS_MAX = 200;
@@ -29,8 +29,8 @@ export function digestOf(plan: unknown): string {
   return createHash("sha256").update(JSON.stringify(plan)).digest("base64url");
 }
 
-/** @throws CliError unless this is the plan that was previewed */
+/** @throws UserError unless this is the plan that was previewed */
 export function checkPreviewed(plan: unknown, digest: string, subject: string): void {
   if (digestOf(plan) !== digest)
-    throw new CliError(`nothing was changed, since ${subject} changed after the preview: preview it again`);
+    throw new UserError(`nothing was changed, since ${subject} changed after the preview: preview it again`);
 }

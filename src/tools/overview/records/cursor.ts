@@ -1,6 +1,6 @@
 /** A place in a topic, which the page holds between steps, so that the server keeps nothing. */
 import type { Direction } from "../../../protocol/reports/records.js";
-import { CliError, UsageError } from "../../../client/cluster/errors.js";
+import { UserError, UsageError } from "../../../client/cluster/errors.js";
 
 export interface Place {
   /** Between records: this offset is the first of the newer ones. */
@@ -26,12 +26,12 @@ export function cursorText({ direction, topicId, places }: Cursor): string {
   return `${direction}.${topicId}.${places.map((one) => (one === null ? "" : textOf(one))).join(",")}`;
 }
 
-/** @throws UsageError; CliError for a cursor of an earlier topic with this name */
+/** @throws UsageError; UserError for a cursor of an earlier topic with this name */
 export function readCursor(text: string, topicId: string): Cursor {
   const wrong = () => new UsageError("cursor: must be one that an earlier answer has given");
   const [direction, id, list] = text.split(".", 3);
   if ((direction !== "older" && direction !== "newer") || list === undefined) throw wrong();
-  if (id !== topicId) throw new CliError("the topic was deleted and created again: start from its newest records");
+  if (id !== topicId) throw new UserError("the topic was deleted and created again: start from its newest records");
   const places = list.split(",").map((one): Place | null => {
     const found = PLACE.exec(one);
     if (found === null) throw wrong();

@@ -5,7 +5,8 @@ import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../../protocol/wire/messages/02-list-offsets.js";
 import { splitBatches } from "../../../protocol/records/batch.js";
 import { missingRight } from "../../../client/cluster/missing-right.js";
-import { CliError, type KafkaClient, Retriable } from "../../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import { UserError, Retriable } from "../../../client/cluster/errors.js";
 import type { TopicLeaders } from "../../../client/cluster/topic-leaders.js";
 import { someNames } from "../../../platform/format/lists.js";
 import type { Answer } from "./partition-scan.js";
@@ -82,7 +83,7 @@ export class TopicReader {
         topics: [{ topic, topicId, partitions }],
       });
       if (answer.throttleTimeMs > 0 && answer.responses.length === 0)
-        throw new CliError(`your quota of fetched bytes is used up: try again in ${answer.throttleTimeMs} ms`);
+        throw new UserError(`your quota of fetched bytes is used up: try again in ${answer.throttleTimeMs} ms`);
       const found = new Map(answer.responses[0]?.partitions.map((one) => [one.partitionIndex, one]));
       for (const [i, { partition, end }] of ones.entries()) {
         const one = found.get(partition);
@@ -127,11 +128,11 @@ export class TopicReader {
     for (const result of await Promise.allSettled(asked)) if (result.status === "rejected") throw result.reason;
   }
 
-  /** @throws CliError for a missing right */
+  /** @throws UserError for a missing right */
   #onError(partition: number, errorCode: number): void {
     const { topic } = this.leaders;
     const [error, advice] = [errorName(errorCode), missingRight("Fetch", errorCode, topic)];
-    if (advice !== "") throw new CliError(`you may see topic ${topic}, but not read its records (${error})${advice}`);
+    if (advice !== "") throw new UserError(`you may see topic ${topic}, but not read its records (${error})${advice}`);
     const isDeleted = error === "OFFSET_OUT_OF_RANGE";
     this.failed.set(partition, isDeleted ? "records were deleted meanwhile" : `the leader answers ${error}`);
   }

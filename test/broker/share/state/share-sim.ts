@@ -1,6 +1,7 @@
 /** Three nodes in simulated time, with direct access to their persisters, and the few requests that a share consumer needs. */
 import type { Uuid } from "../../../../src/platform/base/ids.js";
-import { Retriable, type KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
+import { Retriable } from "../../../../src/client/cluster/errors.js";
 import { Side } from "../../../../src/client/cluster/side.js";
 import { Logs } from "../../../../src/tools/dead-letters/logs.js";
 import { withCoordinator } from "../../../../src/tools/groups/coordinator.js";

@@ -7,7 +7,7 @@
 import { HttpClient } from "../../../../platform/host/http/client.js";
 import { wallMs } from "../../../../platform/host/machine-clock.js";
 import { pause } from "../../../../platform/host/process/process.js";
-import { answered } from "../../../../client/cluster/faults.js";
+import { answered } from "../../../../client/cluster/errors.js";
 import { note } from "../../../../cli/output/note.js";
 import { type StoreOptions, wordsOf } from "../options.js";
 import {

@@ -1,0 +1,107 @@
+/** Errors of brokers' responses, with the right that a refused user lacks as "kontiki acls add" takes it. */
+import { quoted } from "../../platform/format/shell.js";
+import type { AclOperation } from "../../protocol/security/acl/operation.js";
+import type { ApiName } from "../../protocol/wire/apis.js";
+import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
+import { isRetriable } from "../connection/retriable.js";
+import { Retriable, UserError } from "./errors.js";
+import type { RefusalFault, Right } from "./faults.js";
+
+/** The first right that each request of our commands needs. A test compares it with the brokers' own table. */
+export const FIRST_RIGHTS = {
+  Metadata: "describe topic",
+  Produce: "write topic",
+  Fetch: "read topic",
+  CreateTopics: "create topic",
+  DeleteTopics: "delete topic",
+  CreatePartitions: "alter topic",
+  IncrementalAlterConfigs: "alter-configs topic",
+  FindCoordinator: "describe group",
+  DescribeGroups: "describe group",
+  ConsumerGroupDescribe: "describe group",
+  OffsetFetch: "describe group",
+  OffsetCommit: "read group",
+  OffsetDelete: "delete group",
+  DeleteGroups: "delete group",
+  DescribeAcls: "describe cluster",
+  CreateAcls: "alter cluster",
+  DeleteAcls: "alter cluster",
+  AlterReplicaLogDirs: "alter cluster",
+  DescribeLogDirs: "describe cluster",
+  DescribeClientQuotas: "describe-configs cluster",
+  AlterClientQuotas: "alter-configs cluster",
+  DescribeUserScramCredentials: "describe cluster",
+  AlterUserScramCredentials: "alter cluster",
+} as const satisfies { readonly [api in ApiName]?: `${AclOperation} ${"topic" | "group" | "cluster"}` };
+
+/** DescribeConfigs needs its right on whatever it describes. */
+export const RIGHTS = {
+  ...FIRST_RIGHTS,
+  DescribeTopicConfigs: "describe-configs topic",
+  DescribeClusterConfigs: "describe-configs cluster",
+} as const;
+
+/** A KafkaClient or a ClusterClient. */
+interface Login {
+  readonly user: string | null;
+}
+
+/** The right that a request needs. @param name of the topic or group */
+export function rightTo(client: Login, api: keyof typeof RIGHTS, name = ""): Right {
+  const [operation, resource] = RIGHTS[api].split(" ") as [AclOperation, Right["resource"]]; // as the table's type says
+  return { resource, name, operations: [operation], user: client.user };
+}
+
+export function rightOn(
+  { user }: Login,
+  on: "cluster" | { readonly topic: string } | { readonly group: string },
+  ...operations: readonly AclOperation[]
+): Right {
+  const [resource, name] =
+    on === "cluster" ? [on, ""] : "topic" in on ? (["topic", on.topic] as const) : (["group", on.group] as const);
+  return { resource, name, operations, user };
+}
+
+/** The command that grants a right. */
+export function grantCommand({ resource, name, operations, user }: Right): string {
+  const on = resource === "cluster" ? "--cluster" : `--${resource} ${quoted(name)}`;
+  const allowed = operations.map((operation) => `--operation ${operation}`).join(" ");
+  return `kontiki acls add --allow ${user === null ? "USER" : quoted(user)} ${on} ${allowed}`;
+}
+
+/** Follows the sentence that says what the user may not do. */
+export const grantAdvice = (right: Right): string => `; an administrator can allow it with "${grantCommand(right)}"`;
+
+/** The part of a response that says why a request was refused. */
+export interface Refusal {
+  readonly errorCode: number;
+  readonly errorMessage?: string | null;
+}
+
+/** The same of a response, or of a result of client/admin. */
+type AnyRefusal = Refusal | { readonly error: ErrorName; readonly message?: string | null };
+
+/** An error that is not retried. @param rights that the request needs: the one that the error names is advised */
+export function refusalOf(what: string, refusal: AnyRefusal, ...rights: readonly Right[]): UserError {
+  const fault = faultOf(refusal, rights);
+  return new UserError(textOf(what, fault), fault);
+}
+
+/** The same, but Retriable if a retry may help. */
+export function errorOf(what: string, refusal: AnyRefusal, ...rights: readonly Right[]): UserError {
+  const fault = faultOf(refusal, rights);
+  // Kafka's producers send a corrupt batch again, but a reader would wait for ever.
+  const mayPass = isRetriable(fault.error) && fault.error !== "CORRUPT_MESSAGE";
+  return new (mayPass ? Retriable : UserError)(textOf(what, fault), fault);
+}
+
+function faultOf(refusal: AnyRefusal, rights: readonly Right[]): RefusalFault {
+  const [error, detail] =
+    "errorCode" in refusal ? [errorName(refusal.errorCode), refusal.errorMessage] : [refusal.error, refusal.message];
+  const right = rights.find(({ resource }) => error === `${resource.toUpperCase()}_AUTHORIZATION_FAILED`) ?? null;
+  return { code: "refused", error, detail: detail || null, right };
+}
+
+function textOf(what: string, { error, detail, right }: RefusalFault): string {
+  return `${what}: ${error}${detail === null ? "" : `: ${detail}`}${right === null ? "" : grantAdvice(right)}`;
+}
