@@ -262,7 +262,7 @@ function program(lines) {
   const folder = join(work, "user");
   mkdirSync(folder);
   writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
-  install("npm pack", clone);
+  install("npm pack --silent", clone);
   if (existsSync(join(clone, "dist/_virtual"))) throw new Error("the build of `npm start` is left in the package");
   install("npm install /path/to/kontiki/", folder);
   writeFileSync(join(folder, "program.ts"), `${lines.join("\n")}\n`);

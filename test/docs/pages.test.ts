@@ -1,19 +1,11 @@
-/** The pages say what the code says, and their links lead somewhere. `npm run docs` writes what they have from the code. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+/** The pages say what the code says. `npm run docs` writes what they have from the code. */
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
 import { FEATURE_LEVEL } from "../../src/controller/metadata/records.js";
+import { PAGES, ROOT, text } from "./files.js";
 import { PARTS } from "./written.js";
-
-const ROOT = resolve(__dirname, "../..");
-const PAGES = readdirSync(join(ROOT, "docs"), { recursive: true, encoding: "utf8" })
-  .filter((name) => name.endsWith(".md"))
-  .map((name) => `docs/${name}`);
-const READ = ["README.md", "deploy/README.md", "test/mutants/README.md", ...PAGES];
-
-const text = (page: string) => readFileSync(join(ROOT, page), "utf8");
-const withoutBlocks = (page: string) => text(page).replaceAll(/^```[^]*?^```$/gm, "");
 
 /** `<!-- NAME: written by npm run docs -->`, the part, `<!-- end -->`. */
 const PART = /(<!-- ([^:\n]+): written by npm run docs -->\n)([^]*?)(<!-- end -->)/g;
@@ -43,30 +35,7 @@ test("the package, the program, the chart and the pages have one version", async
   expect(new Set(written)).toEqual(new Set(VERSIONED.map((file) => `${file} ${version}`)));
 });
 
-test.each(READ)("every link of %s leads somewhere", (page) => {
-  const lost = [...withoutBlocks(page).matchAll(/\]\(([^)\s]+)\)/g)]
-    .map(([, target = ""]) => target)
-    .filter((target) => !/^(https?|mailto):/.test(target))
-    .filter((target) => {
-      const [path = "", heading] = target.split("#");
-      const file = path === "" ? join(ROOT, page) : resolve(ROOT, dirname(page), path);
-      return !existsSync(file) || (heading !== undefined && !headings(readFileSync(file, "utf8")).has(heading));
-    });
-  expect(lost).toEqual([]);
-});
-
-/** As GitHub names them. */
-function headings(page: string): ReadonlySet<string> {
-  const names = [...page.matchAll(/^#+ (.*)$/gm)].map(([, title = ""]) => title.toLowerCase());
-  return new Set(names.map((name) => name.replaceAll(/[^\p{L}\p{N} _-]/gu, "").replaceAll(" ", "-")));
-}
-
-test.each(PAGES)("every file that %s names is there", (page) => {
-  const named = [...withoutBlocks(page).matchAll(/`((?:src|test|deploy|proto|docs|\.ci)\/[\w./-]*)`/g)];
-  expect(named.map(([, path = ""]) => path).filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
-});
-
-test("whoever comes from a released build finds it in upgrading.md", () => {
+test("upgrading.md has every released build", () => {
   const builds = readdirSync(join(ROOT, "test/released"), { withFileTypes: true }).filter((one) => one.isDirectory());
   const page = text("docs/operate/upgrading.md");
   expect(builds.map(({ name }) => name).filter((name) => !page.includes(`| ${name} `))).toEqual([]);

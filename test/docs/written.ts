@@ -147,7 +147,7 @@ function apisNotSpoken(): string {
   return wrapped(`${names.join(", ")}.`).replaceAll(NO_BREAK, " ");
 }
 
-// ---- operations.md
+// ---- events.md
 
 function events(): string {
   return Object.entries(EVENTS)
