@@ -1,0 +1,149 @@
+/** The offsets that groups have committed, at their coordinators. Share groups have start offsets instead. */
+import { groupBy } from "../../platform/base/group-by.js";
+import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
+import { OffsetCommitKey, OffsetCommitValue } from "../../protocol/wire/internal/offset-commit.js";
+import { decodeKey, decodeVersioned, OFFSET_COMMIT_KEY, prefixOf } from "../../protocol/wire/internal/prefix.js";
+import { OffsetCommitRequest, OffsetCommitResponse } from "../../protocol/wire/messages/08-offset-commit.js";
+import { OffsetFetchRequest, OffsetFetchResponse } from "../../protocol/wire/messages/09-offset-fetch.js";
+import { OffsetDeleteRequest, OffsetDeleteResponse } from "../../protocol/wire/messages/47-offset-delete.js";
+import type { Infer } from "../../protocol/wire/schema.js";
+import { Retriable, UserError } from "../cluster/errors.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
+import { errorOf, rightTo } from "../cluster/refusals.js";
+import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
+
+const REQUIRE_STABLE_SINCE = 7;
+const SEVERAL_GROUPS_SINCE = 8;
+/** Later versions of OffsetFetch and OffsetCommit name topics by their ids. */
+const LAST_WITH_NAMES = 9;
+const GROUPS_PER_REQUEST = 500;
+
+export interface CommittedOffset extends TopicPartition {
+  /** A client may commit any number, also a negative one. */
+  readonly offset: number;
+  readonly metadata: string | null;
+}
+
+export interface FetchOptions {
+  /** While a transaction is about to change an offset, the error is Retriable. */
+  readonly requireStable?: boolean;
+}
+
+/** All that a group has committed in the topics that this user may describe. @throws UserError, Retriable */
+export async function fetchOffsets(
+  coordinator: KafkaClient,
+  group: string,
+  options: FetchOptions = {},
+): Promise<readonly CommittedOffset[]> {
+  const found = (await fetchOffsetsOfGroups(coordinator, [group], options)).get(group);
+  if (found === undefined) throw new Retriable(`the response lacks group ${group}`);
+  if (found instanceof UserError) throw found;
+  return found;
+}
+
+/** The same for groups of one coordinator. @returns for each group its offsets, or why they cannot be read */
+export async function fetchOffsetsOfGroups(
+  coordinator: KafkaClient,
+  names: readonly string[],
+  { requireStable = false }: FetchOptions = {},
+): Promise<ReadonlyMap<string, readonly CommittedOffset[] | UserError>> {
+  const found = new Map<string, readonly CommittedOffset[] | UserError>();
+  const takesSeveral = (coordinator.broker.versions.newest(OffsetFetchRequest) ?? 0) >= SEVERAL_GROUPS_SINCE;
+  const perRequest = takesSeveral ? GROUPS_PER_REQUEST : 1;
+  for (let i = 0; i < names.length; i += perRequest) {
+    const groups = names.slice(i, i + perRequest).map((groupId) => ({ groupId, topics: null }));
+    const only = { groupId: names[i] ?? "", topics: null };
+    const request = (version: number) => ({
+      ...(takesSeveral ? { groups } : only),
+      requireStable: requireStable && version >= REQUIRE_STABLE_SINCE,
+    });
+    const response = await coordinator.ask(OffsetFetchRequest, OffsetFetchResponse, request, LAST_WITH_NAMES);
+    for (const { groupId, errorCode, topics } of takesSeveral ? response.groups : [{ ...only, ...response }]) {
+      const refused = [{ errorCode }, ...topics.flatMap(({ partitions }) => partitions)].find(isRefused);
+      const offsets = topics.flatMap(({ name: topic, partitions }) =>
+        partitions.map(({ partitionIndex: partition, committedOffset, metadata }) => {
+          return { topic, partition, offset: Number(committedOffset), metadata };
+        }),
+      );
+      const right = rightTo(coordinator, "OffsetFetch", groupId);
+      found.set(groupId, refused === undefined ? offsets : errorOf(`offsets of ${groupId}`, refused, right));
+    }
+  }
+  return found;
+}
+
+const isRefused = ({ errorCode }: { readonly errorCode: number }): boolean => errorCode !== 0;
+
+/** Makes the beginning of an error's message from the name of the partition or group that was refused. */
+type Wording = (name: string) => string;
+
+/**
+ * Commits from outside the group, which must have no members. No leader epochs are sent.
+ *
+ * @param offsets without `metadata`, that of the last commit is lost
+ * @throws UserError, Retriable for the first partition that is refused; the others may be committed
+ */
+export async function commitOffsets(
+  coordinator: KafkaClient,
+  group: string,
+  offsets: readonly (Omit<CommittedOffset, "metadata"> & Partial<CommittedOffset>)[],
+  what: Wording = () => `offsets of ${group}`,
+): Promise<void> {
+  const topics = byTopic(offsets, ({ partition, offset, metadata }) => ({
+    partitionIndex: partition,
+    committedOffset: BigInt(offset),
+    committedMetadata: metadata,
+  }));
+  const request = { groupId: group, generationIdOrMemberEpoch: -1, memberId: "", topics };
+  const response = await coordinator.ask(OffsetCommitRequest, OffsetCommitResponse, request, LAST_WITH_NAMES);
+  checkPartitions(coordinator, "OffsetCommit", group, response.topics, what);
+}
+
+/** No member of the group may be subscribed to these topics. @throws as `commitOffsets` */
+export async function deleteOffsets(
+  coordinator: KafkaClient,
+  group: string,
+  partitions: readonly TopicPartition[],
+  what: Wording = () => `offsets of ${group}`,
+): Promise<void> {
+  const topics = byTopic(partitions, ({ partition }) => ({ partitionIndex: partition }));
+  const response = await coordinator.ask(OffsetDeleteRequest, OffsetDeleteResponse, { groupId: group, topics });
+  if (isRefused(response)) throw errorOf(what(group), response, rightTo(coordinator, "OffsetDelete", group));
+  checkPartitions(coordinator, "OffsetDelete", group, response.topics, what);
+}
+
+function byTopic<Item extends TopicPartition, Sent>(items: readonly Item[], toSent: (item: Item) => Sent) {
+  return [...groupBy(items, ({ topic }) => topic)].map(([name, some]) => ({ name, partitions: some.map(toSent) }));
+}
+
+function checkPartitions(
+  coordinator: KafkaClient,
+  api: "OffsetCommit" | "OffsetDelete",
+  group: string,
+  topics: Infer<typeof OffsetDeleteResponse>["topics"],
+  what: Wording,
+): void {
+  for (const { name: topic, partitions } of topics) {
+    const refused = partitions.find(isRefused);
+    if (refused === undefined) continue;
+    const rights = [rightTo(coordinator, "Fetch", topic), rightTo(coordinator, api, group)];
+    throw errorOf(what(partitionKey({ topic, partition: refused.partitionIndex })), refused, ...rights);
+  }
+}
+
+/** A commit as __consumer_offsets stores it. */
+export interface OffsetRecord extends TopicPartition {
+  readonly group: string;
+  /** It is null where the record deletes the offset. Its `topicId` is null where the commit has named none. */
+  readonly commit: (Pick<CommittedOffset, "offset" | "metadata"> & { readonly topicId: Uuid | null }) | null;
+}
+
+/** @returns null for a record of __consumer_offsets that is about something else. @throws ProtocolError */
+export function decodeOffsetRecord(key: Uint8Array | null, value: Uint8Array | null): OffsetRecord | null {
+  if (key === null || prefixOf(key) > OFFSET_COMMIT_KEY) return null;
+  const { group, topic, partition } = decodeKey(OffsetCommitKey, key);
+  if (value === null) return { group, topic, partition, commit: null };
+  const { offset, metadata, topicId } = decodeVersioned(OffsetCommitValue, value, "read-last");
+  const commit = { offset: Number(offset), metadata, topicId: topicId === NO_UUID ? null : topicId };
+  return { group, topic, partition, commit };
+}

@@ -1,0 +1,186 @@
+/** Groups of all four types and their members, at their coordinators. */
+import type { GroupType } from "../../protocol/reports/groups.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { ConsumerProtocolAssignment } from "../../protocol/wire/internal/consumer-protocol.js";
+import { decodeVersioned } from "../../protocol/wire/internal/prefix.js";
+import { DescribeGroupsRequest, DescribeGroupsResponse } from "../../protocol/wire/messages/15-describe-groups.js";
+import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/wire/messages/16-list-groups.js";
+import { DeleteGroupsRequest, DeleteGroupsResponse } from "../../protocol/wire/messages/42-delete-groups.js";
+import {
+  ConsumerGroupDescribeRequest,
+  ConsumerGroupDescribeResponse,
+} from "../../protocol/wire/messages/69-consumer-group-describe.js";
+import {
+  ShareGroupDescribeRequest,
+  ShareGroupDescribeResponse,
+} from "../../protocol/wire/messages/77-share-group-describe.js";
+import {
+  StreamsGroupDescribeRequest,
+  StreamsGroupDescribeResponse,
+} from "../../protocol/wire/messages/89-streams-group-describe.js";
+import { UNKNOWN_RIGHTS } from "../cluster/authorized-operations.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
+import { errorOf, type Refusal, rightTo } from "../cluster/refusals.js";
+import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
+
+export interface ListedGroup {
+  readonly group: string;
+  readonly state: string;
+  /** A broker that does not report types has only classic groups. A newer one may name a type that is unknown here. */
+  readonly type: GroupType;
+}
+
+export interface GroupMember {
+  readonly id: string;
+  /** Its client id and address. */
+  readonly name: string;
+  readonly partitions: readonly TopicPartition[];
+  /** Only members of a streams group have tasks. */
+  readonly tasks?: { readonly active: readonly string[]; readonly standby: readonly string[] };
+}
+
+export interface GroupDescription {
+  readonly type: GroupType;
+  /** It is null where there is no such group. */
+  readonly state: string | null;
+  readonly members: readonly GroupMember[];
+  /** Only a classic group has one. It is "" if the group was made by a commit, and has never had a member. */
+  readonly protocolType?: string;
+}
+
+/** The group does not exist, or is deleted. */
+export const isAbsent = ({ state }: GroupDescription): boolean => state === null || state === "Dead";
+
+export const memberName = (member: { readonly clientId: string; readonly clientHost: string }): string =>
+  `${member.clientId} ${member.clientHost}`;
+
+/** The members that read each partition, by `partitionKey`. Only in a share group can a partition have several. */
+export function ownersOf({ members }: GroupDescription): ReadonlyMap<string, readonly GroupMember[]> {
+  const owners = new Map<string, GroupMember[]>();
+  for (const member of members)
+    for (const key of member.partitions.map(partitionKey)) owners.set(key, [...(owners.get(key) ?? []), member]);
+  return owners;
+}
+
+/** The groups that this broker coordinates. @param what begins the message of an error */
+export async function listGroups(broker: KafkaClient, what = "cannot list the groups"): Promise<ListedGroup[]> {
+  const response = await broker.ask(ListGroupsRequest, ListGroupsResponse, {});
+  if (response.errorCode !== 0) throw errorOf(what, response);
+  return response.groups.map(({ groupId: group, groupState: state, groupType }) => {
+    return { group, state, type: (groupType.toLowerCase() || "classic") as GroupType }; // see ListedGroup
+  });
+}
+
+/** Each type of group has an API of its own, which knows no group of another type. So they are asked in turn. */
+export async function describeGroup(coordinator: KafkaClient, group: string): Promise<GroupDescription> {
+  const usual = (await consumerGroup(coordinator, group)) ?? (await classicGroup(coordinator, group));
+  if (!isAbsent(usual)) return usual;
+  return (await shareGroup(coordinator, group)) ?? (await streamsGroup(coordinator, group)) ?? usual;
+}
+
+/** The first version that reports rights, and the last one that does so for a group that does not exist. */
+const RIGHTS_VERSIONS = { first: 3, last: 5 } as const;
+
+/** What this user may do with a group, which need not exist, as `isAuthorized` takes it. */
+export async function describeGroupRights(coordinator: KafkaClient, group: string): Promise<number> {
+  const { groups } = await coordinator.ask(
+    DescribeGroupsRequest,
+    DescribeGroupsResponse,
+    (version) => ({ groups: [group], includeAuthorizedOperations: version >= RIGHTS_VERSIONS.first }),
+    RIGHTS_VERSIONS.last,
+  );
+  return groups[0]?.authorizedOperations ?? UNKNOWN_RIGHTS;
+}
+
+/** Deletes a group with its offsets. A group that is gone already is no error. @throws UserError: NON_EMPTY_GROUP */
+export async function deleteGroup(coordinator: KafkaClient, group: string): Promise<void> {
+  const { results } = await coordinator.ask(DeleteGroupsRequest, DeleteGroupsResponse, { groupsNames: [group] });
+  const refused = results.find(({ errorCode }) => errorCode !== 0 && errorName(errorCode) !== "GROUP_ID_NOT_FOUND");
+  if (refused !== undefined)
+    throw errorOf(`cannot delete group ${group}`, refused, rightTo(coordinator, "DeleteGroups", group));
+}
+
+/** @returns null for a group of another type. All four APIs need the same right */
+function groupIn<Group extends Refusal>(
+  coordinator: KafkaClient,
+  group: string,
+  { groups: [found] }: { readonly groups: readonly Group[] },
+): Group | null {
+  const error = errorName(found?.errorCode ?? 0);
+  if (found === undefined || error === "GROUP_ID_NOT_FOUND" || error === "UNSUPPORTED_VERSION") return null;
+  if (error === "NONE") return found;
+  throw errorOf(`group ${group}`, found, rightTo(coordinator, "DescribeGroups", group));
+}
+
+const partitionsOf = (topic: string, partitions: readonly number[]) =>
+  partitions.map((partition) => ({ topic, partition }));
+
+type AssignedMember = Pick<
+  ShareGroupDescribeResponse["groups"][number]["members"][number],
+  "memberId" | "clientId" | "clientHost" | "assignment"
+>;
+
+function assignedMember(member: AssignedMember): GroupMember {
+  const { topicPartitions } = member.assignment;
+  const partitions = topicPartitions.flatMap((topic) => partitionsOf(topic.topicName, topic.partitions));
+  return { id: member.memberId, name: memberName(member), partitions };
+}
+
+async function consumerGroup(client: KafkaClient, group: string): Promise<GroupDescription | null> {
+  if (!client.speaks(ConsumerGroupDescribeRequest)) return null;
+  const response = await client.ask(ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, { groupIds: [group] });
+  const found = groupIn(client, group, response);
+  return found && { type: "consumer", state: found.groupState, members: found.members.map(assignedMember) };
+}
+
+async function shareGroup(client: KafkaClient, group: string): Promise<GroupDescription | null> {
+  if (!client.speaks(ShareGroupDescribeRequest)) return null;
+  const response = await client.ask(ShareGroupDescribeRequest, ShareGroupDescribeResponse, { groupIds: [group] });
+  const found = groupIn(client, group, response);
+  return found && { type: "share", state: found.groupState, members: found.members.map(assignedMember) };
+}
+
+/** A task reads one partition of each source of its subtopology. */
+async function streamsGroup(client: KafkaClient, group: string): Promise<GroupDescription | null> {
+  if (!client.speaks(StreamsGroupDescribeRequest)) return null;
+  const response = await client.ask(StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, { groupIds: [group] });
+  const found = groupIn(client, group, response);
+  if (found === null) return null;
+  const sources = new Map(
+    found.topology?.subtopologies?.map(({ subtopologyId, sourceTopics, repartitionSourceTopics }) => [
+      subtopologyId,
+      [...sourceTopics, ...repartitionSourceTopics.map(({ name }) => name)],
+    ]),
+  );
+  const members = found.members.map((member): GroupMember => {
+    const { activeTasks, standbyTasks, warmupTasks } = member.assignment;
+    const names = (tasks: typeof activeTasks) =>
+      tasks.flatMap(({ subtopologyId, partitions }) => partitions.map((index) => `${subtopologyId}_${index}`));
+    return {
+      id: member.memberId,
+      name: memberName(member),
+      partitions: activeTasks.flatMap(({ subtopologyId, partitions }) =>
+        (sources.get(subtopologyId) ?? []).flatMap((topic) => partitionsOf(topic, partitions)),
+      ),
+      tasks: { active: names(activeTasks), standby: names([...standbyTasks, ...warmupTasks]) },
+    };
+  });
+  return { type: "streams", state: found.groupState, members };
+}
+
+async function classicGroup(client: KafkaClient, group: string): Promise<GroupDescription> {
+  const response = await client.ask(DescribeGroupsRequest, DescribeGroupsResponse, { groups: [group] });
+  const found = groupIn(client, group, response);
+  if (found === null) return { type: "classic", state: null, members: [], protocolType: "" };
+  const { protocolType } = found;
+  const members = found.members.map((member): GroupMember => {
+    // A member has no assignment while its group rebalances.
+    const assigned =
+      protocolType === "consumer" && member.memberAssignment.length > 0
+        ? decodeVersioned(ConsumerProtocolAssignment, member.memberAssignment, "read-last").assignedPartitions
+        : [];
+    const partitions = assigned.flatMap(({ topic, partitions: indexes }) => partitionsOf(topic, indexes));
+    return { id: member.memberId, name: memberName(member), partitions };
+  });
+  return { type: "classic", state: found.groupState, members, protocolType };
+}

@@ -1,0 +1,80 @@
+/** Offsets of partitions, from the brokers that lead them. */
+import { groupBy } from "../../platform/base/group-by.js";
+import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
+import { ListOffsetsRequest, ListOffsetsResponse } from "../../protocol/wire/messages/02-list-offsets.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
+import { errorOf } from "../cluster/refusals.js";
+import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
+
+const TIMESTAMPS = { latest: -1, earliest: -2, "max-timestamp": -3 } as const;
+
+/** "latest" is the high watermark. A number is a time in ms, and finds the first record from then on. */
+export type OffsetSpec = keyof typeof TIMESTAMPS | number;
+
+export interface OffsetOptions {
+  /** The log ends at its last stable offset, as for read_committed consumers. */
+  readonly committed?: boolean;
+}
+
+export interface ListedOffset extends TopicPartition {
+  readonly error: ErrorName;
+  /** It is -1 where no record is that late. */
+  readonly offset: number;
+  readonly timestamp: number;
+  readonly leaderEpoch: number;
+}
+
+/** Sends one request, and does not throw for the error of a partition. @param spec may differ by topic */
+export async function listOffsets(
+  leader: KafkaClient,
+  partitions: readonly TopicPartition[],
+  spec: OffsetSpec | ((topic: string) => OffsetSpec),
+  { committed = false }: OffsetOptions = {},
+): Promise<readonly ListedOffset[]> {
+  const { topics } = await leader.ask(ListOffsetsRequest, ListOffsetsResponse, {
+    replicaId: -1,
+    isolationLevel: committed ? 1 : 0,
+    topics: Array.from(
+      groupBy(partitions, ({ topic }) => topic),
+      ([name, ofTopic]) => {
+        const timestamp = timestampOf(typeof spec === "function" ? spec(name) : spec);
+        return { name, partitions: ofTopic.map(({ partition }) => ({ partitionIndex: partition, timestamp })) };
+      },
+    ),
+    timeoutMs: leader.timeoutMs,
+  });
+  return topics.flatMap(({ name: topic, partitions: listed }) =>
+    listed.map(({ partitionIndex: partition, errorCode, offset, timestamp, leaderEpoch }) => ({
+      topic,
+      partition,
+      error: errorName(errorCode),
+      offset: Number(offset),
+      timestamp: Number(timestamp),
+      leaderEpoch,
+    })),
+  );
+}
+
+const timestampOf = (spec: OffsetSpec): bigint =>
+  BigInt(typeof spec === "number" ? Math.max(0, Math.floor(spec)) : TIMESTAMPS[spec]);
+
+/** @returns offsets by `partitionKey`, without the partitions that have an error */
+export async function listKnownOffsets(...request: Parameters<typeof listOffsets>): Promise<Map<string, number>> {
+  const known = (await listOffsets(...request)).filter(({ error }) => error === "NONE");
+  return new Map(known.map((listed) => [partitionKey(listed), listed.offset]));
+}
+
+/** @returns offsets by partition. @throws UserError for any partition; Retriable if the broker no longer leads it */
+export async function listTopicOffsets(
+  leader: KafkaClient,
+  topic: string,
+  partitions: readonly number[],
+  spec: OffsetSpec,
+  options: OffsetOptions = {},
+): Promise<ReadonlyMap<number, number>> {
+  const asked = partitions.map((partition) => ({ topic, partition }));
+  const listed = await listOffsets(leader, asked, spec, options);
+  const refused = listed.find(({ error }) => error !== "NONE");
+  if (refused !== undefined) throw errorOf(`partition ${refused.partition} of ${topic}`, refused);
+  return new Map(listed.map(({ partition, offset }) => [partition, offset]));
+}

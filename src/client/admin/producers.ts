@@ -1,0 +1,82 @@
+/** Producers: their ids, and their state in partitions, which the leaders keep. */
+import { groupBy } from "../../platform/base/group-by.js";
+import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
+import { InitProducerIdRequest, InitProducerIdResponse } from "../../protocol/wire/messages/22-init-producer-id.js";
+import {
+  DescribeProducersRequest,
+  DescribeProducersResponse,
+} from "../../protocol/wire/messages/61-describe-producers.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
+import { errorOf } from "../cluster/refusals.js";
+import type { TopicPartition } from "../cluster/topic-partition.js";
+
+/** The response has all producers of each. */
+const PARTITIONS_PER_REQUEST = 1_000;
+
+/** As record batches have it. */
+export interface ProducerId {
+  readonly id: bigint;
+  readonly epoch: number;
+}
+
+/**
+ * A new producer id, from any broker.
+ *
+ * @param what begins the message of an error
+ * @param transactional at its coordinator: the earlier producer with this id is fenced, and its transaction aborted
+ * @throws UserError; Retriable for a moment after the cluster has started, and while a transaction is being ended
+ */
+export async function initProducerId(
+  client: KafkaClient,
+  what = "cannot get a producer id",
+  transactional: { readonly transactionalId: string; readonly timeoutMs: number } | null = null,
+): Promise<ProducerId> {
+  const response = await client.ask(InitProducerIdRequest, InitProducerIdResponse, {
+    transactionalId: transactional?.transactionalId ?? null,
+    transactionTimeoutMs: transactional?.timeoutMs ?? 0,
+  });
+  if (response.errorCode !== 0) throw errorOf(what, response);
+  return { id: response.producerId, epoch: response.producerEpoch };
+}
+
+export interface ProducerState {
+  /** The first offset of its open transaction; null if it has none. */
+  readonly startOffset: number | null;
+  readonly producerId: number;
+  readonly producerEpoch: number;
+  /** It is -1 until a coordinator has written a marker for this producer. */
+  readonly coordinatorEpoch: number;
+  readonly lastWriteMs: number;
+}
+
+export interface PartitionProducers extends TopicPartition {
+  readonly error: ErrorName;
+  readonly producers: readonly ProducerState[];
+}
+
+/** Does not throw for the error of a partition. @returns none where the broker does not support the API */
+export async function describeProducers(
+  leader: KafkaClient,
+  partitions: readonly TopicPartition[],
+): Promise<readonly PartitionProducers[]> {
+  const found: PartitionProducers[] = [];
+  if (!leader.speaks(DescribeProducersRequest)) return found;
+  for (let i = 0; i < partitions.length; i += PARTITIONS_PER_REQUEST) {
+    const asked = groupBy(partitions.slice(i, i + PARTITIONS_PER_REQUEST), ({ topic }) => topic);
+    const { topics } = await leader.ask(DescribeProducersRequest, DescribeProducersResponse, {
+      topics: [...asked].map(([name, some]) => ({ name, partitionIndexes: some.map(({ partition }) => partition) })),
+    });
+    for (const { name: topic, partitions: described } of topics)
+      for (const { partitionIndex: partition, errorCode, activeProducers } of described) {
+        const producers = activeProducers.map((producer) => ({
+          startOffset: producer.currentTxnStartOffset < 0n ? null : Number(producer.currentTxnStartOffset),
+          producerId: Number(producer.producerId),
+          producerEpoch: producer.producerEpoch,
+          coordinatorEpoch: producer.coordinatorEpoch,
+          lastWriteMs: Number(producer.lastTimestamp),
+        }));
+        found.push({ topic, partition, error: errorName(errorCode), producers });
+      }
+  }
+  return found;
+}

@@ -1,0 +1,65 @@
+/** The last rebalances of a group and what its members have done last. Only Kontiki's coordinators tell them. */
+import type { MemberActivity, Rebalance, RebalanceCause, Rebalances } from "../../protocol/reports/rebalances.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import {
+  DescribeRebalancesRequest,
+  DescribeRebalancesResponse,
+} from "../../protocol/wire/internal/describe-rebalances.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
+import { errorOf, rightTo } from "../cluster/refusals.js";
+import { memberName } from "./groups.js";
+
+/** A newer broker may name a reason, or something that it awaits, that is unknown here. So both are strings. */
+export interface GroupHistory extends Omit<Rebalances, "rebalances" | "members"> {
+  readonly rebalances: readonly (Omit<Rebalance, "causes"> & { readonly causes: readonly ReportedCause[] })[];
+  readonly members: readonly (Omit<MemberActivity, "awaited"> & { readonly awaited: string })[];
+}
+
+export interface ReportedCause extends Omit<RebalanceCause, "reason" | "text"> {
+  readonly reason: string;
+  /** The topic that has changed, or the reason that the member's client gave. */
+  readonly detail: string;
+}
+
+/**
+ * Send it last on its connection, since an older build closes that.
+ *
+ * @returns null where the broker does not know the API, or has no such group
+ * @throws UserError; Retriable where the broker is not the coordinator
+ */
+export async function describeRebalances(coordinator: KafkaClient, group: string): Promise<GroupHistory | null> {
+  if (coordinator.broker.greeting.state === null) return null;
+  const response = await coordinator.askOwn(DescribeRebalancesRequest, DescribeRebalancesResponse, { groupId: group });
+  if (response === null || errorName(response.errorCode) === "GROUP_ID_NOT_FOUND") return null;
+  if (response.errorCode !== 0)
+    throw errorOf(`group ${group}`, response, rightTo(coordinator, "DescribeGroups", group));
+  return {
+    nowMs: response.nowMs,
+    sinceMs: response.sinceMs,
+    state: response.state,
+    lastCommitMs: known(response.lastCommitMs),
+    rebalances: response.rebalances.map((rebalance) => ({
+      ...rebalance,
+      tookMs: known(rebalance.tookMs),
+      causes: rebalance.causes.map(({ atMs, reason, member: [member], detail }) => {
+        return { atMs, reason, memberId: member?.memberId ?? null, member: member ? memberName(member) : null, detail };
+      }),
+      waitedFor: rebalance.waitedFor.map(memberName)[0] ?? null,
+    })),
+    members: response.members.map((member) => ({
+      memberId: member.memberId,
+      member: memberName(member),
+      awaited: member.awaited,
+      removedInMs: known(member.removedInMs),
+      dueInMs: known(member.dueInMs),
+      sinceMs: member.sinceMs,
+      lastHeartbeatMs: known(member.lastHeartbeatMs),
+      lastCommitMs: known(member.lastCommitMs),
+      lastProgressMs: known(member.lastProgressMs),
+      commitIntervalMs: known(member.commitIntervalMs),
+      recordsPerSecond: known(member.recordsPerSecond),
+    })),
+  };
+}
+
+const known = (value: number): number | null => (value < 0 ? null : value);
