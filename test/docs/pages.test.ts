@@ -11,12 +11,15 @@ import { PARTS } from "./written.js";
 const PART = /(<!-- ([^:\n]+): written by npm run docs -->\n)([^]*?)(<!-- end -->)/g;
 
 test.each(PAGES)("what %s has from the code is what the code says; `npm run docs` writes it", async (page) => {
-  const written = text(page).replaceAll(PART, (_, begin: string, name: string, before: string, end: string) => {
+  let written = text(page);
+  for (const [whole, begin = "", name = "", before = "", end = ""] of text(page).matchAll(PART)) {
     const part = PARTS[name];
     if (part === undefined) throw new Error(`${page}: nothing writes the part "${name}"`);
-    return `${begin}${part(before)}\n${end}`;
-  });
+    const after = await part(before);
+    written = written.replace(whole, () => `${begin}${after}\n${end}`);
+  }
   await expect(written).toMatchFileSnapshot(join(ROOT, page));
+  expect(written, "a new entry needs its description").not.toContain("(say here");
 });
 
 test("every part stands in one page", () => {

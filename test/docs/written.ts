@@ -1,6 +1,7 @@
 /** The parts of the pages in docs/ that are written from the code, each a function that gives its text. `pages.test.ts` puts them in. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readdirSync } from "node:fs";
+import { join, posix } from "node:path";
+import { pathToFileURL } from "node:url";
 import { BROKER_SETTINGS } from "../../src/controller/metadata/broker-settings.js";
 import { GROUP_SETTINGS } from "../../src/controller/metadata/group-settings.js";
 import { TOPIC_SETTINGS } from "../../src/controller/metadata/topic-settings.js";
@@ -8,14 +9,16 @@ import { ADVERTISED, APIS } from "../../src/protocol/wire/apis.js";
 import { EVENTS } from "../../src/platform/world/events.js";
 import { INVARIANTS } from "../../src/testing/simulator/invariants/all.js";
 import { RULES } from "../../src/testing/simulator/oracle/oracle.js";
-import { INWARD } from "../architecture/rules.js";
+import { FOLDERS, INWARD } from "../architecture/rules.js";
 import { kafkaDeclarations } from "../golden.js";
+import { ROOT, text as read } from "./files.js";
 
 /** Takes the text that stands there, for what is written by hand in it, and gives the new one. */
-export type Part = (before: string) => string;
+export type Part = (before: string) => string | Promise<string>;
 
 export const PARTS: { readonly [name: string]: Part } = {
   folders,
+  "merged modules": mergedModules,
   invariants,
   "rules for clients": rulesForClients,
   "APIs spoken": apisSpoken,
@@ -34,28 +37,60 @@ export const PARTS: { readonly [name: string]: Part } = {
   "the pipeline's consumer": wholeFile("java", "test/foreign/pipeline/LogsToHBase.java"),
 };
 
-const ROOT = join(__dirname, "../..");
 const WIDTH = 110;
 const NO_BREAK = "\u00a0";
 
 // ---- architecture.md
 
-/** Each folder of src/ in the order of the import rule. What a folder is for is written by hand, and kept. */
+const FOLDER_COLUMN = 18;
+
+/** Lists the ten folders, what each imports, and its parts. The descriptions are written by hand, and kept. */
 function folders(before: string): string {
-  const words = new Map(
-    [...before.matchAll(/^([\w/-]+)\/ +([^]*?)\n +imports\b/gm)].map(([, folder, text]) => [folder, text]),
-  );
-  const indent = " ".repeat(26);
-  const entries = Object.entries(INWARD).filter(([folder]) => sourceHas(folder));
-  const lines = entries.flatMap(([folder, imports]) => [
-    wrapped(words.get(folder)?.replaceAll(/\s+/g, " ") ?? "(say here what it is for)", `${folder}/`.padEnd(26), indent),
-    wrapped(`imports ${imports.filter(sourceHas).join(" ") || "nothing"}`, indent, indent),
-  ]);
-  return ["```text", ...lines, "```"].join("\n");
+  const descriptions = folderDescriptions(before);
+  const indent = " ".repeat(FOLDER_COLUMN);
+  const row = (path: string, label: string) =>
+    wrapped(descriptions.get(path) ?? "(say here what it is for)", label.padEnd(FOLDER_COLUMN), indent);
+  const groups = FOLDERS.map((folder) => {
+    const parts = Object.keys(INWARD).filter((part) => topOf(part) === folder && existsSync(join(ROOT, "src", part)));
+    const imported = parts.flatMap((part) => INWARD[part] ?? []).map(topOf);
+    const imports = FOLDERS.filter((other) => other !== folder && imported.includes(other));
+    return [
+      row(folder, `${folder}/`),
+      ...(imports.length === 0 ? [] : [`${indent}(imports ${imports.join(", ")})`]),
+      ...parts.filter((part) => part !== folder).map((part) => row(part, `  ${posix.basename(part)}/`)),
+    ].join("\n");
+  });
+  return ["```text", groups.join("\n\n"), "```"].join("\n");
 }
 
-function sourceHas(folder: string): boolean {
-  return existsSync(join(ROOT, "src", folder));
+const topOf = (part: string) => part.replace(/\/.*/, "");
+
+/** Reads the descriptions back from that list, by the folder's path in src/. */
+function folderDescriptions(list: string): ReadonlyMap<string, string> {
+  const descriptions = new Map<string, string>();
+  let folder = "";
+  for (const [, indent, name = "", text = ""] of list.matchAll(/^( {2})?([\w-]+)\/ +(.*(?:\n {3,}[^ (].*)*)/gm)) {
+    if (indent === undefined) folder = name;
+    descriptions.set(indent === undefined ? name : `${folder}/${name}`, text.replaceAll(/\s+/g, " "));
+  }
+  return descriptions;
+}
+
+// ---- upgrading.md
+
+interface Forwarding {
+  releasedModules(): readonly { readonly from: string; readonly to: string | null }[];
+}
+
+/** Lists the modules of bcfcd22 that have no forwarding file, by their folder in dist/. */
+async function mergedModules(): Promise<string> {
+  const forwarding = (await import(pathToFileURL(join(ROOT, ".ci/forward.mjs")).href)) as Forwarding;
+  const merged = forwarding.releasedModules().flatMap(({ from, to }) => (to === null ? [from] : []));
+  const lines = [...new Set(merged.map((module) => posix.dirname(module)))].sort().map((folder) => {
+    const names = merged.filter((module) => posix.dirname(module) === folder).map((module) => posix.basename(module));
+    return wrapped(names.join(" "), `${folder}/: `, "    ");
+  });
+  return ["```text", ...lines, "```"].join("\n");
 }
 
 // ---- invariants.md
@@ -267,8 +302,4 @@ function wrapped(text: string, first = "", next = ""): string {
 
 function wholeFile(language: string, path: string): Part {
   return () => ["```" + language, read(path).trimEnd(), "```"].join("\n");
-}
-
-function read(path: string): string {
-  return readFileSync(join(ROOT, path), "utf8");
 }
