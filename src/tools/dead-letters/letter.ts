@@ -1,6 +1,6 @@
 /** A dead letter as the commands read it. Whoever may write to the topic can put anything there, so no header is trusted to be well formed. */
 
-import { LETTER_HEADERS } from "../../protocol/wire/internal/dead-letter-headers.js";
+import { LETTER_HEADERS } from "../../protocol/records/dead-letter-headers.js";
 import type { RecordView } from "../../protocol/records/record.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 

@@ -1,7 +1,7 @@
 /** A dead letter as a record: Kafka's six headers in Kafka's order, and the key and value of the source if the group asks for them. Pure. */
 import { HEADER_BYTES } from "../../../protocol/records/batch.js";
 import { buildBatch, Section, type NewRecord } from "../../../protocol/records/builder.js";
-import { LETTER_HEADERS, type NotCopied } from "../../../protocol/wire/internal/dead-letter-headers.js";
+import { LETTER_HEADERS, type NotCopied } from "../../../protocol/records/dead-letter-headers.js";
 import type { DeadRecords } from "./dead-letters.js";
 
 /** Kafka's texts, by which tools tell the causes apart. */
