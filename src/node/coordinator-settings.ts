@@ -1,5 +1,5 @@
 /** Checks that settings fit the coordinator, Raft or ZooKeeper: those of the other one are a mistake, or from a file that was written for it. */
-import type { Coordinator } from "../controller/metadata/broker-settings.js";
+import type { Coordinator } from "../controller/metadata/setting-layers.js";
 import { listOf } from "../controller/metadata/setting-value.js";
 
 export type { Coordinator };

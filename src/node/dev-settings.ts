@@ -2,7 +2,7 @@
  * Settings of a development cluster on one machine, on loopback. With three or more nodes, topics have three replicas, two of which must be in sync. The nodes are combined
  * brokers and controllers, or use ZooKeeper.
  */
-import type { Coordinator } from "../controller/metadata/broker-settings.js";
+import type { Coordinator } from "../controller/metadata/setting-layers.js";
 
 export interface DevNode {
   readonly index: number;

@@ -6,7 +6,7 @@ import { pathBeside, readTextFile } from "../platform/host/process/process.js";
 import { LogDirectoryRefused, ownershipProblem, type FolderView } from "../broker/log/directory/folder-owner.js";
 import { META_PROPERTIES } from "../broker/log/directory/meta-properties.js";
 import { parseFolderName } from "../broker/log/files/file-names.js";
-import type { Coordinator } from "../controller/metadata/broker-settings.js";
+import type { Coordinator } from "../controller/metadata/setting-layers.js";
 import type { BrokerConfig, NodeConfig } from "./config.js";
 import type { ProcessConfig } from "./process-config.js";
 

@@ -4,7 +4,7 @@
  * they are to keep out. Otherwise a warning is logged.
  */
 
-import type { Coordinator } from "../controller/metadata/broker-settings.js";
+import type { Coordinator } from "../controller/metadata/setting-layers.js";
 
 /** Unknown names that may be about security: of TLS, SASL or the console, with a listener's prefix, or of an authorizer. */
 export function isGuarded(name: string, coordinator: Coordinator): boolean {

@@ -1,12 +1,7 @@
 /** Settings by Kafka's names. They are validated at the start: an invalid one stops the node, with a message that says how to fix it. */
 import { nearestOf } from "../platform/base/similar-names.js";
-import {
-  BROKER_SETTINGS,
-  isFor,
-  isUnsupportedGuard,
-  type BrokerSetting,
-  type Coordinator,
-} from "../controller/metadata/broker-settings.js";
+import { BROKER_SETTINGS, isFor, isUnsupportedGuard } from "../controller/metadata/broker-settings.js";
+import type { BrokerSetting, Coordinator } from "../controller/metadata/setting-layers.js";
 import { brokenRelations, adjustedDefaults } from "../controller/metadata/setting-relations.js";
 import { listOf, readValue } from "../controller/metadata/setting-value.js";
 import { COORDINATION, coordinatorIn, quorumBesideZooKeeper, withoutZooKeeper } from "./coordinator-settings.js";

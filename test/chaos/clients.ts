@@ -5,7 +5,8 @@
 import { NO_RPC } from "../../src/platform/host/rpc/none.js";
 import { openLog } from "../../src/platform/host/logging/logger.js";
 import { type HostWorld, makeWorld } from "../../src/platform/host/world.js";
-import type { FinalPosition, Partition } from "../../src/testing/simulator/oracle/history.js";
+import type { FinalPosition } from "../../src/testing/simulator/oracle/history.js";
+import type { Partition } from "../../src/testing/simulator/oracle/operation.js";
 import { Oracle } from "../../src/testing/simulator/oracle/oracle.js";
 import type { Allowances } from "../../src/testing/simulator/oracle/rule.js";
 import type { ClientPlan, TopicPlan } from "../../src/testing/simulator/plan/plan.js";

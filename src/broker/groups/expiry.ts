@@ -2,9 +2,9 @@
  * Unused offsets expire after `offsets.retention.minutes` (KIP-211): counted from when the group became empty; for a group that never had members, from the last commit;
  * in a group with members, only for topics that it no longer subscribes to.
  */
-import type { CoordinatorRuntime } from "../shards/runtime.js";
 import type { Clock } from "../../platform/world/clock.js";
-import type { GroupCoordinatorShard } from "./group-shard.js";
+import type { CoordinatorRuntime } from "../shards/runtime.js";
+import type { CoordinatorShard } from "../shards/shard.js";
 import type { GroupEntry } from "./group-store.js";
 import { expiryBase } from "./kinds.js";
 import { isOpen, type eachOffset, type TopicPartition } from "./offsets.js";
@@ -13,10 +13,15 @@ const YIELD_AFTER_MS = 5;
 /** Offsets checked before others get their turn: a group may have a million. */
 const LOOKED_AT_MAX = 10_000;
 
+interface ExpiringShard extends CoordinatorShard {
+  readonly store: { readonly groups: ReadonlyMap<string, unknown> };
+  expire(groupId: string, options: ExpiryOptions): Generator<void, void, void>;
+}
+
 /** Checks every group that is coordinated here, a few milliseconds at a time. */
-export async function expireGroups(
+export async function expireGroups<Shard extends ExpiringShard>(
   clock: Clock,
-  runtime: CoordinatorRuntime<GroupCoordinatorShard>,
+  runtime: CoordinatorRuntime<Shard>,
   retentionMs: number,
 ): Promise<void> {
   let sinceMs = clock.nowMs();

@@ -8,15 +8,34 @@ import { DiskFault } from "../../platform/world/disk.js";
 import type { CompactedMark } from "./compact/compacted-mark.js";
 import type { PooledFile } from "./files/file-pool.js";
 import type { DamagedRange } from "./recover/damaged-range.js";
-import type { LeaderEpochCache } from "./leader-epoch-cache.js";
-import { LogError, type LogSettings } from "./types.js";
-import type { Producers } from "./producers/producer-state.js";
-import { Tail } from "./read/read-plan.js";
+import { LeaderEpochCache } from "./leader-epoch-cache.js";
+import { LogError, type LogSettings, type RecoveryReport } from "./types.js";
+import { Producers } from "./producers/producer-state.js";
+import { Tail } from "./read/tail.js";
 import { segmentLimitBytes } from "./compact/compaction-room.js";
 import type { DirectoryServices } from "./directory/directory-services.js";
-import type { RecoveredLog } from "./recover/recovery.js";
-import type { Segment } from "./segment.js";
+import { Segment } from "./segment.js";
 import type { AbortedTransaction } from "./producers/transactions.js";
+
+/** What recovery has found in a log's folder. */
+export interface RecoveredLog {
+  readonly segments: Segment[];
+  readonly start: number;
+  readonly end: number;
+  /** From here on each batch was verified. */
+  readonly checkedFrom: number;
+  readonly damaged: readonly DamagedRange[];
+  /** Compaction may have removed values below it. */
+  readonly compactedTo: number;
+  readonly epochs: LeaderEpochCache;
+  readonly epochsChanged: boolean;
+  readonly producers: Producers;
+  readonly aborted: AbortedTransaction[];
+  /** Offsets of the producer snapshots. */
+  readonly snapshots: number[];
+  readonly lostMarker: boolean;
+  readonly report: RecoveryReport;
+}
 
 export class LogState {
   readonly segments: Segment[];

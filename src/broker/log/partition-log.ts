@@ -19,29 +19,29 @@ import { epoch as epochOf, offset, type Epoch, type Offset, type Uuid } from "..
 import { ifRoom } from "../../platform/world/full-disk.js";
 import { LogAppender } from "./append/log-appender.js";
 import { LogWriter } from "./append/log-writer.js";
-import { LogCompaction, type CompactionParts } from "./compact/log-compaction.js";
+import { LogCompaction } from "./compact/log-compaction.js";
+import type { CompactionParts } from "./compact/types.js";
 import { LogStart } from "./delete/log-start.js";
 import { Truncation } from "./delete/truncation.js";
-import type { CheckpointedLog, DirectoryServices } from "./directory/directory-services.js";
+import type { DirectoryServices } from "./directory/directory-services.js";
+import type { CheckpointedLog } from "./directory/checkpoints.js";
 import type { Room } from "./directory/room.js";
 import { DerivedFiles } from "./files/derived-files.js";
 import { folderName } from "./files/file-names.js";
 import { LogSaver } from "./files/log-saver.js";
 import { LogCloser } from "./log-closer.js";
 import { LogLane } from "./log-lane.js";
-import { LogState } from "./log-state.js";
+import { LogState, type RecoveredLog } from "./log-state.js";
 import { abortedIn, type AbortedTransaction } from "./producers/transactions.js";
 import { readLater, readNow } from "./read/log-reads.js";
 import { planRead, type PlanOptions } from "./read/read-plan.js";
 import { findMaxTimestamp, findTimestamp } from "./read/timestamps.js";
 import { LogRepair } from "./recover/log-repair.js";
-import type { RecoveredLog } from "./recover/recovery.js";
 import type { Segment } from "./segment.js";
 import type { AppendResult, FollowerAppend, LeaderAppend, LentBytes, LogSettings, ReadPlan } from "./types.js";
 import type { ProducerState, TransactionEnd, VerificationGuard, VerifiedProducer } from "./types.js";
 import type { RecoveryReport, TimestampHit } from "./types.js";
 
-export type { LogDirectory } from "./directory/log-directory.js";
 export * from "./types.js";
 
 export interface PartitionLogOptions {

@@ -3,6 +3,10 @@
  * `kontiki.retention.under.pressure=delete` are deleted: log/delete/under-pressure.ts chooses them. Leaders and followers do it alike, each for its own disk.
  */
 import { offset } from "../../platform/base/ids.js";
+import { brokerLayers, UNDER_PRESSURE } from "../../controller/metadata/setting-layers.js";
+import { isInternalTopic } from "../../controller/metadata/topic-name.js";
+import { topicSettingText } from "../../controller/metadata/topic-settings.js";
+import type { World } from "../../platform/world/world.js";
 import { FreedRoom } from "../log/delete/freed-room.js";
 import {
   segmentsToClose,
@@ -14,17 +18,13 @@ import {
   type PressedLog,
 } from "../log/delete/under-pressure.js";
 import type { Room } from "../log/directory/room.js";
-import type { LogDirectory } from "../log/partition-log.js";
-import { brokerLayers, UNDER_PRESSURE } from "../../controller/metadata/setting-layers.js";
-import { isInternalTopic } from "../../controller/metadata/topic-name.js";
-import { topicSettingText } from "../../controller/metadata/topic-settings.js";
-import type { World } from "../../platform/world/world.js";
+import type { LogDirectory } from "../log/directory/log-directory.js";
 import { isUrgent } from "./compaction/choose-log.js";
 import type { ReplicaCompaction } from "./compaction/replica-compaction.js";
 import { DeferredTask } from "./deferred-task.js";
 import { EarlyDeletions, type EarlyDeletion } from "./disks/early-deletions.js";
 import type { LocalReplicas } from "./local-replicas.js";
-import type { ReplicaManagerParts } from "./replica-manager.js";
+import type { ReplicaManagerParts } from "./parts.js";
 import type { ReplicaSignal } from "./replica-signal.js";
 import type { Replica } from "./replica.js";
 

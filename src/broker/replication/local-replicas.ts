@@ -2,13 +2,14 @@
  * The replicas on this broker and their logs: opens, configures, maintains and removes them. replica-assignments.ts decides which there are, and their roles.
  */
 import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
-import { folderName } from "../log/files/file-names.js";
-import type { LogDirectory, PartitionLog } from "../log/partition-log.js";
 import type { MetadataImage, PartitionImage } from "../../controller/metadata/image.js";
 import { effectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { expiryOf } from "../../platform/world/expiry.js";
 import type { World } from "../../platform/world/world.js";
+import { folderName } from "../log/files/file-names.js";
+import type { PartitionLog } from "../log/partition-log.js";
+import type { LogDirectory } from "../log/directory/log-directory.js";
 import { DeferredTask } from "./deferred-task.js";
 import type { DirectorySlot } from "./disks/directory-slot.js";
 import { FoldersWithoutId } from "./disks/folders-without-id.js";
@@ -16,7 +17,7 @@ import { Lanes } from "./lanes.js";
 import { NonDurableReplicas } from "./non-durable-replicas.js";
 import { openLogs, openWithRetries } from "./open-logs.js";
 import { marksOf } from "./replica-counts.js";
-import type { ReplicaManagerParts } from "./replica-manager.js";
+import type { ReplicaManagerParts } from "./parts.js";
 import type { ReplicaSignal } from "./replica-signal.js";
 import { keyOf, Replica, topicRules, type TopicRules } from "./replica.js";
 import type { PartitionRef } from "./replicas.js";

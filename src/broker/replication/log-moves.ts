@@ -1,14 +1,14 @@
 /** Moves replicas between the log directories of this broker, one at a time, in the order in which that was asked for (KIP-113). log/move does the work. */
 import type { Uuid } from "../../platform/base/ids.js";
-import { folderName } from "../log/files/file-names.js";
-import { finishMoves } from "../log/move/finish-moves.js";
-import { LogMove } from "../log/move/log-move.js";
-import { MoveEnded, Side } from "../log/move/side.js";
-import type { LogDirectory } from "../log/partition-log.js";
 import type { MetadataImage } from "../../controller/metadata/image.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { DiskFault } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
+import { folderName } from "../log/files/file-names.js";
+import { finishMoves } from "../log/move/finish-moves.js";
+import { LogMove } from "../log/move/log-move.js";
+import { MoveEnded, Side } from "../log/move/side.js";
+import type { LogDirectory } from "../log/directory/log-directory.js";
 import { IoRate } from "./compaction/io-rate.js";
 import type { LocalReplicas } from "./local-replicas.js";
 import type { LogDirectories } from "./log-directories.js";

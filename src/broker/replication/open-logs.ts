@@ -1,8 +1,9 @@
 /** Opens a broker's logs: all on the disk when it starts, and later one by one as they are assigned to it. */
 import type { Uuid } from "../../platform/base/ids.js";
-import { FolderTaken, type LogDirectory, type LogSettings, type PartitionLog } from "../log/partition-log.js";
 import { DiskFault, isFull } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
+import { FolderTaken, type LogSettings, type PartitionLog } from "../log/partition-log.js";
+import type { LogDirectory } from "../log/directory/log-directory.js";
 
 const PARALLEL = 16;
 const RETRY_MS = 1_000;

@@ -20,7 +20,7 @@ import { skipLostOffsets } from "./leader/given-up.js";
 import type { IsrProposals } from "./leader/isr-proposals.js";
 import type { LocalReplicas } from "./local-replicas.js";
 import { missingLogs } from "./missing-logs.js";
-import type { ReplicaManagerParts } from "./replica-manager.js";
+import type { ReplicaManagerParts } from "./parts.js";
 import { keyOf, type Replica } from "./replica.js";
 
 /** @param leadership null when this broker leads the partition no longer */

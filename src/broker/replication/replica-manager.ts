@@ -9,9 +9,7 @@ import { assert } from "../../platform/base/assert.js";
 import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
 import type { Eventually } from "../../platform/base/later.js";
 import type { Refusal } from "../../controller/coordination/admin.js";
-import type { Coordination } from "../../controller/coordination/coordination.js";
 import type { ProducerState, TransactionEnd } from "../log/partition-log.js";
-import type { BrokerDefaults } from "../../controller/metadata/setting-layers.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { World } from "../../platform/world/world.js";
 import { ReplicaCompaction } from "./compaction/replica-compaction.js";
@@ -20,13 +18,12 @@ import type { Replaced } from "./disks/replica-disks.js";
 import { fullBroker, noRoom } from "./disks/room-rules.js";
 import { DiskPressure } from "./disk-pressure.js";
 import { FetcherManager } from "./follower/fetcher-manager.js";
-import type { PeerTls } from "./follower/replica-client.js";
 import { Appender, type Appended } from "./leader/append.js";
 import { appendCopied, type CopyOutcome } from "./leader/append-copied.js";
 import { deleteRecords, type DeleteOptions, type DeleteOutcome } from "./leader/delete-records.js";
 import { endOfEpoch, type EpochEnd } from "./leader/end-of-epoch.js";
 import { IsrProposals } from "./leader/isr-proposals.js";
-import { LedPartitionLog } from "./leader/leader-log.js";
+import { type LeaderLog, LedPartitionLog } from "./leader/leader-log.js";
 import { listOffset, type ListOffsetOptions, type ListOffsetOutcome } from "./leader/list-offsets.js";
 import { openTransactions, type OpenTransaction } from "./leader/open-transactions.js";
 import { CONFIRM_MS, Reader } from "./leader/read.js";
@@ -45,7 +42,6 @@ import type {
   FetchOutcome,
   FetchItem,
   FetchOptions,
-  LeaderLog,
   Outcome,
   PartitionRef,
   ProduceItem,
@@ -55,23 +51,7 @@ import type {
 import type { Traffic } from "./traffic.js";
 import { FollowerThrottle, Throttle, type ThrottleParts } from "./throttle.js";
 import type { TransactionVerifier } from "./transaction-verifier.js";
-
-export type ReplicaSettings = { number(name: string): number; flag(name: string): boolean };
-
-export interface ReplicaManagerParts {
-  readonly nodeId: NodeId;
-  readonly incarnation: Uuid;
-  readonly coordination: Coordination;
-  readonly directories: LogDirectories;
-  readonly settings: ReplicaSettings;
-  readonly defaults: BrokerDefaults;
-  /** The inter-broker listener. */
-  readonly listener: string;
-  /** For an inter-broker listener with TLS. */
-  readonly tls?: PeerTls;
-  /** Left out if there are no transactions. */
-  readonly verifier?: TransactionVerifier;
-}
+import type { ReplicaManagerParts } from "./parts.js";
 
 const NO_TRANSACTIONS: TransactionVerifier = { verify: () => Promise.resolve("COORDINATOR_NOT_AVAILABLE") };
 

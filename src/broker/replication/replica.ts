@@ -8,12 +8,10 @@ import {
   type Offset,
   type Uuid,
 } from "../../platform/base/ids.js";
-import type { LogSettings, PartitionLog } from "../log/partition-log.js";
 import type { PartitionImage } from "../../controller/metadata/image.js";
 import type { EffectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import type { CodecName } from "../../protocol/records/batch.js";
-import type { ReplicaSignal } from "./replica-signal.js";
-import type { ReplicaInspection } from "./replicas.js";
+import type { LogSettings, PartitionLog } from "../log/partition-log.js";
 import {
   advanceHighWatermark,
   checkLeader,
@@ -41,10 +39,24 @@ export type Role =
   | { readonly name: "follower"; readonly leader: NodeId; readonly epoch: Epoch }
   | { readonly name: "offline"; readonly epoch: Epoch };
 
+export interface ReplicaInspection {
+  readonly topic: string;
+  readonly partition: number;
+  readonly role: "leader" | "follower" | "offline";
+  readonly epoch: number;
+  /** Of a leader; -1 otherwise. It rises with each change of the ISR. */
+  readonly partitionEpoch: number;
+  readonly start: number;
+  readonly highWatermark: number;
+  readonly durableEnd: number;
+  readonly end: number;
+  readonly isr: readonly number[];
+}
+
 const CORRUPTION_LOG_INTERVAL_MS = 10_000;
 
 export interface ReplicaParts {
-  readonly signal: ReplicaSignal;
+  readonly signal: { emit(replica: Replica): void };
   /** Reports to the controller that the disk has lost or corrupted a part of this log. */
   readonly onLost: () => void;
   readonly nowMs: () => number;

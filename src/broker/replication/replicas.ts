@@ -1,10 +1,9 @@
 /** Requests to the replicas on this broker, and their results, as plain data. API handlers turn these into Kafka's messages; replica-manager.ts serves them. */
-import type { NodeId, Offset, Uuid } from "../../platform/base/ids.js";
-import type { LentBytes } from "../log/partition-log.js";
+import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
+import type { LentBytes, ReadPlan } from "../log/partition-log.js";
 import type { AppendTrace } from "./leader/append-trace.js";
-import type { LedPartitionLog } from "./leader/leader-log.js";
-import type { Lookup } from "./leader/lookup.js";
+import type { ReplicaInspection, Replica, Role } from "./replica.js";
 
 /** By topic id in later versions of an API, by name in earlier ones. */
 export type PartitionRef =
@@ -84,6 +83,31 @@ export interface FetchOptions {
   readonly trace?: { waits(): void; found(): void } | null;
 }
 
+/** What one partition has for the reader. Its records are not read yet. */
+export interface Lookup {
+  readonly error: ErrorName;
+  readonly replica: Replica | null;
+  readonly plan: ReadPlan | null;
+  readonly diverging: { readonly epoch: number; readonly end: number } | null;
+  readonly currentLeader: { readonly id: number; readonly epoch: number } | null;
+  readonly highWatermark: number;
+  readonly lastStable: number;
+  /** The fetch offset is not in our log. The reader is sent that error only once the controller has confirmed that this broker leads. */
+  readonly unconfirmed: boolean;
+  /** A throttle withholds the records, or counts them. */
+  readonly throttled: "no" | "held" | "counted";
+  /** The broker at which the consumer should read instead: see rack-reads.ts. */
+  readonly preferred: NodeId | null;
+  /** Set for a consumer that has everything committed. Most partitions of a fetch are so, again and again: `stillHolds`. */
+  readonly atEnd: AtEnd | null;
+}
+
+interface AtEnd {
+  readonly role: Role;
+  readonly isolation: FetchOptions["isolation"];
+  readonly found: FetchedPartition;
+}
+
 export interface FetchOutcome {
   /** One per item, in order. */
   readonly partitions: readonly FetchedPartition[];
@@ -109,29 +133,8 @@ export interface FetchedPartition {
   readonly preferred: NodeId | null;
 }
 
-/** The log of a partition that a coordinator keeps its state in, during one leader epoch. */
-export type LeaderLog = Omit<LedPartitionLog, "world" | "replica" | "waiting" | "verifier" | "directories">;
-
-export type LeaderLogAppend =
-  | { readonly ok: true; readonly base: Offset; readonly last: Offset; readonly committed: Promise<boolean> }
-  | { readonly ok: false; readonly error: ErrorName };
-
 export type Outcome<Value> =
   { readonly ok: true; readonly value: Value } | { readonly ok: false; readonly error: ErrorName };
-
-export interface ReplicaInspection {
-  readonly topic: string;
-  readonly partition: number;
-  readonly role: "leader" | "follower" | "offline";
-  readonly epoch: number;
-  /** Of a leader; -1 otherwise. It rises with each change of the ISR. */
-  readonly partitionEpoch: number;
-  readonly start: number;
-  readonly highWatermark: number;
-  readonly durableEnd: number;
-  readonly end: number;
-  readonly isr: readonly number[];
-}
 
 export interface ReplicasInspection {
   readonly leaders: number;

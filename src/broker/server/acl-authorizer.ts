@@ -11,11 +11,11 @@ import {
   type ResourceType,
 } from "../../protocol/security/acl/operation.js";
 import { readEntry, readResource } from "../../protocol/security/acl/acl.js";
-import { AclIndex, type AclRequest } from "../../protocol/security/acl/acl-index.js";
-import { NODE, principalTexts, type Principal } from "../../protocol/security/principal.js";
+import { AclIndex } from "../../protocol/security/acl/acl-index.js";
+import { NODE, principalTexts } from "../../protocol/security/principal.js";
 import { AuditLog } from "./audit-log.js";
 import type { World } from "../../platform/world/world.js";
-import { ALLOW_ALL, type Authorizer, type Requester } from "./authorizer.js";
+import { ALLOW_ALL, type Authorizer, type Requester, type AccessCache } from "./authorizer.js";
 import type { Admission } from "./admission.js";
 
 export interface AccessConfig {
@@ -32,20 +32,9 @@ const NAME_MAX = 249;
 /** The resource name that Kafka uses to check whether a client may use any resource. */
 const WHATEVER = "hardcode";
 
-/** The cached results of one connection. */
-export interface Verdicts {
-  readonly principal: Principal;
-  readonly asking: AclRequest;
-  readonly rank: "super" | "node" | "ruled";
-  /** The cache is out of date once the authorizer has another set. */
-  readonly among: ReadonlySet<Verdicts>;
-  /** By operation and type of resource, then by name. */
-  readonly known: Map<number, Map<string, boolean>>;
-}
-
 export class AclAuthorizer implements Authorizer {
   readonly rules = new AclIndex();
-  #remembered = new Set<Verdicts>();
+  #remembered = new Set<AccessCache>();
   #count = 0;
 
   constructor(
@@ -89,13 +78,13 @@ export class AclAuthorizer implements Authorizer {
     return this.#remember(verdicts, question, "", allowed);
   }
 
-  #judge({ rank, asking }: Verdicts, operation: Operation, type: ResourceType, name: string): boolean {
+  #judge({ rank, asking }: AccessCache, operation: Operation, type: ResourceType, name: string): boolean {
     if (rank === "node") return isAmongNodes(operation, type);
     const verdict = this.rules.judge(asking, operation, type, name);
     return verdict === "unruled" ? this.config.allowsUnruled && this.admission.hasJoined : verdict === "allowed";
   }
 
-  #of(who: Requester): Verdicts {
+  #of(who: Requester): AccessCache {
     const found = who.verdicts;
     if (found !== undefined && found.principal === who.principal && found.among === this.#remembered) return found;
     const { principal, remoteHost: host } = who;
@@ -104,12 +93,12 @@ export class AclAuthorizer implements Authorizer {
     const rank = principal === NODE ? "node" : isSuper ? "super" : "ruled";
     this.#makeRoom();
     const asking = { principals, host };
-    const made: Verdicts = { principal, asking, rank, among: this.#remembered, known: new Map() };
+    const made: AccessCache = { principal, asking, rank, among: this.#remembered, known: new Map() };
     this.#remembered.add(made);
     return (who.verdicts = made);
   }
 
-  #remember(verdicts: Verdicts, question: number, name: string, verdict: boolean): boolean {
+  #remember(verdicts: AccessCache, question: number, name: string, verdict: boolean): boolean {
     if (name.length > NAME_MAX || !this.admission.hasJoined) return verdict;
     this.#makeRoom();
     const names = verdicts.known.get(question);

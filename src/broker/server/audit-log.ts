@@ -3,11 +3,10 @@
  * limited for each client and in total; of the others only the number is logged.
  */
 import { API_NAMES } from "../../protocol/wire/apis.js";
-import { principalText } from "../../protocol/security/principal.js";
+import { principalText, type Principal } from "../../protocol/security/principal.js";
 import type { Operation, ResourceType } from "../../protocol/security/acl/operation.js";
 import type { Logger } from "../../platform/world/logger.js";
 import type { World } from "../../platform/world/world.js";
-import type { RequestContext } from "./request-context.js";
 
 /** The first resource that was denied (or allowed) in a request, and how many more there were. */
 export interface AccessCheck {
@@ -15,6 +14,14 @@ export interface AccessCheck {
   readonly type: ResourceType;
   readonly name: string;
   more: number;
+}
+
+/** What the log reads of a request's context. */
+interface AuditedRequest {
+  readonly connection: { readonly principal: Principal; readonly remoteHost: string; readonly listener: string };
+  readonly clientId: string | null;
+  readonly denied: AccessCheck | null;
+  readonly allowed: AccessCheck | null;
 }
 
 const WINDOW_MS = 1_000;
@@ -40,13 +47,13 @@ export class AuditLog {
   }
 
   /** Called when a request is completed. */
-  note(api: number, context: RequestContext): void {
+  note(api: number, context: AuditedRequest): void {
     const { denied, allowed } = context;
     if (denied !== null) this.#deny(api, context, denied);
     else if (allowed !== null) this.#logger.debug(facts(api, context, allowed, "allowed"), "access allowed");
   }
 
-  #deny(api: number, context: RequestContext, denied: AccessCheck): void {
+  #deny(api: number, context: AuditedRequest, denied: AccessCheck): void {
     const { principal, remoteHost } = context.connection;
     const client = `${principalText(principal)} ${remoteHost}`;
     const lines = this.#lines.get(client) ?? 0;
@@ -72,7 +79,7 @@ export class AuditLog {
 
 function facts(
   api: number,
-  { connection, clientId }: RequestContext,
+  { connection, clientId }: AuditedRequest,
   check: AccessCheck,
   result: "allowed" | "denied",
 ) {

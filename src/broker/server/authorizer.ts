@@ -3,10 +3,9 @@
  * every client may do everything; with it, ACLs decide (acl-authorizer.ts).
  */
 import type { Operation, ResourceType } from "../../protocol/security/acl/operation.js";
-import type { AclIndex } from "../../protocol/security/acl/acl-index.js";
+import type { AclIndex, AclRequest } from "../../protocol/security/acl/acl-index.js";
 import type { Principal } from "../../protocol/security/principal.js";
 import type { AuditLog } from "./audit-log.js";
-import type { Verdicts } from "./acl-authorizer.js";
 
 export { CLUSTER, type Operation, type ResourceType } from "../../protocol/security/acl/operation.js";
 export { ANONYMOUS, type Principal } from "../../protocol/security/principal.js";
@@ -16,7 +15,18 @@ export interface Requester {
   readonly principal: Principal;
   readonly remoteHost: string;
   /** The authorizer's cache for this client. */
-  verdicts?: Verdicts;
+  verdicts?: AccessCache;
+}
+
+/** The cached results of one connection. */
+export interface AccessCache {
+  readonly principal: Principal;
+  readonly asking: AclRequest;
+  readonly rank: "super" | "node" | "ruled";
+  /** The cache is out of date once the authorizer has another set. */
+  readonly among: ReadonlySet<AccessCache>;
+  /** By operation and type of resource, then by name. */
+  readonly known: Map<number, Map<string, boolean>>;
 }
 
 export interface Authorizer {

@@ -1,18 +1,14 @@
 /** A broker's effective settings (setting-layers.ts). They are read from the newest image, so that a change takes effect at once. */
 import type { NodeId } from "../../platform/base/ids.js";
+import { BROKER_SETTINGS, brokerSetting, isFor } from "../../controller/metadata/broker-settings.js";
 import {
-  BROKER_SETTINGS,
-  brokerSetting,
-  isFor,
-  type BrokerSetting,
-} from "../../controller/metadata/broker-settings.js";
-import type { MetadataImage } from "../../controller/metadata/image.js";
-import {
-  brokerLayers,
-  layeredValues,
   type BrokerDefaults,
+  brokerLayers,
+  type BrokerSetting,
+  layeredValues,
   type SettingValue,
 } from "../../controller/metadata/setting-layers.js";
+import type { MetadataImage } from "../../controller/metadata/image.js";
 
 /** The static settings, from the node's file and environment. */
 export interface StaticSettings {

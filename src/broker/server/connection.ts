@@ -16,7 +16,7 @@ import type { TlsPeer } from "../../platform/world/tls.js";
 import { ANONYMOUS, type Principal } from "./authorizer.js";
 import { dispatch, type RefusalFacts } from "./dispatch.js";
 import { requirementsOf, OPENING_BYTES, foreignProtocolOf } from "./foreign-protocols.js";
-import type { Reply } from "./handler.js";
+import type { Reply } from "./reply.js";
 import { provesReplica } from "./peers/node-proof.js";
 import type { RefusalLog } from "./refusal-log.js";
 import type { ConnectionContext } from "./request-context.js";

@@ -24,10 +24,11 @@ import { unsupportedApiVersions } from "./api/18-api-versions.js";
 import { CLUSTER } from "./authorizer.js";
 import { errorResponse, type WholeError } from "./error-answers.js";
 import { clientSettings } from "./foreign-protocols.js";
-import type { Handler, Reply } from "./handler.js";
+import type { Handler } from "./handler.js";
+import type { HandlerResult, Reply } from "./reply.js";
 import { RequestContext, type RequestParts } from "./request-context.js";
 import type { Gate } from "./sasl/gate.js";
-import type { HandlerResult, BrokerServices } from "./services.js";
+import type { BrokerServices } from "./services.js";
 import { HANDLERS } from "./table.js";
 
 /** What a request needs of its connection. */

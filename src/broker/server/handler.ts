@@ -4,21 +4,8 @@ import { messagesOf, type ApiName, type Messages, type OwnApiName } from "../../
 import { encodeResponse } from "../../protocol/wire/frame.js";
 import type { Infer, Input } from "../../protocol/wire/schema.js";
 import type { RequestContext } from "./request-context.js";
-import type { HandlerResult, BrokerServices } from "./services.js";
-import type { RequestTrace } from "./trace/request-trace.js";
-
-/** The encoded response to one request, or the end of the connection. */
-export interface Reply {
-  /** Empty: nothing is sent. */
-  readonly parts: readonly Uint8Array[];
-  /** Called once the parts are sent: their memory is reused. */
-  readonly release: (() => void) | null;
-  /** The connection is closed once the parts, if any, are sent. */
-  readonly drop: boolean;
-  /** How long the connection is not read afterwards. */
-  readonly throttleMs: number;
-  readonly trace?: RequestTrace;
-}
+import type { BrokerServices } from "./services.js";
+import type { HandlerResult, Reply } from "./reply.js";
 
 /** One API of the table, its types hidden: what `handle` returns goes to the same handler's `reply`. */
 export interface Handler {

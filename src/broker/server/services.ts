@@ -57,15 +57,3 @@ export interface BrokerServices {
 export type FetchServices = Pick<BrokerServices, "world" | "replicas" | "coordination" | "fetchSessions" | "quotas"> & {
   readonly settings: Pick<BrokerSettings, "number" | "flag">;
 };
-
-/** What a handler returns. */
-export interface HandlerResult<Body> {
-  /** Null: no response is sent (Produce with acks=0). */
-  readonly body: Body | null;
-  /** Closes the connection instead (an error with acks=0). */
-  readonly drop?: boolean;
-  /** Closes the connection once the response is sent. */
-  readonly isLast?: boolean;
-  /** Called once the response is sent, or the connection has ended: the body's memory is reused. */
-  readonly release?: () => void;
-}

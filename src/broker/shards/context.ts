@@ -5,7 +5,8 @@ import type { TransactionEnd, VerificationGuard } from "../log/partition-log.js"
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { asBuffer, baseOffsetAt, splitBatches } from "../../protocol/records/batch.js";
 import { buildBatch } from "../../protocol/records/builder.js";
-import type { LeaderLog, LeaderLogAppend, Outcome } from "../replication/replicas.js";
+import type { Outcome } from "../replication/replicas.js";
+import type { LeaderLog, LeaderLogAppend } from "../replication/leader/leader-log.js";
 import type { TransactionalProducer } from "../replication/transaction-verifier.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";

@@ -1,5 +1,5 @@
 /** InitProducerId with a transactional id: the previous producer is fenced, and its open transaction is aborted first. */
-import type { BeginError, ProducerOutcome } from "./coordinator.js";
+import type { BeginError, ProducerOutcome } from "./requests.js";
 import { abortOpen } from "./end.js";
 import {
   NEEDS_PRODUCER_ID,

@@ -14,13 +14,33 @@ import { within } from "../../platform/world/within.js";
 import type { World } from "../../platform/world/world.js";
 import { begin } from "./begin.js";
 import { CommitHolds, HOLD_MAX_MS, unmarkedAfter } from "./commit-holds.js";
-import { describeTransaction, matches } from "./describe.js";
+import {
+  describeTransaction,
+  matches,
+  type InitProducerRequest,
+  type BeginError,
+  type AddError,
+  type VerifyError,
+  type EndError,
+  type DescribeError,
+  type ProducerOutcome,
+  type TransactionDescription,
+  type TransactionFilter,
+  type ListedTransaction,
+} from "./requests.js";
 import { abortOpen, end, isOverdue } from "./end.js";
 import { Housekeeping } from "./housekeeping.js";
 import { HangingTransactions, type CoordinatorLinks } from "./hanging-transactions.js";
 import { MarkerWriter, type MarkerLinks } from "./markers.js";
 import { addPartitions, verifyPartitions } from "./partitions.js";
-import { NEEDS_PRODUCER_ID, refuse, type DecideContext, type Decision, type Transaction } from "./transaction.js";
+import {
+  NEEDS_PRODUCER_ID,
+  refuse,
+  type DecideContext,
+  type Decision,
+  type Transaction,
+  type TopicPartition,
+} from "./transaction.js";
 import { TransactionShard } from "./transaction-shard.js";
 import { TRANSACTIONS_TOPIC } from "./transactions-topic.js";
 
@@ -34,55 +54,6 @@ const ENDING_WAIT_MS = { client: 500, broker: 20 };
 const YIELD_AFTER_MS = 5;
 
 type Rule<Reply> = (transaction: Transaction | null, context: DecideContext) => Decision<Reply>;
-
-export interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
-}
-
-export interface InitProducerRequest {
-  readonly transactionalId: string;
-  readonly timeoutMs: number;
-  /** The id and epoch that the producer has (KIP-360); null for a new one. */
-  readonly current: { readonly producerId: bigint; readonly producerEpoch: number } | null;
-}
-
-/** Of every change. The last one: the transaction has more partitions than fit into a record. */
-type ChangeError =
-  Unavailable | "INVALID_REQUEST" | "PRODUCER_FENCED" | "CONCURRENT_TRANSACTIONS" | "UNKNOWN_SERVER_ERROR";
-export type BeginError = ChangeError | "INVALID_TRANSACTION_TIMEOUT";
-export type AddError = ChangeError | "INVALID_PRODUCER_ID_MAPPING";
-export type VerifyError = AddError | "TRANSACTION_ABORTABLE";
-export type EndError = ChangeError | "INVALID_PRODUCER_ID_MAPPING" | "INVALID_TXN_STATE";
-export type DescribeError = Unavailable | "INVALID_REQUEST";
-
-/** With the producer's id and epoch from now on. */
-export type ProducerOutcome<Error extends ErrorName> =
-  | { readonly ok: true; readonly producerId: bigint; readonly producerEpoch: number }
-  | { readonly ok: false; readonly error: Error };
-
-export interface TransactionDescription {
-  /** Kafka's name: Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit, CompleteAbort, PrepareEpochFence, Dead. */
-  readonly state: string;
-  readonly timeoutMs: number;
-  readonly startedMs: number; // wall time, -1 without one
-  readonly producerId: bigint;
-  readonly producerEpoch: number;
-  readonly partitions: readonly TopicPartition[];
-}
-
-export interface TransactionFilter {
-  readonly states: readonly string[];
-  readonly producerIds: readonly bigint[];
-  /** Only those that run for longer; -1 for all. */
-  readonly longerThanMs: number;
-}
-
-export interface ListedTransaction {
-  readonly transactionalId: string;
-  readonly producerId: bigint;
-  readonly state: string;
-}
 
 export interface TransactionParts {
   readonly nodeId: NodeId;

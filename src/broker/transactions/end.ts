@@ -5,7 +5,7 @@
  * are recognized by their epoch, and so is a retried EndTxn.
  */
 import { assert } from "../../platform/base/assert.js";
-import type { EndError, ProducerOutcome } from "./coordinator.js";
+import type { EndError, ProducerOutcome } from "./requests.js";
 import {
   NEEDS_PRODUCER_ID,
   EPOCH_LAST,

@@ -6,11 +6,12 @@
 import { boundedDelayMs } from "../../platform/base/bounded-delay.js";
 import type { NodeId } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
+import type { World } from "../../platform/world/world.js";
 import type { OpenTransaction } from "../replication/leader/open-transactions.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
-import type { World } from "../../platform/world/world.js";
-import type { TransactionCoordinator, TransactionDescription } from "./coordinator.js";
+import type { Outcome, Unavailable } from "../shards/runtime.js";
 import { TRANSACTIONS_TOPIC } from "./transactions-topic.js";
+import type { DescribeError, ListedTransaction, TransactionDescription, TransactionFilter } from "./requests.js";
 
 /** A transaction as its coordinator describes it. */
 export type KnownTransaction = Omit<TransactionDescription, "timeoutMs">;
@@ -61,6 +62,12 @@ interface Seen {
   readonly patienceMs: number;
 }
 
+/** What this asks of the transaction coordinator on this broker. */
+interface TransactionLookup {
+  list(filter: TransactionFilter): Promise<Outcome<readonly ListedTransaction[], Unavailable>>;
+  describe(transactionalId: string): Promise<Outcome<TransactionDescription | null, DescribeError>>;
+}
+
 export class HangingTransactions {
   /** Open transactions: when each was first seen or last asked about, and how long to wait before the next time. */
   #since: ReadonlyMap<string, Seen> = new Map();
@@ -77,7 +84,7 @@ export class HangingTransactions {
       readonly settings: { number(name: string): number; flag(name: string): boolean };
       readonly links: CoordinatorLinks;
     },
-    readonly transactions: Pick<TransactionCoordinator, "list" | "describe">,
+    readonly transactions: TransactionLookup,
   ) {
     world.own(this.#run(), "hanging transactions");
   }

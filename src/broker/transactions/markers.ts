@@ -6,13 +6,17 @@ import { backoffMs } from "../../platform/base/backoff.js";
 import { Coalesced } from "../../platform/base/coalesced.js";
 import type { NodeId } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
-import type { TransactionEnd } from "../log/partition-log.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { World } from "../../platform/world/world.js";
-import type { TopicPartition } from "./coordinator.js";
-import { eachPartition } from "./transaction.js";
-import type { EndedTransaction } from "./transaction-shard.js";
+import type { TransactionEnd } from "../log/partition-log.js";
+import type { ReplicaManager } from "../replication/replica-manager.js";
+import { eachPartition, type TopicPartition, type Partitions } from "./transaction.js";
+
+/** The end of a transaction, for all its partitions. */
+export interface EndedTransaction extends TransactionEnd {
+  readonly transactionalId: string;
+  readonly partitions: Partitions;
+}
 
 /** Requests to other brokers. */
 export interface MarkerLinks {

@@ -1,15 +1,16 @@
 /** AddPartitionsToTxn: a partition is added to the transaction before anything is written to it, so that it gets a marker in the end. */
-import type { AddError, TopicPartition, VerifyError } from "./coordinator.js";
+import type { AddError, VerifyError } from "./requests.js";
 import {
   countPartitions,
+  type DecideContext,
+  type Decision,
   isEnding,
   isOpen,
   isProducer,
   nextProducer,
-  type DecideContext,
-  type Decision,
   type Partitions,
   type ProducerIdAndEpoch,
+  type TopicPartition,
   type Transaction,
 } from "./transaction.js";
 

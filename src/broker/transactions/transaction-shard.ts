@@ -3,7 +3,6 @@
  * transaction is committed, the markers are written to its partitions, and then a record that completes it.
  */
 import { assert } from "../../platform/base/assert.js";
-import type { TransactionEnd } from "../log/partition-log.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { ProtocolError } from "../../protocol/wire/schema.js";
 import { Deadlines } from "../shards/deadlines.js";
@@ -20,16 +19,9 @@ import {
   isOpen,
   type DecideContext,
   type Decision,
-  type Partitions,
   type Transaction,
 } from "./transaction.js";
 import { TransactionTable } from "./transaction-table.js";
-
-/** The end of a transaction, for all its partitions. */
-export interface EndedTransaction extends TransactionEnd {
-  readonly transactionalId: string;
-  readonly partitions: Partitions;
-}
 
 export type Decided<Reply> =
   | { readonly kind: "needs-producer-id" }

@@ -8,7 +8,6 @@
  */
 import { assert } from "../../platform/base/assert.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import type { TopicPartition } from "./coordinator.js";
 
 export type Status = "Empty" | "Ongoing" | "PrepareCommit" | "PrepareAbort" | "CompleteCommit" | "CompleteAbort";
 
@@ -29,6 +28,11 @@ export const EPOCH_LAST = 0x7ffe;
 /** Only markers have it, after the last transaction of a producer id. */
 export const EPOCH_MAX = 0x7fff;
 export const NO_PRODUCER = -1n;
+
+export interface TopicPartition {
+  readonly topic: string;
+  readonly partition: number;
+}
 
 /** Topics, each with its partitions. */
 export type Partitions = ReadonlyMap<string, ReadonlySet<number>>;

@@ -1,11 +1,14 @@
 /** Heartbeats of registered brokers, as the active controller takes them: whether a broker may serve, and when it may shut down. */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { World } from "../../platform/world/world.js";
+import type { Publisher } from "../metadata/publisher.js";
 import type { LogEnd } from "./coordination.js";
 import { recoverRecords } from "./decide/elections.js";
 import { ReportedEnds } from "./decide/reported-ends.js";
-import type { SessionParts } from "./sessions.js";
 import type { Heartbeat, HeartbeatResponse } from "./wire.js";
+import type { DecisionLog } from "./decision-log.js";
+import type { BrokerLifecycle } from "./lifecycle/broker-lifecycle.js";
+import type { ShutdownQueue } from "./shutdown/shutdown-queue.js";
 
 /** How far a broker has come, in its registration of that epoch. */
 export interface BrokerProgress {
@@ -18,13 +21,19 @@ export interface BrokerProgress {
   stopped: bigint | "moving" | null;
 }
 
+export interface HeartbeatParts {
+  readonly log: DecisionLog & { readonly publisher: Publisher };
+  readonly lifecycle: BrokerLifecycle;
+  readonly stops: ShutdownQueue;
+}
+
 export class BrokerHeartbeats {
   readonly #ends = new ReportedEnds();
 
   /** @param brokers that have a session now */
   constructor(
     readonly world: World,
-    readonly parts: Pick<SessionParts, "log" | "lifecycle" | "stops">,
+    readonly parts: HeartbeatParts,
     readonly brokers: ReadonlyMap<NodeId, BrokerProgress>,
   ) {}
 

@@ -3,7 +3,7 @@
  * end the broker's session. "give-up" is sent so at every level.
  */
 import type { NodeId } from "../../platform/base/ids.js";
-import { OWN_RECORDS_LEVEL } from "../metadata/older-records.js";
+import { OWN_RECORDS_LEVEL } from "../metadata/records.js";
 import type { AdminCommand, CommandOf, SecurityAlteration } from "./admin.js";
 
 export type OlderCommand =

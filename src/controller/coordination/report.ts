@@ -1,6 +1,6 @@
 /** A broker's report on its coordinator, for the pictures of the console. */
 import type { BrokerReport, CoordinatorReport } from "../../protocol/reports/coordinator-report.js";
-import type { Coordination } from "./coordination.js";
+import type { ClusterImage } from "../metadata/cluster-image.js";
 
 /** Who has not responded by then is reported as silent. */
 export const REPORT_MS = 700;
@@ -15,7 +15,7 @@ export interface Reporter {
 /** Null for a coordination that makes no reports. */
 export async function brokerReport(
   id: number,
-  { image, membership }: Pick<Coordination, "image" | "membership">,
+  { image, membership }: { readonly image: ClusterImage; readonly membership?: Reporter },
   scope: ReportScope,
 ): Promise<BrokerReport | null> {
   if (membership === undefined) return null;

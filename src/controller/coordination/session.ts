@@ -33,7 +33,7 @@ import { LogEnds } from "./log-ends.js";
 import type { Membership, SessionPort } from "./membership.js";
 import { toOlder } from "./older-commands.js";
 import type { QuorumAdministration, VoterCommand } from "./quorum-administration.js";
-import { ShutdownRequest } from "./shutdown/shutdown-request.js";
+import { ShutdownRequest } from "./shutdown/controlled-shutdown.js";
 import type { BrokerRequest, ControllerResponse, ResponseOf } from "./wire.js";
 
 const REQUEST_MS = 10_000;

@@ -4,11 +4,10 @@
  */
 import { unreachable } from "../../platform/base/assert.js";
 import type { NodeId } from "../../platform/base/ids.js";
-import type { BrokerState, ClusterImage } from "../metadata/cluster-image.js";
-import type { Publisher } from "../metadata/publisher.js";
 import type { RpcStream } from "../../platform/world/rpc.js";
 import type { World } from "../../platform/world/world.js";
-import { BrokerHeartbeats, type BrokerProgress } from "./broker-heartbeats.js";
+import type { BrokerState, ClusterImage } from "../metadata/cluster-image.js";
+import { BrokerHeartbeats, type BrokerProgress, type HeartbeatParts } from "./broker-heartbeats.js";
 import { decideInPieces } from "./calls/decide-in-pieces.js";
 import { decodeCall, encodeCall, WireError } from "./calls/envelope.js";
 import type { TopicIdPartition } from "./coordination.js";
@@ -17,11 +16,9 @@ import type { DecideContext } from "./decide/context.js";
 import { decideIsr } from "./decide/isr.js";
 import { decideProducerIds } from "./decide/producer-ids.js";
 import { decideConditions } from "./decide/replica-conditions.js";
-import type { DecisionLog, Outcome } from "./decision-log.js";
-import type { BrokerLifecycle } from "./lifecycle/broker-lifecycle.js";
+import type { Outcome } from "./decision-log.js";
 import { fromOlder } from "./older-commands.js";
 import type { VoterCommand } from "./quorum-administration.js";
-import type { ShutdownQueue } from "./shutdown/shutdown-queue.js";
 import {
   checkedRequest,
   type BrokerRequest,
@@ -30,11 +27,8 @@ import {
   type RequestOf,
 } from "./wire.js";
 
-export interface SessionParts {
-  readonly log: DecisionLog & { readonly publisher: Publisher };
+export interface SessionParts extends HeartbeatParts {
   readonly context: DecideContext;
-  readonly lifecycle: BrokerLifecycle;
-  readonly stops: ShutdownQueue;
   readonly host: SessionHost;
 }
 

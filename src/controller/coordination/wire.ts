@@ -12,6 +12,7 @@ import type { Registering } from "./decide/brokers.js";
 import type { OlderCommand } from "./older-commands.js";
 import type { QuorumDescription, VoterCommand } from "./quorum-administration.js";
 import type { StopVerdict } from "./shutdown/verdict.js";
+import type { ShutdownWish } from "./shutdown/controlled-shutdown.js";
 
 /** A broker's session with the active controller of a quorum. */
 export const SESSION = "kontiki.controller.v1.Controller/Session";
@@ -29,13 +30,6 @@ export interface Heartbeat {
   readonly wish?: ShutdownWish;
   /** How far its logs go, of partitions that no replica is eligible to lead. */
   readonly ends: readonly LogEnd[];
-}
-
-/** What a node says of its stop, with each heartbeat. `asks`: whether it could stop, without wanting to. `node`: a controller alone, which has no registration. */
-export interface ShutdownWish {
-  readonly kind: "asks" | "wants";
-  readonly together: boolean;
-  readonly node?: NodeId;
 }
 
 /** What a broker sends on its session. `register` comes first. */

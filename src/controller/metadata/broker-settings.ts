@@ -1,25 +1,8 @@
 /** Every setting that a node knows: Apache Kafka's, those that older versions had for ZooKeeper, and our own. */
 import { KAFKA_SETTINGS } from "./kafka-settings.js";
 import { OWN_SETTINGS } from "./own-settings.js";
-import type { LayeredSetting } from "./setting-layers.js";
 import { ZOOKEEPER_SETTINGS } from "./zookeeper-settings.js";
-
-/** What coordinates the cluster: `kontiki.coordination`. */
-export type Coordinator = "raft" | "zookeeper";
-
-export interface BrokerSetting extends LayeredSetting {
-  /** Where it can be changed while nodes run. Read-only also for some that Kafka changes then, and that are read here when a node starts. */
-  readonly update: "read-only" | "per-broker" | "cluster-wide";
-  /**
-   * What it means here: applied; none (no meaning here: one line says so at the start); guard (its absence would weaken security, so a node that is given it does not start
-   * until it is built).
-   */
-  readonly use: "applied" | "none" | "guard";
-  /** Has an effect only with this coordinator. */
-  readonly coordinator?: Coordinator;
-  /** What a setting of ours does, for docs/reference/configuration.md. */
-  readonly says?: string;
-}
+import type { Coordinator, BrokerSetting } from "./setting-layers.js";
 
 /** The value asks for protection that this build does not have, so a node must not start with it. One that asks for no more than the default does not. */
 export function isUnsupportedGuard(setting: BrokerSetting, value: string): boolean {

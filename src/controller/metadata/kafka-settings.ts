@@ -2,7 +2,7 @@
  * Every setting of an Apache Kafka 4.3 broker and of its authorizer, and those of 4.4 for dead letters. Three defaults differ on purpose: the lease is 3 s with a heartbeat each 500 ms, where Kafka waits 9 s; and a follower's fetch
  * waits 2 s for new records, not half a second, since news is sent at once, and a cluster at rest does little else.
  */
-import type { BrokerSetting } from "./broker-settings.js";
+import type { BrokerSetting } from "./setting-layers.js";
 
 /** `10.0.0.1:100,::1:20` */
 const ADDRESS_COUNTS = /^((\d{1,3}(\.\d{1,3}){3}|[\da-fA-F]*:[\da-fA-F:.]+):\d{1,9}\s*(,\s*|$))*$/;

@@ -1,5 +1,5 @@
 /** Settings that Apache Kafka does not have. */
-import type { BrokerSetting } from "./broker-settings.js";
+import type { BrokerSetting } from "./setting-layers.js";
 
 // prettier-ignore
 export const OWN_SETTINGS: readonly BrokerSetting[] = [

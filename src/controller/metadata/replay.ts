@@ -6,9 +6,8 @@ import { assert, unreachable } from "../../platform/base/assert.js";
 import { ChangeLog } from "./changes.js";
 import { configKey, TopicState, type ClusterImage } from "./cluster-image.js";
 import type { Position } from "./image.js";
-import { endedRegistration } from "./older-records.js";
+import { checkFeatureLevel, endedRegistration, type MetadataRecord } from "./records.js";
 import { PartitionColumns } from "./partition-columns.js";
-import { checkFeatureLevel, type MetadataRecord } from "./records.js";
 
 /** @param changes collects what the batch has changed */
 export function replay(

@@ -81,3 +81,20 @@ export function layeredValues(
     values.push({ name: synonyms[0]?.name ?? setting.name, value: setting.default, source: "default" });
   return values;
 }
+
+/** What coordinates the cluster: `kontiki.coordination`. */
+export type Coordinator = "raft" | "zookeeper";
+
+export interface BrokerSetting extends LayeredSetting {
+  /** Where it can be changed while nodes run. Read-only also for some that Kafka changes then, and that are read here when a node starts. */
+  readonly update: "read-only" | "per-broker" | "cluster-wide";
+  /**
+   * What it means here: applied; none (no meaning here: one line says so at the start); guard (its absence would weaken security, so a node that is given it does not start
+   * until it is built).
+   */
+  readonly use: "applied" | "none" | "guard";
+  /** Has an effect only with this coordinator. */
+  readonly coordinator?: Coordinator;
+  /** What a setting of ours does, for docs/reference/configuration.md. */
+  readonly says?: string;
+}

@@ -2,7 +2,7 @@
  * ZooKeeper settings of Apache Kafka 3.9, which Kafka 4 no longer has. A file for KRaft may still hold some of them. There they have no effect, those for security neither, since
  * no connection to ZooKeeper is made.
  */
-import type { BrokerSetting } from "./broker-settings.js";
+import type { BrokerSetting } from "./setting-layers.js";
 
 // prettier-ignore
 const SETTINGS: readonly Omit<BrokerSetting, "coordinator" | "update">[] = [

@@ -39,7 +39,7 @@ export class Bootstrap {
     );
     switch (decision.do) {
       case "wait":
-        this.#refusal = null; // missing-leader.ts names the nodes that are missing
+        this.#refusal = null; // status.ts names the nodes that are missing
         return;
       case "refuse":
         if (decision.reason !== this.#refusal)

@@ -9,8 +9,8 @@
  */
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { MissingNode } from "../../platform/world/missing-nodes.js";
-import type { MemberReport } from "./report.js";
-import type { Entry, Index, LogPoint, Member, Term } from "./types.js";
+import type { RaftState, Span } from "../../protocol/reports/quorum.js";
+import type { Entry, Index, LogPoint, Member, Term, Membership } from "./types.js";
 
 export interface QuorumConfig {
   readonly nodeId: NodeId;
@@ -166,6 +166,12 @@ export interface MemberStatus {
   readonly reads?: number;
   /** Its process has ended: its streams broke, and a new connection was refused. */
   readonly gone?: true;
+}
+
+export interface MemberReport {
+  readonly state: RaftState;
+  readonly members: Membership;
+  readonly roles: readonly Span[];
 }
 
 export interface QuorumInspection extends QuorumStatus {

@@ -1,17 +1,12 @@
 /** What a member says of itself, with or without a leader, for the pictures of the quorum. */
-import type { RaftRole, RaftState, Span } from "../../protocol/reports/quorum.js";
+import type { RaftRole, Span } from "../../protocol/reports/quorum.js";
 import type { Raft } from "./core/state.js";
 import { idOf } from "./status.js";
-import { NO_MEMBERS, type Index, type Membership } from "./types.js";
+import { NO_MEMBERS, type Index } from "./types.js";
+import type { MemberReport } from "./quorum.js";
 
 /** As many as a picture has room for. */
 const NEWEST_ENTRIES = 24;
-
-export interface MemberReport {
-  readonly state: RaftState;
-  readonly members: Membership;
-  readonly roles: readonly Span[];
-}
 
 interface Running {
   readonly raft: Raft;

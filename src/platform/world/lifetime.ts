@@ -2,12 +2,16 @@
  * Whether a World still runs, for both makings of it. Every part checks this before it acts, and runs its callbacks through it, so that after `halt` nothing
  * reaches disk, network or timers, and pending promises never settle.
  */
-import { Halted } from "./world.js";
 
 export interface Halt {
   readonly reason: string;
   /** A fault or a broken invariant; undefined for a clean stop. */
   readonly cause: unknown;
+}
+
+/** Thrown by synchronous calls of a halted World. */
+export class Halted extends Error {
+  override readonly name = "Halted";
 }
 
 export class Lifetime {

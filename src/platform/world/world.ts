@@ -65,8 +65,3 @@ export type Job = (
 export interface JobTable {
   readonly [job: string]: Job;
 }
-
-/** Thrown by synchronous calls of a halted World. */
-export class Halted extends Error {
-  override readonly name = "Halted";
-}

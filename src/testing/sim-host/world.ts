@@ -10,14 +10,17 @@ import type { Rpc } from "../../platform/world/rpc.js";
 import { CarrierRpc } from "../../platform/world/rpc-carrier.js";
 import { workerHere } from "../../platform/world/worker-here.js";
 import type { JobTable, OffloadMemory, OffloadParameters, OwnWorker, World } from "../../platform/world/world.js";
-import { SimClock } from "./clock.js";
+import { SimClock, type MachineClock } from "./clock.js";
 import { SimDisk } from "./disk.js";
 import { Life } from "./life.js";
 import { type LogSink, simLogger } from "./logger.js";
-import type { Machine, MachineContext } from "./machine.js";
 import { SimNetwork } from "./network.js";
 import { type RpcHub, SimCarrier } from "./rpc.js";
 import type { SeededRandom } from "./seeded-random.js";
+import type { Station } from "./links.js";
+import type { MachineDisk } from "./machine-disk.js";
+import type { Scheduler } from "./scheduler.js";
+import type { Fabric } from "./fabric.js";
 
 /** Options of all Worlds of a run. */
 export interface WorldKnobs {
@@ -30,8 +33,8 @@ export interface WorldKnobs {
 /** What a World is made of. */
 export interface WorldParts {
   readonly name: string;
-  readonly machine: Machine;
-  readonly around: Pick<MachineContext, "scheduler" | "fabric">;
+  readonly machine: Station & { readonly clock: MachineClock; readonly disk: MachineDisk };
+  readonly around: { readonly scheduler: Scheduler; readonly fabric: Fabric };
   readonly hub: RpcHub;
   readonly seeded: SeededRandom;
   readonly root: string;

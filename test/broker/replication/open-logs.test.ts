@@ -1,9 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { uuid } from "../../../src/platform/base/ids.js";
-import { FolderTaken, type LogDirectory, type PartitionLog } from "../../../src/broker/log/partition-log.js";
+import { FolderTaken, type PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { openWithRetries } from "../../../src/broker/replication/open-logs.js";
 import { DiskFault, type DiskFaultCode } from "../../../src/platform/world/disk.js";
 import type { World } from "../../../src/platform/world/world.js";
+import type { LogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 
 const world = { clock: { sleep: async () => undefined }, logger: { error: () => undefined } } as unknown as World; // all that is used of it
 const LOG = {} as PartitionLog; // looked at by nobody here

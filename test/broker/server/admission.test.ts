@@ -5,7 +5,7 @@ import { nodeId } from "../../../src/platform/base/ids.js";
 import { Admission, ADMISSION_MAX_MS } from "../../../src/broker/server/admission.js";
 import { ALLOW_ALL, type Authorizer } from "../../../src/broker/server/authorizer.js";
 import { dispatch, type Arrival } from "../../../src/broker/server/dispatch.js";
-import type { Reply } from "../../../src/broker/server/handler.js";
+import type { Reply } from "../../../src/broker/server/reply.js";
 import { noQuotas } from "../../../src/broker/server/quotas/client-quotas.js";
 import { RequestTimes } from "../../../src/broker/server/request-times.js";
 import type { BrokerServices } from "../../../src/broker/server/services.js";

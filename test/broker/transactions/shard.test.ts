@@ -4,7 +4,8 @@ import { CoordinatorContext } from "../../../src/broker/shards/context.js";
 import { begin } from "../../../src/broker/transactions/begin.js";
 import { end } from "../../../src/broker/transactions/end.js";
 import { addPartitions } from "../../../src/broker/transactions/partitions.js";
-import { TransactionShard, type EndedTransaction } from "../../../src/broker/transactions/transaction-shard.js";
+import { TransactionShard } from "../../../src/broker/transactions/transaction-shard.js";
+import type { EndedTransaction } from "../../../src/broker/transactions/markers.js";
 import { Partition, SimTime } from "../groups/world.js";
 
 const ID = "bank";

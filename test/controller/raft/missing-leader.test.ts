@@ -1,7 +1,7 @@
 /** What a node without a leader says: whom it awaits, where, and how the last dial there ended. */
 import { expect, test } from "vitest";
 import { nodeId, uuid } from "../../../src/platform/base/ids.js";
-import { missingLeaderReason } from "../../../src/controller/raft/missing-leader.js";
+import { missingLeaderReason } from "../../../src/controller/raft/status.js";
 import type { Hello } from "../../../src/controller/raft/wire.js";
 import type { MissingNode } from "../../../src/platform/world/missing-nodes.js";
 

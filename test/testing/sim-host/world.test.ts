@@ -1,6 +1,6 @@
 /** What belongs to a World as a whole: work that leaves the thread, halts, and watching from outside. */
 import { expect, test } from "vitest";
-import { Halted } from "../../../src/platform/world/world.js";
+import { Halted } from "../../../src/platform/world/lifetime.js";
 import type { Sent } from "../../../src/testing/sim-host/socket.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
 

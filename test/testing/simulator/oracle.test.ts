@@ -6,13 +6,13 @@ import {
   FOREIGN,
   type Identity,
   MARKER,
-  type Partition,
   type Poll,
   type Transaction,
   valueOf,
   type Write,
   type Writer,
 } from "../../../src/testing/simulator/oracle/history.js";
+import type { Partition } from "../../../src/testing/simulator/oracle/operation.js";
 import { Oracle, RULES } from "../../../src/testing/simulator/oracle/oracle.js";
 import { outcomeOf, outcomeOfAll } from "../../../src/testing/simulator/oracle/outcomes.js";
 import type { Allowances } from "../../../src/testing/simulator/oracle/rule.js";

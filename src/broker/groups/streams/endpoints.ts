@@ -1,24 +1,9 @@
 /** Which instance of the application has the state of which partitions, for interactive queries. */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import type { Topics } from "./configure.js";
-import type { Profile, StreamsGroup } from "./group.js";
+import type { Profile, StreamsGroup, Endpoints } from "./group.js";
 import { eachTask, taskSet, toTaskIds, type Role, type Tasks } from "./tasks.js";
 import { byText, inputsOf } from "./topology.js";
-
-export interface Endpoints {
-  /** Members get the list when they send another epoch. It is a checksum, so that every coordinator has the same; 0 for an empty list. */
-  readonly epoch: number;
-  readonly list: readonly {
-    readonly userEndpoint: NonNullable<Profile["endpoint"]>;
-    readonly activePartitions: readonly TopicPartitions[];
-    readonly standbyPartitions: readonly TopicPartitions[];
-  }[];
-}
-
-interface TopicPartitions {
-  readonly topic: string;
-  readonly partitions: readonly number[];
-}
 
 /** One item for each endpoint, with the tasks of all its threads: clients keep only the last item of an endpoint. */
 export function endpointsOf(group: StreamsGroup, topics: Topics): Endpoints {

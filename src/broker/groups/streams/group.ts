@@ -10,7 +10,6 @@
 import type { Client } from "../member.js";
 import { FIRST_EPOCH } from "../modern/epochs.js";
 import type { ConfiguredTopology } from "./configure.js";
-import type { Endpoints } from "./endpoints.js";
 import { NO_TASKS, type Tasks } from "./tasks.js";
 import type { Topology } from "./topology.js";
 
@@ -80,6 +79,21 @@ export interface Session {
   revokeMs: number; // when it must have revoked tasks; Infinity if it has none to revoke
   armedMs: number; // when its next timer fires; Infinity without one
   connection: number; // the newest connection that it has used
+}
+
+export interface Endpoints {
+  /** Members get the list when they send another epoch. It is a checksum, so that every coordinator has the same; 0 for an empty list. */
+  readonly epoch: number;
+  readonly list: readonly {
+    readonly userEndpoint: NonNullable<Profile["endpoint"]>;
+    readonly activePartitions: readonly TopicPartitions[];
+    readonly standbyPartitions: readonly TopicPartitions[];
+  }[];
+}
+
+interface TopicPartitions {
+  readonly topic: string;
+  readonly partitions: readonly number[];
 }
 
 export const NOT_READY = -1;

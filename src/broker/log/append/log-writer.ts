@@ -24,7 +24,8 @@ import type { LogState } from "../log-state.js";
 import { LOST } from "../files/file-names.js";
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
-import type { CheckpointedLog, DirectoryServices } from "../directory/directory-services.js";
+import type { DirectoryServices } from "../directory/directory-services.js";
+import type { CheckpointedLog } from "../directory/checkpoints.js";
 import type { SyncTarget } from "./sync-scheduler.js";
 
 /** Unsynced bytes that trigger a sync, on topics that never request one too. Writes wait during a sync: with eight times as much they waited 40 to 65 ms. */

@@ -1,5 +1,6 @@
 /** The files of a roll: the next segment's, and what is derived from the sealed one. */
-import type { CheckpointedLog, DirectoryServices } from "../directory/directory-services.js";
+import type { DirectoryServices } from "../directory/directory-services.js";
+import type { CheckpointedLog } from "../directory/checkpoints.js";
 import type { DerivedFiles } from "../files/derived-files.js";
 import { syncFile } from "../files/small-files.js";
 import type { LogState } from "../log-state.js";

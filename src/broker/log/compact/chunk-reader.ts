@@ -1,7 +1,7 @@
 /** Reads a sealed segment in chunks of complete batches, alternating between two buffers: one is filled while the other is processed. */
 import { HEADER_BYTES, lastOffsetAt, sizeAt } from "../../../protocol/records/batch.js";
 import type { DiskFile } from "../../../platform/world/disk.js";
-import { PassEnded } from "./pass-outcome.js";
+import { PassEnded } from "./types.js";
 
 const CHUNK_BYTES = 1024 * 1024;
 /** No broker accepts a larger request. */

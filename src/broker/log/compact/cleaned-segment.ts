@@ -12,7 +12,7 @@ import { writeSmallFile } from "../files/small-files.js";
 import { abortedChecksum, encodeAborted, type AbortedTransaction } from "../producers/transactions.js";
 import { Segment } from "../segment.js";
 import { hasRoomToCompact } from "./compaction-room.js";
-import { PassEnded } from "./pass-outcome.js";
+import { PassEnded } from "./types.js";
 
 const WRITE_BYTES = 256 * 1024;
 /** A sync of a whole segment at the end would delay those of producers. */

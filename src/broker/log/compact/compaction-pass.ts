@@ -13,8 +13,13 @@ import { checkRoom, CleanedSegment } from "./cleaned-segment.js";
 import { COMPACT_JOB, writeFacts } from "./compact-job.js";
 import { segmentLimitBytes } from "./compaction-room.js";
 import type { Damage, Indexed, Rewritten } from "./compactor.js";
-import type { CompactionLimits, CompactionParts, CompactionTools } from "./log-compaction.js";
-import { PassEnded, type PassReport } from "./pass-outcome.js";
+import {
+  type CompactionLimits,
+  type CompactionParts,
+  type CompactionTools,
+  PassEnded,
+  type PassReport,
+} from "./types.js";
 import { groupSegments, type SegmentView } from "./plan-pass.js";
 import { swapIn } from "./swap.js";
 

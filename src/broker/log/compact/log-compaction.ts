@@ -9,32 +9,11 @@
  */
 import { expiryOf } from "../../../platform/world/expiry.js";
 import { ifRoom } from "../../../platform/world/full-disk.js";
-import type { LogWriter } from "../append/log-writer.js";
-import type { DirectoryServices } from "../directory/directory-services.js";
-import type { DerivedFiles } from "../files/derived-files.js";
-import type { LogLane } from "../log-lane.js";
-import type { LogState } from "../log-state.js";
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
 import { CompactionPass } from "./compaction-pass.js";
-import type { PassReport } from "./pass-outcome.js";
+import type { PassReport, CompactionLimits, CompactionTools, CompactionParts } from "./types.js";
 import { compactable, type Compactable, type HeldBy, type SegmentView } from "./plan-pass.js";
-
-export interface CompactionLimits {
-  /** By the wall clock. */
-  readonly nowMs: number;
-  /** Nothing at or above it is compacted: the last stable offset. */
-  readonly upTo: number;
-  /** Every replica has all below it: only there may tombstones and markers be removed. */
-  readonly forgetBelow: number;
-}
-
-export interface CompactionTools {
-  /** For the key map. A log with more keys takes several passes. */
-  readonly keysMaxBytes: number;
-  /** Called with the bytes read or written; resolves when the pass may go on, with false to end it. */
-  pace(bytes: number): Promise<boolean>;
-}
 
 export interface CompactionBacklog {
   readonly cleanBytes: number;
@@ -46,16 +25,6 @@ export interface CompactionBacklog {
   readonly forgets: boolean;
   /** For how long a record has waited beyond max.compaction.lag.ms; 0 without one. */
   readonly overdueMs: number;
-}
-
-export interface CompactionParts {
-  readonly services: DirectoryServices;
-  readonly state: LogState;
-  readonly files: DerivedFiles;
-  readonly writer: LogWriter;
-  /** One change of the log's shape at a time. */
-  readonly alone: (work: () => Promise<void>) => Promise<void>;
-  readonly lane: LogLane;
 }
 
 /** An offline replica may stay so for long, and each pass reads the whole log. */

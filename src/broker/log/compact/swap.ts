@@ -11,7 +11,7 @@ import { assert } from "../../../platform/base/assert.js";
 import { INDEX_KINDS, segmentName } from "../files/file-names.js";
 import { Segment } from "../segment.js";
 import type { CleanedSegment } from "./cleaned-segment.js";
-import type { CompactionParts } from "./log-compaction.js";
+import type { CompactionParts } from "./types.js";
 
 /**
  * Runs while nothing else changes the log's shape. A rename may need room: the first throws DiskFault "full", the others wait.

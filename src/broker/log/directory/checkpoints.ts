@@ -13,8 +13,13 @@ import type { Timer } from "../../../platform/world/clock.js";
 import { ifRoom } from "../../../platform/world/full-disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { CLEANED, decodeCheckpoint, encodeCheckpoint, LOG_STARTS, RECOVERY_POINTS } from "./checkpoint-file.js";
-import type { CheckpointedLog } from "./directory-services.js";
 import type { RoomWatch } from "./room-watch.js";
+
+export interface CheckpointedLog {
+  readonly key: string;
+  /** Makes durable what the next checkpoint relies on, then records its offset. */
+  saveForCheckpoint(): Promise<void>;
+}
 
 /** Offsets by `<topic>-<partition>`; null for a corrupt file. */
 export interface FoundCheckpoints {

@@ -30,9 +30,3 @@ export interface DirectoryServices {
   /** An fdatasync failed: leaves a marker and halts the process. */
   syncFailed(path: string, cause: unknown): void;
 }
-
-export interface CheckpointedLog {
-  readonly key: string;
-  /** Makes durable what the next checkpoint relies on, then records its offset. */
-  saveForCheckpoint(): Promise<void>;
-}

@@ -9,7 +9,7 @@ import { ifRoom } from "../../../platform/world/full-disk.js";
 import { readTopicId } from "../directory/partition-folder.js";
 import { LOST, parseFolderName } from "../files/file-names.js";
 import { markFolder, readSmallFile } from "../files/small-files.js";
-import type { LogDirectory } from "../partition-log.js";
+import type { LogDirectory } from "../directory/log-directory.js";
 import { futureName, isFuture, makeFuture, MOVING_IN, MOVING_OUT, strayFuture } from "./move-names.js";
 import type { Side } from "./side.js";
 

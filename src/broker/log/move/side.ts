@@ -1,6 +1,6 @@
 /** One of the two directories of a move. Work in a directory that has gone offline may never end, so a move waits for them through `wait`. */
 import { DiskFault } from "../../../platform/world/disk.js";
-import type { LogDirectory } from "../partition-log.js";
+import type { LogDirectory } from "../directory/log-directory.js";
 
 /** Ends a move and nothing else. Its message is for the administrator. */
 export class MoveEnded extends Error {

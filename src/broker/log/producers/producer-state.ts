@@ -6,7 +6,7 @@ import { assert } from "../../../platform/base/assert.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { LeaderAppend, ProducerState, TransactionEnd, VerificationGuard } from "../types.js";
 import { OpenTransactions } from "./open-transactions.js";
-import type { AbortedTransaction } from "./transactions.js";
+import type { AbortedTransaction, Marker } from "./transactions.js";
 import { VerificationGuards } from "./verification-guards.js";
 
 /** Five requests of a producer may be in flight. */
@@ -46,14 +46,6 @@ type Refusal =
   "OUT_OF_ORDER_SEQUENCE_NUMBER" | "INVALID_PRODUCER_EPOCH" | "INVALID_TXN_STATE" | "TRANSACTION_COORDINATOR_FENCED";
 
 const APPEND: Verdict = { kind: "append" };
-
-/** The end of a transaction: parsed from a control batch, or as its coordinator sent it. */
-export interface Marker {
-  readonly commit: boolean;
-  readonly coordinatorEpoch: number;
-  /** Only the leader knows it: the marker has the epoch of the next transaction. */
-  readonly epochRises?: boolean;
-}
 
 export class Producers {
   readonly #byId = new Map<bigint, Producer>();

@@ -3,7 +3,14 @@ import { crc32c } from "../../../platform/base/crc32c.js";
 import { CodecError } from "../../../protocol/records/codec-error.js";
 import { readControlRecord } from "../../../protocol/records/control.js";
 import { readRecords, RecordFault } from "../../../protocol/records/record.js";
-import type { Marker } from "./producer-state.js";
+
+/** The end of a transaction: parsed from a control batch, or as its coordinator sent it. */
+export interface Marker {
+  readonly commit: boolean;
+  readonly coordinatorEpoch: number;
+  /** Only the leader knows it: the marker has the epoch of the next transaction. */
+  readonly epochRises?: boolean;
+}
 
 export interface AbortedTransaction {
   readonly producerId: bigint;

@@ -25,50 +25,6 @@ const ROUGH_BYTES = 128 * 1024;
 /** The page cache is assumed to have so much of the log's end. */
 const HOT_BYTES = 64 * 1024 * 1024;
 
-export interface TailBatch {
-  readonly segment: Segment;
-  readonly position: number;
-  readonly bytes: number;
-  readonly base: number;
-  readonly last: number;
-  /** It has no records. */
-  readonly isEmpty: boolean;
-}
-
-const TAIL_BATCHES_MAX = 64;
-
-/** Positions of the newest batches, so that reads at the end cost one pread and no search. */
-export class Tail {
-  #batches: TailBatch[] = [];
-
-  push(batch: TailBatch): void {
-    if (this.#batches.length === TAIL_BATCHES_MAX) this.#batches = this.#batches.slice(TAIL_BATCHES_MAX / 2);
-    this.#batches.push(batch);
-  }
-
-  /** Index of the batch that holds `from`; -1 if it is too old. */
-  find(from: number): number {
-    const batches = this.#batches;
-    if (batches.length === 0 || from < (batches[0] as TailBatch).base) return -1;
-    let low = 0;
-    let high = batches.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((batches[middle] as TailBatch).last < from) low = middle + 1;
-      else high = middle;
-    }
-    return low < batches.length ? low : -1;
-  }
-
-  at(i: number): TailBatch | undefined {
-    return this.#batches[i];
-  }
-
-  clear(): void {
-    this.#batches = [];
-  }
-}
-
 /** @throws LogError "offset-out-of-range" outside [start, end], "corrupt-batch" in a damaged range and for an invalid header */
 export function planRead(log: LogState, from: number, options: PlanOptions): ReadPlan {
   if (!(from >= log.start && from <= log.end))

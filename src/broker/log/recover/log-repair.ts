@@ -1,7 +1,8 @@
 /** What a replica does about damage in a log that is in use, other than to truncate it. */
 import { offset, type Offset } from "../../../platform/base/ids.js";
 import type { LogAppender } from "../append/log-appender.js";
-import type { CompactionParts, LogCompaction } from "../compact/log-compaction.js";
+import type { LogCompaction } from "../compact/log-compaction.js";
+import type { CompactionParts } from "../compact/types.js";
 import { placeIn, segmentOf } from "../read/place.js";
 import type { Segment } from "../segment.js";
 import { unlessDamaged, type DamagedRange } from "./damaged-range.js";

@@ -8,7 +8,7 @@ import { placeholderFor, type DamagedRange } from "./damaged-range.js";
 import type { LeaderEpochCache } from "../leader-epoch-cache.js";
 import type { Producers } from "../producers/producer-state.js";
 import { resumeSegment } from "./rebuild.js";
-import type { RecoveryOptions } from "./recovery.js";
+import type { RecoveryOptions } from "./plan-recovery.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { scanBatches, type NextSegment, type ScanOptions } from "./batch-scan.js";
 import type { Segment } from "../segment.js";

@@ -7,6 +7,25 @@
  * when everything it stands for is on the disk. A crash between two steps leaves a log that the next start recovers to the same end.
  */
 import { LOST, SUSPECT, SYNC_FAILED, UNSYNCED } from "../files/file-names.js";
+import type { LogSettings } from "../types.js";
+
+export interface RecoveryOptions {
+  readonly folder: string;
+  /** The folder was created just now, and is empty. */
+  readonly fresh: boolean;
+  /** Durable end by the last checkpoint, or null. */
+  readonly recoveryPoint: number | null;
+  readonly start: number | null;
+  readonly clean: boolean;
+  /** The compacted offset by the last checkpoint; null if unknown. */
+  readonly cleanedTo: number | null;
+  /** False on a non-durable topic, where a record is acknowledged before it is synced. */
+  readonly durable: boolean;
+  /** The host has not gone down since the log was written. */
+  readonly sameBoot: boolean;
+  readonly settings: LogSettings;
+  readonly nowMs: number;
+}
 
 export const MARKERS = [LOST, SUSPECT, SYNC_FAILED, UNSYNCED] as const;
 export type Marker = (typeof MARKERS)[number];

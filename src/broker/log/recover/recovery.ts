@@ -11,13 +11,11 @@
  */
 import { offset } from "../../../platform/base/ids.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
-import type { DamagedRange } from "./damaged-range.js";
 import { LeaderEpochCache } from "../leader-epoch-cache.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { finishSwaps } from "./finish-swaps.js";
 import { LogScan, type Scanned } from "./log-scan.js";
 import { COMPACTED, segmentName, SYNC_FAILED } from "../files/file-names.js";
-import type { LogSettings, RecoveryReport } from "../types.js";
 import { Producers } from "../producers/producer-state.js";
 import { loadSnapshot } from "./rebuild.js";
 import { Segment } from "../segment.js";
@@ -27,44 +25,15 @@ import { syncRecovered } from "./sync-recovered.js";
 import type { AbortedTransaction } from "../producers/transactions.js";
 import { damagedIndex, loadAborted, trustedIndex, saveRecovered } from "./aborted-index.js";
 import { LogFolder } from "./log-folder.js";
-import { planRecovery, planScan, type FoundLog, type RecoveryStep, type ScanPlan } from "./plan-recovery.js";
-
-export interface RecoveryOptions {
-  readonly folder: string;
-  /** The folder was created just now, and is empty. */
-  readonly fresh: boolean;
-  /** Durable end by the last checkpoint, or null. */
-  readonly recoveryPoint: number | null;
-  readonly start: number | null;
-  readonly clean: boolean;
-  /** The compacted offset by the last checkpoint; null if unknown. */
-  readonly cleanedTo: number | null;
-  /** False on a non-durable topic, where a record is acknowledged before it is synced. */
-  readonly durable: boolean;
-  /** The host has not gone down since the log was written. */
-  readonly sameBoot: boolean;
-  readonly settings: LogSettings;
-  readonly nowMs: number;
-}
-
-export interface RecoveredLog {
-  readonly segments: Segment[];
-  readonly start: number;
-  readonly end: number;
-  /** From here on each batch was verified. */
-  readonly checkedFrom: number;
-  readonly damaged: readonly DamagedRange[];
-  /** Compaction may have removed values below it. */
-  readonly compactedTo: number;
-  readonly epochs: LeaderEpochCache;
-  readonly epochsChanged: boolean;
-  readonly producers: Producers;
-  readonly aborted: AbortedTransaction[];
-  /** Offsets of the producer snapshots. */
-  readonly snapshots: number[];
-  readonly lostMarker: boolean;
-  readonly report: RecoveryReport;
-}
+import {
+  planRecovery,
+  planScan,
+  type FoundLog,
+  type RecoveryStep,
+  type ScanPlan,
+  type RecoveryOptions,
+} from "./plan-recovery.js";
+import type { RecoveredLog } from "../log-state.js";
 
 export async function recoverLog(services: DirectoryServices, options: RecoveryOptions): Promise<RecoveredLog> {
   const recovery = new Recovery(services, options);

@@ -13,7 +13,7 @@ import {
 } from "../../../protocol/records/batch.js";
 import type { DiskFile } from "../../../platform/world/disk.js";
 import { CleanedSegment } from "../compact/cleaned-segment.js";
-import type { CompactionParts } from "../compact/log-compaction.js";
+import type { CompactionParts } from "../compact/types.js";
 import { swapIn } from "../compact/swap.js";
 import { segmentName } from "../files/file-names.js";
 import type { LogState } from "../log-state.js";

@@ -5,14 +5,14 @@
  * controller confirm its registration, which brings the metadata up to date, and then checks that all replicas are in sync. So a replica that was down for long never keeps
  * a deleted key, or a transaction that has ended.
  */
-import type { CompactionLimits, CompactionBacklog } from "../../log/compact/log-compaction.js";
-import type { PassReport } from "../../log/compact/pass-outcome.js";
+import type { CompactionBacklog } from "../../log/compact/log-compaction.js";
+import type { CompactionLimits, PassReport } from "../../log/compact/types.js";
 import { LogError } from "../../log/partition-log.js";
 import { expiryOf } from "../../../platform/world/expiry.js";
 import type { World } from "../../../platform/world/world.js";
 import { DeferredTask } from "../deferred-task.js";
 import { onCorruption } from "../leader/corruption.js";
-import type { ReplicaManagerParts } from "../replica-manager.js";
+import type { ReplicaManagerParts } from "../parts.js";
 import type { Replica } from "../replica.js";
 import { chooseLog, leastRatioOf } from "./choose-log.js";
 import { IoRate } from "./io-rate.js";

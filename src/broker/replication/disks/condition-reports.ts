@@ -6,7 +6,7 @@ import { conditionOf, type ReplicaCondition } from "../../../controller/metadata
 import { effectiveMinIsr } from "../../../controller/metadata/topic-settings.js";
 import { Signal } from "../../../platform/world/signal.js";
 import type { World } from "../../../platform/world/world.js";
-import type { ReplicaManagerParts } from "../replica-manager.js";
+import type { ReplicaManagerParts } from "../parts.js";
 import { keyOf } from "../replica.js";
 
 const REPORTS_MAX = 1_000;

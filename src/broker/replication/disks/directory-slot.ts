@@ -1,10 +1,9 @@
 /** One entry of `log.dirs` with the disk that is in it: open, or offline. A disk that replaces it gets a new slot. */
 import type { NodeId } from "../../../platform/base/ids.js";
-import { LogDirectoryRefused } from "../../log/directory/folder-owner.js";
-import { openLogDirectory } from "../../log/directory/log-directory.js";
-import type { Reserve } from "../../log/directory/room.js";
-import type { LogDirectory } from "../../log/partition-log.js";
 import type { World } from "../../../platform/world/world.js";
+import { LogDirectoryRefused } from "../../log/directory/folder-owner.js";
+import { openLogDirectory, type LogDirectory } from "../../log/directory/log-directory.js";
+import type { Reserve } from "../../log/directory/room.js";
 import { DiskGuard } from "./guarded-world.js";
 
 export interface SlotOptions {

@@ -1,10 +1,10 @@
 /** What one folder of `log.dirs` has deleted under pressure, kept for a day and across restarts, so that the commands and the console can say so. */
-import type { LogDirectory } from "../../log/partition-log.js";
 import type { Uuid } from "../../../platform/base/ids.js";
-import { readSmallFile } from "../../log/files/small-files.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import { ifRoom } from "../../../platform/world/full-disk.js";
+import { readSmallFile } from "../../log/files/small-files.js";
+import type { LogDirectory } from "../../log/directory/log-directory.js";
 
 const FILE = "deleted-early.json";
 const KEPT_MS = 86_400_000;

@@ -3,12 +3,19 @@
  * other directories keep a note of it. The note has no offsets: its own directory may be away for some starts, and then it must do no harm.
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
-import { META_PROPERTIES } from "../../log/directory/meta-properties.js";
-import { SYNC_FAILED } from "../../log/files/file-names.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import { ifRoom } from "../../../platform/world/full-disk.js";
-import type { LogDirectories } from "../log-directories.js";
+import { META_PROPERTIES } from "../../log/directory/meta-properties.js";
+import { SYNC_FAILED } from "../../log/files/file-names.js";
+import type { LogDirectory } from "../../log/directory/log-directory.js";
 import type { DirectorySlot } from "./directory-slot.js";
+
+/** What this needs of log-directories.ts. */
+interface Directories {
+  readonly slots: readonly DirectorySlot[];
+  each(work: (directory: LogDirectory) => Promise<unknown>): Promise<void>;
+  attend<T>(slot: DirectorySlot, work: Promise<T>): Promise<T | null>;
+}
 
 const NOTHING = new Uint8Array(0);
 
@@ -16,7 +23,7 @@ function noteOf({ path }: DirectorySlot): string {
   return `${SYNC_FAILED}.${crc32c(Buffer.from(path)).toString(16)}`;
 }
 
-export function noteFailure(directories: LogDirectories, failed: DirectorySlot): Promise<void> {
+export function noteFailure(directories: Directories, failed: DirectorySlot): Promise<void> {
   return directories.each((directory) =>
     ifRoom(() =>
       directory.patiently(() => writeFileAtomically(directory.disk, `${directory.path}/${noteOf(failed)}`, NOTHING)),
@@ -25,7 +32,7 @@ export function noteFailure(directories: LogDirectories, failed: DirectorySlot):
 }
 
 /** Before the slot is opened: turns notes of its failure into its own marker. */
-export async function takeNotes(directories: LogDirectories, slot: DirectorySlot): Promise<void> {
+export async function takeNotes(directories: Directories, slot: DirectorySlot): Promise<void> {
   const { disk } = slot.world;
   for (const other of directories.slots.filter(({ path, failure }) => path !== slot.path && failure === null)) {
     const note = `${other.path}/${noteOf(slot)}`;

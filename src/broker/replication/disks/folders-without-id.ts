@@ -2,10 +2,10 @@
  * Folders that have a partition's name and no topic id: a disk has failed while they were created, or has damaged the id. A directory deals with one when it gets that log.
  * Where there are several, the log may be in another, and the folder would stay for ever.
  */
+import type { Logger } from "../../../platform/world/logger.js";
 import { hasRecords } from "../../log/directory/partition-folder.js";
 import { folderName } from "../../log/files/file-names.js";
-import type { LogDirectory } from "../../log/partition-log.js";
-import type { Logger } from "../../../platform/world/logger.js";
+import type { LogDirectory } from "../../log/directory/log-directory.js";
 import type { LogDirectories } from "../log-directories.js";
 
 export class FoldersWithoutId {

@@ -2,14 +2,14 @@
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Refusal } from "../../../controller/coordination/admin.js";
 import type { TopicIdPartition } from "../../../controller/coordination/coordination.js";
-import { folderName } from "../../log/files/file-names.js";
-import type { LogDirectory } from "../../log/partition-log.js";
 import type { PartitionImage } from "../../../controller/metadata/image.js";
 import type { ReplicaCondition } from "../../../controller/metadata/replica-condition.js";
 import type { World } from "../../../platform/world/world.js";
+import { folderName } from "../../log/files/file-names.js";
+import type { LogDirectory } from "../../log/directory/log-directory.js";
 import type { FetcherManager } from "../follower/fetcher-manager.js";
 import type { LocalReplicas } from "../local-replicas.js";
-import type { ReplicaManagerParts } from "../replica-manager.js";
+import type { ReplicaManagerParts } from "../parts.js";
 import { keyOf, type Replica } from "../replica.js";
 import { ConditionReports } from "./condition-reports.js";
 import type { DirectorySlot } from "./directory-slot.js";

@@ -3,7 +3,6 @@ import type { NodeId } from "../../../platform/base/ids.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import type { ReplicaSignal } from "../replica-signal.js";
 import type { Replica } from "../replica.js";
-import type { ProduceOptions } from "../replicas.js";
 import { maximalIsr } from "./leader-view.js";
 
 /** Times of one partition: Infinity until the stage is reached, 0 if the request does not wait for it. */
@@ -27,7 +26,7 @@ export class AppendTrace {
   /** Watches the replicas that were written to, until `end`. Only `acks=all` waits for more than the write. */
   follow(
     waits: readonly { readonly replica: Replica; readonly end: number }[],
-    { acks }: Pick<ProduceOptions, "acks">,
+    { acks }: { readonly acks: 0 | 1 | -1 },
     signal: ReplicaSignal,
   ): void {
     const later = acks === -1 ? Infinity : 0;

@@ -11,7 +11,7 @@ import { validateBatch } from "../../../protocol/records/validate-job.js";
 import type { World } from "../../../platform/world/world.js";
 import { fullBroker, noRoom } from "../disks/room-rules.js";
 import type { FoundLeader, LocalReplicas } from "../local-replicas.js";
-import type { ReplicaManagerParts } from "../replica-manager.js";
+import type { ReplicaManagerParts } from "../parts.js";
 import type { Replica, Role } from "../replica.js";
 import type { ProduceItem, ProduceOptions, ProduceOutcome } from "../replicas.js";
 import { isFailure } from "../traffic.js";

@@ -1,5 +1,8 @@
 /** The log of a partition that a coordinator keeps its state in, during one leader epoch. */
 import { offset as toOffset, type Epoch, type Offset } from "../../../platform/base/ids.js";
+import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
+import type { World } from "../../../platform/world/world.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
 import {
   LogError,
   type AppendResult,
@@ -7,19 +10,24 @@ import {
   type TransactionEnd,
   type VerificationGuard,
 } from "../../log/partition-log.js";
-import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
-import type { World } from "../../../platform/world/world.js";
-import { isCorruption, onCorruption, readIntact } from "./corruption.js";
 import { hasReserve } from "../disks/room-rules.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { Replica } from "../replica.js";
-import type { LeaderLogAppend, Outcome } from "../replicas.js";
+import type { Outcome } from "../replicas.js";
 import type { Purgatory } from "../purgatory.js";
 import type { TransactionalProducer, TransactionVerifier } from "../transaction-verifier.js";
+import { isCorruption, onCorruption, readIntact } from "./corruption.js";
 import { verifyTransaction } from "./transaction-gate.js";
 
 /** How long a coordinator's batch waits to be committed. It is long, since to give up leadership costs more than a client's timeout. */
 const COMMIT_WAIT_MS = 24 * 3_600_000;
+
+/** The log of a partition that a coordinator keeps its state in, during one leader epoch. */
+export type LeaderLog = Omit<LedPartitionLog, "world" | "replica" | "waiting" | "verifier" | "directories">;
+
+export type LeaderLogAppend =
+  | { readonly ok: true; readonly base: Offset; readonly last: Offset; readonly committed: Promise<boolean> }
+  | { readonly ok: false; readonly error: ErrorName };
 
 export class LedPartitionLog {
   constructor(

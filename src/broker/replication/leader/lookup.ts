@@ -2,33 +2,8 @@
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { ReadPlan } from "../../log/partition-log.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import type { Replica, Role } from "../replica.js";
-import type { FetchedPartition, FetchOptions } from "../replicas.js";
-
-/** What one partition has for the reader. Its records are not read yet. */
-export interface Lookup {
-  readonly error: ErrorName;
-  readonly replica: Replica | null;
-  readonly plan: ReadPlan | null;
-  readonly diverging: { readonly epoch: number; readonly end: number } | null;
-  readonly currentLeader: { readonly id: number; readonly epoch: number } | null;
-  readonly highWatermark: number;
-  readonly lastStable: number;
-  /** The fetch offset is not in our log. The reader is sent that error only once the controller has confirmed that this broker leads. */
-  readonly unconfirmed: boolean;
-  /** A throttle withholds the records, or counts them. */
-  readonly throttled: "no" | "held" | "counted";
-  /** The broker at which the consumer should read instead: see rack-reads.ts. */
-  readonly preferred: NodeId | null;
-  /** Set for a consumer that has everything committed. Most partitions of a fetch are so, again and again: `stillHolds`. */
-  readonly atEnd: AtEnd | null;
-}
-
-interface AtEnd {
-  readonly role: Role;
-  readonly isolation: FetchOptions["isolation"];
-  readonly found: FetchedPartition;
-}
+import type { Replica } from "../replica.js";
+import type { FetchedPartition, FetchOptions, Lookup } from "../replicas.js";
 
 /** Would the same item find the same now? */
 export function stillHolds({ replica, atEnd }: Lookup, options: FetchOptions): boolean {

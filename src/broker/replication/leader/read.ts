@@ -7,12 +7,12 @@ import { LogError, type LentBytes, type ReadPlan } from "../../log/partition-log
 import type { World } from "../../../platform/world/world.js";
 import { isCorruption, onCorruption, readIntact, type Read } from "./corruption.js";
 import { isCatchingUp, onFollowerFetch, divergence, type Divergence } from "./leader-view.js";
-import { atEnd, failed, fetched, isEnough, redirected, served, stillHolds, type Lookup } from "./lookup.js";
+import { atEnd, failed, fetched, isEnough, redirected, served, stillHolds } from "./lookup.js";
+import type { FetchedPartition, FetchItem, FetchOptions, FetchOutcome, Lookup } from "../replicas.js";
 import type { LocalReplicas } from "../local-replicas.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { RackReads } from "../rack-reads.js";
 import type { Replica } from "../replica.js";
-import type { FetchOutcome, FetchedPartition, FetchItem, FetchOptions } from "../replicas.js";
 import type { Throttle } from "../throttle.js";
 import { isFailure } from "../traffic.js";
 import { ANY_MOVE, type Awaited, type Purgatory } from "../purgatory.js";

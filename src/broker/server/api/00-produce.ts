@@ -25,7 +25,7 @@ import { leaderEndpoints } from "../describe.js";
 import { handler } from "../handler.js";
 import { isDeadLetterWrite } from "../peers/letter-producer.js";
 import type { RequestContext } from "../request-context.js";
-import type { HandlerResult } from "../services.js";
+import type { HandlerResult } from "../reply.js";
 
 const STORAGE_ERROR_SINCE = 4;
 const ZSTD_SINCE = 7;

@@ -8,7 +8,7 @@
  * Needs WRITE on the transactional id; without one IDEMPOTENT_WRITE on the cluster, or WRITE on any topic (KIP-679). Left out: two-phase commit (v6, KIP-939).
  */
 import type { InitProducerIdRequest } from "../../../protocol/wire/messages/22-init-producer-id.js";
-import type { ProducerOutcome } from "../../transactions/coordinator.js";
+import type { ProducerOutcome } from "../../transactions/requests.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";

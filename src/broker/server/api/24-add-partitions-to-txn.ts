@@ -10,7 +10,7 @@
  */
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import type { AddPartitionsToTxnRequest } from "../../../protocol/wire/messages/24-add-partitions-to-txn.js";
-import type { TopicPartition } from "../../transactions/coordinator.js";
+import type { TopicPartition } from "../../transactions/transaction.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";

@@ -7,7 +7,7 @@ import type { Input } from "../../../protocol/wire/schema.js";
 import type { FetchedPartition } from "../../replication/replicas.js";
 import { leaderEndpoints } from "../describe.js";
 import type { Addressed } from "../dialled-address.js";
-import type { HandlerResult } from "../services.js";
+import type { HandlerResult } from "../reply.js";
 import { NEVER_SENT, type SessionPartition } from "./sessions.js";
 
 const STORAGE_ERROR_SINCE = 6;

@@ -15,7 +15,7 @@ import type { Clock } from "../../../platform/world/clock.js";
 import { CLUSTER_DENIED } from "../access.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
-import type { HandlerResult } from "../services.js";
+import type { HandlerResult } from "../reply.js";
 import type { Metric, Reporting } from "./node-report.js";
 
 const SERIES_MAX = 1_000;

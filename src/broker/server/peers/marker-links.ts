@@ -5,7 +5,7 @@ import {
   WriteTxnMarkersRequest,
   WriteTxnMarkersResponse,
 } from "../../../protocol/wire/messages/27-write-txn-markers.js";
-import type { TopicPartition } from "../../transactions/coordinator.js";
+import type { TopicPartition } from "../../transactions/transaction.js";
 import type { MarkerLinks } from "../../transactions/markers.js";
 import type { World } from "../../../platform/world/world.js";
 import { Batches, type Pending } from "./batches.js";

@@ -10,7 +10,8 @@ import {
   AddPartitionsToTxnResponse,
 } from "../../../protocol/wire/messages/24-add-partitions-to-txn.js";
 import type { TransactionalProducer, TransactionVerifier } from "../../replication/transaction-verifier.js";
-import type { TopicPartition, TransactionCoordinator } from "../../transactions/coordinator.js";
+import type { TransactionCoordinator } from "../../transactions/coordinator.js";
+import type { TopicPartition } from "../../transactions/transaction.js";
 import type { World } from "../../../platform/world/world.js";
 import { Batches, type Pending } from "./batches.js";
 import type { PeerLinks } from "./peer-links.js";

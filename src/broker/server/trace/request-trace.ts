@@ -5,7 +5,7 @@ import { AppendTrace } from "../../replication/leader/append-trace.js";
 import type { FetchedPartition } from "../../replication/replicas.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import type { SessionPartition } from "../fetch/sessions.js";
-import type { Reply } from "../handler.js";
+import type { Reply } from "../reply.js";
 import { slowest, stagesOf, type Marks, type Stages } from "./stages.js";
 
 export interface Client {

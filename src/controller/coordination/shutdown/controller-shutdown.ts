@@ -8,7 +8,7 @@ import type { World } from "../../../platform/world/world.js";
 import { CallStream } from "../calls/call-stream.js";
 import { SESSION, type ControllerAddress, type ControllerResponse, type RequestOf } from "../wire.js";
 import type { ShutdownQueue } from "./shutdown-queue.js";
-import { ShutdownRequest } from "./shutdown-request.js";
+import { ShutdownRequest } from "./controlled-shutdown.js";
 
 /** What a leaving controller needs of the metadata quorum. */
 export interface LeavingQuorum {

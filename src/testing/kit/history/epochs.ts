@@ -2,7 +2,7 @@
  * Leader epochs, which Produce and older versions of Fetch do not name. One is known for sure: that of the log at the end, for a broker that has shown a
  * batch of it, or for any broker if the partition has had no other.
  */
-import type { Partition } from "../../simulator/oracle/history.js";
+import type { Partition } from "../../simulator/oracle/operation.js";
 import type { Call } from "./calls.js";
 import type { Fetched } from "./fetches.js";
 import { acknowledgement, type Sent } from "./sent.js";

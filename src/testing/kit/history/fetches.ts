@@ -1,7 +1,7 @@
 /** What consumers fetched, and from which offset. In a fetch session a request lists only the offsets that have changed (KIP-227). */
 import { ERROR_CODES } from "../../../protocol/wire/errors.js";
 import type { FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
-import type { Partition } from "../../simulator/oracle/history.js";
+import type { Partition } from "../../simulator/oracle/operation.js";
 import { type Batches, readBatches } from "./batches.js";
 import { brokersResponse, type Call, type CallOf, callsOf } from "./calls.js";
 import type { Source } from "./source.js";

@@ -1,6 +1,7 @@
 /** The keys of compacted topics whose last value is known. Of the others, the rule `last-value` must expect nothing. */
 import { getOrInsert } from "../../simulator/maps.js";
-import type { Partition, Write } from "../../simulator/oracle/history.js";
+import type { Write } from "../../simulator/oracle/history.js";
+import type { Partition } from "../../simulator/oracle/operation.js";
 import { acknowledgement, isRefused, type Sent } from "./sent.js";
 import type { Source } from "./source.js";
 import { type Courses, fateOf } from "./transactions.js";

@@ -2,7 +2,8 @@
 import { ConsumerProtocolAssignment } from "../../../protocol/wire/internal/consumer-protocol.js";
 import { decodeVersioned } from "../../../protocol/wire/internal/prefix.js";
 import { getOrInsert } from "../../simulator/maps.js";
-import type { Member, Partition } from "../../simulator/oracle/history.js";
+import type { Member } from "../../simulator/oracle/history.js";
+import type { Partition } from "../../simulator/oracle/operation.js";
 import { brokersResponse, type CallOf, callsOf, decoded } from "./calls.js";
 import type { Groups } from "./groups.js";
 import type { Source } from "./source.js";

@@ -1,6 +1,7 @@
 /** Offsets that groups committed, by themselves or in transactions, and what OffsetFetch returned. */
 import type { Uuid } from "../../../platform/base/ids.js";
-import type { Commit, Partition } from "../../simulator/oracle/history.js";
+import type { Commit } from "../../simulator/oracle/history.js";
+import type { Partition } from "../../simulator/oracle/operation.js";
 import { brokersResponse, type Call, type CallOf, callsOf, type Result, resultOf } from "./calls.js";
 import type { Groups } from "./groups.js";
 import type { Source } from "./source.js";

@@ -4,7 +4,7 @@
  * rules say why not.
  */
 import { getOrInsert } from "../../simulator/maps.js";
-import type { Partition } from "../../simulator/oracle/history.js";
+import type { Partition } from "../../simulator/oracle/operation.js";
 import { type Batch, isWhole, mayBeSame } from "./batches.js";
 import { acknowledgement, isRefused, type Sent, type Sighting } from "./sent.js";
 import type { Topics } from "./topics.js";

@@ -1,5 +1,6 @@
 /** What readers saw: consumers in their fetches, and `verify` itself, which reads every log at the end as the simulator's last reader does. */
-import { FOREIGN, MARKER, type Partition, type Poll, valueOf, type Write } from "../../simulator/oracle/history.js";
+import { FOREIGN, MARKER, type Poll, valueOf, type Write } from "../../simulator/oracle/history.js";
+import type { Partition } from "../../simulator/oracle/operation.js";
 import { abortedAmong, type Batch } from "./batches.js";
 import type { EpochOf } from "./epochs.js";
 import type { Fetched } from "./fetches.js";

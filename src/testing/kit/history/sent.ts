@@ -3,7 +3,7 @@
  * the same records sent twice on purpose.
  */
 import { getOrInsert } from "../../simulator/maps.js";
-import type { Partition } from "../../simulator/oracle/history.js";
+import type { Partition } from "../../simulator/oracle/operation.js";
 import { type Batch, readBatches } from "./batches.js";
 import { type Call, type CallOf, callsOf, type Result, resultOf } from "./calls.js";
 import type { Source } from "./source.js";

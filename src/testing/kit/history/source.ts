@@ -1,5 +1,5 @@
 /** What the parts of a history share. */
-import type { Partition } from "../../simulator/oracle/history.js";
+import type { Partition } from "../../simulator/oracle/operation.js";
 import type { Evidence, PartitionContent, PartitionLog } from "../exchange.js";
 import { type Batches, readBatches } from "./batches.js";
 import type { Timeline } from "./timeline.js";

@@ -1,5 +1,6 @@
 /** Entries are made API by API, and with hindsight. The rules need them by time, and each operation in the state that it had then. */
-import type { Entry, Operation, Outcome } from "../../simulator/oracle/history.js";
+import type { Entry } from "../../simulator/oracle/history.js";
+import type { Operation, Outcome } from "../../simulator/oracle/operation.js";
 
 export interface Step {
   readonly entry: Entry;

@@ -1,7 +1,7 @@
 /** Which partition a request means. Most versions name a topic, and a name may have belonged to several topics. */
 import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
 import { getOrInsert } from "../../simulator/maps.js";
-import type { Partition } from "../../simulator/oracle/history.js";
+import type { Partition } from "../../simulator/oracle/operation.js";
 import type { ObservedLogs } from "../../simulator/oracle/observed-logs.js";
 import type { TopicFacts } from "../exchange.js";
 import type { Call } from "./calls.js";

@@ -6,7 +6,7 @@
  *
  * The order of measurements does not matter.
  */
-import { ARMS, type Arm, type Measurement, type MetricId, type Phase, PHASES, type Results } from "./results.js";
+import { ARMS, type Arm, type Measurement, type MetricId, PHASES, type Results } from "./results.js";
 import { type Cause, causesOf } from "./summary/causes.js";
 import { type Group, grouped, measured, type Metric, NOTHING } from "./summary/groups.js";
 import { metricScatters } from "./summary/metric-scatter.js";
@@ -16,10 +16,10 @@ import {
   type Comparison,
   median,
   range,
-  type Sample,
   type Scatter,
   UNKNOWN_SCATTER,
 } from "./summary/statistics.js";
+import type { Row, Figures, PhaseTime, Verdict, Versus } from "./summary/row.js";
 
 export interface Summary {
   /** The measured arms. The others are compared with the first one. */
@@ -28,50 +28,6 @@ export interface Summary {
   readonly compared: readonly Arm[];
   readonly rows: readonly Row[];
   readonly causes: readonly Cause[];
-}
-
-export interface Row {
-  readonly metric: Metric;
-  readonly case: string;
-  readonly partitions: number | null;
-  readonly figures: readonly Figures[];
-  /** The arm that the others are compared with. */
-  readonly base: Arm | undefined;
-  readonly versus: readonly Versus[];
-  /** Arms that were measured twice, compared with themselves: the difference is noise. */
-  readonly itself: readonly Versus[];
-}
-
-/** Of one arm, as shipped. */
-export interface Figures {
-  readonly arm: Arm;
-  readonly median: number;
-  /** Of all rounds, those of a second run of the same arm included. */
-  readonly least: number;
-  readonly most: number;
-  readonly samples: readonly Sample[];
-  /** They sum up to the median. Empty if they were not measured. */
-  readonly phases: readonly PhaseTime[];
-}
-
-export interface PhaseTime {
-  readonly phase: Phase;
-  readonly ms: number;
-}
-
-/** `open`: measured in too few rounds to decide. */
-export type Verdict = "better" | "worse" | "tie" | "open";
-
-/** One arm, compared with the first one. */
-export interface Versus {
-  readonly arm: Arm;
-  /** Its value as a multiple of the first arm's; null where one is 0. */
-  readonly ratio: number | null;
-  /** The error of the ratio, 0.09 for 9 %; null if it is unknown. */
-  readonly noise: number | null;
-  /** In which both were measured. */
-  readonly rounds: number;
-  readonly verdict: Verdict;
 }
 
 /** Ranges that do not overlap decide from this many rounds on: between equals that happens in one of 35 comparisons, and with three rounds in one of ten. */

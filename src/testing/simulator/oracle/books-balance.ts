@@ -1,5 +1,5 @@
 import { count, getOrInsert } from "../maps.js";
-import type { Partition } from "./history.js";
+import type { Partition } from "./operation.js";
 import type { Rule } from "./rule.js";
 
 /** The state of one reader and topic. */

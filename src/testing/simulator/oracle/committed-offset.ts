@@ -1,6 +1,7 @@
 import { getOrInsert } from "../maps.js";
 import { Generations } from "./generations.js";
-import type { Commit, Partition } from "./history.js";
+import type { Commit } from "./history.js";
+import type { Partition } from "./operation.js";
 import type { Rule } from "./rule.js";
 
 interface Candidate {

@@ -1,5 +1,6 @@
 import { getOrInsert } from "../maps.js";
-import { counterOf, type FinalLog, MARKER, type Partition, type Source } from "./history.js";
+import { counterOf, type FinalLog, MARKER, type Source } from "./history.js";
+import type { Partition } from "./operation.js";
 import type { ObservedRecord } from "./observed-logs.js";
 import type { Rule } from "./rule.js";
 

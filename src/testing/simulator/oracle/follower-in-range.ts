@@ -1,4 +1,4 @@
-import type { Partition } from "./history.js";
+import type { Partition } from "./operation.js";
 import type { Rule } from "./rule.js";
 
 /** Clients that do not ask the leader again would reset their position. A record counts as deleted once any broker has said so. */

@@ -1,5 +1,6 @@
 import { getOrInsert } from "../maps.js";
-import { counterOf, type FinalLog, FOREIGN, type Partition, type TimeFound } from "./history.js";
+import { counterOf, type FinalLog, FOREIGN, type TimeFound } from "./history.js";
+import type { Partition } from "./operation.js";
 import type { Rule } from "./rule.js";
 
 interface Lookup extends TimeFound {

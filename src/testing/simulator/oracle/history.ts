@@ -2,17 +2,8 @@
  * What clients did and saw, by time: each operation as `invoke`, then `ok`, `fail` or `info` (it may have happened, or may still happen), and the
  * responses of brokers. The rules check each entry as it is added.
  */
-import type { Uuid } from "../../../platform/base/ids.js";
 import type { ShareEntry } from "./share-history.js";
-
-/** One partition of a topic, identified by the topic's id. */
-export interface Partition {
-  readonly number: number;
-  readonly topic: string;
-  readonly topicId: Uuid;
-  readonly index: number;
-  readonly text: string;
-}
+import type { Partition, Outcome, Operation } from "./operation.js";
 
 /** One session of a producer: its values are numbered consecutively, and it has one producer id if it is idempotent. */
 export interface Writer {
@@ -22,17 +13,8 @@ export interface Writer {
   readonly perBatch: number;
   readonly writes: Write[];
 }
-
-export type Outcome = "ok" | "fail" | "info";
 /** Start or outcome of an operation. */
 type Step = "invoke" | Outcome;
-
-/** What became of an operation. */
-export interface Operation {
-  outcome: "open" | Outcome;
-  endedMs: number;
-  why: string;
-}
 
 /** One epoch of a transactional producer. */
 export interface Identity {

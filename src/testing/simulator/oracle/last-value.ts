@@ -1,5 +1,6 @@
 import { getOrInsert } from "../maps.js";
-import { counterOf, type FinalLog, type Partition, type Write, writeText } from "./history.js";
+import { counterOf, type FinalLog, type Write, writeText } from "./history.js";
+import type { Partition } from "./operation.js";
 import type { Rule } from "./rule.js";
 
 interface Newest {

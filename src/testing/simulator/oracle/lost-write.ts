@@ -1,5 +1,6 @@
 import { getOrInsert } from "../maps.js";
-import { type FinalLog, type Partition, valueOf, valueText, type Write, writeText } from "./history.js";
+import { type FinalLog, valueOf, valueText, type Write, writeText } from "./history.js";
+import type { Partition } from "./operation.js";
 import type { Rule } from "./rule.js";
 
 /**

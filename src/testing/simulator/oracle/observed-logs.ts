@@ -1,16 +1,7 @@
 /** What readers have seen of each log: values by offset, the writes that they belong to, and the end. */
 import type { Uuid } from "../../../platform/base/ids.js";
-import {
-  counterOf,
-  type Entry,
-  FOREIGN,
-  MARKER,
-  type Partition,
-  type Poll,
-  type Write,
-  type Writer,
-  writerOf,
-} from "./history.js";
+import { counterOf, type Entry, FOREIGN, MARKER, type Poll, type Write, type Writer, writerOf } from "./history.js";
+import type { Partition } from "./operation.js";
 
 /** One record that a reader saw. */
 export interface ObservedRecord {

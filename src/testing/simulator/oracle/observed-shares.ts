@@ -1,7 +1,7 @@
 /** What the members of share groups have seen of each record, and what they have said about it. */
 import { getOrInsert } from "../maps.js";
-import { counterOf, type Entry, type FinalLog, MARKER, type Partition } from "./history.js";
-import type { RuleContext } from "./rule.js";
+import { type Entry, type FinalLog, MARKER } from "./history.js";
+import type { Partition } from "./operation.js";
 import { type Acknowledgement, bySharePartition, type SharePartition, type Verdict } from "./share-history.js";
 
 export interface SharedRecord {
@@ -54,23 +54,6 @@ export function dueAt({ group }: SharePartition, log: FinalLog, offset: number):
   const value = log.values[offset - log.start];
   if (value === undefined || value === MARKER) return null;
   return group.readCommitted && log.committed?.hidden.has(offset) === true ? null : value;
-}
-
-/** Offsets that any replica may have lost to compaction, since each compacts by itself: all but the last value of each key. */
-export function removableIn(
-  log: FinalLog,
-  { allowances, observed }: Pick<RuleContext, "allowances" | "observed">,
-): (offset: number) => boolean {
-  if (!allowances.isCompacted(log.partition)) return () => false;
-  const last = new Map<string, number | null>();
-  log.values.forEach((value, i) => {
-    const write = observed.write(value);
-    const keyed = write?.keys?.[counterOf(value) % write.writer.perBatch];
-    if (keyed !== undefined && log.committed?.hidden.has(log.start + i) !== true)
-      last.set(keyed.key, keyed.tombstone ? null : log.start + i);
-  });
-  const kept = new Set(last.values());
-  return (offset) => !kept.has(offset);
 }
 
 export function recordText({ deliveries, verdicts }: SharedRecord): string {

@@ -1,5 +1,5 @@
 import { getOrInsert } from "../maps.js";
-import type { Partition } from "./history.js";
+import type { Partition } from "./operation.js";
 import type { Rule } from "./rule.js";
 
 interface Holder {

@@ -4,7 +4,7 @@
  * All other codes leave the outcome unknown, as do connection failures and timeouts after a request was sent.
  */
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
-import type { Outcome } from "./history.js";
+import type { Outcome } from "./operation.js";
 
 export type Subject = "produce" | "commit" | "end" | "acknowledge" | "admin";
 

@@ -1,6 +1,6 @@
 /** End offsets that clients have got in responses, as long as they increase. Later requests must not return less. */
 import { getOrInsert } from "../maps.js";
-import type { Partition } from "./history.js";
+import type { Partition } from "./operation.js";
 
 export interface ReportedEnd {
   readonly atMs: number;

@@ -1,6 +1,7 @@
 /** Defines the rules of the oracle, and their context. */
 import type { CoveragePoint } from "../coverage/points.js";
-import type { Entry, Partition, Write } from "./history.js";
+import { type Entry, type Write, counterOf, type FinalLog } from "./history.js";
+import type { Partition } from "./operation.js";
 import type { ObservedLogs } from "./observed-logs.js";
 import type { ObservedShares } from "./observed-shares.js";
 
@@ -50,4 +51,21 @@ export function mayForget(allowances: Allowances, partition: Partition): boolean
 /** How often a batch may be in the log: once if it is idempotent, otherwise once for each attempt that was not refused. */
 export function copiesMax(write: Write): number {
   return write.writer.idempotent ? 1 : write.unknowns + 1;
+}
+
+/** Offsets that any replica may have lost to compaction, since each compacts by itself: all but the last value of each key. */
+export function removableIn(
+  log: FinalLog,
+  { allowances, observed }: Pick<RuleContext, "allowances" | "observed">,
+): (offset: number) => boolean {
+  if (!allowances.isCompacted(log.partition)) return () => false;
+  const last = new Map<string, number | null>();
+  log.values.forEach((value, i) => {
+    const write = observed.write(value);
+    const keyed = write?.keys?.[counterOf(value) % write.writer.perBatch];
+    if (keyed !== undefined && log.committed?.hidden.has(log.start + i) !== true)
+      last.set(keyed.key, keyed.tombstone ? null : log.start + i);
+  });
+  const kept = new Set(last.values());
+  return (offset) => !kept.has(offset);
 }

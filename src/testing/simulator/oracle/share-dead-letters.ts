@@ -1,6 +1,6 @@
 import { type FinalLog, valueText } from "./history.js";
-import { dueAt, mayBe, recordText, removableIn } from "./observed-shares.js";
-import { mayForget, type Rule } from "./rule.js";
+import { dueAt, mayBe, recordText } from "./observed-shares.js";
+import { mayForget, removableIn, type Rule } from "./rule.js";
 import { type DeadLetter, type FinalShare, shareText } from "./share-history.js";
 
 /** A record may have several letters. Those of records that are no longer in the log are not judged. */

@@ -1,6 +1,6 @@
 /** The entries of a history that are about share groups (KIP-932). */
 import { getOrInsert } from "../maps.js";
-import type { Operation, Outcome, Partition } from "./history.js";
+import type { Operation, Outcome, Partition } from "./operation.js";
 
 export const SHARE_STATE_TOPIC = "__share_group_state";
 

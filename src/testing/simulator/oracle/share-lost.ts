@@ -1,5 +1,5 @@
-import { dueAt, mayBe, recordText, removableIn } from "./observed-shares.js";
-import { mayForget, type Rule } from "./rule.js";
+import { dueAt, mayBe, recordText } from "./observed-shares.js";
+import { mayForget, removableIn, type Rule } from "./rule.js";
 import { shareText } from "./share-history.js";
 
 /** Each ShareFetch with an unknown outcome may have used up a delivery. So after many faults this rule sees little; the invariant share-settled does not depend on that. */

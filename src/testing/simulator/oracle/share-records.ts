@@ -1,6 +1,6 @@
 import { type FinalLog, MARKER, transactionText, valueText } from "./history.js";
-import { dueAt, recordText, removableIn } from "./observed-shares.js";
-import type { Rule } from "./rule.js";
+import { dueAt, recordText } from "./observed-shares.js";
+import { removableIn, type Rule } from "./rule.js";
 import { type Delivery, type SharePartition, shareText } from "./share-history.js";
 
 /** Each delivery is checked as far as it can be at once, and compared with the log at the end. */

@@ -4,8 +4,6 @@
  */
 import { topicSetting } from "../../../controller/metadata/topic-settings.js";
 import { invalidReason } from "../../../controller/metadata/setting-value.js";
-import { ENSEMBLE_SIZE } from "../cluster/ensemble-member.js";
-import { FAULT_INJECTORS, ZOOKEEPER_KINDS } from "../faults/fault-injectors.js";
 import {
   type Field,
   flag,
@@ -191,8 +189,8 @@ const WITH: { readonly [name: string]: Field<number | string | boolean> } = {
   what: oneOf("process", "machine"),
 };
 
-const FAULT = object({
-  /** One of faults/fault-injectors.ts. */
+export const FAULT = object({
+  /** One of faults/fault-injectors.ts, which read.ts checks. */
   kind: text,
   atMs: ms(0),
   /** Duration. */
@@ -206,18 +204,6 @@ const FAULT = object({
   ),
 });
 export type FaultPlan = ReturnType<typeof FAULT>;
-
-const fault: Field<FaultPlan> = (value, at, around) => {
-  const { kind } = object({ kind: oneOf(...FAULT_INJECTORS.keys()) })(value, at, around);
-  if (around.coordination === "raft" && ZOOKEEPER_KINDS.includes(kind))
-    refuse(
-      kind,
-      `${at}.kind`,
-      'is for clusters that ZooKeeper coordinates: add "coordination": "zookeeper" to the plan',
-    );
-  const isOfEnsemble = FAULT_INJECTORS.get(kind)?.of === "ensemble";
-  return FAULT(value, at, isOfEnsemble ? { ...around, nodes: ENSEMBLE_SIZE } : around);
-};
 
 const setting: Field<string> = (value, at) =>
   typeof value === "string" ? value : refuse(value, at, 'must be text, as "100"');
@@ -262,6 +248,6 @@ export const PLAN = {
   topics: list(TOPIC),
   clients: list(client),
   /** By time. */
-  faults: list(fault),
+  faults: list(FAULT),
 };
 export type Plan = Of<typeof PLAN>;

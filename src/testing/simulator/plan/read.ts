@@ -1,6 +1,8 @@
 /** Reads and validates a saved plan. Errors name the place in the file. An invalid plan is refused before the run, where its failure would look like a bug of the product. */
-import { type Plan, PLAN } from "./plan.js";
-import { isObject, list, object, PlanFault, text } from "./fields.js";
+import { ENSEMBLE_SIZE } from "../cluster/ensemble-member.js";
+import { FAULT_INJECTORS, ZOOKEEPER_KINDS } from "../faults/fault-injectors.js";
+import { type Plan, PLAN, FAULT, type FaultPlan } from "./plan.js";
+import { isObject, list, object, PlanFault, text, type Field, oneOf, refuse } from "./fields.js";
 import { placeOfFault } from "./json.js";
 
 export { PlanFault };
@@ -13,6 +15,19 @@ const HEAD = object({
   topics: list(object({ name: text })),
 });
 
+/** A fault of a known kind, on nodes that can have it. */
+const knownFault: Field<FaultPlan> = (value, at, around) => {
+  const { kind } = object({ kind: oneOf(...FAULT_INJECTORS.keys()) })(value, at, around);
+  if (around.coordination === "raft" && ZOOKEEPER_KINDS.includes(kind))
+    refuse(
+      kind,
+      `${at}.kind`,
+      'is for clusters that ZooKeeper coordinates: add "coordination": "zookeeper" to the plan',
+    );
+  const isOfEnsemble = FAULT_INJECTORS.get(kind)?.of === "ensemble";
+  return FAULT(value, at, isOfEnsemble ? { ...around, nodes: ENSEMBLE_SIZE } : around);
+};
+
 /** @param json a plan, or the output of `kontiki simulate --json` for one run. @throws PlanFault */
 export function readPlan(json: string): Plan {
   const given = parse(json);
@@ -22,7 +37,11 @@ export function readPlan(json: string): Plan {
   if (isObject(plan) && !("version" in plan) && "seed" in plan && ("traceHash" in plan || "result" in plan))
     throw new PlanFault(`this is the result of a run, not its plan: replay it with --seed ${String(plan["seed"])}`);
   const { nodes, coordination = "raft", topics } = HEAD(plan, at, { nodes: 0, coordination: "raft", topics: [] });
-  return object(PLAN)(plan, at, { nodes, coordination, topics: topics.map(({ name }) => name) });
+  return object({ ...PLAN, faults: list(knownFault) })(plan, at, {
+    nodes,
+    coordination,
+    topics: topics.map(({ name }) => name),
+  });
 }
 
 function parse(json: string): unknown {

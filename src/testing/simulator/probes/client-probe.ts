@@ -2,7 +2,6 @@
  * Responses of brokers to clients: acknowledgements, fetched batches, committed offsets, deleted records. Requests and responses are matched by
  * correlation id. Connections between brokers are ignored, since followers may read uncommitted records.
  */
-import { getOrInsert } from "../maps.js";
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
 import { ProduceResponse } from "../../../protocol/wire/messages/00-produce.js";
 import { FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
@@ -10,7 +9,8 @@ import { OffsetFetchResponse } from "../../../protocol/wire/messages/09-offset-f
 import { DeleteRecordsResponse } from "../../../protocol/wire/messages/21-delete-records.js";
 import { decodeResponse, FrameSplitter } from "../../../protocol/wire/frame.js";
 import { readBatchHeader, splitBatches } from "../../../protocol/records/batch.js";
-import type { SimConnection } from "../../sim-host/connection.js";
+import type { ObservedConnection } from "../../sim-host/observer.js";
+import { getOrInsert } from "../maps.js";
 import { Listeners } from "./listeners.js";
 import { SHARE_APIS, type ShareProbe, type ShareResponse } from "./share-probe.js";
 
@@ -89,12 +89,12 @@ export class ClientProbe {
   readonly onGroupAsked = new Listeners<{ readonly node: number; readonly call: object }>();
   readonly onGroupRead = new Listeners<{ readonly node: number; readonly call: object }>();
   readonly onDeleted = new Listeners<DeletedRecords>();
-  readonly #lines = new WeakMap<SimConnection, Line>();
+  readonly #lines = new WeakMap<ObservedConnection, Line>();
 
   constructor(private readonly shares: ShareProbe) {}
 
   /** A broker received bytes from a client. */
-  delivered(node: number, connection: SimConnection, bytes: Uint8Array): void {
+  delivered(node: number, connection: ObservedConnection, bytes: Uint8Array): void {
     const line = this.#line(connection);
     for (const frame of line.asks.push(bytes)) {
       const view = Buffer.from(frame.buffer, frame.byteOffset, frame.length);
@@ -119,7 +119,7 @@ export class ClientProbe {
   }
 
   /** A broker sent bytes to a client. */
-  wrote(node: number, connection: SimConnection, bytes: Uint8Array): void {
+  wrote(node: number, connection: ObservedConnection, bytes: Uint8Array): void {
     const line = this.#line(connection);
     for (const frame of line.answers.push(bytes)) {
       const view = Buffer.from(frame.buffer, frame.byteOffset, frame.length);
@@ -187,7 +187,7 @@ export class ClientProbe {
     }
   }
 
-  #line(connection: SimConnection): Line {
+  #line(connection: ObservedConnection): Line {
     return getOrInsert(this.#lines, connection, () => new Line());
   }
 }

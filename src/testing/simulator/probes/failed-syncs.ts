@@ -3,14 +3,14 @@
  * when it registers, which removes the node from the ISR. Until that registration is committed, the ISR may contain a node that lacks records.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
-import type { Life } from "../../sim-host/life.js";
+import type { ObservedLife } from "../../sim-host/observer.js";
 import type { ControllerProbe } from "./controller-probe.js";
 import type { MetadataProbe } from "./metadata-probe.js";
 import type { Listeners } from "./listeners.js";
 
 export interface FailedSync {
   readonly node: number;
-  readonly life: Life;
+  readonly life: ObservedLife;
   readonly path: string;
 }
 

@@ -8,13 +8,9 @@
  * With ZooKeeper, the committed metadata comes from the controllers (decision-probe.ts).
  */
 import { METHOD as RAFT } from "../../../controller/raft/wire.js";
-import type { SimNode } from "../cluster/node.js";
-import { absolute, BROKER_PORT, DATA } from "../cluster/node.js";
-import type { SimConnection } from "../../sim-host/connection.js";
 import type { FileContent, SyncSnapshot } from "../../sim-host/file-content.js";
-import type { Life } from "../../sim-host/life.js";
-import type { MachineDisk } from "../../sim-host/machine-disk.js";
-import type { Observer } from "../../sim-host/observer.js";
+import type { Observer, DiskIdentity, ObservedLife, ObservedConnection } from "../../sim-host/observer.js";
+import { type SimNode, absolute, BROKER_PORT, DATA } from "../cluster/node.js";
 import { count } from "../maps.js";
 import type { Run } from "../run.js";
 import { BrokerProbe } from "./broker-probe.js";
@@ -74,7 +70,7 @@ export function bareProbes(coordination: "raft" | "zookeeper" = "raft") {
     /** Recovery removed a torn tail from a log. */
     onTailCut: new Listeners<"quorum" | "partition">(),
     /** Any message between roles, after the other probes have seen it. */
-    onSent: new Listeners<{ readonly node: number; readonly life: Life }>(),
+    onSent: new Listeners<{ readonly node: number; readonly life: ObservedLife }>(),
     /** Node → how often it lost power, or its disk was damaged or replaced. */
     invalidations: new Map<number, number>(),
     /** Whether a topic does not wait for fsync. */
@@ -85,7 +81,7 @@ export function bareProbes(coordination: "raft" | "zookeeper" = "raft") {
 /** Feeds the probes of a run. Create it before the nodes start. */
 export class ProbeObserver implements Observer {
   readonly probes: Probes;
-  readonly #byDisk = new Map<MachineDisk, Watched>();
+  readonly #byDisk = new Map<DiskIdentity, Watched>();
   readonly #byName = new Map<string, Watched>();
   /** Nodes whose brokers have sent a response since the last event. */
   readonly #touched = new Set<SimNode>();
@@ -148,50 +144,50 @@ export class ProbeObserver implements Observer {
 
   // ------------------------------------------------------------------------------------------------------------ disks
 
-  written(disk: MachineDisk, path: string, file: FileContent, position: number): void {
+  written(disk: DiskIdentity, path: string, file: FileContent, position: number): void {
     this.#at(disk, ({ raft, node }) => {
       if (!isJournal(path)) (this.probes.logs.tracked.get(file) ?? raft).wrote(file, position);
       else if (position === 0) this.probes.logs.journalsOf(node.id)?.drop(path);
     });
   }
 
-  dropped(disk: MachineDisk, file: FileContent): void {
+  dropped(disk: DiskIdentity, file: FileContent): void {
     this.#at(disk, () => this.probes.logs.tracked.get(file)?.dropped(file));
   }
 
-  truncated(disk: MachineDisk, _path: string, file: FileContent): void {
+  truncated(disk: DiskIdentity, _path: string, file: FileContent): void {
     this.#at(disk, ({ raft }) => {
       const replica = this.probes.logs.tracked.get(file);
       if ((replica ?? raft).truncated(file)) this.probes.onTailCut.emit(replica === undefined ? "quorum" : "partition");
     });
   }
 
-  synced(disk: MachineDisk, path: string, file: FileContent, snapshot: SyncSnapshot): void {
+  synced(disk: DiskIdentity, path: string, file: FileContent, snapshot: SyncSnapshot): void {
     this.#at(disk, ({ raft, node }) => {
       if (!isJournal(path)) (this.probes.logs.tracked.get(file) ?? raft).synced(file, snapshot);
       else this.probes.logs.journalsOf(node.id)?.read(path);
     });
   }
 
-  syncFailed(disk: MachineDisk, path: string, life: Life): void {
+  syncFailed(disk: DiskIdentity, path: string, life: ObservedLife): void {
     this.#at(disk, ({ node }) => this.probes.onSyncFailed.emit({ node: node.id, life, path }));
   }
 
-  named(disk: MachineDisk, path: string): void {
+  named(disk: DiskIdentity, path: string): void {
     this.#at(disk, ({ raft, node, quorumFolder }) => {
       if (path.startsWith(quorumFolder)) raft.named();
       else this.probes.logs.named(node.id, path);
     });
   }
 
-  namesSynced(disk: MachineDisk): void {
+  namesSynced(disk: DiskIdentity): void {
     this.#at(disk, ({ raft, node }) => {
       raft.namesSynced();
       this.probes.logs.namesSynced(node.id);
     });
   }
 
-  invalidated(disk: MachineDisk): void {
+  invalidated(disk: DiskIdentity): void {
     this.#at(disk, ({ raft, node: { id } }) => {
       count(this.probes.invalidations, id);
       raft.reread();
@@ -200,7 +196,7 @@ export class ProbeObserver implements Observer {
     });
   }
 
-  remounted(disk: MachineDisk, path: string, volume: "same" | "empty"): void {
+  remounted(disk: DiskIdentity, path: string, volume: "same" | "empty"): void {
     this.#at(disk, ({ node: { id } }) => {
       count(this.probes.invalidations, id);
       if (volume === "empty") {
@@ -213,7 +209,7 @@ export class ProbeObserver implements Observer {
 
   // ------------------------------------------------------------------------------------------------------------ wires
 
-  sent(life: Life, from: string, to: string, method: string, message: Uint8Array): void {
+  sent(life: ObservedLife, from: string, to: string, method: string, message: Uint8Array): void {
     this.#guarded(() => {
       const sender = this.#byName.get(from);
       const receiver = to === "127.0.0.1" ? sender : this.#byName.get(to);
@@ -232,7 +228,7 @@ export class ProbeObserver implements Observer {
       this.#guarded(() => this.probes.raft.onArrived.emit({ from: sender.node.id, to: receiver.node.id }));
   }
 
-  wrote(connection: SimConnection, bytes: Uint8Array): void {
+  wrote(connection: ObservedConnection, bytes: Uint8Array): void {
     this.#guarded(() => {
       const watched = this.#served(connection);
       if (watched === null) return;
@@ -241,7 +237,7 @@ export class ProbeObserver implements Observer {
     });
   }
 
-  delivered(connection: SimConnection, bytes: Uint8Array): void {
+  delivered(connection: ObservedConnection, bytes: Uint8Array): void {
     this.#guarded(() => {
       const watched = this.#served(connection);
       if (watched !== null && !this.#isBroker(connection))
@@ -250,15 +246,15 @@ export class ProbeObserver implements Observer {
   }
 
   /** The broker of this end of a connection; null for the client's end. */
-  #served(connection: SimConnection): Watched | null {
+  #served(connection: ObservedConnection): Watched | null {
     return connection.local.port === BROKER_PORT ? (this.#byName.get(connection.local.host) ?? null) : null;
   }
 
-  #isBroker(connection: SimConnection): boolean {
+  #isBroker(connection: ObservedConnection): boolean {
     return connection.remote.host === "127.0.0.1" || this.#byName.has(connection.remote.host);
   }
 
-  #at(disk: MachineDisk, act: (watched: Watched) => void): void {
+  #at(disk: DiskIdentity, act: (watched: Watched) => void): void {
     const watched = this.#byDisk.get(disk);
     if (watched !== undefined) this.#guarded(() => act(watched));
   }

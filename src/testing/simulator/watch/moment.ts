@@ -1,6 +1,6 @@
 /** The coordinator of a simulated cluster as it is now. Only looks: no call that a World counts, no draw, no event. */
 import { joinReports } from "../../../controller/quorum/member-reports.js";
-import type { MemberReport } from "../../../controller/raft/report.js";
+import type { MemberReport } from "../../../controller/raft/quorum.js";
 import type { Absence, Broker, Moment, RaftMoment, Znodes, ZooKeeperMoment } from "../../../protocol/reports/quorum.js";
 import { BROKERS, CONTROLLER, CONTROLLER_EPOCH } from "../../../controller/zookeeper/coordination/paths.js";
 import { halvesOf, znodesOf } from "../../../controller/zookeeper/coordination/report.js";

@@ -19,7 +19,8 @@ import {
 } from "../../../protocol/wire/messages/44-incremental-alter-configs.js";
 import type { Message } from "../../../protocol/wire/schema.js";
 import { buildBatch } from "../../../protocol/records/builder.js";
-import type { AdminOp, AdminWork, Partition, Writer } from "../oracle/history.js";
+import type { AdminOp, AdminWork, Writer } from "../oracle/history.js";
+import type { Partition } from "../oracle/operation.js";
 import type { ClientPlan } from "../plan/plan.js";
 import { ClusterView } from "./cluster-view.js";
 import type { Actor, ClientProcess } from "./context.js";

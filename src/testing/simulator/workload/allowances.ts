@@ -1,7 +1,7 @@
 /** What may be gone without blame in a run: by its settings, and by faults that are more than a topic's settings promise to outlive. */
 import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
 import { VOLUME_KINDS } from "../faults/fault-injectors.js";
-import type { Partition } from "../oracle/history.js";
+import type { Partition } from "../oracle/operation.js";
 import type { Allowances } from "../oracle/rule.js";
 import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
 import type { MachineClock } from "../../sim-host/clock.js";

@@ -4,7 +4,7 @@
  * they take it from each other. By its own draws one dies in the middle, or leaves a transaction open until its time is over.
  */
 import type { ClientPlan } from "../plan/plan.js";
-import type { Partition } from "../oracle/history.js";
+import type { Partition } from "../oracle/operation.js";
 import { ClusterView } from "./cluster-view.js";
 import type { Actor, ClientProcess } from "./context.js";
 import { drawKeys } from "./payload.js";

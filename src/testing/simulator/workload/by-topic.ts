@@ -1,7 +1,7 @@
 /** Lists what a request says of partitions by their topics, as all requests do. */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { getOrInsert } from "../maps.js";
-import type { Partition } from "../oracle/history.js";
+import type { Partition } from "../oracle/operation.js";
 
 export interface ByTopic<T> {
   readonly name: string;

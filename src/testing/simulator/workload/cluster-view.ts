@@ -2,7 +2,7 @@
 import { NO_UUID } from "../../../platform/base/ids.js";
 import { ClusterMetadata, type PartitionLeader } from "../../../client/connection/cluster-metadata.js";
 import { MetadataRequest, MetadataResponse } from "../../../protocol/wire/messages/03-metadata.js";
-import type { Partition } from "../oracle/history.js";
+import type { Partition } from "../oracle/operation.js";
 import type { ClientProcess } from "./context.js";
 import { Link } from "./link.js";
 

@@ -6,7 +6,7 @@ import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
 } from "../../../protocol/wire/messages/68-consumer-group-heartbeat.js";
-import type { Partition } from "../oracle/history.js";
+import type { Partition } from "../oracle/operation.js";
 import type { ClientPlan } from "../plan/plan.js";
 import { indexesByTopic } from "./by-topic.js";
 import { ClusterView } from "./cluster-view.js";

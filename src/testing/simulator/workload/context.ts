@@ -1,16 +1,6 @@
 /** What all clients of a run share. */
-import type {
-  AdminOp,
-  Commit,
-  Entry,
-  Identity,
-  Operation,
-  Outcome,
-  Partition,
-  Transaction,
-  Write,
-  Writer,
-} from "../oracle/history.js";
+import type { AdminOp, Commit, Entry, Identity, Transaction, Write, Writer } from "../oracle/history.js";
+import type { Operation, Outcome, Partition } from "../oracle/operation.js";
 import type { Oracle } from "../oracle/oracle.js";
 import type { Acknowledgement } from "../oracle/share-history.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";

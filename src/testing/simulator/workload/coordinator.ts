@@ -8,7 +8,8 @@ import {
   FindCoordinatorResponse,
 } from "../../../protocol/wire/messages/10-find-coordinator.js";
 import type { Message } from "../../../protocol/wire/schema.js";
-import type { Commit, Member, Partition } from "../oracle/history.js";
+import type { Commit, Member } from "../oracle/history.js";
+import type { Partition } from "../oracle/operation.js";
 import { indexesByTopic, offsetsByTopic } from "./by-topic.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { ClientProcess } from "./context.js";

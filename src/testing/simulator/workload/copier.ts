@@ -3,7 +3,8 @@
  * its own and a transactional id; after anything that went wrong it goes on from what is committed. It also goes on while the run ends, until all is copied.
  */
 import { getOrInsert } from "../maps.js";
-import type { Partition, Poll, Source } from "../oracle/history.js";
+import type { Poll, Source } from "../oracle/history.js";
+import type { Partition } from "../oracle/operation.js";
 import type { ClientPlan } from "../plan/plan.js";
 import { ClusterView } from "./cluster-view.js";
 import type { Actor, ClientProcess } from "./context.js";

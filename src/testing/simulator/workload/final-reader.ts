@@ -2,7 +2,8 @@
  * When all has healed and nothing new is written: reads every partition from its start to its end with a client that knows nothing, asks each broker for
  * its metadata, and waits for the readers and the groups of the run to come to the same ends.
  */
-import type { FinalPosition, Partition } from "../oracle/history.js";
+import type { FinalPosition } from "../oracle/history.js";
+import type { Partition } from "../oracle/operation.js";
 import { ClusterView } from "./cluster-view.js";
 import type { Actor, ClientProcess } from "./context.js";
 import { Coordinator } from "./coordinator.js";

@@ -7,7 +7,7 @@ import { JoinGroupRequest, JoinGroupResponse } from "../../../protocol/wire/mess
 import { HeartbeatRequest, HeartbeatResponse } from "../../../protocol/wire/messages/12-heartbeat.js";
 import { LeaveGroupRequest, LeaveGroupResponse } from "../../../protocol/wire/messages/13-leave-group.js";
 import { SyncGroupRequest, SyncGroupResponse } from "../../../protocol/wire/messages/14-sync-group.js";
-import type { Partition } from "../oracle/history.js";
+import type { Partition } from "../oracle/operation.js";
 import type { ClientPlan } from "../plan/plan.js";
 import { ClusterView } from "./cluster-view.js";
 import { assigned, assignment, deal, subscription } from "./consumer-protocol.js";

@@ -5,7 +5,7 @@ import { errorName } from "../../../protocol/wire/errors.js";
 import type { Message } from "../../../protocol/wire/schema.js";
 import { NetworkFault, type Remote } from "../../../platform/world/network.js";
 import type { World } from "../../../platform/world/world.js";
-import type { Outcome } from "../oracle/history.js";
+import type { Outcome } from "../oracle/operation.js";
 import { outcomeOf, type Subject } from "../oracle/outcomes.js";
 
 const RESPONSE_MAX_BYTES = 64 * 1024 * 1024;

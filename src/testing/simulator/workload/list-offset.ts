@@ -1,6 +1,6 @@
 /** Asks a leader where a log begins, ends, or was at a time. */
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../../protocol/wire/messages/02-list-offsets.js";
-import type { Partition } from "../oracle/history.js";
+import type { Partition } from "../oracle/operation.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { ClientProcess } from "./context.js";
 

@@ -3,7 +3,8 @@ import { isRetriable } from "../../../client/connection/retriable.js";
 import { errorName } from "../../../protocol/wire/errors.js";
 import { ProduceRequest, ProduceResponse } from "../../../protocol/wire/messages/00-produce.js";
 import type { Input } from "../../../protocol/wire/schema.js";
-import type { Outcome, Write } from "../oracle/history.js";
+import type { Write } from "../oracle/history.js";
+import type { Outcome } from "../oracle/operation.js";
 import type { ClientProcess } from "./context.js";
 import { type Link, outcomeIn } from "./link.js";
 

@@ -7,7 +7,8 @@ import type { PartitionLeader } from "../../../client/connection/cluster-metadat
 import { ProduceRequest } from "../../../protocol/wire/messages/00-produce.js";
 import { InitProducerIdRequest, InitProducerIdResponse } from "../../../protocol/wire/messages/22-init-producer-id.js";
 import { buildBatch } from "../../../protocol/records/builder.js";
-import type { Outcome, Partition, Write, Writer } from "../oracle/history.js";
+import type { Write, Writer } from "../oracle/history.js";
+import type { Outcome, Partition } from "../oracle/operation.js";
 import { outcomeOfAll } from "../oracle/outcomes.js";
 import type { ClientPlan } from "../plan/plan.js";
 import { ClusterView } from "./cluster-view.js";

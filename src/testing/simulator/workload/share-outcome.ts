@@ -7,7 +7,7 @@ import {
 } from "../../../protocol/wire/messages/90-describe-share-group-offsets.js";
 import { splitBatches } from "../../../protocol/records/batch.js";
 import { eachRecord, type RecordView } from "../../../protocol/records/record.js";
-import type { Partition } from "../oracle/history.js";
+import type { Partition } from "../oracle/operation.js";
 import type { DeadLetter } from "../oracle/share-history.js";
 import { byTopic, indexesByTopic } from "./by-topic.js";
 import type { ClusterView } from "./cluster-view.js";

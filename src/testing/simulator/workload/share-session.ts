@@ -5,7 +5,7 @@ import {
   ShareAcknowledgeRequest,
   ShareAcknowledgeResponse,
 } from "../../../protocol/wire/messages/79-share-acknowledge.js";
-import type { Partition } from "../oracle/history.js";
+import type { Partition } from "../oracle/operation.js";
 import {
   type Acknowledgement,
   type AcquiredRecord,

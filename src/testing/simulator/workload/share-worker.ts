@@ -3,7 +3,8 @@
  * takes longer than the lock, with or without a renewal, or closes its session. Once the run's clients stop, it accepts all that it gets.
  */
 import { getOrInsert } from "../maps.js";
-import { MARKER, type Partition } from "../oracle/history.js";
+import { MARKER } from "../oracle/history.js";
+import type { Partition } from "../oracle/operation.js";
 import type { AcquiredRecord, Delivery, Verdict } from "../oracle/share-history.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { ClientProcess } from "./context.js";

@@ -1,6 +1,7 @@
 /** Writes a transactional producer's batches to one partition, one at a time, and numbers them for as long as its epoch lasts. */
 import { buildBatch } from "../../../protocol/records/builder.js";
-import type { Partition, Transaction, Write, Writer } from "../oracle/history.js";
+import type { Transaction, Write, Writer } from "../oracle/history.js";
+import type { Partition } from "../oracle/operation.js";
 import { outcomeOfAll } from "../oracle/outcomes.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { ClientProcess } from "./context.js";

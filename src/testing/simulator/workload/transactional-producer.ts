@@ -19,7 +19,8 @@ import {
   TxnOffsetCommitResponse,
 } from "../../../protocol/wire/messages/28-txn-offset-commit.js";
 import type { Message } from "../../../protocol/wire/schema.js";
-import type { Commit, Identity, Outcome, Partition, Transaction, Writer } from "../oracle/history.js";
+import type { Commit, Identity, Transaction, Writer } from "../oracle/history.js";
+import type { Outcome, Partition } from "../oracle/operation.js";
 import { getOrInsert } from "../maps.js";
 import { isRefusal } from "../oracle/outcomes.js";
 import { indexesByTopic, offsetsByTopic } from "./by-topic.js";

@@ -1,8 +1,7 @@
 /** Compaction of a log on a disk: what is left, what crashes leave, who reads and cuts meanwhile. */
 import { beforeAll, describe, expect, test } from "vitest";
 import { epoch, offset } from "../../../../src/platform/base/ids.js";
-import type { CompactionLimits, CompactionTools } from "../../../../src/broker/log/compact/log-compaction.js";
-import type { PassReport } from "../../../../src/broker/log/compact/pass-outcome.js";
+import type { CompactionLimits, CompactionTools, PassReport } from "../../../../src/broker/log/compact/types.js";
 import type { LogSettings, PartitionLog } from "../../../../src/broker/log/partition-log.js";
 import { initCodecs } from "../../../../src/protocol/records/codecs.js";
 import { MemoryDisk } from "../memory-disk.js";

@@ -1,7 +1,7 @@
 /** What a trace notes of requests, by a clock that the test sets. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { nodeId } from "../../../../src/platform/base/ids.js";
-import type { Reply } from "../../../../src/broker/server/handler.js";
+import type { Reply } from "../../../../src/broker/server/reply.js";
 import { KEPT_MAX, Recorder } from "../../../../src/broker/server/trace/recorder.js";
 import { heldUp, slowest, stagesOf, totalMs, type Marks } from "../../../../src/broker/server/trace/stages.js";
 import type { AppendStages } from "../../../../src/broker/replication/leader/append-trace.js";

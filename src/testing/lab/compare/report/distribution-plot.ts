@@ -1,7 +1,7 @@
 /** Cumulative distribution: the share of rounds with an acknowledged record after a time. Each step is a round. */
 import { linear, type Scale } from "../../../../console/drawings/scale.js";
 import { line, type Point, text, textWidth } from "../../../../console/drawings/svg.js";
-import type { Figures, Row } from "../summary.js";
+import type { Figures, Row } from "../summary/row.js";
 import { ARM_NAMES, caseText, durationText, percentText } from "../summary/words.js";
 import { drawing, path, sign } from "./drawing.js";
 import { type Markup, markup } from "./markup.js";

@@ -3,7 +3,7 @@ import { logarithmic, type Scale } from "../../../../console/drawings/scale.js";
 import { line, type Point, text } from "../../../../console/drawings/svg.js";
 import { thousands } from "../../../../platform/base/counted.js";
 import type { Arm } from "../results.js";
-import type { Figures, Row } from "../summary.js";
+import type { Figures, Row } from "../summary/row.js";
 import { ARM_NAMES, valueText } from "../summary/words.js";
 import { apart, drawing, path, sign } from "./drawing.js";
 import { type Markup, markup } from "./markup.js";

@@ -1,7 +1,7 @@
 /** Memory of all processes as bars, with a sign for each round and the number of processes. */
 import { linear, type Scale } from "../../../../console/drawings/scale.js";
 import { line, text } from "../../../../console/drawings/svg.js";
-import type { Figures, Row } from "../summary.js";
+import type { Figures, Row } from "../summary/row.js";
 import { ARM_NAMES, caseText, valueText } from "../summary/words.js";
 import { drawing, sign } from "./drawing.js";
 import { type Content, type Markup, markup } from "./markup.js";

@@ -1,6 +1,7 @@
 /** All metrics with median, range and comparison. */
 import type { Arm } from "../results.js";
-import { DECIDING_ROUNDS, type Row, type Summary, type Versus } from "../summary.js";
+import { DECIDING_ROUNDS, type Summary } from "../summary.js";
+import type { Row, Versus } from "../summary/row.js";
 import { ARM_NAMES, caseText, digits, rangeText, valueText, versusText } from "../summary/words.js";
 import { type Markup, markup } from "./markup.js";
 

@@ -6,7 +6,8 @@
 import { PICTURE_STYLE } from "../../../../console/drawings/style.js";
 import { listed } from "../../../../console/drawings/words.js";
 import type { Results } from "../results.js";
-import { type Row, rowsOf, summarize, type Summary } from "../summary.js";
+import { rowsOf, summarize, type Summary } from "../summary.js";
+import type { Row } from "../summary/row.js";
 import { verdictOf } from "../summary/verdict.js";
 import { ARM_NAMES, momentText } from "../summary/words.js";
 import { distributionPlot } from "./distribution-plot.js";

@@ -2,7 +2,7 @@
 import { linear, type Scale } from "../../../../console/drawings/scale.js";
 import { line, type Point, text, textWidth } from "../../../../console/drawings/svg.js";
 import { type Phase, PHASES } from "../results.js";
-import type { Figures, PhaseTime, Row } from "../summary.js";
+import type { Figures, PhaseTime, Row } from "../summary/row.js";
 import { ARM_NAMES, caseText, durationText } from "../summary/words.js";
 import { drawing } from "./drawing.js";
 import { type Content, type Markup, markup } from "./markup.js";

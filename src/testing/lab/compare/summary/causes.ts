@@ -3,7 +3,7 @@
  * since causes interact, and others may not have been measured.
  */
 import type { Arm } from "../results.js";
-import type { Row } from "../summary.js";
+import type { Row } from "./row.js";
 import { type Group, measured, type Metric, NOTHING } from "./groups.js";
 import { difference, logarithms, median, type Scatter } from "./statistics.js";
 import { ARM_NAMES, caseText, valueText } from "./words.js";

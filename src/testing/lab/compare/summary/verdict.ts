@@ -2,7 +2,8 @@
 import { thousands } from "../../../../platform/base/counted.js";
 import { listed } from "../../../../console/drawings/words.js";
 import { type Phase, PHASES, type Results } from "../results.js";
-import { type Row, rowsOf, type Summary } from "../summary.js";
+import { rowsOf, type Summary } from "../summary.js";
+import type { Row } from "./row.js";
 import { type Cause, isClear } from "./causes.js";
 import { range } from "./statistics.js";
 import { ARM_NAMES, digits, percentText, valueText } from "./words.js";

@@ -1,7 +1,7 @@
 /** Formats figures and names, for the table and the page. */
 import { thousands } from "../../../../platform/base/counted.js";
 import type { Arm } from "../results.js";
-import type { Figures, Row, Versus } from "../summary.js";
+import type { Figures, Row, Versus } from "./row.js";
 import type { Metric } from "./groups.js";
 
 export const ARM_NAMES: { readonly [arm in Arm]: string } = {

@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../../../src/platform/base/ids.js";
 import { DATA } from "../../../../../src/testing/simulator/cluster/node.js";
 import { controllerAmong, controllerViews } from "../../../../../src/testing/simulator/controllers.js";
-import type { ReplicaInspection } from "../../../../../src/broker/replication/replicas.js";
+import type { ReplicaInspection } from "../../../../../src/broker/replication/replica.js";
 import type { MetadataImage, PartitionImage } from "../../../../../src/controller/metadata/image.js";
 import type { QuorumInspection } from "../../../../../src/controller/raft/quorum.js";
 import { valuesIn } from "./records.js";

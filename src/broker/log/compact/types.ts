@@ -1,4 +1,35 @@
-/** How a compaction pass ended. */
+/** What a compaction pass is given, and how it ended. */
+import type { LogWriter } from "../append/log-writer.js";
+import type { DirectoryServices } from "../directory/directory-services.js";
+import type { DerivedFiles } from "../files/derived-files.js";
+import type { LogLane } from "../log-lane.js";
+import type { LogState } from "../log-state.js";
+
+export interface CompactionLimits {
+  /** By the wall clock. */
+  readonly nowMs: number;
+  /** Nothing at or above it is compacted: the last stable offset. */
+  readonly upTo: number;
+  /** Every replica has all below it: only there may tombstones and markers be removed. */
+  readonly forgetBelow: number;
+}
+
+export interface CompactionTools {
+  /** For the key map. A log with more keys takes several passes. */
+  readonly keysMaxBytes: number;
+  /** Called with the bytes read or written; resolves when the pass may go on, with false to end it. */
+  pace(bytes: number): Promise<boolean>;
+}
+
+export interface CompactionParts {
+  readonly services: DirectoryServices;
+  readonly state: LogState;
+  readonly files: DerivedFiles;
+  readonly writer: LogWriter;
+  /** One change of the log's shape at a time. */
+  readonly alone: (work: () => Promise<void>) => Promise<void>;
+  readonly lane: LogLane;
+}
 
 /**
  * "changed": the log was truncated, emptied or closed, or its oldest segments were deleted. "stopped": by the caller. "full": the disk has no room for a new segment beside the

@@ -1,0 +1,69 @@
+/**
+ * The requests that a transaction coordinator serves and their results, as plain data; and how a transaction is
+ * described and filtered for DescribeTransactions and ListTransactions (KIP-664).
+ */
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import type { Unavailable } from "../shards/runtime.js";
+import { eachPartition, isEnding, isOpen, type Transaction, type TopicPartition } from "./transaction.js";
+
+export interface InitProducerRequest {
+  readonly transactionalId: string;
+  readonly timeoutMs: number;
+  /** The id and epoch that the producer has (KIP-360); null for a new one. */
+  readonly current: { readonly producerId: bigint; readonly producerEpoch: number } | null;
+}
+
+/** Errors of every change. The last one means that the transaction has more partitions than fit into a record. */
+type ChangeError =
+  Unavailable | "INVALID_REQUEST" | "PRODUCER_FENCED" | "CONCURRENT_TRANSACTIONS" | "UNKNOWN_SERVER_ERROR";
+export type BeginError = ChangeError | "INVALID_TRANSACTION_TIMEOUT";
+export type AddError = ChangeError | "INVALID_PRODUCER_ID_MAPPING";
+export type VerifyError = AddError | "TRANSACTION_ABORTABLE";
+export type EndError = ChangeError | "INVALID_PRODUCER_ID_MAPPING" | "INVALID_TXN_STATE";
+export type DescribeError = Unavailable | "INVALID_REQUEST";
+
+/** On success it has the producer's id and epoch from now on. */
+export type ProducerOutcome<Error extends ErrorName> =
+  | { readonly ok: true; readonly producerId: bigint; readonly producerEpoch: number }
+  | { readonly ok: false; readonly error: Error };
+
+export interface TransactionDescription {
+  /** Kafka's name: Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit, CompleteAbort, PrepareEpochFence, Dead. */
+  readonly state: string;
+  readonly timeoutMs: number;
+  readonly startedMs: number; // wall time, -1 without one
+  readonly producerId: bigint;
+  readonly producerEpoch: number;
+  readonly partitions: readonly TopicPartition[];
+}
+
+export interface TransactionFilter {
+  readonly states: readonly string[];
+  readonly producerIds: readonly bigint[];
+  /** Only those that run for longer; -1 for all. */
+  readonly longerThanMs: number;
+}
+
+export interface ListedTransaction {
+  readonly transactionalId: string;
+  readonly producerId: bigint;
+  readonly state: string;
+}
+
+export function describeTransaction(transaction: Transaction): TransactionDescription {
+  const { status, timeoutMs, startedMs, producerId, producerEpoch, partitions } = transaction;
+  return { state: status, timeoutMs, startedMs, producerId, producerEpoch, partitions: [...eachPartition(partitions)] };
+}
+
+/** An empty filter matches everything. */
+export function matches(
+  transaction: Transaction,
+  { states, longerThanMs }: TransactionFilter,
+  producerIds: ReadonlySet<bigint>,
+  wallMs: number,
+): boolean {
+  const { status, producerId, startedMs } = transaction;
+  if (states.length > 0 && !states.includes(status)) return false;
+  if (producerIds.size > 0 && !producerIds.has(producerId)) return false;
+  return longerThanMs < 0 || ((isOpen(transaction) || isEnding(transaction)) && wallMs - startedMs > longerThanMs);
+}

@@ -1,0 +1,48 @@
+/** One row of a summary: the figures of each arm for one metric, case and size, and how the arms compare. */
+import type { Arm, Phase } from "../results.js";
+import type { Metric } from "./groups.js";
+import type { Sample } from "./statistics.js";
+
+export interface Row {
+  readonly metric: Metric;
+  readonly case: string;
+  readonly partitions: number | null;
+  readonly figures: readonly Figures[];
+  /** The arm that the others are compared with. */
+  readonly base: Arm | undefined;
+  readonly versus: readonly Versus[];
+  /** Arms that were measured twice, compared with themselves: the difference is noise. */
+  readonly itself: readonly Versus[];
+}
+
+/** Of one arm, as shipped. */
+export interface Figures {
+  readonly arm: Arm;
+  readonly median: number;
+  /** Of all rounds, those of a second run of the same arm included. */
+  readonly least: number;
+  readonly most: number;
+  readonly samples: readonly Sample[];
+  /** They sum up to the median. Empty if they were not measured. */
+  readonly phases: readonly PhaseTime[];
+}
+
+export interface PhaseTime {
+  readonly phase: Phase;
+  readonly ms: number;
+}
+
+/** `open`: measured in too few rounds to decide. */
+export type Verdict = "better" | "worse" | "tie" | "open";
+
+/** One arm, compared with the first one. */
+export interface Versus {
+  readonly arm: Arm;
+  /** Its value as a multiple of the first arm's; null where one is 0. */
+  readonly ratio: number | null;
+  /** The error of the ratio, 0.09 for 9 %; null if it is unknown. */
+  readonly noise: number | null;
+  /** In which both were measured. */
+  readonly rounds: number;
+  readonly verdict: Verdict;
+}

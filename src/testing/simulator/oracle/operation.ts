@@ -1,0 +1,20 @@
+/** What entries of every kind refer to: a partition, and an operation of a client with its result. */
+import type { Uuid } from "../../../platform/base/ids.js";
+
+/** One partition of a topic, identified by the topic's id. */
+export interface Partition {
+  readonly number: number;
+  readonly topic: string;
+  readonly topicId: Uuid;
+  readonly index: number;
+  readonly text: string;
+}
+
+export type Outcome = "ok" | "fail" | "info";
+
+/** What became of an operation. */
+export interface Operation {
+  outcome: "open" | Outcome;
+  endedMs: number;
+  why: string;
+}
