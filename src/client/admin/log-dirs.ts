@@ -1,0 +1,165 @@
+/** The log directories of one broker, each usually a disk, and the replicas in them. */
+import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
+import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "../../protocol/wire/internal/replace-log-dir.js";
+import {
+  AlterReplicaLogDirsRequest,
+  AlterReplicaLogDirsResponse,
+} from "../../protocol/wire/messages/34-alter-replica-log-dirs.js";
+import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
+import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
+import { byTopic, type Result, resultOf } from "./results.js";
+
+const LEVELS = ["ample", "near", "reserve", "none"] as const;
+
+/** Only Kontiki's brokers report `level`, `reserveBytes`, `failure` and `deletedEarly`. */
+export interface LogDir {
+  readonly path: string;
+  /** KAFKA_STORAGE_ERROR for one that has failed. */
+  readonly error: ErrorName;
+  readonly failure: string | null;
+  /** These three are -1 where they are unknown. */
+  readonly totalBytes: number;
+  readonly freeBytes: number;
+  readonly reserveBytes: number;
+  /** How much room is left, measured by the reserve. */
+  readonly level: (typeof LEVELS)[number] | "unknown";
+  /** It takes no new partitions. */
+  readonly isCordoned: boolean;
+  /** With those of stray topics, which the broker has set aside under another name. */
+  readonly replicas: readonly ReplicaLog[];
+  /** Records that were deleted under pressure within the last day. */
+  readonly deletedEarly: readonly EarlyDeletion[];
+}
+
+/** Only Kontiki's brokers report the last three. */
+export interface ReplicaLog extends TopicPartition {
+  readonly bytes: number;
+  /** It is a copy that is going to replace the replica in another directory. */
+  readonly isFuture: boolean;
+  /** Null unless the topic is compacted. */
+  readonly compaction: Compaction | null;
+  /** The first offset with a corrupt record. */
+  readonly damagedFrom: number | null;
+  /** Why its last move to another directory failed. */
+  readonly moveFailure: string | null;
+}
+
+export interface Compaction {
+  readonly cleanBytes: number;
+  readonly dirtyBytes: number;
+  /** Bytes that may not be compacted yet, and why. */
+  readonly heldBytes: number;
+  readonly heldBy: string;
+  /** Why the last compaction failed. */
+  readonly failed: string | null;
+}
+
+export interface EarlyDeletion extends TopicPartition {
+  /** Offsets; `to` is exclusive. */
+  readonly from: number;
+  readonly to: number;
+  readonly records: number;
+  readonly bytes: number;
+  /** How long ago the first and the last segment were deleted. */
+  readonly firstAgeMs: number;
+  readonly lastAgeMs: number;
+}
+
+/** Whether the broker has the API, and this user the right. A broker logs each request that it denies. */
+export async function mayDescribeLogDirs(broker: KafkaClient): Promise<boolean> {
+  return broker.speaks(DescribeLogDirsRequest) && broker.may("describe");
+}
+
+/** @param partitions whose replicas are listed; null: all. @returns no directories with an error */
+export async function describeLogDirs(
+  broker: KafkaClient,
+  partitions: readonly TopicPartition[] | null = null,
+): Promise<Result & { readonly dirs: readonly LogDir[] }> {
+  const nested = partitions && byTopic(partitions, ({ partition }) => partition);
+  const response = await broker.ask(DescribeLogDirsRequest, DescribeLogDirsResponse, {
+    topics: nested && nested.map(({ name, partitions }) => ({ topic: name, partitions })),
+  });
+  return { ...resultOf(response), dirs: response.results.map(logDirOf) };
+}
+
+type DescribedDir = DescribeLogDirsResponse["results"][number];
+
+function logDirOf(dir: DescribedDir): LogDir {
+  return {
+    path: dir.logDir,
+    error: errorName(dir.errorCode),
+    failure: dir.failure,
+    totalBytes: Number(dir.totalBytes),
+    freeBytes: Number(dir.usableBytes),
+    reserveBytes: Number(dir.reserveBytes),
+    level: LEVELS.find((level) => level === dir.level) ?? "unknown",
+    isCordoned: dir.isCordoned,
+    replicas: dir.topics.flatMap(({ name, partitions }) => partitions.map((log) => replicaLogOf(name, log))),
+    deletedEarly: dir.deletedEarly.map(({ topic, partition, from, to, records, bytes, firstAgeMs, lastAgeMs }) => ({
+      ...{ topic, partition, from: Number(from), to: Number(to), records: Number(records), bytes: Number(bytes) },
+      ...{ firstAgeMs: Number(firstAgeMs), lastAgeMs: Number(lastAgeMs) },
+    })),
+  };
+}
+
+function replicaLogOf(topic: string, log: DescribedDir["topics"][number]["partitions"][number]): ReplicaLog {
+  const [compaction = null] = log.compaction.map(({ cleanBytes, dirtyBytes, heldBytes, heldBy, failed }) => ({
+    cleanBytes: Number(cleanBytes),
+    dirtyBytes: Number(dirtyBytes),
+    heldBytes: Number(heldBytes),
+    heldBy,
+    failed,
+  }));
+  return {
+    topic,
+    partition: log.partitionIndex,
+    bytes: Number(log.partitionSize),
+    isFuture: log.isFutureKey,
+    compaction,
+    damagedFrom: log.damagedFrom < 0n ? null : Number(log.damagedFrom),
+    moveFailure: log.moveFailure,
+  };
+}
+
+/** The size of each partition in these directories, by `partitionKey`. */
+export function partitionSizes(dirs: readonly LogDir[]): ReadonlyMap<string, number> {
+  const sizes = new Map<string, number>();
+  for (const { replicas } of dirs)
+    for (const replica of replicas) if (!replica.isFuture) sizes.set(partitionKey(replica), replica.bytes);
+  return sizes;
+}
+
+/** Whether it belongs to a topic that the broker has set aside, since the cluster does not have it there. */
+export const isStray = ({ topic }: ReplicaLog): boolean => /\.[0-9a-f]{32}-stray$/.test(topic);
+
+/**
+ * Begins to move replicas into a directory of their broker. Their present directory cancels a move.
+ *
+ * @param options `bytesPerSecond` is Kontiki's own; null: only the broker's setting limits the moves
+ */
+export async function alterReplicaLogDirs(
+  broker: KafkaClient,
+  partitions: readonly TopicPartition[],
+  { path, bytesPerSecond = null }: { readonly path: string; readonly bytesPerSecond?: number | null },
+): Promise<readonly (TopicPartition & Result)[]> {
+  const { results } = await broker.ask(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, {
+    dirs: [{ path, topics: byTopic(partitions, ({ partition }) => partition) }],
+    bytesPerSecond: BigInt(bytesPerSecond ?? -1),
+  });
+  return results.flatMap(({ topicName: topic, partitions }) =>
+    partitions.map((result) => ({ topic, partition: result.partitionIndex, ...resultOf(result) })),
+  );
+}
+
+export interface ReplacedLogDir extends Result {
+  /** Those that are fetched again, and those that have no leader to fetch from. */
+  readonly replicas: readonly TopicPartition[];
+  readonly leaderless: readonly TopicPartition[];
+}
+
+/** A request of Kontiki's own: the broker uses the empty disk that has taken the place of a failed one. */
+export async function replaceLogDir(broker: KafkaClient, path: string): Promise<ReplacedLogDir | null> {
+  const response = await broker.askOwn(ReplaceLogDirRequest, ReplaceLogDirResponse, { path });
+  return response && { ...resultOf(response), replicas: response.replicas, leaderless: response.leaderless };
+}

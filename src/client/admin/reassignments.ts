@@ -1,0 +1,61 @@
+/** Moves of replicas between brokers (KIP-455). */
+import {
+  AlterPartitionReassignmentsRequest,
+  AlterPartitionReassignmentsResponse,
+} from "../../protocol/wire/messages/45-alter-partition-reassignments.js";
+import {
+  ListPartitionReassignmentsRequest,
+  ListPartitionReassignmentsResponse,
+} from "../../protocol/wire/messages/46-list-partition-reassignments.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
+import type { TopicPartition } from "../cluster/topic-partition.js";
+import { byTopic, type Result, resultOf } from "./results.js";
+
+const TIMEOUT_MS = 30_000;
+
+export interface Reassignment extends TopicPartition {
+  /** Brokers that get a replica, and those that lose theirs. */
+  readonly adding: readonly number[];
+  readonly removing: readonly number[];
+}
+
+/** Whether the broker has the API, and this user the right. A broker logs each request that it denies. */
+export async function mayListReassignments(client: KafkaClient): Promise<boolean> {
+  return client.speaks(ListPartitionReassignmentsRequest) && client.may("describe");
+}
+
+/** Those that are in progress; none with an error. @param partitions null: all */
+export async function listPartitionReassignments(
+  client: KafkaClient,
+  partitions: readonly TopicPartition[] | null = null,
+): Promise<Result & { readonly reassignments: readonly Reassignment[] }> {
+  const nested = partitions && byTopic(partitions, ({ partition }) => partition);
+  const response = await client.ask(ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, {
+    timeoutMs: TIMEOUT_MS,
+    topics: nested && nested.map(({ name, partitions }) => ({ name, partitionIndexes: partitions })),
+  });
+  const reassignments = response.topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ partitionIndex: partition, addingReplicas: adding, removingReplicas: removing }) => {
+      return { topic, partition, adding, removing };
+    }),
+  );
+  return { ...resultOf(response), reassignments };
+}
+
+/**
+ * @param targets the replicas that each partition gets, the preferred leader first; null cancels its reassignment
+ * @returns the result of the whole request, and if that is no error, of each partition
+ */
+export async function alterPartitionReassignments(
+  client: KafkaClient,
+  targets: readonly (TopicPartition & { readonly replicas: readonly number[] | null })[],
+): Promise<Result & { readonly partitions: readonly (TopicPartition & Result)[] }> {
+  const response = await client.ask(AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, {
+    timeoutMs: TIMEOUT_MS,
+    topics: byTopic(targets, ({ partition, replicas }) => ({ partitionIndex: partition, replicas })),
+  });
+  const partitions = response.responses.flatMap(({ name: topic, partitions }) =>
+    partitions.map((result) => ({ topic, partition: result.partitionIndex, ...resultOf(result) })),
+  );
+  return { ...resultOf(response), partitions };
+}

@@ -1,0 +1,266 @@
+/** Topics and their partitions: describe, create, extend, shorten, delete, and give up what is lost. */
+import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
+import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
+import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "../../protocol/wire/internal/give-up-partition.js";
+import { CreateTopicsRequest, CreateTopicsResponse } from "../../protocol/wire/messages/19-create-topics.js";
+import { DeleteTopicsRequest, DeleteTopicsResponse } from "../../protocol/wire/messages/20-delete-topics.js";
+import { DeleteRecordsRequest, DeleteRecordsResponse } from "../../protocol/wire/messages/21-delete-records.js";
+import {
+  CreatePartitionsRequest,
+  CreatePartitionsResponse,
+} from "../../protocol/wire/messages/37-create-partitions.js";
+import {
+  DescribeTopicPartitionsRequest,
+  DescribeTopicPartitionsResponse,
+} from "../../protocol/wire/messages/75-describe-topic-partitions.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
+import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
+import { byTopic, type ChangeOptions, indexBy, type PerItem, perItem, type Result, resultOf } from "./results.js";
+
+export { FIRST_NEW_OFFSET_MAX } from "../../protocol/wire/internal/give-up-partition.js";
+
+/** It is below the time for which clients wait, so that the broker's response arrives. */
+const TIMEOUT_MS = 25_000;
+const DELETES_BY_ID_SINCE = 6;
+
+export interface TopicOptions extends ChangeOptions {
+  /** How long the broker may wait for the change; 25 seconds if left out. */
+  readonly timeoutMs?: number;
+}
+
+export interface TopicDescription extends Result {
+  readonly name: string;
+  readonly id: Uuid;
+  readonly isInternal: boolean;
+  /** In the order of their numbers; none with an error. */
+  readonly partitions: readonly PartitionDescription[];
+  /** What this user may do with it, for `isAuthorized`. */
+  readonly rights: number;
+}
+
+export interface PartitionDescription extends TopicPartition {
+  /** -1: none. */
+  readonly leader: number;
+  readonly epoch: number;
+  readonly replicas: readonly number[];
+  readonly isr: readonly number[];
+  readonly offline: readonly number[];
+}
+
+/**
+ * Describes topics from the broker's metadata, in the broker's order. No topic is created by this.
+ *
+ * @param names null: all that this user may describe
+ */
+export async function describeTopics(
+  client: KafkaClient,
+  names: readonly string[] | null,
+  rights?: "with-rights",
+): Promise<readonly TopicDescription[]> {
+  return (await client.metadata(names, rights)).topics.map((topic) => {
+    const name = topic.name ?? "";
+    const partitions = topic.partitions.map((partition) => ({
+      topic: name,
+      partition: partition.partitionIndex,
+      leader: partition.leaderId,
+      epoch: partition.leaderEpoch,
+      replicas: partition.replicaNodes,
+      isr: partition.isrNodes,
+      offline: partition.offlineReplicas,
+    }));
+    partitions.sort((a, b) => a.partition - b.partition);
+    const { topicId: id, isInternal, topicAuthorizedOperations } = topic;
+    return { ...resultOf(topic), name, id, isInternal, partitions, rights: topicAuthorizedOperations };
+  });
+}
+
+export async function describeTopic(client: KafkaClient, name: string, rights?: "with-rights") {
+  const missing = { ...resultOf(undefined), name, id: NO_UUID, isInternal: false, partitions: [], rights: 0 };
+  const [topic = missing] = await describeTopics(client, [name], rights);
+  return topic;
+}
+
+/** Replicas outside the ISR that may still become leader (KIP-966); none where the broker does not report them. */
+export async function eligibleLeaderReplicas(
+  client: KafkaClient,
+  { topic, partition }: TopicPartition,
+): Promise<readonly number[]> {
+  if (!client.speaks(DescribeTopicPartitionsRequest)) return [];
+  const { topics } = await client.ask(DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, {
+    topics: [{ name: topic }],
+    responsePartitionLimit: 1,
+    cursor: { topicName: topic, partitionIndex: partition },
+  });
+  return topics[0]?.partitions[0]?.eligibleLeaderReplicas ?? [];
+}
+
+export interface NewTopic {
+  readonly name: string;
+  /** Left out, null or -1: the cluster's default. The same holds for `replicas`. */
+  readonly partitions?: number | null;
+  readonly replicas?: number | null;
+  readonly configs?: Iterable<readonly [name: string, value: string | null]>;
+}
+
+export interface CreatedTopic extends Result {
+  readonly name: string;
+  readonly id: Uuid;
+  /** These three are -1, -1 and empty for a user who may not describe the topic's settings. */
+  readonly partitions: number;
+  readonly replicas: number;
+  /** All settings in force, with the defaults. */
+  readonly configs: ReadonlyMap<string, string | null>;
+  /** Why they are not shown; "NONE" if they are. */
+  readonly configsError: ErrorName;
+}
+
+export async function createTopics<const Topics extends readonly NewTopic[]>(
+  client: KafkaClient,
+  topics: Topics,
+  { validateOnly = false, timeoutMs = TIMEOUT_MS }: TopicOptions = {},
+): Promise<PerItem<Topics, CreatedTopic>> {
+  const response = await client.ask(CreateTopicsRequest, CreateTopicsResponse, {
+    topics: topics.map(({ name, partitions, replicas, configs = [] }) => ({
+      name,
+      numPartitions: partitions ?? -1,
+      replicationFactor: replicas ?? -1,
+      configs: Array.from(configs, ([name, value]) => ({ name, value })),
+    })),
+    validateOnly,
+    timeoutMs,
+  });
+  const byName = indexBy(response.topics, ({ name }) => name);
+  return perItem(topics, ({ name }) => {
+    const created = byName.get(name);
+    return {
+      ...resultOf(created),
+      name,
+      id: created?.topicId ?? NO_UUID,
+      partitions: created?.numPartitions ?? -1,
+      replicas: created?.replicationFactor ?? -1,
+      configs: new Map(created?.configs?.map(({ name, value }) => [name, value])),
+      configsError: errorName(created?.topicConfigErrorCode ?? 0),
+    };
+  });
+}
+
+/** @param topics names, or ids: a retry by id cannot delete a new topic of the same name */
+export async function deleteTopics<const Topics extends readonly (string | { readonly id: Uuid })[]>(
+  client: KafkaClient,
+  topics: Topics,
+  { timeoutMs = TIMEOUT_MS }: Pick<TopicOptions, "timeoutMs"> = {},
+): Promise<PerItem<Topics, Result>> {
+  const names = topics.filter((topic) => typeof topic === "string");
+  const entries = topics.map((topic) =>
+    typeof topic === "string" ? { name: topic, topicId: NO_UUID } : { name: null, topicId: topic.id },
+  );
+  const { responses } = await client.ask(DeleteTopicsRequest, DeleteTopicsResponse, (version) =>
+    version < DELETES_BY_ID_SINCE && names.length === topics.length
+      ? { topicNames: names, timeoutMs }
+      : { topics: entries, timeoutMs },
+  );
+  const [byName, byId] = [indexBy(responses, ({ name }) => name), indexBy(responses, ({ topicId }) => topicId)];
+  return perItem(topics, (topic) => resultOf(typeof topic === "string" ? byName.get(topic) : byId.get(topic.id)));
+}
+
+/** @param topics with the number of partitions that each has afterwards */
+export async function createPartitions<
+  const Topics extends readonly { readonly name: string; readonly partitions: number }[],
+>(
+  client: KafkaClient,
+  topics: Topics,
+  { validateOnly = false, timeoutMs = TIMEOUT_MS }: TopicOptions = {},
+): Promise<PerItem<Topics, Result>> {
+  const { results } = await client.ask(CreatePartitionsRequest, CreatePartitionsResponse, {
+    topics: topics.map(({ name, partitions }) => ({ name, count: partitions, assignments: null })),
+    validateOnly,
+    timeoutMs,
+  });
+  const byName = indexBy(results, ({ name }) => name);
+  return perItem(topics, ({ name }) => resultOf(byName.get(name)));
+}
+
+/**
+ * Deletes the records below an offset of each partition; -1 stands for the high watermark.
+ *
+ * @returns where each log begins afterwards
+ */
+export async function deleteRecords<const Partitions extends readonly (TopicPartition & { readonly offset: number })[]>(
+  leader: KafkaClient,
+  partitions: Partitions,
+  { timeoutMs = TIMEOUT_MS }: Pick<TopicOptions, "timeoutMs"> = {},
+): Promise<PerItem<Partitions, Result & { readonly start: number }>> {
+  const { topics } = await leader.ask(DeleteRecordsRequest, DeleteRecordsResponse, {
+    topics: byTopic(partitions, ({ partition, offset }) => ({ partitionIndex: partition, offset: BigInt(offset) })),
+    timeoutMs,
+  });
+  const byKey = indexBy(
+    topics.flatMap(({ name, partitions }) => partitions.map((it) => ({ ...it, topic: name }))),
+    ({ topic, partitionIndex }) => partitionKey({ topic, partition: partitionIndex }),
+  );
+  return perItem(partitions, (partition) => {
+    const deleted = byKey.get(partitionKey(partition));
+    return { ...resultOf(deleted), start: Number(deleted?.lowWatermark ?? -1) };
+  });
+}
+
+/** A partition as one broker sees it before or after it is given up. POLICY_VIOLATION means that it cannot be. */
+export interface LostPartition extends Result {
+  readonly partitionEpoch: number;
+  /** -1: none. */
+  readonly leader: number;
+  /** From an earlier time that it was given up; else 0. */
+  readonly firstNewOffset: number;
+  /** `state` is up, down, gone or failed disk. A complete replica is in the ISR or the ELR. */
+  readonly replicas: readonly { readonly broker: number; readonly state: string; readonly isComplete: boolean }[];
+  /** The replica of the broker that was asked, if it has one. */
+  readonly copy: ReplicaCopy | null;
+}
+
+export interface ReplicaCopy {
+  readonly lastEpoch: number;
+  readonly start: number;
+  readonly end: number;
+  readonly intactEnd: number;
+  /** The first offset of each. */
+  readonly openTransactions: readonly number[];
+  /** Ranges of offsets, which only a leader reports. */
+  readonly damaged: readonly { readonly base: number; readonly next: number; readonly isKept: boolean }[];
+}
+
+/** The loss that was agreed to. The broker refuses it if the partition has changed since it was described. */
+export interface AcceptedLoss {
+  readonly partitionEpoch: number;
+  /** The broker whose replica is to lead; null: a new, empty replica. */
+  readonly keep: number | null;
+  /** No record gets a lower offset from now on. */
+  readonly firstNewOffset: number;
+  readonly damagedOffsets: number;
+}
+
+/** A request of Kontiki's own. @param loss left out: it only describes the partition */
+export async function giveUpPartition(
+  broker: KafkaClient,
+  { topic, partition }: TopicPartition,
+  loss?: AcceptedLoss,
+): Promise<LostPartition | null> {
+  const response = await broker.askOwn(GiveUpPartitionRequest, GiveUpPartitionResponse, {
+    topic,
+    partition,
+    partitionEpoch: loss?.partitionEpoch ?? -1,
+    keep: loss?.keep ?? -1,
+    firstNewOffset: BigInt(loss?.firstNewOffset ?? 0),
+    damagedOffsets: BigInt(loss?.damagedOffsets ?? 0),
+  });
+  if (response === null) return null;
+  const { partitionEpoch, leader, firstNewOffset, replicas } = response;
+  const [copy = null] = response.copies.map(({ lastEpoch, start, end, intactEnd, openTransactions, damaged }) => ({
+    lastEpoch,
+    start: Number(start),
+    end: Number(end),
+    intactEnd: Number(intactEnd),
+    openTransactions: openTransactions.map(Number),
+    damaged: damaged.map(({ base, next, isKept }) => ({ base: Number(base), next: Number(next), isKept })),
+  }));
+  return { ...resultOf(response), partitionEpoch, leader, firstNewOffset: Number(firstNewOffset), replicas, copy };
+}

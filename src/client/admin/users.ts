@@ -1,0 +1,108 @@
+/** Users that log in with SCRAM. A password is salted and hashed here: the cluster never sees it. */
+import {
+  SALT_DRAW_BYTES,
+  saltFrom,
+  saltPassword,
+  SCRAM_MECHANISMS,
+  type ScramMechanism,
+} from "../../protocol/security/scram.js";
+import {
+  ExportCredentialsRequest,
+  ExportCredentialsResponse,
+  ImportCredentialsRequest,
+  ImportCredentialsResponse,
+} from "../../protocol/wire/internal/backup.js";
+import {
+  DescribeUserScramCredentialsRequest,
+  DescribeUserScramCredentialsResponse,
+} from "../../protocol/wire/messages/50-describe-user-scram-credentials.js";
+import {
+  AlterUserScramCredentialsRequest,
+  AlterUserScramCredentialsResponse,
+} from "../../protocol/wire/messages/51-alter-user-scram-credentials.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
+import { refusalOf, rightTo } from "../cluster/refusals.js";
+import { indexBy, type PerItem, perItem, type Result, resultOf } from "./results.js";
+
+const MECHANISM_CODES: { readonly [mechanism in ScramMechanism]: number } = { "SCRAM-SHA-256": 1, "SCRAM-SHA-512": 2 };
+
+export interface User {
+  readonly name: string;
+  readonly credentials: readonly { readonly mechanism: string; readonly iterations: number }[];
+}
+
+export const canDescribeUsers = (client: KafkaClient): boolean => client.speaks(DescribeUserScramCredentialsRequest);
+
+/** @param names null: all. @returns those that exist, by name. @throws UserError */
+export async function describeUserScramCredentials(
+  client: KafkaClient,
+  names: readonly string[] | null,
+): Promise<readonly User[]> {
+  const response = await client.ask(DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse, {
+    users: names?.map((name) => ({ name })) ?? null,
+  });
+  const right = rightTo(client, "DescribeUserScramCredentials");
+  if (response.errorCode !== 0) throw refusalOf("cannot describe users", response, right);
+  const users = response.results.flatMap((result) => {
+    if (resultOf(result).error === "RESOURCE_NOT_FOUND") return [];
+    if (result.errorCode !== 0) throw refusalOf(`cannot describe user ${result.user}`, result, right);
+    const credentials = result.credentialInfos.map(({ mechanism: code, iterations }) => ({
+      mechanism: SCRAM_MECHANISMS.find((mechanism) => MECHANISM_CODES[mechanism] === code) ?? `mechanism ${code}`,
+      iterations,
+    }));
+    return [{ name: result.user, credentials }];
+  });
+  return users.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** A null password deletes the credential. */
+export type CredentialChange = { readonly name: string; readonly mechanism: ScramMechanism } & (
+  { readonly password: string; readonly iterations: number } | { readonly password: null }
+);
+
+/** @param changes at most one for each user: Apache Kafka refuses a request that changes a user twice */
+export async function alterUserScramCredentials<const Changes extends readonly CredentialChange[]>(
+  client: KafkaClient,
+  changes: Changes,
+): Promise<PerItem<Changes, Result>> {
+  const deletions = changes.flatMap(({ name, mechanism, password }) =>
+    password === null ? [{ name, mechanism: MECHANISM_CODES[mechanism] }] : [],
+  );
+  const upsertions = changes.flatMap((change) => {
+    if (change.password === null) return [];
+    const { name, mechanism, password, iterations } = change;
+    const salt = saltFrom(client.reach.random.bytes(SALT_DRAW_BYTES));
+    const saltedPassword = saltPassword(mechanism, password, { salt, iterations });
+    return [{ name, mechanism: MECHANISM_CODES[mechanism], iterations, salt, saltedPassword }];
+  });
+  const { results } = await client.ask(AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, {
+    deletions,
+    upsertions,
+  });
+  const byUser = indexBy(results, ({ user }) => user);
+  return perItem(changes, ({ name }) => resultOf(byUser.get(name)));
+}
+
+export interface StoredCredential {
+  readonly user: string;
+  readonly mechanism: string;
+  /** As Kafka stores it: salt=…,stored_key=…,server_key=…,iterations=… */
+  readonly credential: string;
+}
+
+/** A request of Kontiki's own: the hashes of all users, for a backup. */
+export async function exportCredentials(
+  client: KafkaClient,
+): Promise<(Result & { readonly credentials: readonly StoredCredential[] }) | null> {
+  const response = await client.askOwn(ExportCredentialsRequest, ExportCredentialsResponse, {});
+  return response && { ...resultOf(response), credentials: response.credentials };
+}
+
+/** A request of Kontiki's own. @returns the first error */
+export async function importCredentials(
+  client: KafkaClient,
+  credentials: readonly StoredCredential[],
+): Promise<Result | null> {
+  const response = await client.askOwn(ImportCredentialsRequest, ImportCredentialsResponse, { credentials });
+  return response && resultOf(response);
+}
