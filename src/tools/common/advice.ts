@@ -23,6 +23,24 @@ export function aimedAt(bootstrap: string, command: string): string {
   return `${head} --bootstrap ${quoted(bootstrap)}${command.slice(head.length)}`;
 }
 
+/** Words the commands in a sentence of advice, for the place where it is shown. */
+export interface Adviser {
+  /** The command in double quotes, aimed at the cluster. */
+  readonly offer: (command: string) => string;
+  /** The same for a command that may lose records. */
+  readonly lastResort: (command: string) => string;
+}
+
+/**
+ * @param bootstrap null leaves commands as they are
+ * @param shownIn the console's page offers what stands in straight quotes for copying, so a last resort gets others
+ */
+export function adviserFor(bootstrap: string | null, shownIn: "terminal" | "console" = "terminal"): Adviser {
+  const aimed = (command: string) => (bootstrap === null ? command : aimedAt(bootstrap, command));
+  const offer = (command: string) => `"${aimed(command)}"`;
+  return { offer, lastResort: shownIn === "console" ? (command) => `“${aimed(command)}”` : offer };
+}
+
 /** The same for each command that stands in double quotes in a sentence. */
 export function allAimedAt(bootstrap: string, text: string): string {
   return text.replaceAll(/"(kontiki [^"]*)"/g, (_, command: string) => `"${aimedAt(bootstrap, command)}"`);

@@ -1,15 +1,22 @@
 /** Commands that are given as advice. */
 import { expect, test } from "vitest";
-import { aimedAt, allAimedAt, commandOn } from "../../../src/tools/common/advice.js";
+import { adviserFor, aimedAt, commandOn } from "../../../src/tools/common/advice.js";
 
 const OTHER = "127.0.0.1:29092";
 
 test("a command names its cluster once, unless that is the default one", () => {
   expect(aimedAt("localhost:9093", "kontiki status")).toBe("kontiki status");
   expect(aimedAt("kafka-1:9092", "kontiki status")).toBe("kontiki status --bootstrap kafka-1:9092");
-  expect(allAimedAt(OTHER, `"kontiki revive --bootstrap ${OTHER}", then "kontiki check"`)).toBe(
-    `"kontiki revive --bootstrap ${OTHER}", then "kontiki check --bootstrap ${OTHER}"`,
-  );
+  const { offer } = adviserFor(OTHER);
+  expect(offer(`kontiki revive --bootstrap ${OTHER}`)).toBe(`"kontiki revive --bootstrap ${OTHER}"`);
+  expect(offer("kontiki check")).toBe(`"kontiki check --bootstrap ${OTHER}"`);
+  expect(adviserFor(null).offer("kontiki check")).toBe('"kontiki check"');
+});
+
+test("a last resort stands in quotes that the console does not offer for copying", () => {
+  const command = "kontiki brokers unregister 3";
+  expect(adviserFor(OTHER).lastResort(command)).toBe(`"${command} --bootstrap ${OTHER}"`);
+  expect(adviserFor(OTHER, "console").lastResort(command)).toBe(`“${command} --bootstrap ${OTHER}”`);
 });
 
 test.each([
