@@ -1,8 +1,10 @@
-/** Writes a new version to the files that repeat it: `npm version 0.3.0 --no-git-tag-version` runs it. */
+/** Writes a new version to the files that repeat it: `npm version minor --no-git-tag-version` runs it. */
 import { readFileSync, writeFileSync } from "node:fs";
 
 export const VERSIONED = [
   "README.md",
+  "docs/start/local.md",
+  "docs/start/kubernetes.md",
   "deploy/README.md",
   "deploy/Dockerfile",
   "deploy/chart/Chart.yaml",

@@ -9,8 +9,10 @@ import { layout } from "./oci.mjs";
 import { fetchPinned, readPins } from "./pins.mjs";
 import { NPM_CI, Refusal, run, say } from "./run.mjs";
 import { chartEntries } from "./select.mjs";
+import { checkVersion } from "./version.mjs";
 
 export async function make({ source, work, out, commit }) {
+  checkVersion(source);
   const release = { ...JSON.parse(readFileSync(join(source, "package.json"), "utf8")), commit };
   const name = `${release.name}-${release.version}`;
   const fetched = Object.entries(readPins()).map(([arch, pins]) => [arch, fetchPinned(pins, arch, work)]);
@@ -41,6 +43,9 @@ export async function make({ source, work, out, commit }) {
 async function npmEntries(source, work, name) {
   say("installing the packages");
   run("npm", [...NPM_CI, "--include=dev"], { cwd: source });
+  // The other compiler writes other bytes.
+  if (!existsSync(join(source, `node_modules/@typescript/typescript-${process.platform}-${process.arch}`)))
+    throw new Refusal("npm has not installed the binary of TypeScript 7 for this machine");
   say("building");
   run("npm", ["run", "-s", "build"], { cwd: source });
   if (!existsSync(join(source, "dist/testing-bundle"))) throw new Refusal("the build has not bundled kontiki/testing");

@@ -1,8 +1,10 @@
 /** The decisions of `npm run release`. `npm run test:release` runs the whole. */
 import { createHash } from "node:crypto";
-import { resolve } from "node:path";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 
 interface Entry {
   readonly path: string;
@@ -33,6 +35,24 @@ const RELEASE = { name: "kontiki", version: "1.2.3", commit: { id: "abc", time: 
 test("the pins have the Dockerfile's Node and the image's packages; `npm run release -- --pin` renews them", async () => {
   const readPins = await load<object>("pins", "readPins");
   expect(Object.keys(readPins())).toEqual(["amd64", "arm64"]);
+});
+
+test("a version is refused if it was released before, or if the changelog has no entry for it", async () => {
+  const checkVersion = await load<undefined>("version", "checkVersion");
+  const source = mkdtempSync(join(tmpdir(), "kontiki-version-"));
+  onTestFinished(() => rmSync(source, { recursive: true }));
+  const after = (path: string, text: string) => {
+    mkdirSync(dirname(join(source, path)), { recursive: true });
+    writeFileSync(join(source, path), text);
+    return () => checkVersion(source);
+  };
+
+  after("package.json", '{ "version": "1.2.3" }');
+  expect(after("test/released/abc/surface.txt", "")).toThrow("to test/released/abc/version");
+  expect(after("test/released/abc/version", "1.2.3\n")).toThrow("1.2.3 was released as build abc");
+  expect(after("package.json", '{ "version": "1.3.0" }')).toThrow('no heading "## 1.3.0"');
+  expect(after("docs/reference/changelog.md", "## 1.3.0-rc.1\n### 1.3.0\n## 1.2.3\n")).toThrow("no heading");
+  expect(after("docs/reference/changelog.md", "# Changelog\r\n\r\n## 1.3.0\r\n")).not.toThrow();
 });
 
 test("a layer has one order, and each folder before its files with the mode that it was given", async () => {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What a released build promised, against the build in dist/: each folder here is named for the commit of a release and holds what it stored
+# What a released build promised, against the build in dist/: each folder here is named for the commit of a release and holds its version, what it stored
 # and what programs could rely on. Three checks a release: its data opens whole, nothing of its surface is gone, and a running cluster goes
 # from it to this build, back, and here again for good while a client writes. A folder may hold the surface alone: what that build stores is then seen by the last check.
 #
