@@ -16,7 +16,7 @@ import { DIST, Nodes, sleep, summary } from "./processes.mjs";
 import { makeBatch, RawClient } from "./raw-client.mjs";
 
 const require = createRequire(import.meta.url);
-const message = (file) => Object.values(require(join(DIST, "protocol/messages", file))).slice(0, 2);
+const message = (file) => Object.values(require(join(DIST, "protocol/wire/messages", file))).slice(0, 2);
 const { freePorts } = require(join(DIST, "platform/host/network/free-ports.js"));
 const { table } = require(join(DIST, "platform/base/table.js"));
 const [COMMIT, FIND, CREATE] = ["08-offset-commit.js", "10-find-coordinator.js", "19-create-topics.js"].map(message);

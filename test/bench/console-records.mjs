@@ -1,6 +1,7 @@
 // How long the console's first page of records and a search through a whole topic take. After `npm run build`:
 //   node test/bench/console-records.mjs HOST:PORT [partitions] [records] [records per batch] [codec]
 // It creates a topic in that cluster, and deletes it again.
+import "./arguments.mjs";
 import { KafkaClient } from "../../dist/client/cluster/kafka-client.js";
 import { TopicLeaders } from "../../dist/client/cluster/topic-leaders.js";
 import { createTopic, deleteTopic } from "../../dist/tools/cluster/topics.js";

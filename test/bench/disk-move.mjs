@@ -8,6 +8,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { loadavg, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
+import "./arguments.mjs";
 import { Nodes, pause, until } from "../foreign/nodes.mjs";
 
 const MAIN = resolve(import.meta.dirname, "../../dist/main.js");

@@ -1,5 +1,6 @@
 /** What noting and reading events costs a controller when a broker with 100,000 partitions is fenced. Run after a build: node --expose-gc test/bench/event-storm.mjs [partitions per topic] */
 import { createRequire } from "node:module";
+import "./arguments.mjs";
 
 const require = createRequire(import.meta.url);
 const { select } = require("../../dist/broker/server/events/select.js");

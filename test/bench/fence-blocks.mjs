@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import "./arguments.mjs";
 
 const require = createRequire(import.meta.url);
 const { makeWorld } = require("../../dist/platform/host/world.js");

@@ -1,11 +1,12 @@
 // `npm start` on a machine that never saw Kontiki: a fresh clone and an empty npm cache, until the cluster is ready. Then the same once more, warm.
 // Each line of the preparation is shown with the time at which it came. CPU is that of all processes, and includes stopping the cluster.
 //
-//   node test/bench/first-start.mjs [COMMIT]     default: HEAD
+//   npm run bench -- first-start [COMMIT]     default: HEAD
 import { execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { loadavg, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import "./arguments.mjs";
 
 const PORT = 23_092;
 const READY_MAX_MS = 600_000;

@@ -1,4 +1,5 @@
 /** How fast one reads whose fetch.min.bytes is as large as its max.partition.fetch.bytes: no answer ever holds quite so much. `node test/bench/full-fetches.mjs [MiB]` */
+import "./arguments.mjs";
 import { Kafka, logLevel } from "kafkajs";
 import { Nodes } from "./processes.mjs";
 

@@ -4,6 +4,7 @@
  */
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import "./arguments.mjs";
 
 const require = createRequire(import.meta.url);
 const ours = (file) => require(join(import.meta.dirname, "../../dist", file));

@@ -1,4 +1,4 @@
-/** What growth.mjs has found, as the plot and the table of docs/internals/benchmarks.md. `node test/bench/growth-page.mjs growth.jsonl... [--svg FILE]` prints the table. */
+/** What growth.mjs has found, as the plot and the table of docs/internals/benchmarks.md. `node test/bench/growth-page.mjs bench-results/growth.jsonl... [--svg FILE]` prints the table. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { parseArgs } from "./arguments.mjs";
 import { short, table } from "./table.mjs";

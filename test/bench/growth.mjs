@@ -1,15 +1,15 @@
 /**
  * What ten times as much costs one node: partitions, connections, consumer groups, bytes in its log. Time, memory, and CPU at rest.
  *
- *   npm run bench:growth -- partitions 1000 10000      lines of JSON go to growth.jsonl, or where --out says
- *   npm run bench:growth -- log 1 10                   GB; the node is stopped and started, killed and started
- *   npm run bench:growth -- log 10 --data FOLDER       only fills a log that is kept there; once more, and it is measured
- *   npm run bench:growth -- connections 500 5000 --system kafka      needs KAFKA_JARS, see kafka-processes.mjs
- *   node test/bench/growth-page.mjs growth.jsonl       the table and the plots of docs/internals/benchmarks.md
+ *   npm run bench -- growth partitions 1000 10000      lines of JSON go to bench-results/growth.jsonl, or where --out says
+ *   npm run bench -- growth log 1 10                   GB; the node is stopped and started, killed and started
+ *   npm run bench -- growth log 10 --data FOLDER       only fills a log that is kept there; once more, and it is measured
+ *   npm run bench -- growth connections 500 5000 --system kafka      needs KAFKA_JARS, see kafka-processes.mjs
+ *   node test/bench/growth-page.mjs bench-results/growth.jsonl     the table and the plots of docs/internals/benchmarks.md
  */
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { parseArgs } from "./arguments.mjs";
 import { KafkaNodes } from "./kafka-processes.mjs";
 import { DIST, Nodes, sleep } from "./processes.mjs";
@@ -23,12 +23,13 @@ const { values: options, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     system: { type: "string", default: "kontiki" },
-    out: { type: "string", default: "growth.jsonl" },
+    out: { type: "string", default: join(import.meta.dirname, "../../bench-results/growth.jsonl") },
     rest: { type: "string", default: "6" }, // seconds at rest
     data: { type: "string" },
   },
 });
 const [what, ...sizes] = positionals;
+mkdirSync(dirname(options.out), { recursive: true });
 const REST_MS = Number(options.rest) * 1_000;
 /** Of a core. A JVM is seldom quieter. */
 const CALM = { kontiki: 0.06, kafka: 0.15 };

@@ -9,6 +9,7 @@ import net from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import tls from "node:tls";
+import "./arguments.mjs";
 
 const HALF_OPEN = 10_000;
 const PHASE_MS = 5_000;

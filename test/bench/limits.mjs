@@ -1,9 +1,9 @@
 /**
  * What this machine can do at most with bytes like ours: its disk, its page cache, its loopback and one core. Plain Node, nothing of a broker, under 30 s.
  *
- *   npm run bench:limits                                 a table; --json for one object a line
- *   npm run bench:limits -- --beside bench.jsonl         and what share of it a build reaches; the file is from `node test/bench/hot-paths.mjs --json`
- *   npm run bench:limits -- --dir /data --only append    another disk; rows that contain a text
+ *   npm run bench -- limits                              a table; --json for one object a line
+ *   npm run bench -- limits --beside bench.jsonl         and what share of it a build reaches; the file is from `node test/bench/hot-paths.mjs --json`
+ *   npm run bench -- limits --dir /data --only append    another disk; rows that contain a text
  *
  * Rows are back to back where they do not say "every 5 ms": an idle machine, a virtual one most of all, takes longer to wake than a busy one takes for the work.
  */

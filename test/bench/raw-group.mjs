@@ -5,7 +5,7 @@ import { DIST, sleep } from "./processes.mjs";
 import { Link } from "./raw-client.mjs";
 
 const require = createRequire(import.meta.url);
-const message = (file) => Object.values(require(join(DIST, "protocol/messages", file))).slice(0, 2);
+const message = (file) => Object.values(require(join(DIST, "protocol/wire/messages", file))).slice(0, 2);
 const FIND = message("10-find-coordinator.js");
 const JOIN = message("11-join-group.js");
 const SYNC = message("14-sync-group.js");

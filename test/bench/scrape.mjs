@@ -1,5 +1,6 @@
 /** What a scrape of many partitions costs: bytes, time, and the longest turn of the loop. `node test/bench/scrape.mjs [partitions]`, after npm run build. */
 import { createRequire } from "node:module";
+import "./arguments.mjs";
 
 const load = createRequire(import.meta.url);
 const { HostMeter } = load("../../dist/platform/host/metrics/meter.js");

@@ -2,6 +2,7 @@
 // Usage, after `npm run build`: node test/bench/sim-events.mjs [path of dist]
 import { createRequire } from "node:module";
 import * as path from "node:path";
+import "./arguments.mjs";
 
 const dist = path.resolve(process.argv[2] ?? path.join(import.meta.dirname, "../../dist"));
 const require = createRequire(import.meta.url);

@@ -51,7 +51,7 @@ async function once(count, dist) {
 }
 
 /** Runs in a fresh process, and prints milliseconds and those of CPU for each step. */
-async function inside(file, name) {
+async function inside(require, file, name) {
   const steps = {};
   const step = async (what, work) => {
     const [began, used] = [performance.now(), process.cpuUsage()];
@@ -85,7 +85,7 @@ const ENTRIES = { startCluster: "index.js", startTestCluster: "testing.js" };
 for (const [name, file] of values.only === "processes" ? [] : Object.entries(ENTRIES)) {
   const measure = (dist) => {
     if (!existsSync(join(dist, file))) return null;
-    const program = `(${inside})(${JSON.stringify(join(dist, file))}, "${name}")`;
+    const program = `(${inside})(require, ${JSON.stringify(join(dist, file))}, "${name}")`;
     return JSON.parse(execFileSync(process.execPath, ["-e", program], { encoding: "utf8" }));
   };
   for (const [dist, all] of await inTurn(measure)) {

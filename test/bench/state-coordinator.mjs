@@ -2,6 +2,7 @@
 //
 //   node test/bench/state-coordinator.mjs [STATE_BATCHES]     of one share partition; 2000 is the worst case with the default limit of locks
 import { createRequire } from "node:module";
+import "./arguments.mjs";
 
 const dist = (file) => createRequire(import.meta.url)(`../../dist/${file}.js`);
 const { buildBatch } = dist("protocol/records/builder");

@@ -1,7 +1,7 @@
 /**
  * What a cluster inside a test costs: the table of docs/develop/testing.md. Each round is a new process; values are medians.
  *
- *   npm run bench:testing [-- --rounds 5]
+ *   npm run bench -- testing [--rounds 5]
  */
 import { execFileSync } from "node:child_process";
 import { createRequire } from "node:module";

@@ -5,6 +5,7 @@
  */
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import "./arguments.mjs";
 
 const require = createRequire(import.meta.url);
 const ours = (file) => require(join(import.meta.dirname, "../../dist", file));
@@ -12,7 +13,7 @@ const { offset, epoch } = ours("platform/base/ids.js");
 const { buildBatch } = ours("protocol/records/builder.js");
 const { lastOffsetAt, stampBase } = ours("protocol/records/batch.js");
 const { CoordinatorContext } = ours("broker/shards/context.js");
-const { matches } = ours("broker/transactions/describe.js");
+const { matches } = ours("broker/transactions/requests.js");
 const { transactionRecord } = ours("broker/transactions/transaction-records.js");
 const { TransactionShard } = ours("broker/transactions/transaction-shard.js");
 

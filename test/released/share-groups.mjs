@@ -5,10 +5,10 @@ import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 
-const built = async (file) => (await import(pathToFileURL(resolve("dist/protocol/wire", file)).href)).default;
-const { messagesOf } = await built("apis.js");
-const { errorName } = await built("errors.js");
-const { decodeResponse, encodeRequestFrame, FrameSplitter } = await built("frame.js");
+const built = async (file) => (await import(pathToFileURL(resolve("dist", file)).href)).default;
+const { messagesOf } = await built("protocol/wire/apis.js");
+const { errorName } = await built("protocol/wire/errors.js");
+const { decodeResponse, encodeRequestFrame, FrameSplitter } = await built("protocol/wire/frame.js");
 
 const groupId = "workers";
 const memberId = "d29ya2VyLW51bWJlci1vbg";

@@ -1,0 +1,73 @@
+// Builds, and runs one of the benchmarks beside this file.
+//
+//   npm run bench [-- OPTIONS]          hot-paths
+//   npm run bench -- NAME [OPTIONS]     NAME.mjs; `NAME --help` explains it
+//   npm run bench -- --list
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+
+const BENCHMARKS = {
+  "hot-paths": "throughput, CPU and latency of this build, and of others with --against",
+  "in-turn": "the same for builds that take turns every 300 ms",
+  limits: "the limits of this machine's disk, loopback interface and one core",
+  growth: "what ten times the partitions, connections, groups or bytes cost one node",
+  rest: "CPU, wake-ups and memory of idle nodes",
+  "full-fetches": "reading with fetch.min.bytes as large as max.partition.fetch.bytes",
+  "other-clients": "kafkajs and librdkafka with their default settings, beside Apache Kafka",
+  tls: "what TLS costs, beside Apache Kafka",
+  handshakes: "what connected clients notice of silent peers and of TLS handshakes",
+  share: "throughput of a share group, beside Apache Kafka",
+  "first-start": "`npm start` in a fresh clone with an empty npm cache",
+  start: "from the start of the processes to the first acknowledged record",
+  testing: "a cluster inside a test: start, snapshot, restore, memory",
+  failover: "from the death of a leader to the next acknowledged record",
+  "queue-failover": "how long the death of a leader or a coordinator delays a queue",
+  restart: "from the death of all nodes until every ISR is full",
+  "fence-blocks": "fencing a broker with 100,000 partitions",
+  "event-storm": "what the events of that cost a controller",
+  "group-load": "how long a coordinator takes to load a million commits",
+  "group-size": "a group of ten thousand members, and a million committed offsets",
+  "transactional-ids": "what a million transactional ids cost their coordinator",
+  "state-coordinator": "how long a share coordinator takes to replay its longest log",
+  compaction: "compaction of a topic while a producer writes to it",
+  "disk-move": "moving a partition between two folders while a producer writes to it",
+  backup: "backup, verification and restore of a busy node",
+  scrape: "a scrape of the metrics of many partitions",
+  "console-cost": "what an open console costs the nodes",
+  "console-records": "the console's first page of records, and a search through a topic",
+  "sim-speed": "cluster-hours that the simulator plays in a minute",
+  "sim-events": "CPU time of one event of the simulator",
+};
+const MEASURE_MEMORY = ["event-storm", "group-size", "transactional-ids"];
+
+const root = join(import.meta.dirname, "../..");
+const given = process.argv.slice(2);
+const [name, ...options] = given.length === 0 || given[0].startsWith("-") ? ["hot-paths", ...given] : given;
+const list = Object.entries(BENCHMARKS)
+  .map(([name, what]) => `  ${name.padEnd(19)}${what}`)
+  .join("\n");
+
+if (given[0] === "--list") {
+  console.log(list);
+  process.exit(0);
+}
+if (!Object.hasOwn(BENCHMARKS, name)) {
+  console.error(`there is no benchmark "${name}": run \`npm run bench -- NAME\` with one of\n${list}`);
+  process.exit(2);
+}
+// `first-start` builds a clone of its own.
+if (name !== "first-start" && spawnSync("npm run -s build", { cwd: root, shell: true, stdio: "inherit" }).status !== 0)
+  process.exit(1);
+
+const node =
+  name === "sim-speed"
+    ? execFileSync("bash", [join(root, ".ci/newest-node")], { encoding: "utf8" }).trim()
+    : process.execPath;
+const flags = MEASURE_MEMORY.includes(name) ? ["--expose-gc"] : [];
+const script = join(import.meta.dirname, `${name}.mjs`);
+const benchmark = spawn(node, [...flags, script, ...options], { stdio: "inherit" });
+process.on("SIGINT", () => undefined); // Ctrl-C reaches the benchmark too, which has nodes to stop
+process.on("SIGTERM", () => benchmark.kill("SIGTERM"));
+const [code] = await once(benchmark, "exit");
+process.exitCode = code ?? 1;
