@@ -26,7 +26,6 @@ const OPTIONS = {
 
 export class Builder {
   #root;
-  #source;
   #cache;
   #work = mkdtempSync(join(tmpdir(), "kontiki-mutants-"));
   #texts = new Map();
@@ -34,7 +33,6 @@ export class Builder {
   /** @param source the folder that holds src/ */
   constructor(root, source = root) {
     this.#root = root;
-    this.#source = source;
     this.#cache = join(root, "node_modules", ".cache", "mutants");
     mkdirSync(this.#cache, { recursive: true });
     for (const path of readdirSync(join(source, "src"), { recursive: true }))
