@@ -1,12 +1,13 @@
-// The console's page: src/console/page as the few files in dist/page that a node serves. Types are checked by tsc, with src/console/page/tsconfig.json.
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+// The console's page: src/console/page as the few files in dist/page that a node serves.
+import { readdirSync, readFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { build } from "rolldown";
 
 const root = resolve(import.meta.dirname, "..");
 const read = (path) => readFileSync(join(root, path), "utf8");
 
-export async function buildPage() {
+/** @returns a map from the path in dist/ to the text */
+export async function page() {
   const { output } = await build({
     cwd: root,
     input: "src/console/page/main.tsx",
@@ -22,13 +23,7 @@ export async function buildPage() {
     "LICENSE.txt": `page.js includes Preact (https://preactjs.com).\n\n${read("node_modules/preact/LICENSE")}`,
     "index.html": read("src/console/page/index.html"), // last: where it is, the rest is
   };
-  mkdirSync(join(root, "dist/page"), { recursive: true });
-  for (const [name, text] of Object.entries(files)) {
-    const file = join(root, "dist/page", name);
-    if (existsSync(file) && readFileSync(file, "utf8") === text) continue;
-    writeFileSync(`${file}.new`, text); // a node may be reading it
-    renameSync(`${file}.new`, file);
-  }
+  return new Map(Object.entries(files).map(([name, text]) => [`page/${name}`, text]));
 }
 
 /** All style sheets, those of the kit first, so that a view's own rules win. */

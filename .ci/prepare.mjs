@@ -37,7 +37,7 @@ async function prepare(mode) {
   }
   if (mode === "--to-run" && !has("typescript") && (await prepareToRun())) return;
   await installTools();
-  await step("building and checking types", () => run("npm run -s build"));
+  await step("building", () => run("node .ci/build.mjs"));
 }
 
 try {

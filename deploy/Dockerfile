@@ -1,26 +1,26 @@
-# docker build -f deploy/Dockerfile -t kontiki:0.2.0 .
+# docker build -f deploy/Dockerfile -t kontiki:0.3.0 .
 # Runs on the machines of --platform: linux/amd64, linux/arm64, or both with `docker buildx build --push`. The build itself needs no emulation.
 FROM node:24.22.3-bookworm-slim AS node
 
-# The console's page is the same for all machines. Its bundler is compiled, so this stage has the packages of the building one.
-FROM --platform=$BUILDPLATFORM node:24-bookworm-slim AS page
+# The build is the same for all machines. Its compiler and bundler are native, so this stage has the packages of the building one.
+FROM --platform=$BUILDPLATFORM node:24-bookworm-slim AS dist
 WORKDIR /source
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .
-RUN node --input-type=module -e 'await (await import("./.ci/page.mjs")).buildPage()'
+RUN node .ci/build.mjs
 
 FROM --platform=$BUILDPLATFORM node:24-bookworm-slim AS build
 ARG TARGETARCH
 WORKDIR /source
 COPY package.json package-lock.json ./
 RUN arch=${TARGETARCH:-$(dpkg --print-architecture)} && \
-    npm ci --ignore-scripts --no-audit --no-fund --os=linux --libc=glibc --cpu=$(echo $arch | sed s/amd64/x64/)
+    npm ci --ignore-scripts --no-audit --no-fund --omit=dev --os=linux --libc=glibc --cpu=$(echo $arch | sed s/amd64/x64/)
 RUN arch=${TARGETARCH:-$(dpkg --print-architecture)} && dpkg --add-architecture $arch && apt-get update && \
     cd /tmp && apt-get download busybox-static:$arch bash-static:$arch && for one in *.deb; do dpkg -x $one /packages; done
 COPY . .
-COPY --from=page /source/dist/page dist/page
-RUN npx tsc -b tsconfig.build.json && node deploy/image.mjs /app && node deploy/image-root.mjs /root-files /packages
+COPY --from=dist /source/dist dist
+RUN node deploy/image.mjs /app && node deploy/image-root.mjs /root-files /packages
 # In the base image /bin is a link to /usr/bin, and a folder cannot be copied over a link.
 RUN mv /root-files/bin/* /root-files/usr/bin/ && rmdir /root-files/bin
 

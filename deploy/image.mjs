@@ -49,6 +49,12 @@ const isNeeded = (path, root, name) => {
   return !(lstatSync(path).isDirectory() ? FOLDERS : FILES).test(basename(path));
 };
 
+/** The files of .ci/forward.mjs serve programs that import the package by former paths, and none runs in the image. */
+function onlyForwards(path) {
+  if (lstatSync(path).isDirectory()) return readdirSync(path).every((name) => onlyForwards(join(path, name)));
+  return path.endsWith(".d.ts") || /^module\.exports = require\("[^"]+"\);\n$/.test(readFileSync(path, "utf8"));
+}
+
 rmSync(out, { recursive: true, force: true });
 mkdirSync(out, { recursive: true });
 const { packages } = JSON.parse(readFileSync(join(repository, "package-lock.json"), "utf8"));
@@ -63,7 +69,8 @@ for (const [path, { dev, cpu = [] }] of Object.entries(packages)) {
   cpSync(from, join(out, path), { recursive: true, filter: (one) => isOwn(one) && isNeeded(one, from, name) });
 }
 const dist = join(repository, "dist");
-cpSync(dist, join(out, "dist"), { recursive: true, filter: (one) => isNeeded(one, dist, "kontiki/dist") });
+const isOwnNeeded = (path) => isNeeded(path, dist, "kontiki/dist") && !onlyForwards(path);
+cpSync(dist, join(out, "dist"), { recursive: true, filter: isOwnNeeded });
 for (const file of ["package.json", "LICENSE"]) cpSync(join(repository, file), join(out, file));
 // With the full path of node: a pod may set another PATH.
 writeFileSync(join(out, "kontiki"), '#!/usr/bin/node\nrequire("./dist/main.js");\n', { mode: 0o755 });

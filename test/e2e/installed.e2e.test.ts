@@ -4,8 +4,7 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { freePorts } from "../../src/platform/host/network/free-ports.js";
-import { until } from "./cluster.js";
+import { freeRow, until } from "./cluster.js";
 
 const REPOSITORY = resolve(__dirname, "../..");
 const INSTALL_MS = 240_000;
@@ -54,12 +53,15 @@ test.for([
     expect.arrayContaining(["index.html", "page.js", "page.css", "LICENSE.txt"]),
   );
 
+  const files = readdirSync(join(folder, "node_modules/kontiki/dist"), { recursive: true, encoding: "utf8" });
+  expect(files.filter((name) => /\.(map|tsbuildinfo)$/.test(name))).toEqual([]);
+
   writeFileSync(join(folder, "program.cjs"), PROGRAM);
   expect(execFileSync(process.execPath, ["program.cjs"], { cwd: folder, encoding: "utf8", timeout: 60_000 })).toMatch(
     /^bootstrap [\w.]+:\d+$/m,
   );
 
-  const [port = 0] = await freePorts(1);
+  const port = await freeRow(1);
   const dev = spawn("npx", ["kontiki", "dev", "--nodes", "1", "--ephemeral", "--port", String(port)], {
     cwd: folder,
     stdio: ["ignore", "pipe", "inherit"],
