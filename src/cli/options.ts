@@ -1,28 +1,36 @@
 /** Parses the values that only options take. Each function throws a UsageError that says what it accepts. */
 import { UsageError } from "../client/cluster/errors.js";
-import { timeOf } from "../platform/format/times.js";
-import { INT32_MOST, startAt, type StartAt, UNIT_MS } from "../tools/common/input-values.js";
+import { parseDuration } from "../platform/format/durations.js";
+import { type Moment, parseTime, timeOf } from "../platform/format/times.js";
+import { INT32_MOST, startAt, type StartAt } from "../tools/common/input-values.js";
 
-/** `90s`, `5m`, `1.5h`, `2d`, `500ms`; a bare number is seconds. @returns ms. @throws UsageError */
-export function duration(text: string): number {
-  const [, number, unit = "s"] = /^\s*(\d+(?:\.\d+)?)\s*([a-z]+)?\s*$/i.exec(text) ?? [];
-  const ms = Math.round(Number(number) * (UNIT_MS[unit.toLowerCase()] ?? NaN));
-  if (!(ms <= INT32_MOST)) throw new UsageError("must be a duration, such as 90s, 5m or 1h");
+/** A wait or a timeout: at most 24 days, which is the limit of a timer. @returns ms. @throws UsageError */
+function timerDuration(text: string, bareUnit: "ms" | "s"): number {
+  const ms = parseDuration(text, { bareUnit, isUnderAMonth: true });
+  if (ms === null) throw new UsageError("must be a duration, such as 90s, 5m or 1h30m");
+  if (ms > INT32_MOST) throw new UsageError("must be a duration of at most 24 days");
   return ms;
 }
 
-/** The same, and not 0. @throws UsageError */
+/** A bare number is seconds. @returns ms. @throws UsageError */
+export const duration = (text: string): number => timerDuration(text, "s");
+
+/** A bare number is milliseconds. @returns ms. @throws UsageError */
+export const latency = (text: string): number => timerDuration(text, "ms");
+
+/** A `duration` that is not 0. @throws UsageError */
 export function positiveDuration(text: string): number {
   const ms = duration(text);
   if (ms < 1) throw new UsageError("must be longer than 0, such as 30s");
   return ms;
 }
 
-/** The same without an upper limit, and never without a unit. @returns ms. @throws UsageError */
+/** How long backups are kept: without an upper limit, and never without a unit. @returns ms. @throws UsageError */
 export function longDuration(text: string): number {
-  const [, number, unit = ""] = /^\s*(\d+(?:\.\d+)?)\s*([a-z]+)\s*$/.exec(text) ?? [];
-  const ms = Math.round(Number(number) * (UNIT_MS[unit] ?? NaN));
-  if (!(ms > 0)) throw new UsageError("must be a duration, such as 36h, 30d or 8w");
+  const isLikeRestic = /\dm(?![a-z]).*[\d\s][dw]/i.test(text); // there, 6m15d begins with six months
+  const ms = isLikeRestic ? null : parseDuration(text);
+  if (ms === null || ms === 0)
+    throw new UsageError("must be a duration, such as 36h, 30d or 8w; write months as days, such as 180d");
   return ms;
 }
 
@@ -41,18 +49,20 @@ export function separator(text: string): string {
 }
 const ESCAPES: { readonly [sign: string]: string } = { t: "\t", n: "\n", r: "\r", 0: "\0" };
 
-export type Moment = Extract<StartAt, object>;
+/** `PT1H30M`, as Java writes what we take as `-1h30m`. An `M` before the `T` is months, which Kafka refuses too. */
+export function javaDuration(text: string): StartAt {
+  if (/^P[^T]*M/i.test(text)) throw new UsageError("must not have months: write P180D, or PT6M for six minutes");
+  return startAt(/^P/i.test(text) ? `-${text.replace(/[PT]/gi, "").toLowerCase()}` : text);
+}
 
-/** The times of `startAt`. @throws UsageError */
+/** Dates end a little later. */
+const TIME_MAX_MS = 8e15;
+
+/** A point in time. A bare number is seconds or milliseconds since 1970. @throws UsageError */
 export function moment(text: string): Moment {
   const sinceMs = /^\s*\d+\s*$/.test(text) ? timeOf(Number(text)) : null;
-  if (sinceMs !== null) return { sinceMs, isLocal: false };
-  try {
-    const found = startAt(text);
-    if (typeof found === "object" && ("agoMs" in found ? found.agoMs : found.sinceMs) < 8e15) return found;
-  } catch (error) {
-    if (!(error instanceof UsageError)) throw error;
-  }
+  const time = sinceMs === null ? parseTime(text) : { sinceMs, isLocal: false };
+  if (time !== null && ("agoMs" in time ? time.agoMs : time.sinceMs) < TIME_MAX_MS) return time;
   throw new UsageError(
     "must be a time such as 2026-12-22T10:00, 2026-12-22T10:00:30+01:00, 2026-12-22T09:00Z, -2h (s, m, h, d), or @1798761599 (seconds or milliseconds since 1970)",
   );

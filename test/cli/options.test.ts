@@ -1,6 +1,6 @@
 /** Options as people type them. */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { duration, separator } from "../../src/cli/options.js";
+import { duration, javaDuration, separator } from "../../src/cli/options.js";
 import { timeOf, timeText } from "../../src/platform/format/times.js";
 import { addresses, byteCount, nodeIds, oneOf, startAt, wholeNumber } from "../../src/tools/common/input-values.js";
 
@@ -98,12 +98,18 @@ test("numbers within their bounds alone", () => {
 test("sizes and times", () => {
   expect(["50MiB", "50Mi", "50 mib/s", "52428800", "52428800b"].map(byteCount)).toEqual(Array(5).fill(52_428_800));
   expect(["50M", "50mb", "0.05G", "50000k"].map(byteCount)).toEqual(Array(4).fill(50_000_000));
-  for (const typed of ["", "0", "-1", "1e6", "50 miles", "MiB", "1.5.2", "9999999T"])
+  for (const typed of ["", "0", "-1", "1e", "50 miles", "MiB", "1.5.2", "9999999T"])
     expect(() => byteCount(typed)).toThrow("must be a size in bytes");
-  expect(["90s", "90", "1.5m", "90000ms", "0.025h"].map(duration)).toEqual(Array(5).fill(90_000));
+  expect(["90s", "90", "1.5m", "90000ms", "0.025h", "1m30s"].map(duration)).toEqual(Array(6).fill(90_000));
   expect(duration("0")).toBe(0);
-  for (const typed of ["", "-1s", "5 weeks", "1h30m", "s", "1000h"])
+  for (const typed of ["", "-1s", "5 weeks", "1h30", "s", "1000h"])
     expect(() => duration(typed)).toThrow("must be a duration");
+});
+
+test("--by-duration takes Java's form, but no months", () => {
+  expect(["PT1H30M", "P0DT90M", "90m"].map(javaDuration)).toEqual(Array(3).fill({ agoMs: 5_400_000 }));
+  expect(() => javaDuration("P6M")).toThrow("must not have months");
+  expect(["P180D", "PT6M"].map(javaDuration)).toEqual([{ agoMs: 180 * 86_400_000 }, { agoMs: 360_000 }]);
 });
 
 test("addresses of brokers", () => {

@@ -1,4 +1,5 @@
 /** A backup holds back commits for a moment, so that no transaction is half written while it notes where the partitions end. A hold ends by itself. */
+import { someNames } from "../../platform/format/lists.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { within } from "../../platform/world/within.js";
 import { eachPartition } from "./transaction.js";
@@ -19,9 +20,8 @@ export async function unmarkedAfter(clock: Clock, ms: number, shards: readonly T
   const [first] = unmarked;
   if (first === undefined) return null;
   const partitions = [...eachPartition(first.shard.all.get(first.id)?.partitions ?? new Map())];
-  const names = partitions.slice(0, NAMED_PARTITIONS).map(({ topic, partition }) => `${topic}-${partition}`);
-  const more = partitions.length > names.length ? ` and ${partitions.length - names.length} more` : "";
-  return `transaction ${first.id.slice(0, 200)} cannot complete its commit in ${names.join(", ")}${more}: each needs a leader and enough replicas in sync`;
+  const names = partitions.map(({ topic, partition }) => `${topic}-${partition}`);
+  return `transaction ${first.id.slice(0, 200)} cannot complete its commit in ${someNames(names, NAMED_PARTITIONS)}: each needs a leader and enough replicas in sync`;
 }
 
 export class CommitHolds {

@@ -1,4 +1,5 @@
 /** `kontiki backup`. */
+import { commaList } from "../../platform/format/lists.js";
 import { type Part, PARTS } from "../../tools/backup/parts.js";
 import type * as Run from "../runs/backup.js";
 import { addStoreOptions } from "../../tools/backup/store/options.js";
@@ -13,18 +14,17 @@ type Given<Name extends keyof typeof Run> = Omit<Parameters<(typeof Run)[Name]>[
 };
 
 const PLACE = "A folder, or s3://bucket/prefix";
-const listed = (text: string) => text.split(",").map((one) => one.trim());
 
 /** May be repeated, or a list with commas. */
 export const partsOf = (parts: readonly Part[]) =>
   offering(parts, ((text: string, before: readonly Part[] = []) => [
     ...before,
-    ...listed(text).map((one) => parsed(oneOf(...parts))(one)),
+    ...text.split(",").map(parsed(oneOf(...parts))),
   ]) as (text: string) => readonly Part[]);
 
 /** Null: all. An empty name, as from a variable that is not set, must not mean that. */
 export function topicsOf({ topic }: { readonly topic?: readonly string[] }): readonly string[] | null {
-  const names = topic?.flatMap(listed).filter(Boolean) ?? null;
+  const names = topic?.flatMap(commaList) ?? null;
   if (names?.length === 0) throw new UsageError("--topic is empty; leave it out for all topics");
   return names;
 }

@@ -1,4 +1,5 @@
 /** `kontiki copy`. */
+import { commaList } from "../../platform/format/lists.js";
 import { type ClusterOptions, type Command, Option, parsed, repeatable, replicaCount } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { addresses, byteCount } from "../../tools/common/input-values.js";
@@ -54,7 +55,7 @@ export function copyCommand(program: Command): void {
     )
     .clusterOptions()
     .action(async (given: Given) => {
-      const named = (given.topic ?? []).flatMap((list) => list.split(",").map((name) => name.trim())).filter(Boolean);
+      const named = (given.topic ?? []).flatMap(commaList);
       if (named.length === 0 && given.allTopics !== true) throw new UsageError("missing --topic or --all-topics");
       if (given.rewind === true && given.group === undefined) throw new UsageError("--rewind needs --group");
       const topics = given.allTopics === true ? null : named;

@@ -6,6 +6,7 @@ import { UsageError } from "../../client/cluster/errors.js";
 import type { AlterGroupOptions } from "../../tools/groups/alter.js";
 import { readPlan, type TopicChoice, topicChoice } from "../../tools/groups/reset-plan.js";
 import { readFileOf } from "../input.js";
+import { javaDuration } from "../options.js";
 import { startAt, type StartAt } from "../../tools/common/input-values.js";
 import { typedYes } from "../output/confirm.js";
 import { note } from "../output/note.js";
@@ -27,10 +28,6 @@ interface ResetGiven {
   readonly yes?: boolean;
   readonly json?: boolean;
 }
-
-/** `PT1H30M`, as Java writes what we take as `-1h30m`. */
-const javaDuration = (text: string): StartAt =>
-  startAt(/^P/i.test(text) ? `-${text.replace(/[PT]/gi, "").toLowerCase()}` : text);
 
 /** Names of these options in kafka-consumer-groups.sh, for its users. */
 const namesInKafka = () =>

@@ -1,13 +1,10 @@
 /** `kontiki trace`. */
 import { type Command, timeOption } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { duration } from "../options.js";
+import { duration, latency } from "../options.js";
 import { withProgress } from "../output/live-line.js";
 
 const FOR_MAX_MS = 600_000;
-
-/** A bare number is milliseconds here. */
-const milliseconds = (text: string): number => duration(/[a-z]/i.test(text) ? text : `${text}ms`);
 
 function traceTime(text: string): number {
   const ms = duration(text);
@@ -36,7 +33,7 @@ export function traceCommands(program: Command): void {
 
 GC and WORK show how long the node was busy meanwhile with garbage collection and with other requests. The time in which a consumer waits for new records does not count.`,
     )
-    .addOption(timeOption("--over <time>", "Show requests that take as long or longer", "20ms", milliseconds))
+    .addOption(timeOption("--over <time>", "Show requests that take as long or longer", "20ms", latency))
     .addOption(timeOption("--for <time>", "How long to watch", "30s", traceTime))
     .examples("kontiki trace slow", "kontiki trace slow --over 50ms --for 2m")
     .onCluster("nothing", async (client, { over: overMs, for: forMs }: { over: number; for: number }) => {

@@ -2,8 +2,7 @@
 import { environment, onStopSignal } from "../../platform/host/process/process.js";
 import { aimedAt } from "../../tools/common/advice.js";
 import type { ClusterOptions } from "../command-line.js";
-import type { Moment } from "../options.js";
-import { timeText } from "../../platform/format/times.js";
+import { timeText, type Moment } from "../../platform/format/times.js";
 import { confirmationOnTerminal } from "../output/confirm.js";
 import { type From, online } from "./backup.js";
 import type { Store } from "../../tools/backup/store/store.js";

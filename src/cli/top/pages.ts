@@ -22,7 +22,6 @@ const TONES: { readonly [health in PartitionHealth]: Tone } = {
 const whole = (value: number) => thousands(Math.round(value));
 const perSecond = (value: number) => `${value > 0 && value < 10 ? value.toFixed(1) : whole(value)}/s`;
 const bytesPerSecond = (value: number) => `${sizeText(value)}/s`;
-const briefly = (ms: number) => (ms < 10_000 ? `${(ms / 1_000).toFixed(1)} s` : durationText(ms));
 const figure = (value: number | null | undefined, format = whole): Cell => ({
   figure: value == null ? "-" : format(value),
 });
@@ -197,7 +196,7 @@ export function groupPage(view: GroupView, history: Rebalances | null): Page {
     rows: (share?.ranges ?? []).map((one) => ({
       cells: [
         ...[partitionKey(one), { figure: one.first === one.last ? `${one.first}` : `${one.first}-${one.last}` }],
-        ...[one.state, { figure: `${one.failures} of ${one.deliveryLimit}` }, figure(one.heldMs, briefly)],
+        ...[one.state, { figure: `${one.failures} of ${one.deliveryLimit}` }, figure(one.heldMs, durationText)],
         one.member ?? "-",
       ],
     })),
@@ -209,7 +208,7 @@ export function groupPage(view: GroupView, history: Rebalances | null): Page {
     rows: (history?.rebalances ?? []).map((one) => ({
       cells: [
         { figure: `${durationText((history?.nowMs ?? 0) - one.startedMs)} ago` },
-        ...[figure(one.tookMs, briefly), one.members, one.causes[0]?.text ?? "-"],
+        ...[figure(one.tookMs, durationText), one.members, one.causes[0]?.text ?? "-"],
       ],
     })),
   };

@@ -1,4 +1,5 @@
 /** A lane for each node, with its roles and terms over time; above them the faults. What no span covers is unknown. */
+import { measuredDurationText } from "../../platform/format/durations.js";
 import type { Lane, Moment, Span } from "../../protocol/reports/quorum.js";
 import type { Period } from "./lanes.js";
 import { DRAWN_MAX } from "./node-disc.js";
@@ -17,7 +18,7 @@ import {
   text,
   textWidth,
 } from "./svg.js";
-import { ABSENCES, capital, ROLES, timeText } from "./words.js";
+import { ABSENCES, capital, ROLES } from "./words.js";
 
 export interface TimeLine extends Period {
   readonly kind: Moment["kind"];
@@ -92,7 +93,7 @@ function ticks({ fromMs, untilMs, zeroMs, zeroLabel = "0" }: TimeLine, width: nu
   const first = Math.ceil((fromMs - zeroMs) / step);
   return Array.from({ length: Math.floor((untilMs - zeroMs) / step) - first + 1 }, (_, i) => [
     zeroMs + (first + i) * step,
-    first + i === 0 ? zeroLabel : timeText((first + i) * step),
+    first + i === 0 ? zeroLabel : measuredDurationText((first + i) * step),
   ]);
 }
 
@@ -192,7 +193,9 @@ function sentence(
 ): string {
   const [who, term] = kind === "raft" ? ["node", "term"] : ["broker", "epoch"];
   const when = (ms: number) =>
-    zeroMs === untilMs ? `elected ${timeText(-ms)} ago` : `from ${timeText(ms)}${zeroMs === 0 ? "" : " on this axis"}`;
+    zeroMs === untilMs
+      ? `elected ${measuredDurationText(-ms)} ago`
+      : `from ${measuredDurationText(ms)}${zeroMs === 0 ? "" : " on this axis"}`;
   const leads = lanes
     .flatMap(({ id, pieces }) => pieces.map((piece) => ({ id, ...piece })))
     .filter(({ role }) => role === "leader" || role === "controller")
@@ -203,7 +206,7 @@ function sentence(
       (one) => `${who} ${one.id} in ${term} ${one.term}${one.fromMs > fromMs ? `, ${when(one.fromMs - zeroMs)}` : ""}`,
     );
   const title = kind === "raft" ? "leader" : "controller";
-  return `Roles over ${timeText(untilMs - fromMs)}. ${
+  return `Roles over ${measuredDurationText(untilMs - fromMs)}. ${
     said.length === 0
       ? `No ${title} is known.`
       : `${capital(`${leads.length > said.length ? "the last " : ""}${title}s`)}: ${said.join("; ")}.`

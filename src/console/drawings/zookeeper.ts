@@ -1,4 +1,5 @@
 /** Brokers above, the ensemble below: who is the controller and in which epoch, whose session is connected where, and the znodes that decide both. */
+import { listed } from "../../platform/format/lists.js";
 import type { Znodes, ZooKeeperMoment, ZooKeeperServer } from "../../protocol/reports/quorum.js";
 import { DRAWN_MAX, nodeDisc, notDrawn, RADIUS } from "./node-disc.js";
 import {
@@ -16,7 +17,7 @@ import {
   type Shapes,
   text,
 } from "./svg.js";
-import { ABSENCES, absences, capital, idsOf, listed, named } from "./words.js";
+import { ABSENCES, absences, capital, idsOf, named } from "./words.js";
 
 const COLUMN = 113;
 const BROKER_Y = 92;

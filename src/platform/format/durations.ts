@@ -1,34 +1,81 @@
-/** Durations, as people write and read them: `250ms`, `1h30m`, `7 days`. */
+/**
+ * Durations, as people write and read them. A duration is one or more numbers with a unit each, which are added:
+ * `250ms`, `1.5h`, `1h30m`, `7 days`. Spaces and the case of letters do not matter.
+ */
+import { parseCount } from "./numbers.js";
 
-export const TIME_UNITS: readonly (readonly [short: string, spellings: RegExp, ms: number])[] = [
-  ["w", /^(w|weeks?)$/, 604_800_000],
-  ["d", /^(d|days?)$/, 86_400_000],
-  ["h", /^(h|hrs?|hours?)$/, 3_600_000],
-  ["min", /^(m|mins?|minutes?)$/, 60_000],
-  ["s", /^(s|secs?|seconds?)$/, 1_000],
-  ["ms", /^(ms|millis|milliseconds?)$/, 1],
+interface Unit {
+  readonly short: string;
+  readonly spellings: RegExp;
+  readonly ms: number;
+}
+
+const SECOND: Unit = { short: "s", spellings: /^(s|secs?|seconds?)$/, ms: 1_000 };
+const MINUTE: Unit = { short: "min", spellings: /^(m|mins?|minutes?)$/, ms: 60_000 };
+const PRINTED_UNITS: readonly Unit[] = [
+  { short: "d", spellings: /^(d|days?)$/, ms: 86_400_000 },
+  { short: "h", spellings: /^(h|hrs?|hours?)$/, ms: 3_600_000 },
+  MINUTE,
+  SECOND,
 ];
-const TIME_PART = /(\d+(?:\.\d+)?)\s*([a-z]+)\s*/g;
+const UNITS: readonly Unit[] = [
+  { short: "w", spellings: /^(w|weeks?)$/, ms: 604_800_000 },
+  ...PRINTED_UNITS,
+  { short: "ms", spellings: /^(ms|millis|milliseconds?)$/, ms: 1 },
+];
 
-/** NaN for a text that is no such time. */
-export function timeMs(given: string): number {
-  const text = given.toLowerCase();
-  if (text === "" || text.replace(TIME_PART, "") !== "" || /\d\s*M\b/.test(given)) return NaN; // 6M may be months
+const PART = /(\d+(?:\.\d+)?)\s*([a-z]+)\s*/gy;
+/** `6M` and `6M15d` are how many tools write months. `6M30s` and `6MIN` are not. */
+const LIKE_MONTHS = /[\d\s]M(?:\b|(?=\d)[^M]*[\d\s][dwDW])/;
+
+export interface DurationRules {
+  /** What a number without a unit counts. Such a number is refused if this is left out. */
+  readonly bareUnit?: "ms" | "s";
+  /** The caller takes nothing as long as a month, so `6M` can only be minutes. Elsewhere it is refused. */
+  readonly isUnderAMonth?: boolean;
+}
+
+/** @returns whole milliseconds, from 0 and without an upper limit; null for a text that is no duration */
+export function parseDuration(given: string, { bareUnit, isUnderAMonth = false }: DurationRules = {}): number | null {
+  const text = given.trim().toLowerCase();
+  const bare = parseCount(text);
+  if (bare !== null) return bareUnit === undefined ? null : Math.round(bare * (bareUnit === "s" ? SECOND.ms : 1));
+  if (text === "" || text.replace(PART, "") !== "") return null;
+  if (!isUnderAMonth && LIKE_MONTHS.test(given)) return null;
   let ms = 0;
-  for (const [, count, unit = ""] of text.matchAll(TIME_PART))
-    ms += Number(count) * (TIME_UNITS.find(([, spellings]) => spellings.test(unit))?.[2] ?? NaN);
+  for (const [, count, spelling = ""] of text.matchAll(PART)) {
+    const unit = unitMs(spelling);
+    if (unit === null) return null;
+    ms += Number(count) * unit;
+  }
   return Math.round(ms);
 }
 
-const UNITS = [
-  ["d", 86_400_000],
-  ["h", 3_600_000],
-  ["min", 60_000],
-  ["s", 1_000],
-] as const;
+/** The milliseconds of a unit in lower case, such as `h` or `hours`; null for any other word. */
+export function unitMs(spelling: string): number | null {
+  return UNITS.find(({ spellings }) => spellings.test(spelling))?.ms ?? null;
+}
 
-/** In the largest unit that fits twice: `90 s`, `36 h`. */
+/** For messages and tables: `340 ms`, `4.2 s`, then in the largest unit that fits twice: `90 s`, `36 h`. */
 export function durationText(ms: number): string {
-  const [unit, size] = UNITS.find(([, one]) => ms >= 2 * one) ?? ["s", 1_000];
-  return `${Math.max(0, Math.floor(ms / size))} ${unit}`;
+  const wholeMs = Math.round(ms);
+  if (wholeMs <= 0) return "0 s";
+  if (wholeMs < 1_000) return `${wholeMs} ms`;
+  if (wholeMs < 10_000) return `${Math.round(wholeMs / 100) / 10} s`;
+  const unit = PRINTED_UNITS.find((larger) => wholeMs >= 2 * larger.ms) ?? SECOND;
+  return `${Math.floor(wholeMs / unit.ms)} ${unit.short}`;
+}
+
+/** For measurements and the axes of plots, with three digits and a sign: `0.42 ms`, `5.02 s`, `12.5 min`. */
+export function measuredDurationText(ms: number): string {
+  const length = Math.abs(ms);
+  const unit = length < 1_000 ? { short: "ms", ms: 1 } : length < 600_000 ? SECOND : MINUTE;
+  const value = length / unit.ms;
+  return `${ms < 0 ? "\u2212" : ""}${Number(value < 1 ? value.toFixed(3) : value.toPrecision(3))} ${unit.short}`;
+}
+
+/** For files that are read again: `7d`, `90min`. Null unless it is a whole number of seconds. */
+export function exactDurationText(ms: number): string | null {
+  const unit = PRINTED_UNITS.find((larger) => ms % larger.ms === 0);
+  return unit === undefined ? null : `${ms / unit.ms}${unit.short}`;
 }

@@ -4,6 +4,11 @@ const NUMBER_MAX = 2 ** 31 - 1;
 /** No topic has this many partitions, so a typing error such as `0-20000000` is refused. */
 const RANGE_MAX = 100_000;
 
+/** The items between commas, without spaces around them. Empty items are left out. */
+export function commaList(text: string): readonly string[] {
+  return text.split(",").flatMap((item) => item.trim() || []);
+}
+
 /** `1,2,3`, `0-2,100-105`: each number once. Null for anything else. */
 export function numberRanges(text: string): readonly number[] | null {
   const numbers = new Set<number>();
@@ -14,6 +19,11 @@ export function numberRanges(text: string): readonly number[] | null {
     for (let i = from; i <= to; i++) numbers.add(i);
   }
   return [...numbers];
+}
+
+/** `a`, `a and b`, `a, b and c`. */
+export function listed(names: readonly (string | number)[]): string {
+  return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
 }
 
 /** `a, b`, `a, b and 7 more`. */

@@ -1,5 +1,5 @@
-/** Durations as people write them. */
-import { timeMs } from "../../platform/format/durations.js";
+/** The durations that the functions of the kit take. */
+import { parseDuration } from "../../platform/format/durations.js";
 import type { Duration } from "./types.js";
 
 /** Timestamps stay valid dates, however often it is added. */
@@ -7,12 +7,10 @@ const LONGEST_MS = 100 * 365 * 86_400_000;
 
 /** @param what names it in errors. @throws RangeError */
 export function durationMs(given: Duration, what: string): number {
-  const ms = typeof given === "string" ? parse(given.trim()) : given;
+  const ms = typeof given === "string" ? parseDuration(given, { bareUnit: "ms" }) : given;
   if (typeof ms === "number" && ms >= 0 && ms <= LONGEST_MS) return ms;
   const shown = typeof given === "string" ? JSON.stringify(given) : String(given);
   throw new RangeError(
     `${what}: ${shown} is not a duration from 0 to 100 years: use milliseconds, or a text such as "250ms", "30s", "5m", "1h30m" or "7d"`,
   );
 }
-
-const parse = (text: string): number => (/^\d+$/.test(text) ? Number(text) : timeMs(text));

@@ -7,7 +7,7 @@ import { linePath, roundedUp } from "../../../src/console/page/kit/lines.js";
 test("amounts read as in the commands", () => {
   expect([0, 1_023, 1_536, 200 * 2 ** 20].map(bytes)).toEqual(["0 B", "1023 B", "1.5 KiB", "200 MiB"]);
   expect([0.254, 999, 12_345, 2e6].map(brief)).toEqual(["0.25", "999", "12.3k", "2M"]);
-  expect([-5, 340, 4_240, 90_000, 604_800_000].map(duration)).toEqual(["0 ms", "340 ms", "4.2 s", "90 s", "7 d"]);
+  expect([-5, 340, 4_240, 90_000, 604_800_000].map(duration)).toEqual(["0 s", "340 ms", "4.2 s", "90 s", "7 d"]);
 });
 
 test("a timestamp that is no date stays a number", () => expect(dateTime(9e15)).toBe("9000000000000000 ms"));

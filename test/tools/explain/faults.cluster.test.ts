@@ -48,7 +48,7 @@ test("killed: a partition without leader, one that lacks a replica, and a group 
   await stage.sim.sleep(1_000);
   const healed = await stage.partition("led");
   expectCauses(healed, "healthy");
-  expect(healed.evidence.at(-1)).toMatch(/^last change, \d+ s ago: node 3 /);
+  expect(healed.evidence.at(-1)).toMatch(/^last change, [\d.]+ m?s ago: node 3 /);
 });
 
 test.each([1, 3])("stopped on request is not killed: node %i", async (id) => {

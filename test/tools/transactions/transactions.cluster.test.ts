@@ -56,7 +56,7 @@ test("an open transaction is listed, described, and aborted after a confirmation
     hanging: [],
   });
   expect(listed.text).toMatch(
-    /^TRANSACTIONAL ID +STATE +PRODUCER +COORDINATOR +OPEN FOR +PARTITIONS\ncopy-1 +Ongoing +\d+ +1 +\d+ s +1$/,
+    /^TRANSACTIONAL ID +STATE +PRODUCER +COORDINATOR +OPEN FOR +PARTITIONS\ncopy-1 +Ongoing +\d+ +1 +[\d.]+ m?s +1$/,
   );
   const described = await run((client) => describeOne(client, "copy-1"));
   expect(described.text).toMatch(/^copy-1 {2}Ongoing\n/);
@@ -134,7 +134,7 @@ test("a transaction that no coordinator knows is shown as hanging, with the comm
 test("durations are shown in the largest unit that fits twice", () => {
   expect([-5, 900, 119_999, 120_000, 7_199_999, 7_200_000, 172_800_000].map(durationText)).toEqual([
     "0 s",
-    "0 s",
+    "900 ms",
     "119 s",
     "2 min",
     "119 min",

@@ -1,4 +1,5 @@
 /** What a heartbeat's response tells a member of its group's condition. */
+import { someNames } from "../../../platform/format/lists.js";
 
 export const STATUS_CODES = {
   STALE_TOPOLOGY: 0,
@@ -18,6 +19,5 @@ const LISTED_MAX = 3;
 
 /** For a message: "a, b, c and 2 more". */
 export function listed(items: readonly string[]): string {
-  const more = items.length - LISTED_MAX;
-  return items.slice(0, LISTED_MAX).join(", ") + (more > 0 ? ` and ${more} more` : "");
+  return someNames(items, LISTED_MAX);
 }

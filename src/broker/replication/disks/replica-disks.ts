@@ -1,4 +1,5 @@
 /** What this broker's replicas do when a disk fills up, has room again, fails or is replaced. */
+import { someNames } from "../../../platform/format/lists.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Refusal } from "../../../controller/coordination/admin.js";
 import type { TopicIdPartition } from "../../../controller/coordination/coordination.js";
@@ -122,7 +123,7 @@ export class ReplicaDisks {
     const { directories, coordination } = this.parts;
     const last = this.#lastCopies(directories.byPath(path) === null ? directories.pathOf(path) : null);
     if (last.length > 0) {
-      const names = `${last.slice(0, NAMED_MAX).join(", ")}${last.length > NAMED_MAX ? ` and ${last.length - NAMED_MAX} more` : ""}`;
+      const names = someNames(last, NAMED_MAX);
       const message = `the disk of ${path} has the last complete copy of ${names}: mount it and restart the node. If it is lost for good, run "kontiki topics give-up" for each first`;
       return { ok: false, error: "INVALID_REQUEST", message };
     }

@@ -6,16 +6,17 @@
  *       1,000 partitions                   1 s      1.1 s  tie
  *                                    0.9-1.2 s  0.9-1.3 s
  */
+import { measuredDurationText } from "../../../platform/format/durations.js";
+import { listed } from "../../../platform/format/lists.js";
 import { type Cell, table } from "../../../platform/base/table.js";
 import { wrapped } from "../../../platform/base/wrapped.js";
-import { listed } from "../../../console/drawings/words.js";
 import type { Conditions, FaultOutcome, Results } from "./results.js";
 import { DECIDING_ROUNDS, summarize, type Summary } from "./summary.js";
 import type { Row } from "./summary/row.js";
 import { type Cause, causeText, placeText } from "./summary/causes.js";
 import { verdictOf } from "./summary/verdict.js";
 import { worstOutcome } from "./summary/worst-outcome.js";
-import { ARM_NAMES, caseText, durationText, rangeText, valueText, versusText } from "./summary/words.js";
+import { ARM_NAMES, caseText, rangeText, valueText, versusText } from "./summary/words.js";
 
 const WIDTH = 120;
 const LABEL_WIDTH = 36;
@@ -43,7 +44,7 @@ function conditionsText({ profile, rounds, disk, othersCores, machine }: Conditi
   const turns = rounds === 1 ? "one round" : `${rounds} rounds in turn`;
   const leases = profile === "equal" ? "equal leases" : "timeouts as shipped";
   const load = othersCores >= 0.1 ? `, other programs used ${othersCores.toFixed(1)} cores` : "";
-  return `${names}: ${turns}, ${leases}, ${machine.cores} cores${load}, a synced write takes ${durationText(disk.p50Ms)}`;
+  return `${names}: ${turns}, ${leases}, ${machine.cores} cores${load}, a synced write takes ${measuredDurationText(disk.p50Ms)}`;
 }
 
 // ---- metrics
@@ -143,7 +144,7 @@ function faultsTable(faults: readonly FaultOutcome[], { arms }: Summary): string
 /** Only the gap if nothing else went wrong. */
 export function outcomeNotes(one: FaultOutcome): readonly string[] {
   return [
-    durationText(one.gapMs),
+    measuredDurationText(one.gapMs),
     ...(one.produce === "stops" ? ["ends with the fault"] : []),
     ...(one.administration === "stops" ? ["administration stops"] : []),
     ...(one.believers > 1 ? [`${one.believers} active controllers`] : []),

@@ -1,9 +1,9 @@
 /** The costs of both groups, as a table and in words. */
+import { measuredDurationText } from "../../../platform/format/durations.js";
 import { assert } from "../../../platform/base/assert.js";
 import { counted, thousands } from "../../../platform/base/counted.js";
 import { type Cell, table } from "../../../platform/base/table.js";
 import { wrapped } from "../../../platform/base/wrapped.js";
-import { durationText } from "../compare/summary/words.js";
 import type { Costs } from "./compare-groups.js";
 import type { Cost, Event } from "./measure.js";
 
@@ -40,7 +40,7 @@ export function summaryText({ oldConsumer, groupCoordinator }: Costs): string {
 function cells(cost: Cost | undefined): readonly Cell[] {
   if (cost === undefined) return COLUMNS.map(() => "-");
   const { rebalances, failed, requests, writes, wholeAfterMs } = cost;
-  const whole = { figure: wholeAfterMs === null ? "never" : durationText(wholeAfterMs) };
+  const whole = { figure: wholeAfterMs === null ? "never" : measuredDurationText(wholeAfterMs) };
   return [rebalances, failed, requests, writes, whole];
 }
 

@@ -1,8 +1,9 @@
 /** Cumulative distribution: the share of rounds with an acknowledged record after a time. Each step is a round. */
+import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { linear, type Scale } from "../../../../console/drawings/scale.js";
 import { line, type Point, text, textWidth } from "../../../../console/drawings/svg.js";
 import type { Figures, Row } from "../summary/row.js";
-import { ARM_NAMES, caseText, durationText, percentText } from "../summary/words.js";
+import { ARM_NAMES, caseText, percentText } from "../summary/words.js";
 import { drawing, path, sign } from "./drawing.js";
 import { type Markup, markup } from "./markup.js";
 
@@ -26,7 +27,7 @@ export function distributionPlot(row: Row): Markup {
       text({ x: LEFT - 8, y: share.at(tick) + 4 }, "tick end", percentText(tick)),
     ]),
     x.ticks.map((tick) =>
-      text({ x: x.at(tick), y: bottom + 18 }, "tick middle", tick === 0 ? "0" : durationText(tick)),
+      text({ x: x.at(tick), y: bottom + 18 }, "tick middle", tick === 0 ? "0" : measuredDurationText(tick)),
     ),
     slowestFirst.map((one, i) => name(one, { x: x.at(one.most), y: 30 + i * NAME_STEP }, top)),
     row.figures.map((one) => steps(one, x, share)),
@@ -35,7 +36,7 @@ export function distributionPlot(row: Row): Markup {
 
 /** Above the last round of its line, with the slowest arm on top, so that names and leader lines do not cross. */
 function name({ arm, most }: Figures, at: Point, top: number): Markup {
-  const label = `${ARM_NAMES[arm]}, at most ${durationText(most)}`;
+  const label = `${ARM_NAMES[arm]}, at most ${measuredDurationText(most)}`;
   const hasRoom = at.x - textWidth(label) > 0;
   const place = { x: at.x + (hasRoom ? -6 : 6), y: at.y + 3 };
   return markup`${line({ x: at.x, y: at.y - 6 }, { x: at.x, y: top }, "leader")}${text(place, hasRoom ? "name end" : "name", label)}`;
@@ -49,6 +50,6 @@ function steps({ arm, samples }: Figures, x: Scale, share: Scale): Markup {
     { x: x.at(value), y: part(i + 1) },
   ]);
   return markup`${path(corners, arm)}${inOrder.map(({ round, value }, i) =>
-    sign(arm, { x: x.at(value), y: part(i + 1) }, `${ARM_NAMES[arm]}, round ${round}: ${durationText(value)}`),
+    sign(arm, { x: x.at(value), y: part(i + 1) }, `${ARM_NAMES[arm]}, round ${round}: ${measuredDurationText(value)}`),
   )}`;
 }

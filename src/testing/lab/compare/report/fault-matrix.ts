@@ -1,8 +1,9 @@
 /** The effect of each fault in each arm. Colour only highlights bugs. */
+import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { counted, thousands } from "../../../../platform/base/counted.js";
 import type { FaultOutcome } from "../results.js";
 import type { Summary } from "../summary.js";
-import { ARM_NAMES, durationText } from "../summary/words.js";
+import { ARM_NAMES } from "../summary/words.js";
 import { worstOutcome } from "../summary/worst-outcome.js";
 import { type Markup, markup } from "./markup.js";
 
@@ -22,7 +23,7 @@ ${names.map(
 function cell(one: FaultOutcome | undefined): Markup {
   if (one === undefined) return markup`<td>-</td>`;
   const lost = one.lostAcknowledged;
-  return markup`<td>${mark(one.produce)} writing ${one.produce}<br>${mark(one.administration)} administration ${one.administration}<small>longest gap ${durationText(one.gapMs)}; ${
+  return markup`<td>${mark(one.produce)} writing ${one.produce}<br>${mark(one.administration)} administration ${one.administration}<small>longest gap ${measuredDurationText(one.gapMs)}; ${
     one.believers > 1 ? `${thousands(one.believers)} active controllers at a time` : "never two controllers"
   }; ${one.healsByItself ? "recovers by itself" : "does not recover by itself"}</small>${
     lost > 0 ? markup`<span class="bad">${counted(lost, "acknowledged record")} lost</span>` : ""

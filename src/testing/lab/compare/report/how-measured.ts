@@ -1,9 +1,10 @@
 /** The conditions of the measurements, and what to be careful with. */
+import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { counted, thousands } from "../../../../platform/base/counted.js";
 import { type Conditions, type Results } from "../results.js";
 import { DECIDING_ROUNDS } from "../summary.js";
 import { LEAST_RATIO } from "../summary/statistics.js";
-import { ARM_NAMES, digits, durationText, momentText, percentText } from "../summary/words.js";
+import { ARM_NAMES, digits, momentText, percentText } from "../summary/words.js";
 import { type Content, type Markup, markup } from "./markup.js";
 
 /** With fewer rounds only large differences are visible. */
@@ -21,7 +22,7 @@ export function howMeasured({ conditions }: Results): Markup {
     ["Machine", `${counted(machine.cores, "core")}, ${thousands(machine.memoryMb)} MB of memory, ${machine.system}`],
     [
       "Disk",
-      `appending 200 bytes with fdatasync takes ${durationText(disk.p50Ms)} (median), ${durationText(disk.p99Ms)} (99 of 100)`,
+      `appending 200 bytes with fdatasync takes ${measuredDurationText(disk.p50Ms)} (median), ${measuredDurationText(disk.p99Ms)} (99 of 100)`,
     ],
     ["Other programs", `used ${digits(othersCores)} cores`],
     [
@@ -47,8 +48,8 @@ function leases({ leases: all }: Conditions): string {
   if (all.length === 0) return "not recorded";
   return all
     .map(({ arm, askedMs, negotiatedMs }) => {
-      const requested = askedMs === negotiatedMs ? "" : ` (asked for ${durationText(askedMs)})`;
-      return `${ARM_NAMES[arm]} ${durationText(negotiatedMs)}${requested}`;
+      const requested = askedMs === negotiatedMs ? "" : ` (asked for ${measuredDurationText(askedMs)})`;
+      return `${ARM_NAMES[arm]} ${measuredDurationText(negotiatedMs)}${requested}`;
     })
     .join(", ");
 }

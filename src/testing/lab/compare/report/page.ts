@@ -3,8 +3,8 @@
  *
  *     verdict ── failover by size ── its phases ── distribution ── timelines ── pictures ── faults ── memory ── all metrics ── why ── how ── context ── limits
  */
+import { listed } from "../../../../platform/format/lists.js";
 import { PICTURE_STYLE } from "../../../../console/drawings/style.js";
-import { listed } from "../../../../console/drawings/words.js";
 import type { Results } from "../results.js";
 import { rowsOf, summarize, type Summary } from "../summary.js";
 import type { Row } from "../summary/row.js";

@@ -1,9 +1,10 @@
 /** The phases of a failover: one bar for each arm. */
+import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { linear, type Scale } from "../../../../console/drawings/scale.js";
 import { line, type Point, text, textWidth } from "../../../../console/drawings/svg.js";
 import { type Phase, PHASES } from "../results.js";
 import type { Figures, PhaseTime, Row } from "../summary/row.js";
-import { ARM_NAMES, caseText, durationText } from "../summary/words.js";
+import { ARM_NAMES, caseText } from "../summary/words.js";
 import { drawing } from "./drawing.js";
 import { type Content, type Markup, markup } from "./markup.js";
 
@@ -43,7 +44,7 @@ export function phasesPlot(rows: readonly Row[], label: string): Markup {
     legend(PHASES.filter((phase) => rows.some((row) => row.figures.some((one) => has(one, phase))))),
     x.ticks.map((tick) => [
       line({ x: x.at(tick), y: HEAD }, { x: x.at(tick), y }, "grid"),
-      text({ x: x.at(tick), y: y + 18 }, "tick middle", tick === 0 ? "0" : durationText(tick)),
+      text({ x: x.at(tick), y: y + 18 }, "tick middle", tick === 0 ? "0" : measuredDurationText(tick)),
     ]),
     groups,
   ]);
@@ -61,10 +62,10 @@ function bar({ arm, median, phases }: Figures, x: Scale, y: number): Markup {
   const middle = y + BAR.height / 2 + 4;
   return markup`${text({ x: BARS.left - 8, y: middle }, "name end", ARM_NAMES[arm])}${segments(phases, x).map(
     ({ phase, ms, from, to }) => [
-      markup`<rect class="phase ${phase}" x="${from}" y="${y}" width="${to - from}" height="${BAR.height}"><title>${`${ARM_NAMES[arm]}, ${PHASE_NAMES[phase]}: ${durationText(ms)}`}</title></rect>`,
+      markup`<rect class="phase ${phase}" x="${from}" y="${y}" width="${to - from}" height="${BAR.height}"><title>${`${ARM_NAMES[arm]}, ${PHASE_NAMES[phase]}: ${measuredDurationText(ms)}`}</title></rect>`,
       inside(PHASE_NAMES[phase], phase, { from, to, y: middle }),
     ],
-  )}${text({ x: x.at(median) + 6, y: middle }, "tick", durationText(median))}`;
+  )}${text({ x: x.at(median) + 6, y: middle }, "tick", measuredDurationText(median))}`;
 }
 
 /** Consecutive, from 0 to the median of the whole. */

@@ -1,8 +1,9 @@
 /** One failover in detail: a lane for each node, and the same time scale for all arms, which begins at the fault. */
+import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { linear, type Scale } from "../../../../console/drawings/scale.js";
 import { line, text, textWidth } from "../../../../console/drawings/svg.js";
 import type { Timeline } from "../results.js";
-import { ARM_NAMES, durationText } from "../summary/words.js";
+import { ARM_NAMES } from "../summary/words.js";
 import { drawing, sign } from "./drawing.js";
 import { type Markup, markup } from "./markup.js";
 
@@ -28,7 +29,7 @@ export function timelinePlot(timeline: Timeline, until: number): Markup {
     text({ x: 0, y: 14 }, "group", `${ARM_NAMES[timeline.arm]}: ${timeline.title}`),
     x.ticks.map((tick) => [
       line({ x: x.at(tick), y: 24 }, { x: x.at(tick), y }, tick === 0 ? "fault" : "grid"),
-      text({ x: x.at(tick), y: y + 16 }, "tick middle", tick === 0 ? "fault" : durationText(tick)),
+      text({ x: x.at(tick), y: y + 16 }, "tick middle", tick === 0 ? "fault" : measuredDurationText(tick)),
     ]),
     lanes,
   ]);
@@ -64,7 +65,7 @@ interface Label {
 function placed(events: readonly Event[], x: Scale): readonly Label[] {
   const taken: { readonly from: number; readonly to: number }[][] = [];
   return events.map(({ atMs, event, count }) => {
-    const when = atMs === 0 ? "" : `, ${durationText(atMs)}`;
+    const when = atMs === 0 ? "" : `, ${measuredDurationText(atMs)}`;
     const label = `${event}${count === 1 ? "" : ` ${count} times`}${when}`;
     const place = x.at(atMs);
     const isLeft = place + textWidth(label) + 12 > WIDTH;

@@ -1,6 +1,6 @@
 /** The comparison in a few sentences: controller failover, its causes, and whether acknowledged records were lost. */
+import { listed } from "../../../../platform/format/lists.js";
 import { thousands } from "../../../../platform/base/counted.js";
-import { listed } from "../../../../console/drawings/words.js";
 import { type Phase, PHASES, type Results } from "../results.js";
 import { rowsOf, type Summary } from "../summary.js";
 import type { Row } from "./row.js";

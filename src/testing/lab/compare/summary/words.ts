@@ -1,4 +1,5 @@
 /** Formats figures and names, for the table and the page. */
+import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { thousands } from "../../../../platform/base/counted.js";
 import type { Arm } from "../results.js";
 import type { Figures, Row, Versus } from "./row.js";
@@ -11,7 +12,7 @@ export const ARM_NAMES: { readonly [arm in Arm]: string } = {
 };
 
 export function valueText(value: number, unit: Metric["unit"]): string {
-  return unit === "ms" ? durationText(value) : `${digits(value)}${suffix(unit)}`;
+  return unit === "ms" ? measuredDurationText(value) : `${digits(value)}${suffix(unit)}`;
 }
 
 /** "2.9-3.3 s", in the unit of the median; empty where all rounds gave the same. */
@@ -26,10 +27,6 @@ export function rangeText(
 
 function suffix(unit: Metric["unit"]): string {
   return unit === "1/s" ? "/s" : unit === "" ? "" : ` ${unit}`;
-}
-
-export function durationText(ms: number): string {
-  return ms < 1_000 ? `${digits(ms)} ms` : `${digits(ms / 1_000)} s`;
 }
 
 /** Three significant digits: few rounds are not more precise. */
@@ -64,5 +61,5 @@ export function momentText(iso: string): string {
 /** "frozen, 1,000 partitions"; empty if the metric has one row only. */
 export function caseText(row: Pick<Row, "case" | "partitions">): string {
   const partitions = row.partitions === null ? "" : `${thousands(row.partitions)} partitions`;
-  return [row.case, partitions].filter((one) => one !== "").join(", ");
+  return [row.case, partitions].filter((part) => part !== "").join(", ");
 }

@@ -1,0 +1,23 @@
+import fc from "fast-check";
+import { afterEach, expect, test, vi } from "vitest";
+import { dateTimeText, parseTime, timeText } from "../../../src/platform/format/times.js";
+
+afterEach(() => void vi.unstubAllEnvs());
+
+const anyTime = fc.integer({ min: Date.UTC(2001, 0), max: Date.UTC(2100, 0) });
+
+test.each(["UTC", "Asia/Kolkata", "America/St_Johns"])("a time that is printed in %s is parsed again", (zone) => {
+  vi.stubEnv("TZ", zone);
+  const property = fc.property(anyTime, (ms) => {
+    expect(parseTime(timeText(ms))).toEqual({ sinceMs: ms, isLocal: false });
+  });
+  fc.assert(property, { seed: 1, numRuns: 300 });
+});
+
+test("a time as the console prints it is parsed again, in the machine's zone", () => {
+  vi.stubEnv("TZ", "Asia/Kolkata"); // it has no hour that comes twice
+  const property = fc.property(anyTime, (ms) => {
+    expect(parseTime(dateTimeText(ms))).toEqual({ sinceMs: ms, isLocal: true });
+  });
+  fc.assert(property, { seed: 1, numRuns: 300 });
+});
