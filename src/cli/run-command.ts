@@ -21,6 +21,7 @@ import { note } from "./output/note.js";
 import type { CommandResult } from "../tools/common/result.js";
 import { adviceFor } from "../client/cluster/missing-right.js";
 import { UserError, traceOf } from "../client/cluster/errors.js";
+import { commandWording, USUAL_OPTIONS } from "./connect/wording.js";
 
 const TIMEOUT_MS = 30_000;
 
@@ -62,12 +63,13 @@ export async function inWorld<T>(
 }
 
 /** The network, with the login and certificates of --command-config. */
-export function reachOf(world: HostWorld, { commandConfig, bootstrap }: ClusterOptions): Reach {
+export function reachOf(world: HostWorld, { commandConfig, bootstrap }: ClusterOptions, names = USUAL_OPTIONS): Reach {
   const { network, clock, random } = world;
-  const reach = { network, clock, random, onResponse: rememberForeign };
   rememberForeign(commandLine()); // a script passes on the names that --json has given it
-  if (commandConfig === undefined) return reach;
-  return { ...reach, security: readClientConfig(commandConfig, environment(), addresses(bootstrap)) };
+  const security =
+    commandConfig === undefined ? undefined : readClientConfig(commandConfig, environment(), addresses(bootstrap));
+  const wording = commandWording(security, names);
+  return { network, clock, random, onResponse: rememberForeign, wording, ...(security && { security }) };
 }
 
 /** @param within `inWorld` for a command that has to go on when its output is closed */

@@ -44,7 +44,7 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
   "protocol/reports": PLAIN, // types alone: what commands, the console's server and its page exchange
 
   "client/connection": [...WIRE, SECURITY], // Kafka's protocol from the other side: no broker's code
-  "client/cluster": [...WIRE, SECURITY, REPORTS, "client/connection", "tools"],
+  "client/cluster": [...WIRE, SECURITY, REPORTS, "client/connection"],
   "client/admin": [...WIRE, RECORDS, SECURITY, REPORTS, "client/connection", "client/cluster"],
   "client/queue": [...WIRE, RECORDS, SECURITY, ...CLIENT],
 

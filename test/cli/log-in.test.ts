@@ -1,8 +1,7 @@
 /** A command logs in before it sends a request, and reports a refused login in one line. The test's own server can fail in every way. */
 import { afterAll, expect, test } from "vitest";
-import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../src/client/cluster/errors.js";
-import type { ClientSecurity } from "../../src/client/cluster/security.js";
+import { type ClientSecurity, KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { errorCode } from "../../src/protocol/wire/errors.js";
 import { MetadataRequest, MetadataResponse } from "../../src/protocol/wire/messages/03-metadata.js";
 import { SaslHandshakeRequest, SaslHandshakeResponse } from "../../src/protocol/wire/messages/17-sasl-handshake.js";
@@ -11,6 +10,7 @@ import {
   SaslAuthenticateResponse,
 } from "../../src/protocol/wire/messages/36-sasl-authenticate.js";
 import { clientWorld } from "../broker/server/client.js";
+import { commandWording } from "../../src/cli/connect/wording.js";
 import { answering, fakeBroker } from "./fake-broker.js";
 
 const world = clientWorld();
@@ -47,7 +47,13 @@ const as = (password: string): ClientSecurity => ({
 async function connect(handlers: Parameters<typeof fakeBroker>[1], security?: ClientSecurity) {
   const broker = await fakeBroker(world, handlers);
   const { network, clock, random } = world;
-  const reach = { network, clock, random, ...(security === undefined ? {} : { security }) };
+  const reach = {
+    network,
+    clock,
+    random,
+    wording: commandWording(security),
+    ...(security === undefined ? {} : { security }),
+  };
   try {
     const client = await KafkaClient.connect(reach, [{ host: "127.0.0.1", port: broker.port }], 5_000);
     return { client, broker };

@@ -12,6 +12,7 @@ import type { Run } from "../../src/testing/simulator/run.js";
 import { runPlan } from "../../src/testing/simulator/run-plan.js";
 import { Workload } from "../../src/testing/simulator/workload/workload.js";
 import type { SimWorld } from "../../src/testing/sim-host/world.js";
+import { clusterState } from "../../src/tools/reassign/cluster-state.js";
 
 type ClientPlan = Plan["clients"][number];
 
@@ -82,7 +83,7 @@ export async function operated(one: Plan, operate: (client: KafkaClient, world: 
 /** Replicas and preferred leaders of each broker, and whether anything is left of a throttle. */
 export async function shape(client: KafkaClient) {
   const talk = new ClusterClient(client);
-  const { brokers, partitions } = await talk.describe();
+  const { brokers, partitions } = await clusterState(talk);
   talk.close();
   const count = (of: (replicas: readonly number[]) => readonly number[]) =>
     brokers.map(({ id }) => partitions.filter(({ replicas }) => of(replicas).includes(id)).length);
@@ -96,15 +97,19 @@ export async function shape(client: KafkaClient) {
 /** Every throttle that is set, on brokers and topics. */
 export async function throttles(client: KafkaClient): Promise<readonly string[]> {
   const talk = new ClusterClient(client);
-  const { brokers, partitions } = await talk.describe();
+  const { brokers, partitions } = await clusterState(talk);
   const topics = [...new Set(partitions.map(({ topic }) => topic))].map((resourceName) => ({
     resourceType: 2,
     resourceName,
     configurationKeys: null,
   }));
-  const answers = [await talk.ask(DescribeConfigsRequest, DescribeConfigsResponse, { resources: topics })];
+  const answers = [
+    await talk.anyBroker((broker) =>
+      broker.ask(DescribeConfigsRequest, DescribeConfigsResponse, { resources: topics }),
+    ),
+  ];
   for (const { id } of brokers) {
-    const own = await talk.atBroker(id, (broker) =>
+    const own = await talk.tryBroker(id, (broker) =>
       broker.ask(DescribeConfigsRequest, DescribeConfigsResponse, {
         resources: [{ resourceType: 4, resourceName: String(id), configurationKeys: null }],
       }),

@@ -10,6 +10,7 @@ import {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
 } from "../../src/protocol/wire/messages/10-find-coordinator.js";
+import { clusterState } from "../../src/tools/reassign/cluster-state.js";
 import { PodSet } from "./pod-set.js";
 
 let pods: PodSet;
@@ -37,7 +38,7 @@ const hook = (when: "before" | "after", ...ids: readonly number[]) => {
 
 async function factors(client: KafkaClient): Promise<{ readonly [topic: string]: number }> {
   const talk = new ClusterClient(client);
-  const { partitions } = await talk.describe();
+  const { partitions } = await clusterState(talk);
   talk.close();
   return Object.fromEntries(partitions.map(({ topic, replicas }) => [topic, replicas.length]));
 }

@@ -17,9 +17,8 @@ import { type LoginModule, readJaas } from "../../protocol/security/jaas.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import type { Address } from "../../client/cluster/kafka-client.js";
 import { isNodeFile, securityOfNode } from "./node-settings.js";
-import type { ClientSecurity } from "../../client/cluster/security.js";
+import type { Address, ClientSecurity } from "../../client/cluster/kafka-client.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

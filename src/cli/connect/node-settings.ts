@@ -4,8 +4,7 @@ import { processConfig } from "../../node/process-config.js";
 import type { SaslServerOptions } from "../../protocol/security/sasl/server-options.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import type { Address } from "../../client/cluster/kafka-client.js";
-import type { ClientSecurity } from "../../client/cluster/security.js";
+import type { Address, ClientSecurity } from "../../client/cluster/kafka-client.js";
 
 /** Every node's file has one of these, and no client's. */
 const OF_NODES = ["node.id", "broker.id", "process.roles", "listeners", "zookeeper.connect"] as const;

@@ -2,9 +2,7 @@
 import { printError } from "../../platform/host/process/process.js";
 import { standardInput } from "../../platform/host/terminal/standard-input.js";
 import { UserError } from "../../client/cluster/errors.js";
-
-/** Shows the text. @returns whether the user agrees */
-export type Ask = (text: string) => Promise<boolean>;
+import type { Ask } from "../../tools/common/operator.js";
 
 /** @param yes the option --yes: nothing is asked */
 export const confirmation = (yes: boolean | undefined): Ask => (yes === true ? () => Promise.resolve(true) : typedYes);

@@ -1,7 +1,7 @@
 /** Progress of something that takes long: one line that is overwritten on a terminal, a new line now and then elsewhere. */
 import { oneLine } from "../../platform/base/terminal-text.js";
 import { errorColumns, overwriteLine, printError, uptimeMs } from "../../platform/host/process/process.js";
-import type { Clock } from "../../platform/world/clock.js";
+import type { ProgressLine } from "../../tools/common/operator.js";
 import { note as printNote } from "./note.js";
 
 const TERMINAL_EVERY_MS = 100;
@@ -39,32 +39,6 @@ export class LiveLine {
     if (this.#open) overwriteLine(this.stream, "");
     this.#open = false;
   }
-}
-
-/** For work that looks for its progress only as often as it is shown. */
-export interface ProgressLine {
-  readonly everyMs: number;
-  readonly note: (text: string) => void;
-  /** For progress that is reported more often. */
-  readonly show: (text: () => string) => void;
-  /** Stays on the screen. */
-  readonly warn: (text: string) => void;
-}
-
-/** Notes the text for as long as the work takes. @param text null: nothing to show yet */
-export async function noteDuring<T>(
-  work: Promise<T>,
-  clock: Clock,
-  { everyMs, note }: Pick<ProgressLine, "everyMs" | "note">,
-  text: () => string | null,
-): Promise<T> {
-  const show = (): void => {
-    const shown = text();
-    if (shown !== null) note(shown);
-    timer = clock.after(everyMs, show);
-  };
-  let timer = clock.after(0, show);
-  return work.finally(() => timer.cancel());
 }
 
 export async function withProgress<T>(run: (line: ProgressLine) => Promise<T>): Promise<T> {

@@ -20,7 +20,8 @@ import { readResults } from "../../testing/lab/compare/report/read-results.js";
 import type { Results } from "../../testing/lab/compare/results.js";
 import { summaryTable } from "../../testing/lab/compare/table.js";
 import { UserError, traceOf } from "../../client/cluster/errors.js";
-import { noteDuring, withProgress } from "../output/live-line.js";
+import { withProgress } from "../output/live-line.js";
+import { noteDuring } from "../../tools/common/operator.js";
 import { durationText } from "../../platform/format/durations.js";
 
 export interface Outputs {

@@ -7,22 +7,29 @@ import { withProgress } from "../output/live-line.js";
 import { note } from "../output/note.js";
 import { reachOf, show, withWorld } from "../run-command.js";
 import { copy, type CopyOptions } from "../../tools/copy/copy.js";
-import { at } from "../../client/cluster/side.js";
+import { inCluster } from "../../client/cluster/errors.js";
+import { type OptionNames, USUAL_OPTIONS } from "../connect/wording.js";
 
 const TIMEOUT_MS = 30_000;
+const SOURCE_OPTIONS: OptionNames = { bootstrap: "--from", config: "--from-config" };
 
 /** @param from the source's addresses and credentials. @param to the target's */
 export async function runCopy(from: ClusterOptions, to: ClusterOptions, options: Omit<CopyOptions, "isStopped">) {
   const result = await withWorld(async (world) => {
-    const connect = (given: ClusterOptions) => () =>
-      KafkaClient.connect(reachOf(world, given), addresses(given.bootstrap), TIMEOUT_MS, note);
-    const clients = { source: await at("source", connect(from)), target: await at("target", connect(to)) };
+    const connect = (name: string, given: ClusterOptions, names: OptionNames) =>
+      inCluster(name, () =>
+        KafkaClient.connect(reachOf(world, given, names), addresses(given.bootstrap), TIMEOUT_MS, note),
+      );
+    const clients = {
+      source: await connect("source", from, SOURCE_OPTIONS),
+      target: await connect("target", to, USUAL_OPTIONS),
+    };
     return withProgress((line) => {
       let isStopped = false;
       onStopSignal(() => {
         if (isStopped) exit(1);
         isStopped = true;
-        line.warn("stopping after the offsets of groups; Ctrl-C again stops at once, which loses nothing");
+        line.warn("stopping after the offsets of groups; Ctrl-C again stops inCluster once, which loses nothing");
       });
       return copy(clients, { ...options, isStopped: () => isStopped }, line);
     });

@@ -1,242 +1,315 @@
-/** A client of a whole cluster for commands that run for hours: requests go to any broker that is up, and are retried. So they must be idempotent. */
-import { isRetriable, remedyFor } from "../connection/retriable.js";
+/**
+ * The one way to talk to a cluster. It finds the broker that requests are for, and keeps the connections.
+ *
+ *   anyBroker       whichever answers        repeated while errors are Retriable
+ *   atCoordinator   of a group               the same, and it is looked up each time
+ *   atLeader        of a partition           once; inside of `withRetries` it outlasts a failover
+ *   atBroker        by its id                once
+ *   everyBroker     all that answer          the others are left out
+ *
+ * What is repeated must be idempotent.
+ */
+import { assert } from "../../platform/base/assert.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
+import type { Clock } from "../../platform/world/clock.js";
+import { within } from "../../platform/world/within.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
-import {
-  ListPartitionReassignmentsRequest,
-  ListPartitionReassignmentsResponse,
-} from "../../protocol/wire/messages/46-list-partition-reassignments.js";
-import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/wire/messages/60-describe-cluster.js";
-import type { Message } from "../../protocol/wire/schema.js";
-import type { PlacedPartition, CandidateBroker } from "../../tools/reassign/placement.js";
-import { byPartition, partitionKey, type TopicPartition } from "./topic-partition.js";
-import { type Address, KafkaClient } from "./kafka-client.js";
-import { answered, UserError, Retriable } from "./errors.js";
-import { retryFor } from "./retry.js";
+import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.js";
+import { ClusterMetadata } from "../connection/cluster-metadata.js";
+import { type Bootstrap, Connections } from "./connections.js";
+import { answered, inCluster, Retriable, TopicGone } from "./errors.js";
+import { type Address, KafkaClient, type Reach, userOf } from "./kafka-client.js";
+import { type ClusterDescription, coordinatorOf, describeCluster } from "./lookups.js";
+import { errorOf, rightTo } from "./refusals.js";
+import { LONG, type Patience, retryFor, SHORT } from "./retry.js";
+import { partitionKey, type TopicPartition } from "./topic-partition.js";
 
-/** Longer than a node takes to restart, or a quorum to elect a leader. */
-const PATIENCE_MS = 120_000;
-const RETRY_MS = 500;
-const ADMIN_MS = 30_000;
+/** Longer than a failover takes: after that a request is retried, at this leader or the next. */
+export const LEADER_REQUEST_MS = 15_000;
+/** One broker may not know a new topic yet. */
+const GONE_AFTER_TRIES = 10;
 
-export interface BrokerState extends CandidateBroker {
-  readonly isUp: boolean;
-  /** Takes no new partitions. */
-  readonly isCordoned: boolean;
+export interface ClusterOptions {
+  /** Its errors begin with this, where a command has several clusters. */
+  readonly name?: string;
+  /** Further addresses, for when the first broker is down. */
+  readonly known?: readonly Address[];
+  /** The deadline of a request to a leader or to a broker by its id. Left out: that of the first connection. */
+  readonly requestMs?: number;
 }
 
-export interface PartitionState extends PlacedPartition {
+export interface LedPartition extends TopicPartition {
+  /** -1: none. */
   readonly leader: number;
-  /** Brokers that a reassignment adds and removes; both empty if none is under way. */
-  readonly adding: readonly number[];
-  readonly removing: readonly number[];
 }
 
-export interface ClusterState {
-  readonly brokers: readonly BrokerState[];
-  readonly partitions: readonly PartitionState[];
+export interface ClusterConnections extends ClusterDescription {
+  /** By id, without brokers that are fenced or do not answer. */
+  readonly clients: ReadonlyMap<number, KafkaClient>;
 }
 
-/** Without moves of partitions that have no leader, or a reassignment under way. */
-export function possibleMoves<M extends TopicPartition>(
-  moves: readonly M[],
-  { partitions }: Pick<ClusterState, "partitions">,
-): readonly M[] {
-  const idle = partitions.filter(
-    ({ leader, adding, removing }) => leader >= 0 && adding.length + removing.length === 0,
-  );
-  const keys = new Set(idle.map(partitionKey));
-  return moves.filter((move) => keys.has(partitionKey(move)));
-}
+type Requests<T> = (broker: KafkaClient) => Promise<T>;
 
 export class ClusterClient {
-  #any: KafkaClient;
-  #addresses: ReadonlyMap<number, Address> = new Map();
-  readonly #byId = new Map<number, KafkaClient>();
+  /** As of the last lookup. */
+  readonly metadata = new ClusterMetadata();
+  readonly reach: Reach;
+  readonly name: string | null;
+  readonly #first: KafkaClient | null;
+  readonly #timeoutMs: number;
+  readonly #requestMs: number;
+  readonly #connections: Connections;
+  #clusterId: string | null = null;
 
-  /** @param known further addresses, for when `first` is down */
-  constructor(
-    readonly first: KafkaClient,
-    readonly known: readonly Address[] = [],
-  ) {
-    this.#any = first;
+  /** @param from a connection, which stays the caller's to close, or where to make one when it is needed */
+  constructor(from: KafkaClient | Bootstrap, { name, known = [], requestMs = from.timeoutMs }: ClusterOptions = {}) {
+    const { reach, timeoutMs } = from;
+    const addresses = [...(from instanceof KafkaClient ? [from.address] : from.addresses), ...known];
+    this.reach = reach;
+    this.name = name ?? null;
+    this.#first = from instanceof KafkaClient ? from : null;
+    this.#timeoutMs = timeoutMs;
+    this.#requestMs = requestMs;
+    this.#connections = new Connections({ reach, addresses, timeoutMs }, this.metadata, this.#first);
+  }
+
+  /** The connection that it was made from. */
+  get first(): KafkaClient {
+    assert(this.#first !== null, "the client was made from a connection");
+    return this.#first;
+  }
+
+  get clock(): Clock {
+    return this.reach.clock;
   }
 
   get user(): string | null {
-    return this.first.user;
+    return userOf(this.reach);
   }
 
-  get clock(): KafkaClient["reach"]["clock"] {
-    return this.first.reach.clock;
+  // ---- What it knows
+
+  get clusterId(): string | null {
+    return this.#clusterId;
   }
 
-  /** Sends a request to any broker. @throws UserError when none has answered for two minutes */
-  ask<Q, QIn extends object, R, RIn>(
-    request: Message<Q, QIn>,
-    response: Message<R, RIn>,
-    value: QIn | ((version: number) => QIn),
-  ): Promise<R> {
-    return this.run((client) => client.ask(request, response, value));
+  /** The ids of those that are up. */
+  get brokers(): readonly number[] {
+    return [...this.metadata.brokers.keys()];
   }
 
-  /** The same for several requests, which are repeated together. */
-  run<T>(command: (client: KafkaClient) => Promise<T>, forMs = PATIENCE_MS): Promise<T> {
-    return retryFor(this.clock, { forMs, everyMs: RETRY_MS }, async () => {
-      if (this.#any.ended)
-        this.#any = await KafkaClient.connect(
-          this.first.reach,
-          [...this.#addresses.values(), this.first.address, ...this.known],
-          this.first.timeoutMs,
-        );
-      return command(this.#any);
-    });
+  topicId(topic: string): Uuid {
+    return this.metadata.topic(topic)?.id ?? NO_UUID;
   }
 
-  /** Retries until the response has no retriable error. @param errorsOf the errors in a response */
-  requestDecided<Q, QIn extends object, R, RIn>(
-    request: Message<Q, QIn>,
-    response: Message<R, RIn>,
-    value: QIn,
-    errorsOf: (answer: R) => readonly number[],
-  ): Promise<R> {
-    return this.run(async (client) => {
-      const answer = await client.ask(request, response, value);
-      const passing = errorsOf(answer)
-        .map(errorName)
-        .find((error) => isRetriable(error) && remedyFor(error) !== "find-leader"); // errors of a partition are final here
-      if (passing !== undefined) throw new Retriable(`the controller does not answer: ${passing}`);
-      return answer;
-    });
+  partitionCount(topic: string): number {
+    return this.metadata.topic(topic)?.partitions.length ?? 0;
   }
 
-  /** Runs requests at one broker. Null if it does not answer. */
-  async atBroker<T>(id: number, command: (broker: KafkaClient) => Promise<T>): Promise<T | null> {
-    const address = this.#addresses.get(id);
-    return address === undefined ? null : answered(this.#connection(id, address).then(command), Retriable);
+  /** -1: none. */
+  leaderOf({ topic, partition }: TopicPartition): number {
+    return this.metadata.leader(topic, partition)?.id ?? -1;
   }
 
-  async #connection(id: number, address: Address): Promise<KafkaClient> {
-    const known = this.#byId.get(id);
-    if (known?.ended === false) return known;
-    const client = await KafkaClient.connect(this.first.reach, [address], this.first.timeoutMs);
-    this.#byId.set(id, client);
-    return client;
+  // ---- Lookups
+
+  /** Learns the brokers, and the leaders of these topics. Topics with an error are returned too. @param names null: all */
+  async lookUp(
+    names: readonly string[] | null,
+    forMs?: number,
+    rights?: "with-rights",
+  ): Promise<MetadataResponse["topics"]> {
+    return (await this.#lookUp(names, forMs, rights)).topics;
   }
 
-  async describe(): Promise<ClusterState> {
-    const cluster = await this.ask(DescribeClusterRequest, DescribeClusterResponse, (version) =>
-      version >= 2 ? { includeFencedBrokers: true } : {},
-    );
-    const up = cluster.brokers.filter((one) => !one.isFenced);
-    this.#addresses = new Map(up.map(({ brokerId, host, port }) => [brokerId, { host, port }]));
-    const { topics } = await this.run((client) => client.metadata(null));
-    const reassignments = new Map((await this.moving()).map((one) => [partitionKey(one), one]));
-    const bytes = new Map<string, number>();
-    const brokers = await Promise.all(
-      cluster.brokers.map(async ({ brokerId: id, rack, isFenced }): Promise<BrokerState> => {
-        const directories = isFenced ? [] : await this.directories(id);
-        for (const [key, size] of partitionSizes(directories)) bytes.set(key, Math.max(size, bytes.get(key) ?? 0));
-        const isKnown = directories.length > 0 && directories.every((one) => one.totalBytes >= 0n);
-        const totalBytes = directories.reduce((sum, one) => sum + Number(one.totalBytes), 0);
-        const freeBytes = directories.reduce((sum, one) => sum + Number(one.usableBytes), 0);
-        return {
-          id,
-          rack,
-          disk: isKnown ? { totalBytes, usedBytes: totalBytes - freeBytes } : null,
-          isUp: !isFenced,
-          isCordoned: directories.length > 0 && directories.every((one) => one.isCordoned),
-        };
-      }),
-    );
-    const partitions = topics.flatMap(({ name, partitions: some }) =>
-      some.map((one): PartitionState => {
-        const where = { topic: name ?? "", partition: one.partitionIndex };
-        const { adding = [], removing = [] } = reassignments.get(partitionKey(where)) ?? {};
-        return {
-          ...where,
-          leader: one.leaderId,
-          adding,
-          removing,
-          replicas: one.replicaNodes.filter((id) => !removing.includes(id)),
-          bytes: bytes.get(partitionKey(where)) ?? 0,
-        };
-      }),
-    );
-    return { brokers: brokers.sort((a, b) => a.id - b.id), partitions: partitions.sort(byPartition) };
+  /** The same for topics that must exist. @throws Retriable if one is unknown: a broker may be behind */
+  async refresh(names: readonly string[], forMs?: number): Promise<void> {
+    const failed = (await this.lookUp(names, forMs)).find((topic) => topic.errorCode !== 0);
+    if (failed === undefined) return;
+    const name = failed.name ?? "";
+    throw errorOf(`topic ${name}`, failed, rightTo(this, "Metadata", name)).inCluster(this.name);
   }
 
-  /** The leader of each partition of these topics. Unlike `describe` it needs no right on the cluster. */
-  async leaders(names: readonly string[]): Promise<readonly Pick<PartitionState, "topic" | "partition" | "leader">[]> {
-    return (await this.#metadata(names)).topics.flatMap(({ name, partitions }) =>
-      partitions.map((one) => ({ topic: name ?? "", partition: one.partitionIndex, leader: one.leaderId })),
-    );
-  }
-
-  /** A connection to the broker that the metadata names as the controller, or else to any. */
-  async controller(): Promise<KafkaClient> {
-    const { controllerId } = await this.#metadata([]);
-    return (await this.atBroker(controllerId, (broker) => Promise.resolve(broker))) ?? this.#any;
-  }
-
-  async #metadata(names: readonly string[]) {
-    const metadata = await this.run((client) => client.metadata(names));
-    this.#addresses = new Map(metadata.brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
-    return metadata;
-  }
-
-  /** Reassignments that are under way. */
-  async moving(): Promise<readonly Pick<PartitionState, "topic" | "partition" | "adding" | "removing">[]> {
-    const answer = await this.requestDecided(
-      ListPartitionReassignmentsRequest,
-      ListPartitionReassignmentsResponse,
-      { timeoutMs: ADMIN_MS, topics: null },
-      ({ errorCode }) => [errorCode],
-    );
-    if (answer.errorCode !== 0)
-      throw new UserError(`cannot list the moves in progress: ${errorName(answer.errorCode)}`);
-    return answer.topics.flatMap(({ name, partitions }) =>
-      partitions.map((one) => ({
-        topic: name,
-        partition: one.partitionIndex,
-        adding: one.addingReplicas,
-        removing: one.removingReplicas,
+  /** Looks up the partitions of these topics. */
+  async leaders(names: readonly string[]): Promise<readonly LedPartition[]> {
+    return (await this.lookUp(names)).flatMap(({ name, partitions }) =>
+      partitions.map(({ partitionIndex, leaderId }) => ({
+        topic: name ?? "",
+        partition: partitionIndex,
+        leader: leaderId,
       })),
     );
   }
 
-  /** The log directories of a broker; none if it does not answer. */
-  async directories(id: number): Promise<DescribeLogDirsResponse["results"]> {
-    const answer = await this.atBroker(id, (broker) =>
-      broker.ask(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics: null }),
-    );
-    return answer?.results.filter((one) => one.errorCode === 0) ?? [];
+  /** Learns the brokers, and lists the fenced ones too. */
+  async describe(forMs?: number): Promise<ClusterDescription> {
+    const description = await this.anyBroker(describeCluster, forMs);
+    const up = description.cluster.brokers.filter(({ isFenced }) => !isFenced);
+    this.metadata.update({ brokers: up.map((broker) => ({ ...broker, nodeId: broker.brokerId })), topics: [] });
+    return description;
   }
 
-  /** Closes all connections but the first, which the caller owns. */
+  // ---- Routes
+
+  /** @param forMs 0: one attempt */
+  anyBroker<T>(requests: Requests<T>, forMs = LONG.forMs): Promise<T> {
+    const attempt = async () => requests(await this.#connections.any());
+    return inCluster(this.name, () => retryFor(this.clock, { ...LONG, forMs }, attempt));
+  }
+
+  /** Has `anyBroker` turn to another broker, where one seems to hang. @param address left out: its present one */
+  avoid(address?: Address): void {
+    this.#connections.avoid(address);
+  }
+
+  /** It stays open until `close`. @param lane each has a connection of its own. @throws Retriable */
+  connection(broker: number, lane = 0): Promise<KafkaClient> {
+    return inCluster(this.name, () => this.#connections.toBroker(broker, lane, this.#requestMs));
+  }
+
+  /** The broker must be known from a lookup. */
+  atBroker<T>(broker: number, requests: Requests<T>, lane = 0): Promise<T> {
+    return inCluster(this.name, async () => requests(await this.connection(broker, lane)));
+  }
+
+  /** The same, but null if the broker does not answer. */
+  tryBroker<T>(broker: number, requests: Requests<T>): Promise<T | null> {
+    return answered(this.atBroker(broker, requests), Retriable);
+  }
+
+  /** On a connection for these requests alone, so that they neither delay nor end any others. */
+  atAddress<T>(address: Address, requests: Requests<T>, timeoutMs = this.#requestMs): Promise<T> {
+    return inCluster(this.name, async () => closing(await this.#connections.toAddress(address, timeoutMs), requests));
+  }
+
+  /** The topic must be known from a lookup. */
+  async atLeader<T>(partition: TopicPartition, requests: Requests<T>, lane = 0): Promise<T> {
+    const leader = this.leaderOf(partition);
+    if (leader < 0) throw new Retriable(`${partitionKey(partition)} has no leader`).inCluster(this.name);
+    return this.atBroker(leader, requests, lane);
+  }
+
+  /** Calls `requests` once for each leader, all at the same time, and fails if one fails. */
+  atLeaders<P extends TopicPartition, T>(
+    partitions: readonly P[],
+    requests: (leader: KafkaClient, led: readonly P[]) => Promise<T>,
+  ): Promise<readonly T[]> {
+    const byLeader = [...groupBy(partitions, (partition) => this.leaderOf(partition)).values()];
+    return Promise.all(byLeader.map((led) => this.atLeader(led[0] as P, (leader) => requests(leader, led))));
+  }
+
+  /** Repeats the attempt while it fails with Retriable, and looks up the topic's leaders in between. @throws TopicGone */
+  withRetries<T>(
+    { topic, topicId }: { readonly topic: string; readonly topicId: Uuid },
+    attempt: () => Promise<T>,
+  ): Promise<T> {
+    let [tries, absent] = [0, 0];
+    return retryFor(this.clock, LONG, async () => {
+      if (tries++ > 0) {
+        const [found] = await this.lookUp([topic], 0);
+        const error = errorName(found?.errorCode ?? -1);
+        const isAbsent = error === "UNKNOWN_TOPIC_OR_PARTITION" || (error === "NONE" && found?.topicId !== topicId);
+        absent = isAbsent ? absent + 1 : 0;
+        if (absent >= GONE_AFTER_TRIES) throw new TopicGone(`topic ${topic} was deleted meanwhile`);
+        if (isAbsent) throw new Retriable(`topic ${topic} is unknown`);
+      }
+      return attempt();
+    });
+  }
+
+  atCoordinator<T>(group: string, requests: Requests<T>, patience: Patience = LONG): Promise<T> {
+    const attempt = async () => {
+      const address = await coordinatorOf(await this.#connections.any(), group);
+      const coordinator = await this.#connections.toAddress(address, this.#timeoutMs).catch((error: unknown) => {
+        throw error instanceof Retriable ? error.prepend(`the coordinator of group ${group} does not answer: `) : error;
+      });
+      return closing(coordinator, requests);
+    };
+    return inCluster(this.name, () => retryFor(this.clock, patience, attempt));
+  }
+
+  /** A connection to the broker that the metadata names as the controller, or else to any. */
+  async controller(): Promise<KafkaClient> {
+    const { controllerId } = await this.#lookUp([]);
+    return (await answered(this.connection(controllerId), Retriable)) ?? this.#connections.any();
+  }
+
+  /**
+   * Connects to all brokers that are up.
+   *
+   * @param description from `describe`, if the caller has it already
+   * @param graceMs how much longer than three times the fastest another broker may take. Left out: its deadline
+   */
+  async everyBroker(description?: ClusterDescription, graceMs?: number): Promise<ClusterConnections> {
+    const described = description ?? (await this.describe(0));
+    const { clock } = this;
+    const beganMs = clock.nowMs();
+    const ids = described.cluster.brokers.flatMap(({ brokerId, isFenced }) => (isFenced ? [] : [brokerId]));
+    const connected = new Map<number, KafkaClient>();
+    const attempts = ids.map(async (id) => {
+      const client = await answered(this.connection(id));
+      if (client !== null) connected.set(id, client);
+      return client;
+    });
+    const all = Promise.all(attempts);
+    if (graceMs === undefined) await all;
+    else {
+      const fastest = Promise.race([all, ...attempts.map(async (attempt) => (await attempt) ?? all)]);
+      await within(clock, this.#requestMs, fastest, null);
+      if (connected.size > 0) await within(clock, graceMs + 2 * (clock.nowMs() - beganMs), all, null);
+    }
+    const inTime = [...connected].sort(([a], [b]) => ids.indexOf(a) - ids.indexOf(b));
+    return { ...described, clients: new Map(inTime) };
+  }
+
+  /** Closes the connections that it has made. */
   close(): void {
-    for (const client of [this.#any, ...this.#byId.values()]) if (client !== this.first) client.close();
+    this.#connections.close();
+  }
+
+  #lookUp(names: readonly string[] | null, forMs?: number, rights?: "with-rights"): Promise<MetadataResponse> {
+    return this.anyBroker(async (broker) => {
+      const response = await broker.metadata(names, rights);
+      this.#clusterId = response.clusterId;
+      this.metadata.update(response);
+      return response;
+    }, forMs);
   }
 }
 
-/** Runs with a client of the whole cluster, which is closed afterwards. @param known further addresses */
-export async function withClusterClient<T>(
-  client: KafkaClient,
-  run: (cluster: ClusterClient) => Promise<T>,
-  known: readonly Address[] = [],
-): Promise<T> {
-  const cluster = new ClusterClient(client, known);
+async function closing<C extends { close(): void }, T>(client: C, work: (client: C) => Promise<T>): Promise<T> {
   try {
-    return await run(cluster);
+    return await work(client);
   } finally {
-    cluster.close();
+    client.close();
   }
 }
 
-/** Size of each partition in these directories, by `topic-partition`. */
-export function partitionSizes(directories: DescribeLogDirsResponse["results"]): ReadonlyMap<string, number> {
-  const sizes = new Map<string, number>();
-  for (const { name: topic, partitions } of directories.flatMap(({ topics }) => topics))
-    for (const { partitionIndex: partition, partitionSize, isFutureKey } of partitions)
-      if (!isFutureKey) sizes.set(partitionKey({ topic, partition }), Number(partitionSize));
-  return sizes;
+// ---- For a command that has one connection, and a person who waits
+
+export function withClusterClient<T>(
+  first: KafkaClient,
+  work: (cluster: ClusterClient) => Promise<T>,
+  options?: ClusterOptions,
+): Promise<T> {
+  return closing(new ClusterClient(first, options), work);
+}
+
+export function withCoordinator<T>(first: KafkaClient, group: string, requests: Requests<T>): Promise<T> {
+  return withClusterClient(first, (cluster) => cluster.atCoordinator(group, requests, SHORT));
+}
+
+export function withConnections<T>(first: KafkaClient, work: (all: ClusterConnections) => Promise<T>): Promise<T> {
+  return withClusterClient(first, async (cluster) => work(await cluster.everyBroker()));
+}
+
+/** The same, and again for a few seconds while it fails with Retriable. */
+export function withAllBrokers<T>(first: KafkaClient, work: (all: ClusterConnections) => Promise<T>): Promise<T> {
+  return retryWhileMoving(first, () => withConnections(first, work));
+}
+
+/** Repeats requests on one connection for a few seconds, unless it has ended. */
+export function retryWhileMoving<T>(client: KafkaClient, attempt: () => Promise<T>): Promise<T> {
+  return retryFor(client.reach.clock, SHORT, attempt, () => client.ended);
 }

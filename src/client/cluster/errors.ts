@@ -55,6 +55,18 @@ export class BadCredentials extends AccessRefused {}
 
 export class UnknownTopic extends UserError {}
 
+/** A topic was deleted while a tool worked on it. */
+export class TopicGone extends UserError {}
+
+/** Names the cluster in the errors of `work`. @param name null where a command has only one */
+export async function inCluster<T>(name: string | null, work: () => T | Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    throw error instanceof UserError ? error.inCluster(name) : error;
+  }
+}
+
 /** @returns the broker's refusal behind any thrown value; null if there is none */
 export const refusalIn = (error: unknown): RefusalFault | null =>
   error instanceof UserError && error.fault?.code === "refused" ? error.fault : null;

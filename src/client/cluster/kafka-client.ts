@@ -1,22 +1,21 @@
-/** The client of our commands. It works with any Kafka-compatible cluster, and turns failures into advice. */
+/** One connection to one broker of any Kafka-compatible cluster. Its failures are errors with a fault. */
 import { errorMessage } from "../../platform/base/realm.js";
-import { BrokerClient, type Reach as ClientReach, UnsupportedApi } from "../connection/broker-client.js";
+import { BrokerClient, type Reach as ClientReach } from "../connection/broker-client.js";
 import { ConnectionLost } from "../connection/connection.js";
 import type { ReportedState } from "../connection/handshake.js";
-import { LoginRefused } from "../connection/sasl-login.js";
-import { ProtocolError } from "../../protocol/wire/frame.js";
 import { MetadataRequest, MetadataResponse } from "../../protocol/wire/messages/03-metadata.js";
 import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/wire/messages/60-describe-cluster.js";
 import type { Message } from "../../protocol/wire/schema.js";
 import { addressText } from "../../platform/world/address.js";
-import { NetworkFault, type Remote as Address } from "../../platform/world/network.js";
-import { refusalOf } from "./missing-right.js";
-import { gather } from "./gather.js";
-import { AccessRefused, answered, BadCredentials, UserError, Retriable, Unanswered } from "./errors.js";
+import type { Remote as Address } from "../../platform/world/network.js";
+import { AccessRefused, answered, UserError, Retriable, Unanswered } from "./errors.js";
 import { isAuthorized } from "./authorized-operations.js";
-import type { Lease } from "./pool.js";
-import { type ClientSecurity, diallingOf, lossFault, loginAdvice, tlsRefusal } from "./security.js";
 import { VERSION } from "../connection/version.js";
+import type { SaslLogin } from "../../protocol/security/sasl-client.js";
+import type { TlsClientOptions, TlsIdentity } from "../../platform/world/tls.js";
+import type { ConnectionFault } from "./faults.js";
+import { faultText, type Wording } from "./fault-text.js";
+import { classOf, faultOf } from "./connection-faults.js";
 
 export type { Address, ReportedState };
 
@@ -31,6 +30,29 @@ const HANDSHAKE_RETRY_MS = [100, 400] as const;
 /** The first version of Metadata with authorized operations (KIP-430). */
 const RIGHTS_SINCE = 8;
 
+export interface ClientSecurity {
+  /** Where this was read from, for messages. */
+  readonly file: string;
+  /** Null: plaintext. */
+  readonly tls: ClientTls | null;
+  readonly sasl: SaslLogin | null;
+}
+
+interface ClientTls extends TlsIdentity {
+  /** Whether a broker's certificate must be for the host name of the connection. */
+  readonly checksNames: boolean;
+}
+
+export function diallingOf({ tls }: ClientSecurity, host: string): TlsClientOptions | undefined {
+  if (tls === null) return undefined;
+  return {
+    current: () => tls.current(),
+    versions: tls.versions,
+    ciphers: tls.ciphers,
+    name: tls.checksNames ? host : null,
+  };
+}
+
 export interface Reach extends ClientReach {
   /** Left out: plaintext, without a login. */
   readonly security?: ClientSecurity;
@@ -39,12 +61,28 @@ export interface Reach extends ClientReach {
   /** For the brokers' logs and quotas. */
   readonly clientId?: string;
   /** Left out: each client has a new connection, which ends with it. */
-  readonly lease?: Lease;
+  readonly lease?: ConnectionLease;
+  /** Puts failures into words. Left out: words without advice. */
+  readonly wording?: Wording;
+  /** Connects and logs in, for a program that has its own options and errors for that. */
+  readonly open?: (address: Address, timeoutMs: number) => Promise<BrokerClient>;
   /** Sees each response before the caller does. */
   readonly onResponse?: (response: unknown) => void;
 }
 
-/** One connection to one broker, whose failures are sentences for the person at the command line. */
+/** What a client needs of a pool of connections. */
+export interface ConnectionLease {
+  check(): void;
+  take(address: Address, timeoutMs: number, withinMs: number): Promise<BrokerClient | null>;
+  hold(client: KafkaClient): void;
+  giveBack(client: KafkaClient): boolean;
+}
+
+/** The name of the user, for advice; null where it is not known. */
+export function userOf({ user, security }: Reach): string | null {
+  return user ?? (security?.sasl != null && "user" in security.sasl ? security.sasl.user : null);
+}
+
 export class KafkaClient {
   /** As last reported; null for a broker that does not report it. */
   #state: ReportedState | null;
@@ -65,10 +103,8 @@ export class KafkaClient {
     return this.broker.options.timeoutMs;
   }
 
-  /** The name of its user, for advice; null where it is not known. */
   get user(): string | null {
-    const login = this.reach.security?.sasl;
-    return this.reach.user ?? (login != null && "user" in login ? login.user : null);
+    return userOf(this.reach);
   }
 
   get ended(): boolean {
@@ -105,8 +141,7 @@ export class KafkaClient {
           else (client.#state?.isServing === false ? waiting : found).push(client);
         },
         (error: unknown) =>
-          void (failures[i] =
-            error instanceof UserError ? error : new Retriable(`${addressText(address)}: ${errorMessage(error)}`)),
+          void (failures[i] = error instanceof UserError ? error : unreachable(reach, address, error)),
       );
       attempts.push(attempt);
       await Promise.race([attempt, clock.sleep(headStartMs)]);
@@ -123,8 +158,11 @@ export class KafkaClient {
     const refusal = failures.find((one) => one instanceof AccessRefused);
     if (refusal !== undefined) throw refusal;
     if (failures.length === 1 && failures[0] instanceof Unanswered) throw failures[0];
-    throw new Retriable(
-      `no broker answers; is the cluster running, and is --bootstrap right?\n  ${failures.map((one) => one.message).join("\n  ")}`,
+    const faults = failures.flatMap(({ fault }) => (fault !== null && "where" in fault ? [fault] : []));
+    throw errorFor(
+      reach,
+      { code: "no-broker", attempts: faults },
+      new AggregateError(failures.map(({ cause }) => cause)),
     );
   }
 
@@ -144,6 +182,7 @@ export class KafkaClient {
   }
 
   static async #greet(reach: Reach, address: Address, timeoutMs: number, untilMs: number): Promise<KafkaClient> {
+    if (reach.open !== undefined) return new KafkaClient(reach, address, await reach.open(address, timeoutMs));
     const { security, lease, clientId = "kontiki-cli" } = reach;
     const leftMs = () => Math.max(1, untilMs - reach.clock.nowMs());
     const tls = security === undefined ? undefined : diallingOf(security, address.host);
@@ -160,12 +199,12 @@ export class KafkaClient {
       if (reused !== null) return new KafkaClient(reach, address, reused).#leased();
       client = new KafkaClient(reach, address, await BrokerClient.open(reach, address, options, leftMs()));
     } catch (error) {
-      throw explained(error, addressText(address), security);
+      throw explained(reach, addressText(address), error);
     }
     try {
       await client.#explained(() => client.broker.logIn());
       if (client.speaks(MetadataRequest)) return client.#leased();
-      throw new Retriable(`${addressText(address)} is a controller, not a broker`);
+      throw errorFor(reach, { code: "is-controller", where: addressText(address) });
     } catch (error) {
       client.close();
       throw error;
@@ -177,7 +216,7 @@ export class KafkaClient {
     return this;
   }
 
-  /** Turns failures of the connection into errors for people. */
+  /** Gives failures of the connection their fault. */
   async #explained<T>(attempt: () => Promise<T>): Promise<T> {
     if (this.#isReturned) throw new Retriable(`the connection to ${addressText(this.address)} is closed`);
     try {
@@ -187,10 +226,8 @@ export class KafkaClient {
     } catch (error) {
       const where = addressText(this.address);
       if (error instanceof ConnectionLost && error.isRemote && this.#state?.isServing === false)
-        throw new Retriable(
-          `${where} does not serve yet: ${this.#state.troubles.join("; ") || "it was not let into its cluster"}`,
-        );
-      throw explained(error, where, this.reach.security);
+        throw errorFor(this.reach, { code: "not-serving", where, troubles: this.#state.troubles });
+      throw explained(this.reach, where, error);
     }
   }
 
@@ -275,52 +312,17 @@ export class KafkaClient {
   }
 }
 
-/** Failures of the connection as errors for people; any other error as it is. */
-function explained(error: unknown, where: string, security: ClientSecurity | undefined): unknown {
-  if (error instanceof ConnectionLost) return lossFault(where, error, security);
-  if (error instanceof ProtocolError) return new Retriable(`${where} does not speak Kafka's protocol`);
-  if (error instanceof UnsupportedApi)
-    return new UserError(`${where} does not support API ${error.key} in a version that this command knows`);
-  if (security === undefined) return error;
-  if (error instanceof LoginRefused) {
-    const advice = loginAdvice(where, error.refusal, security);
-    return error.refusal.kind === "bad-credentials" ? new BadCredentials(advice) : new AccessRefused(advice);
-  }
-  return error instanceof NetworkFault && security.tls !== null ? (tlsRefusal(error, where, security) ?? error) : error;
+export function errorFor({ wording = faultText }: Reach, fault: ConnectionFault, cause?: unknown): UserError {
+  return new (classOf(fault))(wording(fault), fault, { cause });
 }
 
-export interface ClusterConnections {
-  readonly clients: ReadonlyMap<number, KafkaClient>;
-  readonly cluster: DescribeClusterResponse;
-  /** False: the cluster lists only brokers that are up. */
-  readonly listsAll: boolean;
+function unreachable(reach: Reach, address: Address, cause: unknown): UserError {
+  return errorFor(reach, { code: "unreachable", where: addressText(address), why: errorMessage(cause) }, cause);
 }
 
-/** A client for each broker of the cluster, by id, without brokers that do not answer. */
-export async function connectAll(first: KafkaClient): Promise<ClusterConnections> {
-  let listsAll = false;
-  const cluster = await first.ask(DescribeClusterRequest, DescribeClusterResponse, (version) =>
-    (listsAll = version >= 2) ? { includeFencedBrokers: true } : {},
-  );
-  if (cluster.errorCode !== 0) throw refusalOf("the cluster cannot be described", cluster);
-  const clients = await gather(cluster.brokers, async ({ brokerId, host, port, isFenced }) => {
-    const client = isFenced
-      ? null
-      : await answered(KafkaClient.connect(first.reach, [{ host, port }], first.timeoutMs));
-    return client === null ? [] : [[brokerId, client] as const];
-  });
-  return { clients: new Map(clients), cluster, listsAll };
-}
-
-/** A connection to each broker of a cluster, for as long as a command asks all of them. */
-export async function withConnections<T>(
-  client: KafkaClient,
-  run: (connections: ClusterConnections) => Promise<T>,
-): Promise<T> {
-  const connections = await connectAll(client);
-  try {
-    return await run(connections);
-  } finally {
-    for (const one of connections.clients.values()) one.close();
-  }
+/** @returns any error that is no failure of the connection as it is */
+function explained(reach: Reach, where: string, error: unknown): unknown {
+  const { tls = null, sasl = null } = reach.security ?? {};
+  const fault = faultOf(error, where, { hasTls: tls !== null, hasLogin: sasl !== null });
+  return fault === null ? error : errorFor(reach, fault, error);
 }

@@ -2,12 +2,12 @@
 import { groupBy } from "../../platform/base/group-by.js";
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../protocol/wire/messages/02-list-offsets.js";
 import { partitionKey, type TopicPartition } from "./topic-partition.js";
-import type { ClusterClient, PartitionState } from "./cluster-client.js";
+import type { ClusterClient, LedPartition } from "./cluster-client.js";
 import type { KafkaClient } from "./kafka-client.js";
 
 export const [EARLIEST, LATEST] = [-2, -1] as const;
 
-export type Led = Pick<PartitionState, "topic" | "partition" | "leader">;
+export type Led = LedPartition;
 
 /** By `partitionKey`. Without partitions whose leader does not answer. */
 export async function offsetsOf(
@@ -29,7 +29,7 @@ export async function offsetsOf(
       })),
     });
   for (const [id, led] of groupBy(partitions, ({ leader }) => leader))
-    for (const { name: topic, partitions: some } of (await cluster.atBroker(id, (one) => ask(one, led)))?.topics ?? [])
+    for (const { name: topic, partitions: some } of (await cluster.tryBroker(id, (one) => ask(one, led)))?.topics ?? [])
       for (const { partitionIndex: partition, errorCode, offset } of some)
         if (errorCode === 0) offsets.set(partitionKey({ topic, partition }), Number(offset));
   return offsets;

@@ -10,7 +10,7 @@ import { type BrokerConnection, ConnectionLost } from "../connection/connection.
 import { addressText } from "../../platform/world/address.js";
 import type { Clock, Timer } from "../../platform/world/clock.js";
 import { UserError } from "./errors.js";
-import type { Address, KafkaClient, Reach } from "./kafka-client.js";
+import type { Address, ConnectionLease, KafkaClient, Reach } from "./kafka-client.js";
 
 /** Older connections are not used again: brokers check a password only at the login, and this is how long a revoked one goes on working. */
 export const CONNECTION_MAX_AGE_MS = 30_000;
@@ -74,7 +74,7 @@ export class ConnectionPool {
 }
 
 /** The connections of one piece of work. Only `reach` and `end` are for its owner; KafkaClient calls the rest. */
-export class Lease {
+export class Lease implements ConnectionLease {
   readonly reach: Reach;
   readonly #held = new Set<KafkaClient>();
   #hasEnded = false;

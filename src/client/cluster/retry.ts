@@ -1,28 +1,21 @@
-/** Retries of what a command may repeat: leaders, coordinators and controllers move. */
+/** Retries of what may be repeated: leaders, coordinators and controllers move. */
 import type { Clock } from "../../platform/world/clock.js";
-import { type ClusterConnections, type KafkaClient, withConnections } from "./kafka-client.js";
 import { Retriable } from "./errors.js";
-import { PAUSE_MS } from "./topic-leaders.js";
 
-/** Coordinators move like leaders, and the first one of a cluster waits for its internal topic. */
-const MOVING_MS = 5_000;
-
-export function retryWhileMoving<T>(client: KafkaClient, attempt: () => Promise<T>): Promise<T> {
-  return retryFor(client.reach.clock, { forMs: MOVING_MS, everyMs: PAUSE_MS }, attempt, () => client.ended);
+export interface Patience {
+  readonly forMs: number;
+  readonly everyMs: number;
 }
 
-/** Asks every broker, and does so again for a while if that fails. */
-export function withAllBrokers<T>(
-  client: KafkaClient,
-  run: (connections: ClusterConnections) => Promise<T>,
-): Promise<T> {
-  return retryWhileMoving(client, () => withConnections(client, run));
-}
+/** For work that runs for hours: longer than a node takes to restart, or a quorum to elect a leader. */
+export const LONG: Patience = { forMs: 120_000, everyMs: 200 };
+/** For a person who waits: a coordinator moves in that time, and the first one of a cluster gets its topic. */
+export const SHORT: Patience = { forMs: 5_000, everyMs: 100 };
 
 /** @throws the error of the last attempt once the time is over, or at once if it is not Retriable */
 export async function retryFor<T>(
   clock: Clock,
-  { forMs, everyMs }: { readonly forMs: number; readonly everyMs: number },
+  { forMs, everyMs }: Patience,
   attempt: () => Promise<T>,
   isHopeless: () => boolean = () => false,
 ): Promise<T> {

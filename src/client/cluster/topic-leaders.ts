@@ -1,16 +1,15 @@
-/** The leaders of a topic's partitions, and a connection to each. Callers refresh it when a leader has moved. */
+/** One topic that a person has named, as a ClusterClient knows it. Callers refresh it when a leader has moved. */
 import { groupBy } from "../../platform/base/group-by.js";
-import { ClusterMetadata, type PartitionLeader } from "../connection/cluster-metadata.js";
+import type { PartitionLeader } from "../connection/cluster-metadata.js";
 import { isRetriable } from "../connection/retriable.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.js";
-import { refusalOf } from "./missing-right.js";
-import { connectAdvertised } from "./advertised.js";
 import { isAuthorized, UNKNOWN_RIGHTS } from "./authorized-operations.js";
-import { KafkaClient } from "./kafka-client.js";
-import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
-import { Retriable, UnknownTopic } from "./errors.js";
+import type { KafkaClient } from "./kafka-client.js";
+import type { Uuid } from "../../platform/base/ids.js";
+import { answered, Retriable, UnknownTopic } from "./errors.js";
 import { didYouMeanTopic } from "./similar-names.js";
+import { refusalOf, rightTo } from "./refusals.js";
+import { ClusterClient } from "./cluster-client.js";
 
 /** Longer than a failover takes: after that the request is retried, at this leader or the next. */
 const REQUEST_MS = 10_000;
@@ -19,11 +18,8 @@ const NEWS_MS = 1_000;
 export const PAUSE_MS = 100;
 
 export class TopicLeaders {
-  readonly #metadata = new ClusterMetadata();
+  readonly cluster: ClusterClient;
   #rights = UNKNOWN_RIGHTS;
-  readonly #clients = new Map<number, KafkaClient>();
-  /** Sends Metadata requests. */
-  #guide: KafkaClient;
 
   /** @param use what the leaders are asked for */
   constructor(
@@ -31,31 +27,31 @@ export class TopicLeaders {
     readonly topic: string,
     readonly use: "Fetch" | "Produce",
   ) {
-    this.#guide = first;
+    this.cluster = new ClusterClient(first, { requestMs: REQUEST_MS });
   }
 
   get topicId(): Uuid {
-    return this.#metadata.topic(this.topic)?.id ?? NO_UUID;
+    return this.cluster.topicId(this.topic);
   }
 
   get partitions(): readonly PartitionLeader[] {
-    return this.#metadata.topic(this.topic)?.partitions ?? [];
+    return this.cluster.metadata.topic(this.topic)?.partitions ?? [];
   }
 
   /** @throws UserError if there is no such topic, Retriable when no broker answers */
   async refresh(): Promise<void> {
     const { clock } = this.first.reach;
     for (const untilMs = clock.nowMs() + NEWS_MS; ; await clock.sleep(PAUSE_MS)) {
-      const metadata = await this.#askMetadata();
-      const [topic = { errorCode: -1, topicAuthorizedOperations: UNKNOWN_RIGHTS }] = metadata.topics;
+      const [topic = { errorCode: -1, topicAuthorizedOperations: UNKNOWN_RIGHTS }] = await this.#lookUp();
       const error = errorName(topic.errorCode);
       if (error === "NONE") {
         this.#rights = topic.topicAuthorizedOperations;
-        return this.#metadata.update(metadata);
+        return;
       }
       if (isRetriable(error) && clock.nowMs() < untilMs) continue;
-      if (error !== "UNKNOWN_TOPIC_OR_PARTITION") throw refusalOf(this.topic, topic, this.use, this.topic);
-      const near = await didYouMeanTopic(this.#guide, this.topic);
+      if (error !== "UNKNOWN_TOPIC_OR_PARTITION")
+        throw refusalOf(this.topic, topic, rightTo(this.first, this.use, this.topic));
+      const near = await this.cluster.anyBroker((broker) => didYouMeanTopic(broker, this.topic), 0);
       throw new UnknownTopic(
         `topic ${this.topic} does not exist${near || `; "kontiki topics create ${this.topic}" creates it`}`,
       );
@@ -76,29 +72,17 @@ export class TopicLeaders {
   }
 
   /** @throws Retriable when the broker does not answer */
-  async client(broker: number): Promise<KafkaClient> {
-    const known = this.#clients.get(broker);
-    if (known?.ended === false) return known;
-    const address = this.#metadata.brokers.get(broker);
-    if (address === undefined) throw new Retriable(`broker ${broker} is not available`);
-    const client = await connectAdvertised(this.first, address, REQUEST_MS);
-    this.#clients.set(broker, client);
-    return client;
+  client(broker: number): Promise<KafkaClient> {
+    return this.cluster.connection(broker);
   }
 
   close(): void {
-    for (const client of [...this.#clients.values(), this.#guide]) if (client !== this.first) client.close();
+    this.cluster.close();
   }
 
-  async #askMetadata(): Promise<MetadataResponse> {
-    const ask = () => this.#guide.metadata([this.topic], "with-rights");
-    try {
-      return await ask();
-    } catch (error) {
-      if (!(error instanceof Retriable)) throw error;
-      const known = [this.first.address, ...this.#metadata.brokers.values()];
-      this.#guide = await KafkaClient.connect(this.first.reach, known, REQUEST_MS);
-      return ask();
-    }
+  /** A second attempt goes to another broker. */
+  async #lookUp() {
+    const lookUp = () => this.cluster.lookUp([this.topic], 0, "with-rights");
+    return (await answered(lookUp(), Retriable)) ?? lookUp();
   }
 }

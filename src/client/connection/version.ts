@@ -1,2 +1,2 @@
 /** The version of this program, also in its ApiVersions requests. */
-export const VERSION = "0.2.0";
+export const VERSION = "0.3.0";

@@ -32,8 +32,7 @@ export function connectionError(cause: unknown, where: string, settings: QueueSe
   if (cause instanceof ProtocolError) return error("unreachable", "does not speak Kafka's protocol");
   const hasTls = settings.tlsFor !== null;
   if (cause instanceof NetworkFault) {
-    if (cause.code === "untrusted")
-      return error("tls", `has failed the TLS handshake: ${cause.message.replace(/^untrusted: /, "")}; check tls`);
+    if (cause.code === "untrusted") return error("tls", `has failed the TLS handshake: ${cause.detail}; check tls`);
     const hint = cause.code === "reset" && hasTls ? "; if it speaks plain text, leave tls out" : "";
     return error("unreachable", `cannot be reached (${cause.code})${hint}`);
   }

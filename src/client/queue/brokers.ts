@@ -1,7 +1,6 @@
 /** The cluster of one loop: connections to its brokers, and who leads the partitions of the loop's topics. */
-import { Coalesced } from "../../platform/base/coalesced.js";
 import { BrokerClient } from "../connection/broker-client.js";
-import { ClusterMetadata } from "../connection/cluster-metadata.js";
+import type { ClusterMetadata } from "../connection/cluster-metadata.js";
 import { VERSION } from "../connection/version.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { MetadataRequest, MetadataResponse } from "../../protocol/wire/messages/03-metadata.js";
@@ -9,6 +8,10 @@ import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Remote } from "../../platform/world/network.js";
 import { within } from "../../platform/world/within.js";
+import { ClusterClient } from "../cluster/cluster-client.js";
+import type { KafkaClient, Reach } from "../cluster/kafka-client.js";
+import { Retriable } from "../cluster/errors.js";
+import { errorMessage } from "../../platform/base/realm.js";
 import { brokerError, connectionError, isPassing } from "./advice.js";
 import type { Context } from "./context.js";
 import { QueueError } from "./queue-error.js";
@@ -18,20 +21,18 @@ const CONNECT_MS = 3_000;
 const LOOKUP_MS = 5_000;
 const TOKEN_MAX_MS = 60_000;
 
-interface Guide {
-  readonly client: BrokerClient;
-  readonly where: string;
-}
-
 export class Brokers {
-  readonly metadata = new ClusterMetadata();
-  /** Answers lookups. */
-  #guide: Guide | null = null;
-  readonly #finding = new Coalesced(() => this.#findGuide());
-  /** When each address has last failed, or was left: the longest ago is tried first. */
-  readonly #leftMs = new Map<string, number>();
+  readonly #cluster: ClusterClient;
 
-  constructor(private readonly context: Context) {}
+  constructor(private readonly context: Context) {
+    const { network, clock, random } = context.world;
+    const reach: Reach = { network, clock, random, open: (address, timeoutMs) => this.open(address, timeoutMs) };
+    this.#cluster = new ClusterClient({ reach, addresses: context.settings.bootstrap, timeoutMs: LOOKUP_MS });
+  }
+
+  get metadata(): ClusterMetadata {
+    return this.#cluster.metadata;
+  }
 
   /** Connects and logs in. @param timeoutMs of each request. @throws QueueError */
   async open(address: Remote, timeoutMs: number): Promise<BrokerClient> {
@@ -55,22 +56,19 @@ export class Brokers {
   }
 
   /** Runs requests at any broker. @throws QueueError */
-  async lookUp<T>(ask: (client: BrokerClient) => Promise<T>): Promise<T> {
-    const { client, where } = this.#guide?.client.isOpen === true ? this.#guide : await this.#finding.run();
-    try {
-      return await ask(client);
-    } catch (error) {
-      if (!client.isOpen) this.#leftMs.set(where, this.context.world.clock.nowMs());
-      throw connectionError(error, where, this.context.settings);
-    }
+  lookUp<T>(ask: (client: BrokerClient) => Promise<T>): Promise<T> {
+    const attempt = ({ broker, address }: KafkaClient) =>
+      ask(broker).catch((error: unknown) => {
+        throw connectionError(error, addressText(address), this.context.settings);
+      });
+    return this.#cluster.anyBroker(attempt, 0).catch((error: unknown) => {
+      throw error instanceof Retriable && error.fault?.code === "no-broker" ? noBroker(error) : error;
+    });
   }
 
   /** Has another broker answer lookups. @param address left out: whichever does now */
   avoid(address?: Remote): void {
-    const where = address === undefined ? this.#guide?.where : addressText(address);
-    if (where === undefined) return;
-    this.#leftMs.set(where, this.context.world.clock.nowMs());
-    if (this.#guide?.where === where && this.metadata.brokers.size > 1) this.#guide.client.connection.close();
+    this.#cluster.avoid(address);
   }
 
   /** @returns the topics that do not exist. @throws QueueError */
@@ -88,29 +86,14 @@ export class Brokers {
     for (const name of missing) this.metadata.forget(name);
     return missing;
   }
+}
 
-  async #findGuide(): Promise<Guide> {
-    if (this.#guide?.client.isOpen === true) return this.#guide;
-    const { world, settings } = this.context;
-    const known = new Map(
-      [...settings.bootstrap, ...this.metadata.brokers.values()].map((one) => [addressText(one), one]),
-    );
-    const leftMs = (where: string) => this.#leftMs.get(where) ?? -1;
-    const failures: QueueError[] = [];
-    for (const [where, address] of [...known].sort(([a], [b]) => leftMs(a) - leftMs(b))) {
-      try {
-        return (this.#guide = { client: await this.open(address, LOOKUP_MS), where });
-      } catch (error) {
-        if (!(error instanceof QueueError) || !isPassing(error)) throw error;
-        this.#leftMs.set(where, world.clock.nowMs());
-        failures.push(error);
-      }
-    }
-    const reasons = failures.map(({ message }) => message).join("; ");
-    throw new QueueError("unreachable", `no broker answers; is the cluster running, and is brokers right? ${reasons}`, {
-      cause: failures[0],
-    });
-  }
+/** The first failure of `open` that no retry would mend, or else all of them. */
+function noBroker({ cause }: Retriable): unknown {
+  const failures: readonly unknown[] = (cause as AggregateError).errors; // as KafkaClient.connect makes it
+  const lasting = failures.find((failure) => !(failure instanceof QueueError && isPassing(failure)));
+  const text = `no broker answers; is the cluster running, and is brokers right? ${failures.map(errorMessage).join("; ")}`;
+  return lasting ?? new QueueError("unreachable", text, { cause: failures[0] });
 }
 
 /** A token comes from the user's function. If that hung, so would the loop, and without a word. */

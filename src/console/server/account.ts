@@ -66,7 +66,10 @@ export class Account {
   /** @param abort is given the error that the call ends with. @throws BadCredentials if the cluster refuses the login */
   async run<T>(cluster: ClusterAccess, work: (call: Call) => Promise<T>, abort = new AbortController()): Promise<T> {
     const { signal } = abort;
-    const lease = this.#pool.lease(this.dialler.reach(cluster, this.login));
+    const lease = this.#pool.lease({
+      ...this.dialler.reach(cluster, this.login),
+      ...(this.user !== null && { user: this.user }),
+    });
     const late = this.#clock.after(CALL_MAX_MS, () =>
       abort.abort(new Refusal(503, `the cluster has not answered within ${CALL_MAX_MS / 1000} s`)),
     );
@@ -112,15 +115,13 @@ export class Account {
 
   async #connect(reach: Reach, bootstrap: readonly Address[]): Promise<KafkaClient> {
     const isLast = (address: Address) => Number(addressText(address) === this.#last);
-    try {
-      const ordered = [...bootstrap].sort((a, b) => isLast(b) - isLast(a));
-      const client = await KafkaClient.connect(reach, ordered, REQUEST_MS);
-      this.#last = addressText(client.address);
-      return client;
-    } catch (error) {
-      if (!(error instanceof UserError) || error instanceof BadCredentials) throw error;
-      const details = error.message.replace(/^no broker answers.*\n\s*/, "").replace(/\n\s*/g, "; "); // its advice is for commands
-      throw new Retriable(`no broker answers: ${details}`);
-    }
+    const ordered = [...bootstrap].sort((a, b) => isLast(b) - isLast(a));
+    const client = await KafkaClient.connect(reach, ordered, REQUEST_MS).catch((error: unknown) => {
+      if (!(error instanceof UserError) || error instanceof BadCredentials || error.fault?.code === "no-broker")
+        throw error;
+      throw new Retriable(`no broker answers: ${error.message}`, error.fault);
+    });
+    this.#last = addressText(client.address);
+    return client;
   }
 }

@@ -118,7 +118,7 @@ export class NetworkFault extends Error {
   override readonly name = "NetworkFault";
   constructor(
     readonly code: NetworkFaultCode,
-    detail: string,
+    readonly detail: string,
     options?: { cause?: unknown },
   ) {
     super(`${code}: ${detail}`, options);

@@ -10,7 +10,7 @@ import { OPERATION_CODES, RESOURCE_CODES } from "../../protocol/security/acl/ope
 import { ANY, type Acl } from "../../protocol/security/acl/acl.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { Ask } from "../../cli/output/confirm.js";
+import type { Ask } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
 import type { Refusal } from "../../client/cluster/refusals.js";

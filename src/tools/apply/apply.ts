@@ -8,7 +8,7 @@ import { commandOn } from "../common/advice.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { answered } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import type { Ask } from "../../cli/output/confirm.js";
+import type { Ask } from "../common/operator.js";
 import { lossTable } from "../common/loss.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { ReassignOptions } from "../reassign/reassign.js";

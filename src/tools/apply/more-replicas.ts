@@ -1,6 +1,7 @@
 /** The moves that give topics more replicas. */
 import type { Change } from "../cluster-file/plan.js";
-import { type ClusterClient, possibleMoves } from "../../client/cluster/cluster-client.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { clusterState, possibleMoves } from "../reassign/cluster-state.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import { MAX_DISK_USAGE, planMoreReplicas } from "../reassign/placement.js";
 
@@ -12,7 +13,7 @@ export async function waitForPartitions(cluster: ClusterClient, changes: readonl
     changes.flatMap((one) => (one.kind === "add-partitions" ? [[one.name, one.to] as const] : [])),
   );
   if (counts.size === 0) return;
-  await cluster.run(async (client) => {
+  await cluster.anyBroker(async (client) => {
     for (const { name, partitions } of (await client.metadata([...counts.keys()])).topics)
       if (partitions.length < (counts.get(name ?? "") ?? 0))
         throw new Retriable(`the new partitions of ${name} are not shown yet`);
@@ -24,7 +25,7 @@ export async function movesFor(cluster: ClusterClient, changes: readonly Change[
   const wanted = changes.filter((one) => one.kind === "add-replicas");
   const stuck = new Map<Change, string>();
   if (wanted.length === 0) return { moves: [], stuck };
-  const seen = await cluster.describe();
+  const seen = await clusterState(cluster);
   const factors = new Map(wanted.map(({ name, to }) => [name, to]));
   const candidates = seen.brokers.filter(({ isUp, isCordoned }) => isUp && !isCordoned);
   const planned = planMoreReplicas(seen.partitions, candidates, ({ topic }) => factors.get(topic) ?? 0);

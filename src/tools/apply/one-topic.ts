@@ -9,7 +9,7 @@ import { answered, UserError } from "../../client/cluster/errors.js";
 import { PAUSE_MS } from "../../client/cluster/topic-leaders.js";
 import { describeSettings, TOPIC } from "../cluster/settings.js";
 import { accepted, type AlterOptions, alterTopic, deleteTopic } from "../cluster/topics.js";
-import type { Ask } from "../../cli/output/confirm.js";
+import type { Ask } from "../common/operator.js";
 import { countRecords, lossTable, lossText } from "../common/loss.js";
 import type { CommandResult } from "../common/result.js";
 import { validate } from "./carry-out.js";

@@ -2,7 +2,8 @@
 import { thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Risk } from "../cluster-file/data-loss.js";
-import { type ClusterClient, partitionSizes } from "../../client/cluster/cluster-client.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { logDirectories, partitionSizes } from "../reassign/cluster-state.js";
 import { EARLIEST, LATEST, type Led, offsetsOf } from "../../client/cluster/leader-offsets.js";
 import { durationText } from "../../platform/format/durations.js";
 import { sizeText } from "../../platform/format/sizes.js";
@@ -65,7 +66,7 @@ export async function lossesOf(cluster: ClusterClient, risks: readonly Risk[]): 
 async function sizesOf(cluster: ClusterClient, partitions: readonly Led[]): Promise<Offsets> {
   const sizes = new Map<string, number>();
   for (const [id, led] of groupBy(partitions, ({ leader }) => leader)) {
-    const there = partitionSizes(await cluster.directories(id));
+    const there = partitionSizes(await logDirectories(cluster, id));
     for (const key of led.map(partitionKey)) sizes.set(key, there.get(key) ?? NaN);
   }
   return sizes;

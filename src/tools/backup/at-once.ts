@@ -1,5 +1,5 @@
 /** Work on many partitions or files, a few at a time. */
-import { noteDuring, type ProgressLine } from "../../cli/output/live-line.js";
+import { noteDuring, type ProgressLine } from "../common/operator.js";
 import { durationText } from "../../platform/format/durations.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { Clock } from "../../platform/world/clock.js";

@@ -9,18 +9,18 @@
 import { toHex } from "../../platform/base/bytes.js";
 import { counted } from "../../platform/base/counted.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
-import { withClusterClient } from "../../client/cluster/cluster-client.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError } from "../../client/cluster/errors.js";
-import { retryFor } from "../../client/cluster/retry.js";
-import { Side } from "../../client/cluster/side.js";
+import { ClusterClient, LEADER_REQUEST_MS, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { someNames } from "../../platform/format/lists.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { VERSION } from "../../client/connection/version.js";
 import { eachAtOnce, type Line, Pace } from "./at-once.js";
 import { isReadable, readCatalog, readManifest, unreadableFiles } from "./catalog.js";
 import { groupSettings, readCluster, topicSettings } from "./cluster-state.js";
-import { PATIENCE, positionOf, positions, TopicGone } from "./leaders.js";
+import { positionOf, positions } from "./leaders.js";
+import { LONG, retryFor } from "../../client/cluster/retry.js";
+import { TopicGone, UserError } from "../../client/cluster/errors.js";
+import { clusterState } from "../reassign/cluster-state.js";
 import { type Job, LogBackup } from "./log-backup.js";
 import {
   bytesOf,
@@ -72,7 +72,7 @@ export interface BackupOptions {
 
 export async function backup(client: KafkaClient, store: Store, options: BackupOptions, line: Line) {
   const { clock } = client.reach;
-  const side = new Side("cluster", client);
+  const side = new ClusterClient(client, { requestMs: LEADER_REQUEST_MS });
   const pace = new Pace(clock, line, options.throttle);
   try {
     await initCodecs();
@@ -181,7 +181,7 @@ class Backup {
       this.#scope.topics === null ? CLUSTER_PARTS.filter((one) => !this.options.without?.includes(one)) : [];
     const look = () =>
       pace.during(
-        retryFor(pace.clock, PATIENCE, () => survey(side, this.#scope)),
+        retryFor(pace.clock, LONG, () => survey(side, this.#scope)),
         "looking up offsets",
       );
     const first = await look();
@@ -302,7 +302,9 @@ class Backup {
     const slack = SLACK_CHUNKS * chunkBytes;
     const large = topics.flatMap((one) => this.#logsOf(one)).filter((log) => bytesOf(log.stored) > slack);
     if (large.length === 0) return;
-    const { partitions } = await side.run((client) => withClusterClient(client, (cluster) => cluster.describe()));
+    const { partitions } = await side.anyBroker((client) =>
+      withClusterClient(client, (cluster) => clusterState(cluster)),
+    );
     const sizes = new Map(partitions.map((one) => [partitionKey(one), one.bytes]));
     for (const log of large) {
       const size = sizes.get(partitionKey(log.place)) ?? 0;

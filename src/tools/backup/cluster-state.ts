@@ -6,7 +6,7 @@ import { observe } from "../apply/observe.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { ABOUT_RECORDS, type SourceSetting } from "../copy/settings.js";
-import type { Side } from "../../client/cluster/side.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { configuredGroups, ownSettings } from "../groups/settings.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { Refused, StoredCluster, StoredGroup, StoredGroupSettings } from "./manifest.js";
@@ -16,9 +16,11 @@ import { isRefusal, LoginNeeded } from "./refusals.js";
 const NO_PARTS = { users: false, acls: false, quotas: false, settings: false };
 
 /** Each topic's own settings, and those about records that it has from its brokers. A topic that was deleted meanwhile is left out. */
-export async function topicSettings(side: Side, topics: readonly { readonly name: string }[]) {
+export async function topicSettings(side: ClusterClient, topics: readonly { readonly name: string }[]) {
   const names = new Set(topics.map(({ name }) => name));
-  const state = await side.run((client) => observe(client, { configsOf: (name) => names.has(name), ...NO_PARTS }));
+  const state = await side.anyBroker((client) =>
+    observe(client, { configsOf: (name) => names.has(name), ...NO_PARTS }),
+  );
   const found = new Map<string, readonly SourceSetting[]>();
   for (const [topic, { config }] of state.topics) {
     const all = [...config].map(([name, { value, isOwn }]) => ({ name, value, isOwn }));
@@ -32,8 +34,8 @@ export async function topicSettings(side: Side, topics: readonly { readonly name
 }
 
 /** A backup does not fail for settings that its user may not read: it warns. @param groups that are in the backup. @param isAll also those of other groups */
-export function groupSettings(side: Side, groups: readonly StoredGroup[], isAll: boolean) {
-  return side.run(async (client) => {
+export function groupSettings(side: ClusterClient, groups: readonly StoredGroup[], isAll: boolean) {
+  return side.anyBroker(async (client) => {
     const stored = new Set(groups.map(({ group }) => group));
     const names =
       (await configuredGroups(client))?.filter((group) => isAll || stored.has(group)) ??
@@ -51,11 +53,11 @@ export function groupSettings(side: Side, groups: readonly StoredGroup[], isAll:
 }
 
 /** @param optional parts that are left out if the cluster refuses them */
-export async function readCluster(side: Side, parts: readonly ClusterPart[], optional: readonly Part[]) {
+export async function readCluster(side: ClusterClient, parts: readonly ClusterPart[], optional: readonly Part[]) {
   const refused: Refused[] = [];
   const read = async <T>(part: ClusterPart, ask: (client: KafkaClient) => Promise<T>): Promise<T | null> => {
     try {
-      return parts.includes(part) ? await side.run(ask) : null;
+      return parts.includes(part) ? await side.anyBroker(ask) : null;
     } catch (error) {
       if (!isRefusal(error)) throw error;
       if (!optional.includes(part))

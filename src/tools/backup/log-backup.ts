@@ -10,11 +10,11 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { emptyTailEnd } from "../copy/empty-tail.js";
 import { fetchError, fetchStored, type Place } from "../copy/requests.js";
-import type { Side } from "../../client/cluster/side.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { Pace } from "./at-once.js";
 import { type Batch, batchesIn, describeChunk, isSound } from "./chunk.js";
-import { patiently, type Position, positionOf, positions } from "./leaders.js";
+import { type Position, positionOf, positions } from "./leaders.js";
 import { type Chunk, chunkKey, type StoredLog } from "./manifest.js";
 import type { Store } from "./store/store.js";
 
@@ -23,7 +23,7 @@ const FETCH_BYTES = 4 * 1024 * 1024;
 const MARGIN_MS = 60_000;
 
 export interface Job {
-  readonly side: Side;
+  readonly side: ClusterClient;
   readonly store: Store;
   readonly pace: Pace;
   /** The size of each data file that need not be sent, by key. */
@@ -82,7 +82,7 @@ export class LogBackup {
   }
 
   lookUpStart(): Promise<number> {
-    return patiently(this.job.side, this.place, () => this.#offset("start"));
+    return this.job.side.withRetries(this.place, () => this.#offset("start"));
   }
 
   async #offset(which: "start" | "end"): Promise<number> {
@@ -203,7 +203,7 @@ export class LogBackup {
   #next(goal: Goal, lane: number): Promise<readonly Batch[] | number | "changed" | "empty-tail"> {
     const { side, pace } = this.job;
     const wanted = { offset: this.position, maxBytes: Math.min(FETCH_BYTES, pace.throttle ?? Infinity) };
-    return patiently(side, this.place, async () => {
+    return side.withRetries(this.place, async () => {
       const found = await side.atLeader(this.place, (leader) => this.#fetchAt(leader, wanted), lane);
       if (found !== null && found.batches.length > 0) return found.batches;
       const start = await this.#offset("start");
@@ -217,7 +217,7 @@ export class LogBackup {
 
   #fetch(wanted: Parameters<typeof fetchStored>[2], lane: number) {
     const { side } = this.job;
-    return patiently(side, this.place, () => side.atLeader(this.place, (one) => this.#fetchAt(one, wanted), lane));
+    return side.withRetries(this.place, () => side.atLeader(this.place, (one) => this.#fetchAt(one, wanted), lane));
   }
 
   /** @returns null if the offset is out of range */

@@ -14,12 +14,12 @@ import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/wire/messa
 import { allowedBy, errorOf, missingRight } from "../../client/cluster/missing-right.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
-import { retryFor } from "../../client/cluster/retry.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
-import type { Side } from "../../client/cluster/side.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { startOffsets } from "../groups/share-offsets.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { PATIENCE, type Position, positionOf, positions } from "./leaders.js";
+import { type Position, positionOf, positions } from "./leaders.js";
+import { LONG, retryFor } from "../../client/cluster/retry.js";
 import { OFFSETS_TOPIC, type StoredGroup } from "./manifest.js";
 import { isRefusal } from "./refusals.js";
 
@@ -58,14 +58,14 @@ export const partitionsOf = (topics: readonly { name: string; partitions: number
   );
 
 /** The same without a hold, and so not consistent. @throws Retriable */
-export async function survey(side: Side, scope: Scope): Promise<Survey> {
+export async function survey(side: ClusterClient, scope: Scope): Promise<Survey> {
   const topics = await topicsOf(side, scope);
   return { topics, ends: await positions(side, partitionsOf(topics), "end") };
 }
 
-export function takePoint(side: Side, scope: Scope): Promise<Point> {
+export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
   const { clock } = side.first.reach;
-  return retryFor(clock, { ...PATIENCE, everyMs: RETRY_MS }, async () => {
+  return retryFor(clock, { ...LONG, everyMs: RETRY_MS }, async () => {
     const before = await survey(side, scope); // commits are not held for a partition that does not answer
     const { brokers } = side;
     await Promise.all(brokers.map((broker) => checkBuild(side, broker)));
@@ -96,7 +96,7 @@ export function takePoint(side: Side, scope: Scope): Promise<Point> {
 }
 
 /** A broker that closes the connection at our request, twice in a row, does not know it. */
-async function checkBuild(side: Side, broker: number): Promise<void> {
+async function checkBuild(side: ClusterClient, broker: number): Promise<void> {
   const ask = () => side.atBroker(broker, (one) => one.askOwn(HoldCommitsRequest, HoldCommitsResponse, { forMs: 0 }));
   if ((await ask()) === null && (await ask()) === null)
     throw new UserError(`broker ${broker} is not Kontiki, or runs a build that cannot be backed up: upgrade it first`);
@@ -121,16 +121,18 @@ async function hold(brokers: readonly KafkaClient[], forMs: number): Promise<str
   return JSON.stringify(answers.map(({ coordinated }) => coordinated));
 }
 
-async function topicsOf(side: Side, scope: Scope): Promise<Survey["topics"]> {
-  const listed = await side.describe(scope.topics, 0);
-  const offsets = scope.groups ? await side.describe([OFFSETS_TOPIC], 0) : [];
+async function topicsOf(side: ClusterClient, scope: Scope): Promise<Survey["topics"]> {
+  const listed = await side.lookUp(scope.topics, 0);
+  const offsets = scope.groups ? await side.lookUp([OFFSETS_TOPIC], 0) : [];
   const found: Survey["topics"][number][] = [];
   for (const one of [...listed.filter(({ isInternal }) => !isInternal), ...offsets]) {
     const { errorCode, topicId: id, partitions } = one;
     const name = one.name ?? "";
     if (errorName(errorCode) === "UNKNOWN_TOPIC_OR_PARTITION") {
       if (name === OFFSETS_TOPIC) continue; // no group has committed yet
-      throw new UserError(`topic ${name} does not exist${await side.run((client) => didYouMeanTopic(client, name))}`);
+      throw new UserError(
+        `topic ${name} does not exist${await side.anyBroker((client) => didYouMeanTopic(client, name))}`,
+      );
     }
     if (errorCode !== 0) throw errorOf(`topic ${name}`, one, missingRight("Fetch", errorCode, name));
     const replicas = partitions.reduce((least, { replicaNodes }) => Math.min(least, replicaNodes.length), Infinity);

@@ -1,10 +1,9 @@
 /** `kontiki backup prune`: removes old manifests, and then the data files that no manifest names. */
 import { counted } from "../../platform/base/counted.js";
 import type { World } from "../../platform/world/world.js";
-import { answered } from "../../client/cluster/errors.js";
-import { UserError } from "../../client/cluster/errors.js";
+import { answered, UserError } from "../../client/cluster/errors.js";
 import { timeText } from "../../platform/format/times.js";
-import type { Ask } from "../../cli/output/confirm.js";
+import type { Ask } from "../common/operator.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { eachAtOnce } from "./at-once.js";

@@ -6,7 +6,7 @@ import { readEvents } from "../../client/cluster/events.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { listDisks } from "../disks/list.js";
-import { noteDuring, type ProgressLine } from "../../cli/output/live-line.js";
+import { noteDuring, type ProgressLine } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 import { listVoters } from "../voters/list-voters.js";
 import { explanationsContent, groupsContent, type Groups, groupsOf, statusContent, statusOf } from "./health.js";

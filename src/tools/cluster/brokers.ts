@@ -5,10 +5,11 @@ import {
 } from "../../protocol/wire/messages/64-unregister-broker.js";
 import { addressText } from "../../platform/world/address.js";
 import { counted } from "../../platform/base/counted.js";
-import { silenceText } from "../../client/cluster/advertised.js";
+import { silenceText } from "../../client/cluster/fault-text.js";
 import { gather } from "../../client/cluster/gather.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
-import { type KafkaClient, type ClusterConnections, withConnections } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { type ClusterConnections, withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { askQuorum } from "../../client/cluster/quorum.js";
 import { table } from "../../platform/base/table.js";

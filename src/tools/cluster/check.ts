@@ -4,9 +4,8 @@ import { type ProbeResult, type ListenerRequirements, probeListener } from "../.
 import { DescribeConfigsRequest } from "../../protocol/wire/messages/32-describe-configs.js";
 import { addressText } from "../../platform/world/address.js";
 import { counted } from "../../platform/base/counted.js";
-import type { Address, KafkaClient, Reach } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { diallingOf } from "../../client/cluster/security.js";
+import { type Address, diallingOf, type KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
 import { table } from "../../platform/base/table.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
 import { sharedLines } from "./broker-states.js";

@@ -2,7 +2,8 @@
 import { table } from "../../platform/base/table.js";
 import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
 import { answered } from "../../client/cluster/errors.js";
-import { type KafkaClient, withConnections } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { withConnections } from "../../client/cluster/cluster-client.js";
 import { gather } from "../../client/cluster/gather.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { type DeletedEarly, deletedEarlyIn } from "./deleted-early.js";

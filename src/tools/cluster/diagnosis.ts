@@ -4,7 +4,8 @@
  */
 import { counted } from "../../platform/base/counted.js";
 import type { DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
-import type { ClusterConnections, KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
+import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
 import type { QuorumAnswer } from "../../client/cluster/quorum.js";
 import { someNames } from "../../platform/format/lists.js";
 import { describeMembers, laggingVoters, learnerNotes } from "../voters/members.js";

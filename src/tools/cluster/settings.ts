@@ -34,7 +34,7 @@ export async function describeConfigs(
 
 /** A broker's own, with their sources; none if it does not answer. */
 export async function brokerConfigs(cluster: ClusterClient, id: number, names: readonly string[]) {
-  return (await cluster.atBroker(id, (broker) => describeConfigs(broker, BROKER, String(id), names))) ?? [];
+  return (await cluster.tryBroker(id, (broker) => describeConfigs(broker, BROKER, String(id), names))) ?? [];
 }
 
 /** Of each topic or broker, by its name or id. */

@@ -2,7 +2,7 @@
 import { groupBy } from "../../platform/base/group-by.js";
 import { counted } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
-import { CHECK_ADVICE } from "../../client/cluster/advertised.js";
+import { CHECK_ADVICE } from "../../client/cluster/fault-text.js";
 import type { ReportedState } from "../../client/cluster/kafka-client.js";
 import type { QuorumInfo } from "../voters/members.js";
 import { type BrokerInfo, moveCommand, remainingReplicas, type Topics } from "./brokers.js";

@@ -1,9 +1,10 @@
 /** `kontiki status`: brokers, the quorum, and everything that is not healthy, with the reason. */
 import { table } from "../../platform/base/table.js";
 import { allAimedAt } from "../common/advice.js";
-import { connectAll, type KafkaClient, type ReportedState } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
 import { askQuorum, waitForElection } from "../../client/cluster/quorum.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { brokerStates, refusedBrokers } from "./broker-states.js";
 import { assess, diagnose, diskFindings, outsideProblem, settingFindings, unhealthyText } from "./diagnosis.js";
 import { disksOf } from "./disk-notes.js";
@@ -32,7 +33,9 @@ export async function status(client: KafkaClient, options: StatusOptions = { all
   for (const untilMs = clock.nowMs() + SETTLE_MS; ; await clock.sleep(RETRY_MS)) {
     const state = await client.reportedState();
     const isOutside = state?.isServing === false;
-    const { result, mayPass } = isOutside ? await outsideCluster(client, state) : await look(client, options);
+    const { result, mayPass } = isOutside
+      ? await outsideCluster(client, state)
+      : await withClusterClient(client, (cluster) => look(cluster, options));
     if (!mayPass || clock.nowMs() >= untilMs) return result;
   }
 }
@@ -59,68 +62,65 @@ async function outsideCluster(client: KafkaClient, state: ReportedState): Promis
   return { result: { text: unhealthyText([problem]), data, exitCode: UNHEALTHY }, mayPass: true };
 }
 
-async function look(client: KafkaClient, options: StatusOptions): Promise<Look> {
+async function look(brokerClients: ClusterClient, options: StatusOptions): Promise<Look> {
+  const client = brokerClients.first;
   const { all, note = () => undefined, revive = null, bootstrap } = options;
   let isConnected = false;
   const [connections, answer] = await Promise.all([
-    connectAll(client).finally(() => (isConnected = true)),
+    brokerClients.everyBroker().finally(() => (isConnected = true)),
     waitForElection(client, note).then((answer) => {
       if (answer.kind === "leaderless" && !isConnected) note(answer.why); // nodes that are frozen delay the rest by seconds
       return answer;
     }),
   ]);
   const { clients, cluster } = connections;
-  try {
-    const { layout, metadata } = await readLayout(client, null);
-    const alive = metadata.brokers.map(({ nodeId }) => nodeId);
-    const down = cluster.brokers.filter(({ brokerId, isFenced }) => isFenced || !alive.includes(brokerId));
-    const [states, found, refused] = await Promise.all([
-      brokerStates(clients),
-      disksOf(clients).then(diskFindings),
-      refusedBrokers(client, down),
-    ]);
-    const assessment = assess(layout, { connections, alive, disks: found, hasQuorum: answer.kind !== "leaderless" });
-    const { brokers, partitions, unhealthy } = assessment;
-    const settings = await settingFindings(clients, assessment);
-    const diagnosis = diagnose(assessment, { answer, states, refused, settings, revive });
-    const { quorum, problems, sentence } = diagnosis;
-    const notes = diagnosis.notes.map((one) => (bootstrap === undefined ? one : allAimedAt(bootstrap, one)));
-    const disks = found.statuses;
-    const rows = brokers.map((one) => [one.id, one.address ?? "-", one.rack ?? "-", one.state]);
-    const text = [
-      `cluster ${cluster.clusterId}`,
-      "",
-      table(["BROKER", "ADDRESS", "RACK", "STATE"], rows),
-      "",
-      ...(answer.kind === "undescribed" ? controllerText(metadata.controllerId, states) : quorumText(quorum)),
-      ...disksText(disks),
-      sentence,
-      ...(unhealthy.length === 0
-        ? []
-        : all
-          ? ["", partitionsTable(unhealthy)]
-          : ["", reasonsTable(unhealthy), "use --all to list each partition"]),
-      ...notes.map((note) => `note: ${note}`),
-    ].join("\n");
-    const healthy = problems.length === 0;
-    const data = {
-      clusterId: cluster.clusterId,
-      healthy,
-      problems,
-      brokers,
-      quorum,
-      partitions,
-      unhealthy,
-      disks,
-      notes,
-    };
-    const mayPass =
-      !healthy &&
-      answer.kind !== "leaderless" &&
-      brokers.every((one) => one.state === "up" || refused.has(one.id)) &&
-      unhealthy.every(({ reason }) => isPassing(reason));
-    return { result: { text, data, exitCode: healthy ? 0 : UNHEALTHY }, mayPass };
-  } finally {
-    for (const one of clients.values()) one.close();
-  }
+  const { layout, metadata } = await readLayout(client, null);
+  const alive = metadata.brokers.map(({ nodeId }) => nodeId);
+  const down = cluster.brokers.filter(({ brokerId, isFenced }) => isFenced || !alive.includes(brokerId));
+  const [states, found, refused] = await Promise.all([
+    brokerStates(clients),
+    disksOf(clients).then(diskFindings),
+    refusedBrokers(client, down),
+  ]);
+  const assessment = assess(layout, { connections, alive, disks: found, hasQuorum: answer.kind !== "leaderless" });
+  const { brokers, partitions, unhealthy } = assessment;
+  const settings = await settingFindings(clients, assessment);
+  const diagnosis = diagnose(assessment, { answer, states, refused, settings, revive });
+  const { quorum, problems, sentence } = diagnosis;
+  const notes = diagnosis.notes.map((one) => (bootstrap === undefined ? one : allAimedAt(bootstrap, one)));
+  const disks = found.statuses;
+  const rows = brokers.map((one) => [one.id, one.address ?? "-", one.rack ?? "-", one.state]);
+  const text = [
+    `cluster ${cluster.clusterId}`,
+    "",
+    table(["BROKER", "ADDRESS", "RACK", "STATE"], rows),
+    "",
+    ...(answer.kind === "undescribed" ? controllerText(metadata.controllerId, states) : quorumText(quorum)),
+    ...disksText(disks),
+    sentence,
+    ...(unhealthy.length === 0
+      ? []
+      : all
+        ? ["", partitionsTable(unhealthy)]
+        : ["", reasonsTable(unhealthy), "use --all to list each partition"]),
+    ...notes.map((note) => `note: ${note}`),
+  ].join("\n");
+  const healthy = problems.length === 0;
+  const data = {
+    clusterId: cluster.clusterId,
+    healthy,
+    problems,
+    brokers,
+    quorum,
+    partitions,
+    unhealthy,
+    disks,
+    notes,
+  };
+  const mayPass =
+    !healthy &&
+    answer.kind !== "leaderless" &&
+    brokers.every((one) => one.state === "up" || refused.has(one.id)) &&
+    unhealthy.every(({ reason }) => isPassing(reason));
+  return { result: { text, data, exitCode: healthy ? 0 : UNHEALTHY }, mayPass };
 }

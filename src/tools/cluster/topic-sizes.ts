@@ -1,7 +1,8 @@
 /** How much of the brokers' disks each topic takes. */
 import type { DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
 import { allowedBy } from "../../client/cluster/missing-right.js";
-import { type KafkaClient, withConnections } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { disksOf } from "./disk-notes.js";
 

@@ -1,7 +1,7 @@
 /** A cluster with too few brokers cannot create its offsets topic. Brokers that have yet to register look the same, so the cause is named at once, and waited out all the same. */
 import { Retriable } from "../../client/cluster/errors.js";
-import { coordinatorOf } from "../groups/coordinator.js";
-import type { Side } from "../../client/cluster/side.js";
+import { coordinatorOf } from "../../client/cluster/lookups.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 
 /** In the broker's message, which an error of `coordinatorOf` ends with. */
 const UNCREATABLE = /\(The topic of committed offsets cannot be created: (.*)\.\)$/;
@@ -13,14 +13,18 @@ interface Advice {
 }
 
 /** @returns null once the group has a coordinator, or why the cluster can have none, if that has lasted for two minutes. @throws UserError for other causes */
-export async function awaitCoordinator(side: Side, group: string, { warn, wayOut }: Advice): Promise<string | null> {
+export async function awaitCoordinator(
+  side: ClusterClient,
+  group: string,
+  { warn, wayOut }: Advice,
+): Promise<string | null> {
   const textOf = (error: unknown) => {
     const cause = error instanceof Retriable ? UNCREATABLE.exec(error.message)?.[1] : undefined;
     return cause === undefined ? null : `groups have no coordinator: ${cause}; or else ${wayOut}`;
   };
   let isSaid = false;
   try {
-    await side.run((client) =>
+    await side.anyBroker((client) =>
       coordinatorOf(client, group).catch((error: unknown) => {
         const text = isSaid ? null : textOf(error);
         if (text !== null) warn(`${text}. Waiting up to two minutes, in case brokers are still starting`);

@@ -10,7 +10,7 @@ import { allAimedAt } from "../common/advice.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { RoomVerdict } from "../disks/room.js";
-import { noteDuring, type ProgressLine } from "../../cli/output/live-line.js";
+import { noteDuring, type ProgressLine } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 import { someNames } from "../../platform/format/lists.js";
 import { quoted } from "../../platform/format/shell.js";
@@ -20,7 +20,7 @@ import { copyGroups } from "./groups.js";
 import { PartitionCopy } from "./partition.js";
 import { RecordsCopy } from "./records.js";
 import { arrivedText, planResult, progressText, resultOf } from "./report.js";
-import { Side } from "../../client/cluster/side.js";
+import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import { needsOf, roomForCopy } from "./sizes.js";
 import { newTopics, planTopics, prepareTopics, type TopicPlan } from "./topics.js";
 
@@ -58,7 +58,10 @@ export async function copy(
 ): Promise<CommandResult> {
   const { follow = false, final = false, skipMissing = false, throttle = null, isStopped } = options;
   const { clock } = clients.target.reach;
-  const [source, target] = [new Side("source", clients.source), new Side("target", clients.target)];
+  const [source, target] = [
+    new ClusterClient(clients.source, { name: "source", requestMs: LEADER_REQUEST_MS }),
+    new ClusterClient(clients.target, { name: "target", requestMs: LEADER_REQUEST_MS }),
+  ];
   const warn = (text: string) => line.warn(advised(clients, text));
   const sides = { source, target, skipMissing, warn };
   const beganMs = clock.nowMs();

@@ -7,7 +7,7 @@ import { commandOn } from "../common/advice.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import type { Settings } from "../cluster/settings.js";
 import { ABOUT_RECORDS, settingsFor, type SourceSetting } from "./settings.js";
-import type { Side } from "../../client/cluster/side.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 
 const CREATE_MS = 25_000;
 
@@ -27,7 +27,7 @@ class SettingRefused extends UserError {}
  * @returns the topic as the target takes it, with all settings that will be in force; null if it exists
  */
 export async function shapeTopic(
-  { target, warn }: { readonly target: Side; readonly warn: (text: string) => void },
+  { target, warn }: { readonly target: ClusterClient; readonly warn: (text: string) => void },
   topic: NewTopic,
   given: number | null,
 ): Promise<(NewTopic & { readonly inForce: Settings }) | null> {
@@ -49,12 +49,12 @@ export async function shapeTopic(
 }
 
 /** @returns false if it exists */
-export async function createTopic(target: Side, topic: NewTopic): Promise<boolean> {
+export async function createTopic(target: ClusterClient, topic: NewTopic): Promise<boolean> {
   return (await ask(target, topic, "create")) !== null;
 }
 
 /** @throws UserError for a refused setting that decides which records are kept, since the default might delete some */
-async function accepted(target: Side, topic: NewTopic) {
+async function accepted(target: ClusterClient, topic: NewTopic) {
   const refusalOf = (settings: readonly SourceSetting[]) =>
     ask(target, { ...topic, settings }, "validate").then(
       () => null,
@@ -76,8 +76,8 @@ async function accepted(target: Side, topic: NewTopic) {
 }
 
 /** @returns null if it exists, perhaps by an attempt whose response was lost */
-function ask(target: Side, { name, partitions, replicas, settings }: NewTopic, mode: "validate" | "create") {
-  return target.run(async (client) => {
+function ask(target: ClusterClient, { name, partitions, replicas, settings }: NewTopic, mode: "validate" | "create") {
+  return target.anyBroker(async (client) => {
     const configs = settings.map((one) => ({ name: one.name, value: one.value }));
     const { topics } = await client.ask(CreateTopicsRequest, CreateTopicsResponse, {
       topics: [{ name, numPartitions: partitions, replicationFactor: replicas, configs }],

@@ -14,7 +14,7 @@ import {
   type TargetDisk,
 } from "../disks/room.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import type { Side } from "../../client/cluster/side.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 
 /** A connection of its own, since a broker answers in order and appends wait for their replicas. */
 const LANE = -1;
@@ -25,13 +25,13 @@ export const isOfCoordinator = (topic: string) =>
 
 /** Before anything is changed. @param replaced topics that are deleted first */
 export async function checkRoom(
-  side: Side,
+  side: ClusterClient,
   incoming: readonly Incoming[],
   replaced: readonly string[] = [],
 ): Promise<RoomVerdict> {
   const bytes = incoming.reduce((sum, one) => sum + one.bytes, 0);
   if (bytes === 0) return { is: "enough" };
-  await side.describe([]);
+  await side.lookUp([]);
   const { survey, silent } = await surveyDisks(side, bytes);
   const verdict = roomFor(survey, incoming, replaced);
   if (silent.length === 0 || "unknown" in survey) return verdict;
@@ -44,7 +44,7 @@ export async function checkRoom(
  * @returns silent: brokers that are listed and do not answer
  */
 export async function surveyDisks(
-  side: Side,
+  side: ClusterClient,
   bytes: number,
 ): Promise<{ readonly survey: Survey; readonly silent: readonly number[] }> {
   const { brokers } = side;
@@ -62,7 +62,7 @@ export async function surveyDisks(
 }
 
 /** Those of these topics that are on a disk which deletes them under pressure now. */
-export async function pressedTopics(side: Side, names: readonly string[]): Promise<readonly string[]> {
+export async function pressedTopics(side: ClusterClient, names: readonly string[]): Promise<readonly string[]> {
   const { survey } = await surveyDisks(side, 0);
   const pressed = new Set("disks" in survey ? survey.disks.flatMap(({ atRisk }) => atRisk ?? []) : []);
   return names.filter((name) => pressed.has(name));

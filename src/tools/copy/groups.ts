@@ -9,14 +9,13 @@ import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/wire/messa
 import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
-import { withCoordinator } from "../groups/coordinator.js";
 import { isAbsent, type Membership, membershipOf } from "../groups/members.js";
 import { setStartOffsets, startOffsets } from "../groups/share-offsets.js";
 import { quoted } from "../../platform/format/shell.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { awaitCoordinator } from "./await-coordinator.js";
 import type { Sides } from "./partition.js";
-import type { Side } from "../../client/cluster/side.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 
 const GROUPS_AT_ONCE = 8;
 const STABLE_SINCE = 7;
@@ -99,7 +98,8 @@ export async function copyGroups(sides: Both, wanted: Wanted): Promise<CopiedGro
   );
   const copied = found.flatMap((one) => one?.copied ?? []);
   const without = names === null ? undefined : copied.find(({ offsets }) => offsets.length === 0);
-  if (without !== undefined) throw new UserError(`source: group ${without.group} has no offsets in the copied topics`);
+  if (without !== undefined)
+    throw new UserError(`group ${without.group} has no offsets in the copied topics`).inCluster("source");
   return {
     groups: copied.filter(({ offsets }) => offsets.length > 0),
     rewind: rewind ? found.flatMap((one) => one?.changes ?? []) : [],
@@ -110,12 +110,12 @@ export async function copyGroups(sides: Both, wanted: Wanted): Promise<CopiedGro
 async function requireCoordinator({ target, warn }: Both, group: string): Promise<void> {
   const advice = { warn: (text: string) => warn(`target: ${text}`), wayOut: "--no-groups copies only the records" };
   const cause = await awaitCoordinator(target, group, advice);
-  if (cause !== null) throw new UserError(`target: ${cause}`);
+  if (cause !== null) throw new UserError(cause).inCluster("target");
 }
 
-function listGroups(source: Side): Promise<readonly string[]> {
-  return source.run(async () => {
-    await source.describe([], 0);
+function listGroups(source: ClusterClient): Promise<readonly string[]> {
+  return source.anyBroker(async () => {
+    await source.lookUp([], 0);
     const lists = source.brokers.map((broker) =>
       source.atBroker(broker, async (client) => {
         const answer = await client.ask(ListGroupsRequest, ListGroupsResponse, {});
@@ -133,8 +133,8 @@ async function copyGroup(
   { ends, rewind, dryRun = false }: Wanted,
   whenReady: (group: string) => Promise<void>,
 ): Promise<{ readonly copied: CopiedGroup; readonly changes: readonly OffsetChange[] }> {
-  const atCoordinator = <T>(side: Side, run: (coordinator: KafkaClient) => Promise<T>) =>
-    side.run((client) => withCoordinator(client, group, run));
+  const atCoordinator = <T>(side: ClusterClient, run: (coordinator: KafkaClient) => Promise<T>) =>
+    side.atCoordinator(group, run);
   const { membership, committed } = await atCoordinator(source, async (coordinator) => {
     const membership = await membershipOf(coordinator, group); // first: a member commits as it leaves
     const all = await offsetsOf(membership).read(coordinator, group);

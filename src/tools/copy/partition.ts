@@ -4,14 +4,14 @@ import { listOffsets } from "../../client/cluster/list-offsets.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { Extent, Place } from "./requests.js";
 import { resumeAt } from "./resume.js";
-import type { Side } from "../../client/cluster/side.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { sizesAt } from "./sizes.js";
 import { TargetLog } from "./target-log.js";
 import type { CopiedTopic } from "./topics.js";
 
 export interface Sides {
-  readonly source: Side;
-  readonly target: Side;
+  readonly source: ClusterClient;
+  readonly target: ClusterClient;
   readonly skipMissing: boolean;
   readonly warn: (text: string) => void;
 }
@@ -105,7 +105,7 @@ export class PartitionCopy {
     if (this.bytes > shorterRetention.bytes) return "expiring";
     if (shorterRetention.ms === Infinity) return "none";
     const oldestMs = (await log.firstRecords(target))?.maxTimestamp ?? -1;
-    return oldestMs >= 0 && log.side.first.reach.clock.wallMs() - oldestMs > shorterRetention.ms ? "expiring" : "none";
+    return oldestMs >= 0 && log.side.clock.wallMs() - oldestMs > shorterRetention.ms ? "expiring" : "none";
   }
 
   /** Retention deletes whole segments, and the two logs have different ones: with the same limits, either may be first. */

@@ -168,7 +168,7 @@ export class RecordsCopy {
         const piece = found === undefined ? null : take(one, found, from);
         return piece === null ? [] : [{ one, piece }];
       } catch (error) {
-        if (error instanceof UserError) error.message = `source: ${error.message}`;
+        if (error instanceof UserError) error.inCluster("source");
         this.#fail([one], error);
         return [];
       }

@@ -10,14 +10,14 @@ import { commandOn } from "../common/advice.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { REQUEST_MS } from "../../client/cluster/side.js";
+import { LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 
 /** A response may be larger by one batch. */
 const RESPONSE_MAX_BYTES = 8 * 1024 * 1024;
 const PARTITION_LEAST_BYTES = 1024 * 1024;
-const REPLICATION_MS = REQUEST_MS - 5_000;
+const REPLICATION_MS = LEADER_REQUEST_MS - 5_000;
 /** Before Kafka 3.8 a fetch's wait also limits a read from tiered storage. A fetch that asks for no bytes at least waits for nothing else. */
-export const SLOW_READ_MS = REQUEST_MS - 5_000;
+export const SLOW_READ_MS = LEADER_REQUEST_MS - 5_000;
 
 export interface Place extends TopicPartition {
   readonly topicId: Uuid;
@@ -135,10 +135,10 @@ async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<r
   if (answer.throttleTimeMs > 0) await client.reach.clock.sleep(answer.throttleTimeMs);
   return sent.map((where, i) => {
     const one = answer.partitions[i];
-    if (one === undefined) return new UserError(`target: the response lacks ${partitionKey(where)}`);
+    if (one === undefined) return new UserError(`the response lacks ${partitionKey(where)}`).inCluster("target");
     if (one.errorCode === 0) return { start: Number(one.logStartOffset), end: Number(one.logEndOffset) };
     const name = errorName(one.errorCode);
-    const error = errorOf(`target: ${partitionKey(where)}`, one, adviceFor(name, where));
+    const error = errorOf(partitionKey(where), one, adviceFor(name, where)).inCluster("target");
     if (name === "KAFKA_STORAGE_ERROR" && one.errorMessage) return new NoRoom(one.errorMessage, error.message); // a failed disk has no message
     return name === "OFFSET_OUT_OF_RANGE" ? new Retriable(error.message) : error;
   });

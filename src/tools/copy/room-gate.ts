@@ -10,7 +10,7 @@ import { durationText } from "../../platform/format/durations.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { surveyDisks } from "./disk-survey.js";
 import { NoRoom } from "./requests.js";
-import type { Side } from "../../client/cluster/side.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 
 const LOOK_EVERY_MS = 5_000;
 /** While room is short. */
@@ -39,10 +39,10 @@ export class RoomGate {
   readonly #announced = new Set<string>();
 
   constructor(
-    readonly side: Side,
+    readonly side: ClusterClient,
     readonly user: { readonly warn: (text: string) => void; readonly isStopped: () => boolean },
   ) {
-    this.#clock = side.first.reach.clock;
+    this.#clock = side.clock;
   }
 
   /** Waits for room, and says so. @throws Stopped, UserError after two minutes without room, and what `append` throws */
@@ -108,7 +108,7 @@ export class RoomGate {
 
   async #look(): Promise<void> {
     for (const one of this.#passed) if (one.isDone) this.#passed.delete(one);
-    await answered(this.side.describe([], 0), Retriable); // a broker that hangs is no longer asked once it is fenced
+    await answered(this.side.lookUp([], 0), Retriable); // a broker that hangs is no longer asked once it is fenced
     const { survey, silent } = await surveyDisks(this.side, TIGHT_BYTES);
     const known = new Set([...this.#byPartition.values()].flat().filter(({ disk }) => silent.includes(disk.broker)));
     const seen = ("disks" in survey ? survey.disks : []).map((disk): Watched => {

@@ -2,19 +2,19 @@
 import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
 import { allowedBy } from "../../client/cluster/missing-right.js";
 import { positionOf, positions } from "../backup/leaders.js";
-import { partitionSizes } from "../../client/cluster/cluster-client.js";
+import { partitionSizes } from "../reassign/cluster-state.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import type { Incoming, RoomVerdict } from "../disks/room.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { checkRoom } from "./disk-survey.js";
 import type { Extent } from "./requests.js";
-import type { Side } from "../../client/cluster/side.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import type { TopicPlan } from "./topics.js";
 
 interface Both {
-  readonly source: Side;
-  readonly target: Side;
+  readonly source: ClusterClient;
+  readonly target: ClusterClient;
 }
 
 /** A partition without a leader does not hold up the others for longer. */
@@ -46,8 +46,8 @@ async function lookUp({ source, target }: Both, topics: readonly TopicPlan[]): P
   const all = topics.flatMap((of) =>
     Array.from({ length: of.partitions }, (_, partition) => ({ of, topic: of.name, partition })),
   );
-  const atLeaders = <T>(side: Side, ones: readonly TopicPartition[], look: () => Promise<T>) =>
-    side.run(() => side.refresh([...new Set(ones.map(({ topic }) => topic))], 0).then(look), PATIENCE_MS);
+  const atLeaders = <T>(side: ClusterClient, ones: readonly TopicPartition[], look: () => Promise<T>) =>
+    side.anyBroker(() => side.refresh([...new Set(ones.map(({ topic }) => topic))], 0).then(look), PATIENCE_MS);
   const existing = all.filter(({ of }) => of.settings === null);
   const targetEnds = await atLeaders(target, existing, () => positions(target, existing, "end"));
   return atLeaders(source, all, async () => {
@@ -72,7 +72,7 @@ async function lookUp({ source, target }: Both, topics: readonly TopicPlan[]): P
   });
 }
 
-export async function roomForCopy(target: Side, { incoming, behind, fault }: Needs): Promise<RoomVerdict> {
+export async function roomForCopy(target: ClusterClient, { incoming, behind, fault }: Needs): Promise<RoomVerdict> {
   if (incoming !== null) return checkRoom(target, incoming);
   if (fault !== undefined) return { is: "unknown", text: `${fault}; the target's room is not checked in advance` };
   if ([...behind.values()].every((offsets) => offsets === 0)) return { is: "enough" };

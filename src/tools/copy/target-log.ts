@@ -9,7 +9,7 @@ import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { isCopied, skip, SPAN_MAX } from "./batches.js";
 import { appendCopied, fetchCommitted, fetchError, type Extent, NoRoom, type Place } from "./requests.js";
 import type { RoomGate } from "./room-gate.js";
-import type { Side } from "../../client/cluster/side.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 
 /** Each batch of so many offsets costs the target a segment. */
 const SKIP_MAX = 16 * SPAN_MAX;
@@ -21,7 +21,7 @@ export class TargetLog {
 
   /** @param origin what its batches are marked with. @param gate appends wait at it for room, and end with Stopped */
   constructor(
-    readonly side: Side,
+    readonly side: ClusterClient,
     readonly place: Place,
     readonly origin: number,
     readonly lane = 0,

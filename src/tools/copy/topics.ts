@@ -14,7 +14,7 @@ import { createTopic, describeAdvice, shapeTopic } from "./create.js";
 import { isOfCoordinator } from "./disk-survey.js";
 import { appendCopied, AppendUnanswered } from "./requests.js";
 import { differences, type Retention, retentionOf, shorterRetention, type SourceSetting } from "./settings.js";
-import type { Side } from "../../client/cluster/side.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 
 /** The source of a setting that the topic has of its own. */
 const OWN = 1;
@@ -43,8 +43,8 @@ export interface CopiedTopic extends TopicPlan {
 }
 
 interface Both {
-  readonly source: Side;
-  readonly target: Side;
+  readonly source: ClusterClient;
+  readonly target: ClusterClient;
   readonly warn: (text: string) => void;
 }
 
@@ -59,7 +59,7 @@ export async function planTopics(
 ): Promise<readonly TopicPlan[]> {
   const { source, target } = both;
   const chosen = await chooseTopics(source, names);
-  const existing = new Set((await target.describe(null)).map(({ name }) => name));
+  const existing = new Set((await target.lookUp(null)).map(({ name }) => name));
   if (source.clusterId !== null && source.clusterId === target.clusterId)
     throw new UserError(`--from and --bootstrap name the same cluster, ${source.clusterId}`);
   await checkTarget(target);
@@ -67,7 +67,7 @@ export async function planTopics(
   for (const topic of chosen) {
     const settings = await settingsOf(source, topic.name);
     const shaped = existing.has(topic.name) ? null : await shapeTopic(both, { ...topic, settings }, replicas);
-    if (shaped === null && !existing.has(topic.name)) await target.run(() => target.refresh([topic.name]));
+    if (shaped === null && !existing.has(topic.name)) await target.anyBroker(() => target.refresh([topic.name]));
     plans.push(
       shaped === null
         ? await planExisting(both, topic, settings)
@@ -84,10 +84,10 @@ export async function prepareTopics(both: Both, plans: readonly TopicPlan[]): Pr
   for (const plan of plans) {
     const { name, settings } = plan;
     const isAsPlanned = settings === null || (await createTopic(target, { ...plan, settings }));
-    if (!isAsPlanned) await target.run(() => target.refresh([name]));
+    if (!isAsPlanned) await target.anyBroker(() => target.refresh([name]));
     ready.push(isAsPlanned ? plan : await planExisting(both, plan, await settingsOf(source, name)));
   }
-  await target.run(() => target.refresh(plans.map(({ name }) => name)));
+  await target.anyBroker(() => target.refresh(plans.map(({ name }) => name)));
   return ready.map((plan, i) => {
     const sourceId = source.topicId(plan.name);
     const origin = originOf(sourceId === NO_UUID ? `${source.clusterId} ${plan.name}` : sourceId);
@@ -96,9 +96,9 @@ export async function prepareTopics(both: Both, plans: readonly TopicPlan[]): Pr
 }
 
 /** Those that --all-topics would choose now, and has not. */
-export async function newTopics(source: Side, known: readonly TopicPlan[]): Promise<readonly string[]> {
+export async function newTopics(source: ClusterClient, known: readonly TopicPlan[]): Promise<readonly string[]> {
   const names = new Set(known.map(({ name }) => name));
-  return (await source.describe(null)).flatMap(({ name }) =>
+  return (await source.lookUp(null)).flatMap(({ name }) =>
     name === null || isInternal(name) || names.has(name) ? [] : name,
   );
 }
@@ -106,8 +106,10 @@ export async function newTopics(source: Side, known: readonly TopicPlan[]): Prom
 /** After a refresh of both sides. @throws UserError */
 export function checkUnchanged({ source, target }: Both, topics: readonly CopiedTopic[]): void {
   for (const { name, partitions, sourceId, targetId } of topics) {
-    if (source.topicId(name) !== sourceId) throw new UserError(`source: topic ${name} was deleted during the copy`);
-    if (target.topicId(name) !== targetId) throw new UserError(`target: topic ${name} was deleted during the copy`);
+    if (source.topicId(name) !== sourceId)
+      throw new UserError(`topic ${name} was deleted during the copy`).inCluster("source");
+    if (target.topicId(name) !== targetId)
+      throw new UserError(`topic ${name} was deleted during the copy`).inCluster("target");
     if (source.partitionCount(name) > partitions) throw otherCount(name, source.partitionCount(name), partitions);
   }
 }
@@ -126,33 +128,34 @@ interface Chosen {
   readonly replicas: number;
 }
 
-async function chooseTopics(source: Side, names: readonly string[] | null): Promise<readonly Chosen[]> {
+async function chooseTopics(source: ClusterClient, names: readonly string[] | null): Promise<readonly Chosen[]> {
   const internal = names?.find(isOfCoordinator);
   if (internal !== undefined)
     throw new UserError(`${internal} is an internal topic: the offsets of groups come with the topics that they read`);
   const chosen: Chosen[] = [];
-  for (const { name: given, errorCode, partitions } of await source.describe(names && [...new Set(names)])) {
+  for (const { name: given, errorCode, partitions } of await source.lookUp(names && [...new Set(names)])) {
     const name = given ?? "";
     if (names === null && isInternal(name)) continue;
     if (errorName(errorCode) === "UNKNOWN_TOPIC_OR_PARTITION")
       throw new UserError(
-        `source: topic ${name} does not exist${await source.run((one) => didYouMeanTopic(one, name))}`,
-      );
-    if (errorCode !== 0) throw errorOf(`source: ${name}`, { errorCode }, missingRight("Metadata", errorCode, name));
+        `topic ${name} does not exist${await source.anyBroker((one) => didYouMeanTopic(one, name))}`,
+      ).inCluster("source");
+    if (errorCode !== 0)
+      throw errorOf(name, { errorCode }, missingRight("Metadata", errorCode, name)).inCluster("source");
     chosen.push({ name, partitions: partitions.length, replicas: partitions[0]?.replicaNodes.length ?? 1 });
   }
-  if (chosen.length === 0) throw new UserError("source: there are no topics that this user may describe");
+  if (chosen.length === 0) throw new UserError("there are no topics that this user may describe").inCluster("source");
   return chosen.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /** A broker that answers the handshake and closes the connection at our request, twice in a row, does not know it. */
-export async function checkTarget(target: Side): Promise<void> {
-  await target.run(async (client) => {
+export async function checkTarget(target: ClusterClient): Promise<void> {
+  await target.anyBroker(async (client) => {
     if (client.broker.greeting.state === null)
       throw new UserError(
         "only Kontiki takes records at their own offsets, and its earlier builds do not: upgrade them; MirrorMaker copies to Apache Kafka",
       );
-    await target.describe([], 0);
+    await target.lookUp([], 0);
     for (const broker of target.brokers) {
       const isKnown = () =>
         target
@@ -167,8 +170,8 @@ export async function checkTarget(target: Side): Promise<void> {
   });
 }
 
-function settingsOf(side: Side, name: string): Promise<readonly SourceSetting[]> {
-  return side.run(async (client) => {
+function settingsOf(side: ClusterClient, name: string): Promise<readonly SourceSetting[]> {
+  return side.anyBroker(async (client) => {
     const { results } = await client.ask(DescribeConfigsRequest, DescribeConfigsResponse, {
       resources: [{ resourceType: TOPIC, resourceName: name, configurationKeys: null }],
     });

@@ -9,7 +9,8 @@ import {
 import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { lookUpGroup, withCoordinator } from "../groups/coordinator.js";
+import { lookUpGroup } from "../groups/coordinator.js";
+import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { givenUpText, sumGivenUp } from "../groups/given-up.js";
 import { isAbsent } from "../groups/members.js";
 import { type SharePosition, sharePositions } from "../groups/share-offsets.js";

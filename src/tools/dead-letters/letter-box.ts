@@ -3,7 +3,7 @@ import { initCodecs } from "../../protocol/records/codecs.js";
 import { commandOn } from "../common/advice.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { Side } from "../../client/cluster/side.js";
+import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import { ownSettings } from "../groups/settings.js";
 import { letterOf, type Letter } from "./letter.js";
 import { Logs } from "./logs.js";
@@ -33,7 +33,7 @@ export async function withLetterBox<T>(
   run: (box: LetterBox) => Promise<T>,
 ): Promise<T> {
   await initCodecs();
-  const side = new Side("cluster", client);
+  const side = new ClusterClient(client, { requestMs: LEADER_REQUEST_MS });
   try {
     const topic = from ?? (await configuredTopic(client, group));
     const logs = new Logs(side);

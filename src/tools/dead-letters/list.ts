@@ -4,7 +4,7 @@ import { table } from "../../platform/base/table.js";
 import { commandOn } from "../common/advice.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { timeText } from "../../platform/format/times.js";
-import type { ProgressLine } from "../../cli/output/live-line.js";
+import type { ProgressLine } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 import { textOrBase64 } from "../records/consume.js";
 import type { Letter } from "./letter.js";

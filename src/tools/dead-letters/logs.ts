@@ -9,13 +9,13 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { listOffsets } from "../../client/cluster/list-offsets.js";
 import { fetchStored } from "../copy/requests.js";
-import { REQUEST_MS, type Side } from "../../client/cluster/side.js";
+import { type ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import { Lane, type Line, type Refused } from "../records/produce-lane.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 
 const READ_BYTES = 512 * 1024;
 const BATCH_MAX_BYTES = 512 * 1024;
-const ACKS_MS = REQUEST_MS - 5_000;
+const ACKS_MS = LEADER_REQUEST_MS - 5_000;
 
 /** The records of the offsets `from` up to `next`. */
 export interface Stretch {
@@ -28,13 +28,13 @@ export class Logs {
   readonly #lanes = new Map<string, Lane>();
   #producer: Lane["producer"] | null = null;
 
-  constructor(readonly side: Side) {}
+  constructor(readonly side: ClusterClient) {}
 
   /** 0 if the topic does not exist. */
   async partitionCount(topic: string): Promise<number> {
-    const [found] = await this.side.describe([topic]);
+    const [found] = await this.side.lookUp([topic]);
     if (found === undefined || errorName(found.errorCode) === "UNKNOWN_TOPIC_OR_PARTITION") return 0;
-    if (found.errorCode !== 0) await this.side.run(() => this.side.refresh([topic]));
+    if (found.errorCode !== 0) await this.side.anyBroker(() => this.side.refresh([topic]));
     return this.side.partitionCount(topic);
   }
 
@@ -82,7 +82,7 @@ export class Logs {
   }
 
   async producer(): Promise<Lane["producer"]> {
-    return (this.#producer ??= await this.side.run(async (client) => {
+    return (this.#producer ??= await this.side.anyBroker(async (client) => {
       const request = { transactionalId: null, transactionTimeoutMs: 0 };
       const answer = await client.ask(InitProducerIdRequest, InitProducerIdResponse, request);
       if (answer.errorCode !== 0) throw errorOf("cannot get a producer id; may this user write to the topic?", answer);
@@ -116,7 +116,7 @@ export class Logs {
 
   #atLeader<T>(where: TopicPartition, command: (leader: KafkaClient) => Promise<T>): Promise<T> {
     let isStale = this.side.leaderOf(where) < 0;
-    return this.side.run(async () => {
+    return this.side.anyBroker(async () => {
       if (isStale) await this.side.refresh([where.topic]);
       isStale = true;
       return this.side.atLeader(where, command);

@@ -6,7 +6,7 @@ import { describeSettings, TOPIC } from "../cluster/settings.js";
 import { lookUpGroup } from "../groups/coordinator.js";
 import { ownersOf } from "../groups/members.js";
 import { allGroups } from "../groups/show.js";
-import type { ProgressLine } from "../../cli/output/live-line.js";
+import type { ProgressLine } from "../common/operator.js";
 import { someNames } from "../../platform/format/lists.js";
 import { partitionOf } from "../../client/cluster/topic-partition.js";
 import { lettersIn, type LetterBox } from "./letter-box.js";
@@ -74,14 +74,14 @@ export async function planRedrive(
 /** A record that is put back is a new record, for everybody who reads its topic. */
 async function sideEffects(box: LetterBox, targets: readonly string[]): Promise<readonly string[]> {
   const { side } = box.logs;
-  const { groups, silence } = await side.run(allGroups);
+  const { groups, silence } = await side.anyBroker(allGroups);
   const limit = new Semaphore(GROUPS_AT_ONCE);
   const readers = await Promise.all(
     groups
       .filter(({ group }) => group !== box.group)
       .map(async ({ group }) => ({ group, topics: await limit.run(() => answered(topicsOf(box, group))) })),
   );
-  const policies = await side.run((client) => describeSettings(client, TOPIC, targets, ["cleanup.policy"]));
+  const policies = await side.anyBroker((client) => describeSettings(client, TOPIC, targets, ["cleanup.policy"]));
   const unknown = readers.filter(({ topics }) => topics === null).map(({ group }) => group);
   return [
     ...targets.flatMap((topic) => {
@@ -102,6 +102,6 @@ async function sideEffects(box: LetterBox, targets: readonly string[]): Promise<
 }
 
 async function topicsOf({ logs }: LetterBox, group: string): Promise<ReadonlySet<string>> {
-  const { membership, committed } = await logs.side.run((client) => lookUpGroup(client, group));
+  const { membership, committed } = await logs.side.anyBroker((client) => lookUpGroup(client, group));
   return new Set([...committed.keys(), ...ownersOf(membership).keys()].map((key) => partitionOf(key).topic));
 }

@@ -7,8 +7,7 @@ import { OffsetFetchRequest, OffsetFetchResponse } from "../../protocol/wire/mes
 import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { Side } from "../../client/cluster/side.js";
-import { withCoordinator } from "../groups/coordinator.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 
 const SEVERAL_GROUPS = 8;
 const TOPICS_BY_NAME = 9;
@@ -34,7 +33,7 @@ export class Progress {
 
   /** @param topic of dead letters */
   constructor(
-    readonly side: Side,
+    readonly side: ClusterClient,
     group: string,
     readonly topic: string,
   ) {
@@ -83,7 +82,7 @@ export class Progress {
   }
 
   #atCoordinator<T>(run: (coordinator: KafkaClient) => Promise<T>): Promise<T> {
-    return this.side.run((client) => withCoordinator(client, this.#group, run));
+    return this.side.atCoordinator(this.#group, run);
   }
 }
 

@@ -1,7 +1,8 @@
 /** `kontiki disks list`: the folders of all brokers, and the replicas that move between them. */
 import { table } from "../../platform/base/table.js";
-import { silenceText } from "../../client/cluster/advertised.js";
-import { type KafkaClient, withConnections } from "../../client/cluster/kafka-client.js";
+import { silenceText } from "../../client/cluster/fault-text.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { withConnections } from "../../client/cluster/cluster-client.js";
 import { deletedEarlyNotesFor } from "../cluster/deleted-early.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { CommandResult } from "../common/result.js";

@@ -12,7 +12,7 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { accepted } from "../cluster/topics.js";
 import { gather } from "../../client/cluster/gather.js";
-import type { ProgressLine } from "../../cli/output/live-line.js";
+import type { ProgressLine } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 import { named } from "../../platform/format/lists.js";
 import { quoted } from "../../platform/format/shell.js";
@@ -46,7 +46,7 @@ export async function moveToDisk(client: KafkaClient, name: string, options: Dis
   await accepted(client, name, `cannot move topic ${name}`, (await client.metadata([name])).topics[0], "Metadata");
   return withClusterClient(client, async (cluster) => {
     const { folder, wait, throttle } = options;
-    await cluster.leaders([]); // learns the brokers' addresses
+    await cluster.lookUp([]); // learns the brokers' addresses
     const held = chosen(await partitionsByBroker(cluster, name), name, options);
     const moves = await gather(held, async ([broker, partitions]) => {
       const move = { broker, folder, topic: name, partitions };
@@ -73,7 +73,7 @@ export async function moveToDisk(client: KafkaClient, name: string, options: Dis
 
 /** Leaves each replica of the topic that is moving between disks where it is. @returns those replicas */
 export async function cancelDiskMoves(cluster: ClusterClient, topic: string) {
-  await cluster.leaders([]);
+  await cluster.lookUp([]);
   return gather(await partitionsByBroker(cluster, topic), async ([broker, all]) => {
     const cancel = async (client: KafkaClient) => {
       const disks = await disksOf(client, broker, [{ topic, partitions: all }]);
@@ -84,13 +84,13 @@ export async function cancelDiskMoves(cluster: ClusterClient, topic: string) {
         return partitions.map((partition) => ({ partition, broker, folder }));
       });
     };
-    return (await cluster.atBroker(broker, cancel)) ?? [];
+    return (await cluster.tryBroker(broker, cancel)) ?? [];
   });
 }
 
 /** In the order of ids. None of a topic that does not exist. */
 async function partitionsByBroker(cluster: ClusterClient, topic: string): Promise<ReadonlyMap<number, number[]>> {
-  const { topics } = await cluster.run((client) => client.metadata([topic]));
+  const { topics } = await cluster.anyBroker((client) => client.metadata([topic]));
   const replicas = (topics[0]?.partitions ?? [])
     .flatMap(({ partitionIndex: partition, replicaNodes }) => replicaNodes.map((broker) => ({ broker, partition })))
     .sort((a, b) => a.broker - b.broker || a.partition - b.partition);
@@ -137,7 +137,7 @@ function checked(move: BrokerMove, disks: readonly BrokerDisk[]): BrokerMove {
 }
 
 async function mustAnswer<T>(cluster: ClusterClient, id: number, ask: (client: KafkaClient) => Promise<T>): Promise<T> {
-  const answer = await cluster.atBroker(id, ask);
+  const answer = await cluster.tryBroker(id, ask);
   if (answer === null) throw new UserError(`broker ${id} is down or does not answer: name the others with --broker`);
   return answer;
 }
@@ -162,19 +162,19 @@ async function waitForMoves(cluster: ClusterClient, moves: readonly BrokerMove[]
   const progress = new CopyProgress(cluster.clock, options);
   const silent = new Set<number>();
   for (let failedBefore = false; ; await cluster.clock.sleep(LOOK_MS)) {
-    if (silent.size > 0) await cluster.leaders([]);
+    if (silent.size > 0) await cluster.lookUp([]);
     const held = await partitionsByBroker(cluster, moves[0]?.topic ?? "");
     const states = await gather(moves, async (move) => {
       const { broker } = move;
       const assigned = new Set(held.get(broker));
       const partitions = move.partitions.filter((partition) => assigned.has(partition)); // the others are deleted or on another broker
-      const disks = await cluster.atBroker(broker, (one) => disksOf(one, broker, [move]));
+      const disks = await cluster.tryBroker(broker, (one) => disksOf(one, broker, [move]));
       const found = statesOf({ ...move, partitions }, disks ?? []);
       const moving = found.filter(({ state }) => state === "moving").map(({ partition }) => partition);
       if (disks === null) progress.blocked(`waiting for broker ${broker}, which does not answer`);
       if (disks === null) silent.add(broker);
       else if (moving.length > 0 && silent.delete(broker))
-        await cluster.atBroker(broker, (one) => submit(one, { ...move, partitions: moving }, options.throttle));
+        await cluster.tryBroker(broker, (one) => submit(one, { ...move, partitions: moving }, options.throttle));
       return found;
     });
     const failure = states.find(({ failure }) => failure !== null)?.failure ?? null;

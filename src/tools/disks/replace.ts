@@ -2,10 +2,11 @@
 import { counted } from "../../platform/base/counted.js";
 import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "../../protocol/wire/internal/replace-log-dir.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
-import { type ClusterClient, partitionSizes, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { logDirectories, partitionSizes } from "../reassign/cluster-state.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { ProgressLine } from "../../cli/output/live-line.js";
+import type { ProgressLine } from "../common/operator.js";
 import { UNHEALTHY, type CommandResult } from "../common/result.js";
 import { someNames } from "../../platform/format/lists.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -23,8 +24,8 @@ export interface ReplaceOptions extends Pick<ProgressLine, "everyMs" | "note" | 
 export function replaceDisk(client: KafkaClient, options: ReplaceOptions): Promise<CommandResult> {
   const { broker, wait } = options;
   return withClusterClient(client, async (cluster) => {
-    await cluster.leaders([]); // learns the brokers' addresses
-    const replaced = await cluster.atBroker(broker, (one) => replace(one, options));
+    await cluster.lookUp([]); // learns the brokers' addresses
+    const replaced = await cluster.tryBroker(broker, (one) => replace(one, options));
     if (replaced === null)
       throw new UserError(`broker ${broker} is down, does not answer or does not exist: see "kontiki brokers list"`);
     const { folder, replicas, leaderless } = replaced;
@@ -66,14 +67,14 @@ async function waitUntilInSync(
   const ours = new Set(replicas.map(partitionKey));
   const progress = new CopyProgress(cluster.clock, options);
   for (; ; await cluster.clock.sleep(LOOK_MS)) {
-    await cluster.leaders([]); // a broker that registers again is not listed for a moment
-    const disks = await cluster.atBroker(broker, (one) => disksOf(one, broker));
+    await cluster.lookUp([]); // a broker that registers again is not listed for a moment
+    const disks = await cluster.tryBroker(broker, (one) => disksOf(one, broker));
     const disk = disks?.find((one) => one.folder === folder);
     if (disk?.state === "failed") throw new UserError(`the new disk in ${folder} has failed too: ${disk.failure}`);
     const held = new Map(disks?.flatMap((one) => one.replicas).map((one) => [partitionKey(one), one.bytes]));
     // Another broker's metadata may be from before the replicas left the ISR.
-    const own = await cluster.atBroker(broker, (one) => one.metadata(null));
-    const { topics } = own ?? (await cluster.run((client) => client.metadata(null)));
+    const own = await cluster.tryBroker(broker, (one) => one.metadata(null));
+    const { topics } = own ?? (await cluster.anyBroker((client) => client.metadata(null)));
     const states = topics
       .flatMap(({ name, partitions }) =>
         partitions.map((one) => ({ ...one, topic: name ?? "", partition: one.partitionIndex })),
@@ -86,7 +87,7 @@ async function waitUntilInSync(
     else if (disk?.state === "full") progress.blocked(`waiting for room in ${folder}, which is full`);
     if (!progress.isDue) continue;
     const leaders = [...new Set(behind.map(({ leaderId }) => leaderId))];
-    const sizes = partitionSizes((await Promise.all(leaders.map((id) => cluster.directories(id)))).flat());
+    const sizes = partitionSizes((await Promise.all(leaders.map((id) => logDirectories(cluster, id)))).flat());
     const keys = states.map(partitionKey);
     const copiedBytes = keys.reduce((sum, key) => sum + (held.get(key) ?? 0), 0);
     const bytes = keys.reduce((sum, key) => sum + Math.max(held.get(key) ?? 0, sizes.get(key) ?? 0), 0);

@@ -13,7 +13,7 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import { answered, UnknownTopic } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
-import { withCoordinator } from "../groups/coordinator.js";
+import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { unknownGroup } from "../groups/show.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { diagnoseGroup } from "./diagnose-group.js";

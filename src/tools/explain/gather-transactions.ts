@@ -1,7 +1,7 @@
 /** Whose transaction holds the last stable offset of a partition, and since when. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
-import { withConnections } from "../../client/cluster/kafka-client.js";
+import { withConnections } from "../../client/cluster/cluster-client.js";
 import { gather } from "../../client/cluster/gather.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { describeTransactions, isOpen, transactionsAt } from "../transactions/coordinated.js";

@@ -1,10 +1,11 @@
 /** Reaches the brokers of a cluster that may be in trouble. Every step has a short deadline, and a connection of its own, so that one that hangs delays no other. */
 import { DescribeQuorumRequest } from "../../protocol/wire/messages/55-describe-quorum.js";
-import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/wire/messages/60-describe-cluster.js";
 import { NetworkFault } from "../../platform/world/network.js";
 import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
-import { answered, Retriable } from "../../client/cluster/errors.js";
+import { answered, refusalIn, Retriable } from "../../client/cluster/errors.js";
 import { waitForElection } from "../../client/cluster/quorum.js";
+import { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { canDescribeCluster, describeCluster } from "../../client/cluster/lookups.js";
 import type { BrokerFacts } from "./facts.js";
 
 const PROBE_MS = 1_500;
@@ -19,6 +20,7 @@ export interface Probe extends Pick<BrokerFacts, "id" | "isFenced" | "reach" | "
 export class Survey {
   /** What could not be found out, and why. */
   readonly unknown = new Set<string>();
+  readonly #cluster: ClusterClient;
   #noQuorum: Promise<string | null> | null = null;
 
   /** @param guide the broker whose metadata counts */
@@ -27,7 +29,9 @@ export class Survey {
     readonly probes: ReadonlyMap<number, Probe>,
     readonly guide: Probe,
     readonly maySeeCluster: boolean,
-  ) {}
+  ) {
+    this.#cluster = new ClusterClient(first, { requestMs: REQUEST_MS });
+  }
 
   /** @throws Retriable */
   static async open(first: KafkaClient): Promise<Survey> {
@@ -45,12 +49,7 @@ export class Survey {
   async ask<T>(broker: number | "guide", run: (client: KafkaClient) => Promise<T>): Promise<T> {
     const found = broker === "guide" ? this.guide : this.probes.get(broker);
     if (found?.reach !== "answered") throw new Retriable(`broker ${broker} does not answer`);
-    const client = await KafkaClient.connect(this.first.reach, [found.address], REQUEST_MS);
-    try {
-      return await run(client);
-    } finally {
-      client.close();
-    }
+    return this.#cluster.atAddress(found.address, run);
   }
 
   /** Null where that fails. */
@@ -95,12 +94,14 @@ function doubt({ reach, state, isFenced }: Probe): number {
 type Listed = Pick<Probe, "id" | "address" | "isFenced">;
 
 async function brokersOf(client: KafkaClient): Promise<readonly Listed[]> {
-  const cluster = client.speaks(DescribeClusterRequest)
-    ? await client.ask(DescribeClusterRequest, DescribeClusterResponse, (version) =>
-        version >= 2 ? { includeFencedBrokers: true } : {},
-      )
-    : null;
-  if (cluster?.errorCode === 0)
+  const cluster = await describeCluster(client).then(
+    (description) => description.cluster,
+    (error: unknown) => {
+      if (canDescribeCluster(client) && refusalIn(error) === null) throw error;
+      return null;
+    },
+  );
+  if (cluster !== null)
     return cluster.brokers.map(({ brokerId: id, host, port, isFenced }) => ({ id, address: { host, port }, isFenced }));
   const { brokers } = await client.metadata([]);
   return brokers.map(({ nodeId: id, host, port }) => ({ id, address: { host, port }, isFenced: false }));

@@ -5,14 +5,14 @@ import { DescribeHeldRequest, DescribeHeldResponse } from "../../protocol/wire/i
 import { openGivenUp } from "../../protocol/wire/internal/given-up.js";
 import { commandOn } from "../common/advice.js";
 import { answered } from "../../client/cluster/errors.js";
-import { type KafkaClient, withConnections } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { CommandResult } from "../common/result.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { knownBounds } from "./bounds.js";
-import { withCoordinator } from "./coordinator.js";
+import { withConnections, withCoordinator } from "../../client/cluster/cluster-client.js";
 import { givenUpText, type OpenGivenUp, sumGivenUp } from "./given-up.js";
 import { type Membership, memberName, ownersOf } from "./members.js";
 import { sharePositions } from "./share-offsets.js";

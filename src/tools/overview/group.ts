@@ -11,7 +11,8 @@ import type {
 import type { Series, Span } from "../../protocol/reports/live.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
-import { committedOffsets, coordinatorOf } from "../groups/coordinator.js";
+import { committedOffsets } from "../groups/coordinator.js";
+import { coordinatorOf } from "../../client/cluster/lookups.js";
 import { isAbsent, type Member, type Membership, membershipOf, ownersOf } from "../groups/members.js";
 import { progress } from "../groups/show.js";
 import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";

@@ -1,18 +1,15 @@
 /** Who leads the partitions of the measured topic. It is looked up again beside the load, which never waits for it. */
 import { groupBy } from "../../platform/base/group-by.js";
-import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
-import { ClusterMetadata } from "../../client/connection/cluster-metadata.js";
-import { refusalOf } from "../../client/cluster/missing-right.js";
+import type { Uuid } from "../../platform/base/ids.js";
 import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
 import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
 import { listOffsets } from "../../client/cluster/list-offsets.js";
 import { retryFor } from "../../client/cluster/retry.js";
-import { isRetriable } from "../../client/connection/retriable.js";
-import { errorName } from "../../protocol/wire/errors.js";
-import { connectAdvertised } from "../../client/cluster/advertised.js";
+import { errorOf, rightTo } from "../../client/cluster/refusals.js";
+import { ClusterClient } from "../../client/cluster/cluster-client.js";
 
 /** A frozen broker must not delay the news of its own replacement. */
-const GUIDE_MS = 1_000;
+const METADATA_MS = 1_000;
 const REFRESH_EVERY_MS = 50;
 const OFFSETS_MS = 10_000;
 /** A busy broker takes a while to open the logs of a new topic. */
@@ -30,41 +27,42 @@ export class Leaders {
   failure: UserError | null = null;
   /** Partitions by their leader; -1 for those without one. */
   byBroker: ReadonlyMap<number, readonly number[]> = new Map();
-  readonly #metadata = new ClusterMetadata();
+  readonly cluster: ClusterClient;
   readonly #last = new Map<number, number>();
-  #guide: KafkaClient | null = null;
-  #turn = 0;
   #nextMs = 0;
   #isClosed = false;
 
   constructor(
     readonly first: KafkaClient,
     readonly topic: string,
-  ) {}
+  ) {
+    const bootstrap = { reach: first.reach, addresses: [first.address], timeoutMs: METADATA_MS };
+    this.cluster = new ClusterClient(bootstrap, { requestMs: OFFSETS_MS });
+  }
 
   get reach(): Reach {
     return this.first.reach;
   }
 
   get topicId(): Uuid {
-    return this.#metadata.topic(this.topic)?.id ?? NO_UUID;
+    return this.cluster.topicId(this.topic);
   }
 
   get count(): number {
-    return this.#metadata.topic(this.topic)?.partitions.length ?? 0;
+    return this.cluster.partitionCount(this.topic);
   }
 
   addressOf(broker: number): Address | undefined {
-    return this.#metadata.brokers.get(broker);
+    return this.cluster.metadata.brokers.get(broker);
   }
 
-  /** Something suggests that a leader has moved. */
-  doubt(): void {
+  /** Looks the leaders up again soon, since one may have moved. */
+  invalidate(): void {
     const { clock } = this.reach;
-    if (clock.nowMs() < this.#nextMs) return;
+    if (this.#isClosed || clock.nowMs() < this.#nextMs) return;
     this.#nextMs = Infinity;
     answered(this.#refresh(), Retriable).then(
-      () => this.#isClosed || (this.#nextMs = clock.nowMs() + REFRESH_EVERY_MS),
+      () => (this.#nextMs = clock.nowMs() + REFRESH_EVERY_MS),
       (error: UserError) => (this.failure = error),
     );
   }
@@ -83,16 +81,9 @@ export class Leaders {
     });
   }
 
-  /** Any broker that answers. The caller closes it. */
-  connect(timeoutMs: number): Promise<KafkaClient> {
-    const known = [this.first.address, ...this.#metadata.brokers.values()];
-    const from = this.#turn++ % known.length; // not always the one that has just failed
-    return KafkaClient.connect(this.reach, [...known.slice(from), ...known.slice(0, from)], timeoutMs);
-  }
-
   close(): void {
     this.#isClosed = true;
-    this.#guide?.close();
+    this.cluster.close();
   }
 
   async #rangesAt(broker: number, led: readonly number[]): Promise<readonly (readonly [number, Range])[]> {
@@ -101,25 +92,17 @@ export class Leaders {
       throw new Retriable(
         `partition ${led[0]} of ${this.topic} has no leader: "kontiki explain partition ${this.topic} ${led[0]}" says why`,
       );
-    const client = await connectAdvertised(this.first, address, OFFSETS_MS);
-    try {
+    return this.cluster.atAddress(address, async (client) => {
       const starts = await listOffsets(client, this.topic, led, "earliest");
       const ends = await listOffsets(client, this.topic, led, "latest");
       return [...ends].map(([partition, end]) => [partition, { start: starts.get(partition) ?? 0, end }]);
-    } finally {
-      client.close();
-    }
+    });
   }
 
   async #refresh(): Promise<void> {
-    if (this.#guide?.ended !== false) this.#guide = await this.connect(GUIDE_MS);
-    if (this.#isClosed) return this.close();
-    const metadata = await this.#guide.metadata([this.topic]);
-    const [topic = { errorCode: -1 }] = metadata.topics;
-    if (isRetriable(errorName(topic.errorCode))) throw new Retriable(refusalOf(this.topic, topic).message);
-    if (topic.errorCode !== 0) throw refusalOf(this.topic, topic, "Metadata", this.topic);
-    this.#metadata.update(metadata);
-    const partitions = this.#metadata.topic(this.topic)?.partitions ?? [];
+    const [topic = { errorCode: -1 }] = await this.cluster.lookUp([this.topic], 0);
+    if (topic.errorCode !== 0) throw errorOf(this.topic, topic, rightTo(this.cluster, "Metadata", this.topic));
+    const partitions = this.cluster.metadata.topic(this.topic)?.partitions ?? [];
     for (const { index, id } of partitions.filter((one) => one.id >= 0)) {
       if ((this.#last.get(index) ?? id) !== id) this.changes++;
       this.#last.set(index, id);

@@ -56,13 +56,13 @@ export class Links {
       for (const { client, inFlight } of links) {
         const [oldest] = inFlight;
         if (oldest === undefined || nowMs - oldest.sentMs < SUSPECT_MS) continue;
-        leaders.doubt();
+        leaders.invalidate();
         const led = leaders.byBroker.get(broker) ?? [];
         if (!oldest.partitions.some((one) => led.includes(one))) client.broker.connection.close();
       }
     for (const broker of leaders.byBroker.keys()) {
       if (this.#lacking(broker) === 0) continue;
-      leaders.doubt();
+      leaders.invalidate();
       if (nowMs >= (this.#dialAtMs.get(broker) ?? 0))
         this.#dial(broker).catch((error: UserError) => (leaders.failure = error));
     }
@@ -93,7 +93,7 @@ export class Links {
   noteLoss(error: unknown, tally: Tally): void {
     if (!(error instanceof Retriable)) throw error;
     tally.noteError("connection lost", error.message);
-    this.leaders.doubt();
+    this.leaders.invalidate();
   }
 
   /** Counts the error of a partition. @throws UserError unless a retry may help */
@@ -106,7 +106,7 @@ export class Links {
     const { message } = errorOf(`partition ${partition} of ${topic}`, refusal, advice);
     tally.noteError(name, message);
     if (!isRetriable(name)) throw new UserError(message);
-    this.leaders.doubt();
+    this.leaders.invalidate();
   }
 
   close(): void {

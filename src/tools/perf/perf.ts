@@ -9,7 +9,7 @@ import { thousands } from "../../platform/base/counted.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
-import type { ProgressLine } from "../../cli/output/live-line.js";
+import type { ProgressLine } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { Leaders } from "./leaders.js";

@@ -4,8 +4,8 @@ import { errorName } from "../../protocol/wire/errors.js";
 import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { answered, UserError, Retriable, UsageError } from "../../client/cluster/errors.js";
-import { retryFor } from "../../client/cluster/retry.js";
 import { accepted, createTopic, deleteTopic } from "../cluster/topics.js";
+import { ClusterClient } from "../../client/cluster/cluster-client.js";
 import type { Leaders } from "./leaders.js";
 import type { PerfOptions } from "./options.js";
 import { spareBytes } from "./plan.js";
@@ -69,20 +69,16 @@ export async function create(client: KafkaClient, topic: Topic, options: PerfOpt
 
 /** @returns why it is still there; null if it is gone */
 export async function remove(leaders: Leaders): Promise<string | null> {
-  const attempt = async () => {
-    const client = await leaders.connect(REMOVE.forMs);
-    try {
-      await deleteTopic(client, leaders.topic);
-    } catch (error) {
+  const deleteOnce = (broker: KafkaClient) =>
+    deleteTopic(broker, leaders.topic).catch((error: unknown) => {
       if (!(error instanceof UserError)) throw error;
       if (error.message.includes("it does not exist")) return; // an earlier attempt has worked
       throw /NOT_CONTROLLER|REQUEST_TIMED_OUT/.test(error.message) ? new Retriable(error.message) : error;
-    } finally {
-      client.close();
-    }
-  };
+    });
+  const bootstrap = { reach: leaders.reach, addresses: [leaders.first.address], timeoutMs: REMOVE.forMs };
+  const cluster = new ClusterClient(bootstrap, { known: [...leaders.cluster.metadata.brokers.values()] });
   try {
-    await retryFor(leaders.reach.clock, REMOVE, attempt);
+    await cluster.anyBroker(deleteOnce, REMOVE.forMs).finally(() => cluster.close());
     return null;
   } catch (error) {
     if (!(error instanceof UserError)) throw error;

@@ -1,6 +1,7 @@
 /** `kontiki brokers balance`: gives new brokers their share of the replicas, while clients write and read them. As few as possible move. */
 import { reassign, type ReassignOptions } from "./reassign.js";
-import { possibleMoves, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { withClusterClient } from "../../client/cluster/cluster-client.js";
+import { clusterState, possibleMoves } from "./cluster-state.js";
 import { counted } from "../../platform/base/counted.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { clearThrottles } from "./throttle.js";
@@ -16,7 +17,7 @@ export interface BalanceOptions extends Omit<ReassignOptions, "wait"> {
 
 export async function balanceBrokers(client: KafkaClient, options: BalanceOptions = {}): Promise<CommandResult> {
   return withClusterClient(client, async (cluster) => {
-    const seen = await cluster.describe();
+    const seen = await clusterState(cluster);
     const candidates = seen.brokers.filter(({ isUp, isCordoned }) => isUp && !isCordoned);
     const moves = possibleMoves(planBalance(seen.partitions, candidates), seen);
     const coming = moves.map(({ before, replicas }) => replicas.filter((id) => !before.includes(id)).length);

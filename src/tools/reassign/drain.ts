@@ -6,7 +6,8 @@
  * All state is in the cluster itself, so an interrupted command continues when it is run again.
  */
 import { beforeOf, cancelReassignment, reassign, type ReassignOptions } from "./reassign.js";
-import { type ClusterClient, type ClusterState, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { type ClusterState, clusterState } from "./cluster-state.js";
 import { counted } from "../../platform/base/counted.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -42,7 +43,7 @@ export async function drainBrokers(
     if (cancel) return cancelDrain(cluster, leaving);
     let moved = 0;
     for (let round = 0; ; round++) {
-      const seen = await cluster.describe();
+      const seen = await clusterState(cluster);
       if (round === 0) refuseUnknown(seen, ids);
       const moves = drainMoves(seen, leaving);
       const open = seen.brokers.filter(({ id, isCordoned }) => leaving.has(id) && !isCordoned);
@@ -103,7 +104,7 @@ export function drainMoves({ brokers, partitions }: ClusterState, leaving: Reado
 }
 
 async function cancelDrain(cluster: ClusterClient, leaving: ReadonlySet<number>): Promise<CommandResult> {
-  const { partitions } = await cluster.describe();
+  const { partitions } = await clusterState(cluster);
   const ids = [...leaving];
   const back = partitions.filter(({ removing }) => removing.some((id) => leaving.has(id)));
   await removeCordon(cluster, ids);
@@ -119,7 +120,7 @@ async function cancelDrain(cluster: ClusterClient, leaving: ReadonlySet<number>)
 }
 
 async function removeCordon(cluster: ClusterClient, ids: readonly number[]): Promise<void> {
-  await cluster.describe();
+  await clusterState(cluster);
   const changes = ids.map(async (id): Promise<SettingChange> => {
     const [own] = await brokerConfigs(cluster, id, [CORDONED]);
     const byFile = own?.synonyms.some(({ source, value }) => source === OWN_FILE && value !== "");
@@ -128,7 +129,7 @@ async function removeCordon(cluster: ClusterClient, ids: readonly number[]): Pro
   await alterSettings(cluster, await Promise.all(changes));
   const untilMs = cluster.clock.nowMs() + KNOWN_MS;
   const isUncordoned = async () =>
-    (await cluster.describe()).brokers.every(({ id, isCordoned }) => !ids.includes(id) || !isCordoned);
+    (await clusterState(cluster)).brokers.every(({ id, isCordoned }) => !ids.includes(id) || !isCordoned);
   while (!(await isUncordoned()) && cluster.clock.nowMs() < untilMs) await cluster.clock.sleep(LOOK_MS); // brokers apply the setting a moment later
 }
 

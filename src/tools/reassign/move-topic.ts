@@ -1,7 +1,8 @@
 /** `kontiki topics move`: the replicas of a topic go to other brokers while clients write and read it. */
 import { nodeId, type NodeId } from "../../platform/base/ids.js";
 import { counted } from "../../platform/base/counted.js";
-import { type ClusterClient, type PartitionState, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { clusterState, movingPartitions, type PartitionState } from "./cluster-state.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { describeSettings, TOPIC } from "../cluster/settings.js";
@@ -37,7 +38,7 @@ export async function moveTopic(client: KafkaClient, name: string, options: Move
 }
 
 async function cancelMove(cluster: ClusterClient, name: string): Promise<CommandResult> {
-  const moving = (await cluster.moving()).filter(({ topic }) => topic === name);
+  const moving = (await movingPartitions(cluster)).filter(({ topic }) => topic === name);
   if (moving.length > 0) await cancelReassignment(cluster, moving);
   const replicas = await cancelDiskMoves(cluster, name);
   if (moving.length + replicas.length === 0) throw new UserError(`topic ${name} is not moving`);
@@ -89,7 +90,7 @@ export async function plannedMoves(
     partitions: only = null,
   }: Pick<MoveOptions, "replicas" | "partitions"> & { readonly to: readonly number[] },
 ): Promise<readonly (Move & PartitionState)[]> {
-  const { brokers, partitions } = await cluster.describe();
+  const { brokers, partitions } = await clusterState(cluster);
   const up = brokers.filter(({ isUp }) => isUp).map(({ id }) => id);
   const absent = to.filter((id) => !up.includes(id));
   if (absent.length > 0)
@@ -148,7 +149,7 @@ export function targetsOf(
 async function notMoved(cluster: ClusterClient, moves: readonly Move[]): Promise<number> {
   const { clock } = cluster;
   for (const untilMs = clock.nowMs() + METADATA_MS; ; await clock.sleep(LOOK_MS)) {
-    const now = new Map((await cluster.describe()).partitions.map((one) => [partitionKey(one), one.replicas]));
+    const now = new Map((await clusterState(cluster)).partitions.map((one) => [partitionKey(one), one.replicas]));
     const left = moves.filter((one) => {
       const held = now.get(partitionKey(one)) ?? one.replicas; // a topic that was deleted meanwhile is no error
       return one.replicas.some((id) => !held.includes(id));
@@ -159,7 +160,10 @@ async function notMoved(cluster: ClusterClient, moves: readonly Move[]): Promise
 
 /** Where all replicas have to acknowledge a record, any broker that fails stops producers. */
 export async function minIsrWarning(cluster: ClusterClient, name: string, replicas: number): Promise<string | null> {
-  const least = Number((await describeSettings(cluster, TOPIC, [name], [MIN_ISR])).get(name)?.get(MIN_ISR) ?? 1);
+  const least = Number(
+    (await cluster.anyBroker((broker) => describeSettings(broker, TOPIC, [name], [MIN_ISR]))).get(name)?.get(MIN_ISR) ??
+      1,
+  );
   return least < replicas || least <= 1
     ? null
     : `${MIN_ISR} is ${least}: while one of these brokers is down, producers with acks=all cannot write`;

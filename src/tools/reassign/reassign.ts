@@ -6,8 +6,15 @@ import {
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponse,
 } from "../../protocol/wire/messages/45-alter-partition-reassignments.js";
-import { SEE_CHECK } from "../../client/cluster/advertised.js";
-import { type ClusterClient, type PartitionState, partitionSizes } from "../../client/cluster/cluster-client.js";
+import { SEE_CHECK } from "../../client/cluster/fault-text.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import {
+  logDirectories,
+  movingPartitions,
+  partitionSizes,
+  type PartitionState,
+  requestDecided,
+} from "./cluster-state.js";
 import { counted } from "../../platform/base/counted.js";
 import { refusalOf } from "../../client/cluster/missing-right.js";
 import { clearThrottles, type EarlierRates, endThrottle, setThrottle } from "./throttle.js";
@@ -87,7 +94,8 @@ async function submit<P extends TopicPartition>(
     name,
     partitions: some.map((one) => ({ partitionIndex: one.partition, replicas: replicasOf(one)?.map(nodeId) ?? null })),
   }));
-  const answer = await cluster.requestDecided(
+  const answer = await requestDecided(
+    cluster,
     AlterPartitionReassignmentsRequest,
     AlterPartitionReassignmentsResponse,
     { timeoutMs: ADMIN_MS, topics },
@@ -109,7 +117,7 @@ async function submit<P extends TopicPartition>(
 async function waitForMoves(cluster: ClusterClient, portion: readonly Move[], progress: Progress): Promise<void> {
   const ours = new Set(portion.map(partitionKey));
   for (;;) {
-    const left = (await cluster.moving()).filter((one) => ours.has(partitionKey(one)));
+    const left = (await movingPartitions(cluster)).filter((one) => ours.has(partitionKey(one)));
     if (left.length === 0) return progress.done(portion);
     await progress.show(portion, left);
     await cluster.clock.sleep(LOOK_MS);
@@ -150,7 +158,7 @@ class Progress {
     const waiting = new Map(left.map((one) => [partitionKey(one), one]));
     const receivers = [...new Set(left.flatMap(({ adding }) => adding))];
     const found = new Map(
-      await Promise.all(receivers.map(async (id) => [id, await this.cluster.directories(id)] as const)),
+      await Promise.all(receivers.map(async (id) => [id, await logDirectories(this.cluster, id)] as const)),
     );
     const sizes = new Map([...found].map(([id, directories]) => [id, partitionSizes(directories)]));
     const copied = (one: Move) => {
@@ -175,7 +183,7 @@ class Progress {
   /** @param silent brokers that receive replicas and do not answer */
   async #blockedBy(left: readonly TopicPartition[], silent: readonly number[]): Promise<string> {
     const names = [...new Set(left.map(({ topic }) => topic))];
-    const { brokers, topics } = await this.cluster.run((client) => client.metadata(names));
+    const { brokers, topics } = await this.cluster.anyBroker((client) => client.metadata(names));
     const isDown = (id: number) => !brokers.some((broker) => broker.nodeId === id);
     const isMoving = (topic: string | null, partition: number) =>
       left.some((one) => one.topic === topic && one.partition === partition);

@@ -12,6 +12,7 @@ import { refusalOf } from "../../client/cluster/missing-right.js";
 import { BROKER, brokerConfigs, configChanges, describeSettings, TOPIC } from "../cluster/settings.js";
 import type { Move } from "./placement.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { clusterState, requestDecided } from "./cluster-state.js";
 
 const RATES = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"] as const;
 const [LED, FOLLOWED] = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"] as const;
@@ -30,7 +31,8 @@ export async function alterSettings(cluster: ClusterClient, changes: readonly Se
     .filter(({ set }) => set.length > 0)
     .map(({ type, name, set }) => ({ resourceType: type, resourceName: name, configs: configChanges(set) }));
   if (resources.length === 0) return;
-  const answer = await cluster.requestDecided(
+  const answer = await requestDecided(
+    cluster,
     IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
     { resources },
@@ -55,7 +57,7 @@ const MARK = "2147483647:2147483647";
 
 /** Topics without a list are left out. */
 async function listsOf(cluster: ClusterClient, topics: readonly string[]): Promise<ReadonlyMap<string, Lists>> {
-  const found = await describeSettings(cluster, TOPIC, topics, [LED, FOLLOWED]);
+  const found = await cluster.anyBroker((broker) => describeSettings(broker, TOPIC, topics, [LED, FOLLOWED]));
   const lists = [...found].map(([topic, own]): [string, Lists] => {
     return [topic, { [LED]: own.get(LED) ?? "", [FOLLOWED]: own.get(FOLLOWED) ?? "" }];
   });
@@ -135,7 +137,7 @@ export async function clearThrottles(
   cluster: ClusterClient,
   over: readonly Pick<Move, "topic" | "partition">[] = [],
 ): Promise<void> {
-  const { brokers, partitions } = await cluster.describe();
+  const { brokers, partitions } = await clusterState(cluster);
   const lists = await listsOf(cluster, [...new Set(partitions.map(({ topic }) => topic))]);
   const [ours, moved] = [new Set(over.map(partitionKey)), new Set(over.map(({ topic }) => topic))];
   const busy = new Set(

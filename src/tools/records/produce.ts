@@ -7,7 +7,7 @@ import { InitProducerIdRequest, InitProducerIdResponse } from "../../protocol/wi
 import { counted } from "../../platform/base/counted.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
-import { retryWhileMoving } from "../../client/cluster/retry.js";
+import { retryWhileMoving } from "../../client/cluster/cluster-client.js";
 import { Lane, type Line, type Refused } from "./produce-lane.js";
 import { violationOf, topicLimits, type TopicLimits } from "./produce-rules.js";
 import { readAhead } from "./read-ahead.js";

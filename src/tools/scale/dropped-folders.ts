@@ -7,6 +7,7 @@ import { UserError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import { quoted } from "../../platform/format/shell.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { clusterState } from "../reassign/cluster-state.js";
 
 /** The `log.dirs` of brokers after a change, by id. */
 export type WantedFolders = ReadonlyMap<number, readonly string[]>;
@@ -15,13 +16,13 @@ const COMMANDS_SHOWN = 10;
 
 /** A broker that does not answer, and a folder that has failed, are not checked: the change may be their repair. @throws UserError */
 export async function checkDroppedFolders(cluster: ClusterClient, wanted: WantedFolders): Promise<void> {
-  await cluster.leaders([]); // learns the brokers' addresses
+  await cluster.lookUp([]); // learns the brokers' addresses
   const dropped = await gather(wanted, async ([broker, folders]) => {
-    const disks = (await cluster.atBroker(broker, (client) => disksOf(client, broker))) ?? [];
+    const disks = (await cluster.tryBroker(broker, (client) => disksOf(client, broker))) ?? [];
     return disks.filter(({ folder }) => !folders.includes(folder)).map((disk) => ({ ...disk, kept: folders[0] ?? "" }));
   });
   if (dropped.length === 0) return;
-  const { partitions } = await cluster.describe();
+  const { partitions } = await clusterState(cluster);
   const single = new Set(partitions.filter(({ replicas }) => replicas.length === 1).map(partitionKey));
   const risks = dropped.flatMap(({ replicas, ...disk }) => {
     const byTopic = groupBy(

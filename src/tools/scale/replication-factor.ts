@@ -3,7 +3,8 @@
  * users stay as they are: a note names those with fewer replicas than a new topic gets.
  */
 import { reassign } from "../reassign/reassign.js";
-import { type ClusterClient, possibleMoves } from "../../client/cluster/cluster-client.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { clusterState, possibleMoves } from "../reassign/cluster-state.js";
 import { INTERNAL } from "../cluster/internal-topics.js";
 import { brokerConfigs } from "../cluster/settings.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -24,7 +25,7 @@ export async function raiseInternalFactors(
   cluster: ClusterClient,
   how: { readonly throttle: number | null; readonly note: (text: string) => void },
 ): Promise<RaisedFactors> {
-  const seen = await cluster.describe();
+  const seen = await clusterState(cluster);
   const candidates = seen.brokers.filter(({ isUp, isCordoned }) => isUp && !isCordoned);
   const ids = candidates.map(({ id }) => id);
   const wanted = await factors(cluster, ids);

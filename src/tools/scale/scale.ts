@@ -68,13 +68,13 @@ export async function scale(
       const found = await answered(connect(), Retriable);
       return found === null ? { waits: `no broker answers at ${where}` } : { done: found };
     });
-    return withClusterClient(client, work, at).finally(() => client.close());
+    return withClusterClient(client, work, { known: at }).finally(() => client.close());
   };
   if (when === "before" && options.isSameRevision === true) {
     // A plain `kubectl apply` runs this command beside the change itself: the revision is the same already, though nodes are leaving.
     const found = run(new Deadline(reach, { ...options, waitMs: SAME_REVISION_MS }), async (cluster) => [
-      ...leavingBrokers(await cluster.run(brokersNow), options),
-      ...(await cluster.run(votersNow)).filter((id) => !options.voters.includes(id)),
+      ...leavingBrokers(await cluster.anyBroker(brokersNow), options),
+      ...(await cluster.anyBroker(votersNow)).filter((id) => !options.voters.includes(id)),
     ]);
     const leaving = (await answered(found)) ?? []; // if the cluster does not answer, nothing is known to leave
     if (leaving.length === 0) return { text: "this change touches no node: nothing to do", data: { unchanged: true } };
@@ -94,13 +94,13 @@ async function before(cluster: ClusterClient, options: ScaleOptions, deadline: D
     const text = "there is no cluster yet, or too few of its voters run for a quorum: this change may bring it up";
     return { text, data: { presence: "down" } };
   }
-  const brokers = await cluster.run(brokersNow);
+  const brokers = await cluster.anyBroker(brokersNow);
   const leaving = leavingBrokers(brokers, options);
   await uncordonListed(cluster, brokers, options);
-  if (leaving.length > 0) await cluster.run((client) => drainBrokers(client, leaving, { throttle, note }));
+  if (leaving.length > 0) await cluster.anyBroker((client) => drainBrokers(client, leaving, { throttle, note }));
   // After the drain, which may put a replica into such a folder.
   if (!options.force && options.folders !== undefined) await checkDroppedFolders(cluster, options.folders);
-  const voters = await cluster.run(votersNow);
+  const voters = await cluster.anyBroker(votersNow);
   const left = voters.filter((id) => options.voters.includes(id));
   const removed = voters.filter((id) => !left.includes(id));
   if (left.length === 0)
@@ -108,7 +108,7 @@ async function before(cluster: ClusterClient, options: ScaleOptions, deadline: D
       `none of the voters ${voters.join(", ")} would remain: keep at least one, and replace the others first`,
     );
   if (removed.length > 0)
-    await cluster.run((client) =>
+    await cluster.anyBroker((client) =>
       setVoters(client, left, { waitMs: leaving.length === 0 ? deadline.leftMs : options.waitMs, note }),
     );
   const gone = [
@@ -122,13 +122,13 @@ async function before(cluster: ClusterClient, options: ScaleOptions, deadline: D
 async function after(cluster: ClusterClient, options: ScaleOptions, deadline: Deadline): Promise<CommandResult> {
   const { note, throttle, voters } = options;
   const brokers = await deadline.until(async () => {
-    const found = await cluster.run(brokersNow);
+    const found = await cluster.anyBroker(brokersNow);
     const missing = options.brokers.filter((id) => !found.some((one) => one.id === id && isMember(one)));
     return missing.length === 0
       ? { done: found }
       : { waits: `waiting for ${counted(missing.length, "broker")}: ${missing.join(", ")}` };
   });
-  await cluster.run((client) => setVoters(client, voters, { waitMs: deadline.leftMs, note }));
+  await cluster.anyBroker((client) => setVoters(client, voters, { waitMs: deadline.leftMs, note }));
   await uncordonListed(cluster, brokers, options);
   const unregistered: number[] = [];
   for (const id of leavingBrokers(brokers, options)) if (await unregister(cluster, id, deadline)) unregistered.push(id);
@@ -156,13 +156,13 @@ async function uncordonListed(
   note(
     `${counted(cordoned.length, "broker")} (${cordoned.join(", ")}) ${cordoned.length === 1 ? "was" : "were"} drained before and ${cordoned.length === 1 ? "gets" : "get"} new replicas again`,
   );
-  await cluster.run((client) => uncordon(client, cordoned));
+  await cluster.anyBroker((client) => uncordon(client, cordoned));
 }
 
 /** @returns false where it stays registered, because it runs or has replicas */
 async function unregister(cluster: ClusterClient, id: number, deadline: Deadline): Promise<boolean> {
   const { note } = deadline.options;
-  const now = async () => (await cluster.run(brokersNow)).find((one) => one.id === id);
+  const now = async () => (await cluster.anyBroker(brokersNow)).find((one) => one.id === id);
   const replicas = (await now())?.replicas ?? 0;
   if (replicas > 0) {
     note(
@@ -177,7 +177,7 @@ async function unregister(cluster: ClusterClient, id: number, deadline: Deadline
     note(`broker ${id} is not listed and has no replicas, but still runs`);
     return false;
   }
-  await cluster.run((client) => unregisterBroker(client, id));
+  await cluster.anyBroker((client) => unregisterBroker(client, id));
   return true;
 }
 
@@ -197,7 +197,7 @@ async function awaitHealth(cluster: ClusterClient, options: ScaleOptions, deadli
   let problems: readonly string[] = [];
   let unfoundedMs: number | null = null;
   const found = deadline.until<"up" | "down">(async () => {
-    const health = (await cluster.run(status)).data as Health;
+    const health = (await cluster.anyBroker(status)).data as Health;
     ({ problems } = health);
     if (allowsRollingRestart(health, options)) {
       if (problems.length > 0)

@@ -3,12 +3,13 @@ import { counted } from "../../platform/base/counted.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { TraceSlowRequest, TraceSlowResponse } from "../../protocol/wire/internal/trace-slow.js";
 import { allowedBy } from "../../client/cluster/missing-right.js";
-import { SEE_CHECK } from "../../client/cluster/advertised.js";
-import { type KafkaClient, withConnections } from "../../client/cluster/kafka-client.js";
+import { SEE_CHECK } from "../../client/cluster/fault-text.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { CommandResult } from "../common/result.js";
-import { noteDuring, type ProgressLine } from "../../cli/output/live-line.js";
+import { noteDuring, type ProgressLine } from "../common/operator.js";
 import { traceReport, type NodeTrace } from "./report.js";
 
 export interface TraceOptions {

@@ -10,8 +10,9 @@ import {
   ListTransactionsResponse,
 } from "../../protocol/wire/messages/66-list-transactions.js";
 import { errorOf } from "../../client/cluster/missing-right.js";
-import { silenceText } from "../../client/cluster/advertised.js";
-import type { ClusterConnections, KafkaClient } from "../../client/cluster/kafka-client.js";
+import { silenceText } from "../../client/cluster/fault-text.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
 import { UserError, Retriable, UsageError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";

@@ -1,8 +1,8 @@
 /** `kontiki transactions list|describe`: transactional ids, their open transactions, and hanging ones. */
 import { counted } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
-import type { ClusterConnections, KafkaClient } from "../../client/cluster/kafka-client.js";
-import { withAllBrokers } from "../../client/cluster/retry.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { type ClusterConnections, withAllBrokers } from "../../client/cluster/cluster-client.js";
 import { gather } from "../../client/cluster/gather.js";
 import { timeText } from "../../platform/format/times.js";
 import { durationText } from "../../platform/format/durations.js";

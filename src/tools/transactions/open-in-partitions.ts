@@ -7,7 +7,8 @@ import {
   DescribeProducersRequest,
   DescribeProducersResponse,
 } from "../../protocol/wire/messages/61-describe-producers.js";
-import type { ClusterConnections, KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import { byPartition, partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";

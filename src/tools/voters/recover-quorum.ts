@@ -3,7 +3,8 @@ import { openQuorumData, type QuorumRecovery, type Where } from "../../node/quor
 import type { World } from "../../platform/world/world.js";
 import { thousands } from "../../platform/base/counted.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { typedYes, type Ask } from "../../cli/output/confirm.js";
+import { typedYes } from "../../cli/output/confirm.js";
+import type { Ask } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 import { inWorld } from "../../cli/run-command.js";
 

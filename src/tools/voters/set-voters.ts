@@ -99,7 +99,7 @@ export async function setVoters(
   options: SetVotersOptions,
 ): Promise<CommandResult> {
   const { brokers } = await client.metadata([]); // the first one may be about to stop
-  return withClusterClient(client, (cluster) => changeVoters(cluster, ids, options), brokers);
+  return withClusterClient(client, (cluster) => changeVoters(cluster, ids, options), { known: brokers });
 }
 
 async function changeVoters(
@@ -119,7 +119,7 @@ async function changeVoters(
     shownStep = text;
   };
   for (;;) {
-    const answer = await cluster.run(askQuorum, untilMs - clock.nowMs());
+    const answer = await cluster.anyBroker(askQuorum, untilMs - clock.nowMs());
     if (answer.kind === "undescribed") throw new UserError(answer.why);
     const members = answer.kind === "led" ? describeMembers(answer.quorum).members : [];
     const step: VoterStep =
@@ -151,7 +151,7 @@ async function changeVoters(
           : `removing voter ${step.member.id}${step.member.role === "leader" ? ", which hands over leadership first" : ""}`,
     );
     if (step.do === "forget") forgotten.add(step.member.directory);
-    const changed = await cluster.run((at) => change(at, step.do, step.member, answer), untilMs - clock.nowMs());
+    const changed = await cluster.anyBroker((at) => change(at, step.do, step.member, answer), untilMs - clock.nowMs());
     if (!PASSING.has(errorName(changed.errorCode))) throw refusalOf(`node ${step.member.id}`, changed);
     if (changed.errorCode !== 0) {
       if (changed.errorMessage !== null) show(changed.errorMessage);

@@ -1,6 +1,6 @@
 /** A broker answers at --bootstrap, but none at its advertised address: every command names `kontiki check`, which shows whether a broker is down or its address is wrong. */
 import { afterAll, afterEach, beforeEach, expect, test } from "vitest";
-import { connectAll, KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { isRunning, type Look } from "../../../src/tools/cluster/running-brokers.js";
 import { listBrokers } from "../../../src/tools/cluster/brokers.js";
 import { check } from "../../../src/tools/cluster/check.js";
@@ -29,6 +29,7 @@ import {
 } from "../../../src/protocol/wire/messages/60-describe-cluster.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 import { answering, fakeBroker, type FakeBroker } from "../../cli/fake-broker.js";
+import { withConnections } from "../../../src/client/cluster/cluster-client.js";
 
 const sim = new LiveSimulation();
 const world = sim.world("n1");
@@ -101,7 +102,7 @@ test.each<[string, (said: string[]) => Promise<unknown>]>([
   ["brokers list", (said) => listBrokers(client, (text) => said.push(text))],
   ["groups list", (said) => listGroups(client, (text) => said.push(text))],
   ["groups describe", () => describeGroup(client, "g")],
-  ["transactions list", async () => listTransactions(await connectAll(client))],
+  ["transactions list", () => withConnections(client, listTransactions)],
   ["transactions abort", () => abortById(client, "t", () => Promise.resolve(true))],
 ])("%s", async (_, run) => {
   const said: string[] = [];

@@ -11,7 +11,7 @@ import { listBackups } from "../../../src/tools/backup/list.js";
 import { encodeManifest, manifestKey } from "../../../src/tools/backup/manifest.js";
 import { prune } from "../../../src/tools/backup/prune.js";
 import { commit } from "../../../src/tools/copy/groups.js";
-import { withCoordinator } from "../../../src/tools/groups/coordinator.js";
+import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import * as own from "../../../src/protocol/wire/internal/backup.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { clientWorld, withClient } from "../../broker/server/client.js";

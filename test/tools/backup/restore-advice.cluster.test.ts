@@ -5,7 +5,7 @@ import { addAcls } from "../../../src/tools/access/acls.js";
 import { rulesOf } from "../../../src/tools/access/rules.js";
 import { configure } from "../../../src/tools/backup/restore/topics.js";
 import { StoreError } from "../../../src/tools/backup/store/store.js";
-import { Side } from "../../../src/client/cluster/side.js";
+import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import { quoted } from "../../../src/platform/format/shell.js";
 import { withClient } from "../../broker/server/client.js";
 import { client, connected, until, valuesOf } from "../../testing/kit/stage.js";
@@ -228,7 +228,7 @@ test("a backup of some topics, and groups without their topics, are said to be l
 test("a setting of the backup that deletes records of living topics is named by a dry run", async () => {
   const { source, store } = await stage();
   await withClient(source, async (one) => {
-    const side = new Side("cluster", one);
+    const side = new ClusterClient(one);
     await configure(side, null, new Map([["log.retention.ms", "7200000"]])).finally(() => side.close());
   });
   await backedUp(source, store);

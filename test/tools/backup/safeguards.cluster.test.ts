@@ -8,7 +8,7 @@ import { configure } from "../../../src/tools/backup/restore/topics.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { pieceOf } from "../../../src/tools/copy/batches.js";
-import { Side } from "../../../src/client/cluster/side.js";
+import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import * as own from "../../../src/protocol/wire/internal/backup.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 import type { TestCluster } from "../../../src/testing.js";
@@ -33,7 +33,7 @@ const world = clientWorld();
 
 const setRetention = (kafka: TestCluster, value: string | null) =>
   withClient(kafka, async (one) => {
-    const side = new Side("cluster", one);
+    const side = new ClusterClient(one);
     await configure(side, null, new Map([["log.retention.ms", value]])).finally(() => side.close());
   });
 

@@ -8,8 +8,7 @@ import { restore } from "../../../src/tools/backup/restore/restore.js";
 import { configure } from "../../../src/tools/backup/restore/topics.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { commit } from "../../../src/tools/copy/groups.js";
-import { Side } from "../../../src/client/cluster/side.js";
-import { withCoordinator } from "../../../src/tools/groups/coordinator.js";
+import { ClusterClient, withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import * as own from "../../../src/protocol/wire/internal/backup.js";
 import { clientWorld, withClient } from "../../broker/server/client.js";
@@ -37,7 +36,7 @@ test("passwords, ACLs, quotas and settings come back, but not into a cluster tha
   const admin = await logIn(source, "admin", "old");
   await addAcls(admin, [{ ...RULE, operation: "describe-configs", principal: "User:alice" }]);
   await alterQuotas(admin, { user: "alice" }, { producer_byte_rate: 1_000 });
-  await configure(new Side("cluster", admin), null, new Map([["log.retention.ms", "7200000"]]));
+  await configure(new ClusterClient(admin), null, new Map([["log.retention.ms", "7200000"]]));
   await backup(admin, store, { topics: null }, silentLine());
 
   const alice = await logIn(source, "alice", "secret");

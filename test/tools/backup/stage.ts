@@ -10,7 +10,7 @@ import { openStore } from "../../../src/tools/backup/store/open.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { commit } from "../../../src/tools/copy/groups.js";
-import { withCoordinator } from "../../../src/tools/groups/coordinator.js";
+import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import type { TestCluster, TestClusterOptions } from "../../../src/testing.js";
 import { clientWorld, portOf, withClient } from "../../broker/server/client.js";
 import { client, cluster, producerOf } from "../../testing/kit/stage.js";

@@ -5,7 +5,7 @@ import { alterBrokers } from "../../../src/tools/cluster/alter-brokers.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { alterTopic, createTopic, describeTopic } from "../../../src/tools/cluster/topics.js";
 import { listDisks } from "../../../src/tools/disks/list.js";
-import { withCoordinator } from "../../../src/tools/groups/coordinator.js";
+import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { consume } from "../../../src/tools/records/consume.js";
 import { produce } from "../../../src/tools/records/produce.js";
 import { ViewMemory } from "../../../src/tools/overview/activity/memory.js";

@@ -1,7 +1,7 @@
 /** `copy --rewind` overwrites a group's progress, so it shows what it overwrites, and checks all groups first. */
 import { expect, test } from "vitest";
 import { commit, offsetsOf } from "../../../src/tools/copy/groups.js";
-import { withCoordinator } from "../../../src/tools/groups/coordinator.js";
+import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../../src/protocol/wire/messages/08-offset-commit.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { withClient } from "../../broker/server/client.js";

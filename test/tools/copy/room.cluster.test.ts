@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { bytesLeft } from "../../../src/tools/copy/sizes.js";
 import { RoomGate, Stopped } from "../../../src/tools/copy/room-gate.js";
-import { Side } from "../../../src/client/cluster/side.js";
+import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import {
   DescribeLogDirsRequest,
   DescribeLogDirsResponse,
@@ -101,7 +101,7 @@ describe.each([
 test("the gate counts what it has let pass, and a wait at it can be stopped", async () => {
   const { target } = await stage("keep");
   await withClient(target, async (one) => {
-    const [side, warnings] = [new Side("cluster", one), [] as string[]];
+    const [side, warnings] = [new ClusterClient(one), [] as string[]];
     const gate = new RoomGate(side, { warn: (text) => warnings.push(text), isStopped: () => warnings.length > 0 });
     const where = { topic: "quiet", partition: 0 };
     expect(await gate.admit(where, MIB)).toBeTypeOf("function");

@@ -5,7 +5,7 @@ import { rulesOf } from "../../../src/tools/access/rules.js";
 import { emptyTailEnd } from "../../../src/tools/copy/empty-tail.js";
 import { commit } from "../../../src/tools/copy/groups.js";
 import { LEAST } from "../../../src/tools/copy/settings.js";
-import { withCoordinator } from "../../../src/tools/groups/coordinator.js";
+import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { topicSetting } from "../../../src/controller/metadata/topic-settings.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages/01-fetch.js";
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../../src/protocol/wire/messages/02-list-offsets.js";

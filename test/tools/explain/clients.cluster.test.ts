@@ -5,7 +5,7 @@ import { rulesOf } from "../../../src/tools/access/rules.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { alterTopic } from "../../../src/tools/cluster/topics.js";
 import { rebalancesAt } from "../../../src/tools/explain/rebalances.js";
-import { withCoordinator } from "../../../src/tools/groups/coordinator.js";
+import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { addresses } from "../../../src/tools/common/input-values.js";
 import {
   ConsumerGroupHeartbeatRequest,

@@ -7,7 +7,7 @@ import { listOffsets } from "../../../src/client/cluster/list-offsets.js";
 import { explainGroup, explainPartition } from "../../../src/tools/explain/explain.js";
 import { rebalancesAt } from "../../../src/tools/explain/rebalances.js";
 import { explanationText } from "../../../src/tools/explain/text.js";
-import { withCoordinator } from "../../../src/tools/groups/coordinator.js";
+import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import type { CommandResult } from "../../../src/tools/common/result.js";
 import { makeProgram } from "../../../src/cli/program.js";
 import * as running from "../../../src/cli/run-command.js";

@@ -6,6 +6,7 @@ import { drainBrokers, drainMoves, uncordon } from "../../../src/tools/reassign/
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { moveTopic } from "../../../src/tools/reassign/move-topic.js";
 import { operated, plan, producer, shape, throttles } from "../../cli/operated.js";
+import { clusterState } from "../../../src/tools/reassign/cluster-state.js";
 
 test("three brokers become six and three again, and nothing acknowledged is lost", async () => {
   const notes: string[] = [];
@@ -71,7 +72,7 @@ test.each(["by the command", "leader", "follower"] as const)(
     await operated({ ...planned, settings }, async (client, world) => {
       await world.clock.sleep(25_000);
       const talk = new ClusterClient(client);
-      const { partitions } = await talk.describe();
+      const { partitions } = await clusterState(talk);
       const [one] = partitions.filter(({ topic }) => topic === "t");
       bytes = one?.bytes ?? 0;
       const begunMs = world.clock.nowMs();

@@ -10,13 +10,14 @@ import {
   DescribeConfigsResponse,
 } from "../../../src/protocol/wire/messages/32-describe-configs.js";
 import { operated, plan, producer } from "../../cli/operated.js";
+import { clusterState } from "../../../src/tools/reassign/cluster-state.js";
 
 const [LED, FOLLOWED] = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
 const RATE = "leader.replication.throttled.rate";
 
 const withTalk = async <T>(client: KafkaClient, run: (talk: ClusterClient) => Promise<T>): Promise<T> => {
   const talk = new ClusterClient(client);
-  await talk.describe();
+  await clusterState(talk);
   const found = await run(talk);
   talk.close();
   return found;
@@ -26,10 +27,12 @@ const withTalk = async <T>(client: KafkaClient, run: (talk: ClusterClient) => Pr
 const settings = (client: KafkaClient, topic: string) =>
   withTalk(client, async (talk) => {
     const values: string[] = [];
-    const lists = await talk.ask(DescribeConfigsRequest, DescribeConfigsResponse, {
-      resources: [{ resourceType: TOPIC, resourceName: topic, configurationKeys: [LED ?? "", FOLLOWED ?? ""] }],
-    });
-    const rates = await talk.atBroker(1, (broker) =>
+    const lists = await talk.anyBroker((broker) =>
+      broker.ask(DescribeConfigsRequest, DescribeConfigsResponse, {
+        resources: [{ resourceType: TOPIC, resourceName: topic, configurationKeys: [LED ?? "", FOLLOWED ?? ""] }],
+      }),
+    );
+    const rates = await talk.tryBroker(1, (broker) =>
       broker.ask(DescribeConfigsRequest, DescribeConfigsResponse, {
         resources: [{ resourceType: BROKER, resourceName: "1", configurationKeys: [RATE] }],
       }),

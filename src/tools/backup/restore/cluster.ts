@@ -8,7 +8,7 @@ import { errorOf } from "../../../client/cluster/missing-right.js";
 import { alterQuotas } from "../../access/quotas.js";
 import { observe } from "../../apply/observe.js";
 import { UserError, Retriable } from "../../../client/cluster/errors.js";
-import type { Side } from "../../../client/cluster/side.js";
+import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import type { StoredCluster } from "../manifest.js";
 import type { ClusterPart } from "../parts.js";
 import { configure } from "./topics.js";
@@ -24,10 +24,10 @@ export interface ClusterPlan {
 }
 
 /** @returns plans: in the order in which they are carried out: ACLs are there before their users */
-export async function planCluster(side: Side, stored: StoredCluster, parts: readonly ClusterPart[]) {
+export async function planCluster(side: ClusterClient, stored: StoredCluster, parts: readonly ClusterPart[]) {
   const wants = (part: ClusterPart) => parts.includes(part) && Object.keys(stored[part] ?? {}).length > 0;
   const interest = { users: wants("users"), acls: wants("acls"), quotas: wants("quotas"), settings: wants("settings") };
-  const state = await side.run((client) => observe(client, { configsOf: () => false, ...interest }));
+  const state = await side.anyBroker((client) => observe(client, { configsOf: () => false, ...interest }));
   if (!state.hasAuthorizer)
     throw new UserError(
       "the backup has ACLs, and this cluster has no authorizer: set authorizer.class.name on its nodes, or use --without acls",
@@ -61,14 +61,14 @@ export async function planCluster(side: Side, stored: StoredCluster, parts: read
       stored.quotas ?? [],
       ({ entity }) => quotas.has(entityText(entity)),
       async (some) => {
-        for (const { entity, values } of some) await side.run((client) => alterQuotas(client, entity, values));
+        for (const { entity, values } of some) await side.anyBroker((client) => alterQuotas(client, entity, values));
       },
     ),
     ...plan(
       "acls",
       (stored.acls ?? []).toSorted((a, b) => Number(b.permission === "deny") - Number(a.permission === "deny")),
       (acl) => acls.has(aclText(acl)),
-      (some) => side.run((client) => addAcls(client, some)),
+      (some) => side.anyBroker((client) => addAcls(client, some)),
     ),
     ...plan(
       "users",
@@ -85,8 +85,8 @@ export async function planCluster(side: Side, stored: StoredCluster, parts: read
   return { plans, addedSettings: new Map(added.filter(([name]) => !state.settings.has(name))) };
 }
 
-function importUsers(side: Side, credentials: NonNullable<StoredCluster["users"]>): Promise<void> {
-  return side.run(async (client) => {
+function importUsers(side: ClusterClient, credentials: NonNullable<StoredCluster["users"]>): Promise<void> {
+  return side.anyBroker(async (client) => {
     const answer = await client.askOwn(ImportCredentialsRequest, ImportCredentialsResponse, { credentials });
     if (answer === null) throw new Retriable("a broker has closed the connection: does it run an older build?");
     if (answer.errorCode !== 0) throw errorOf("cannot add the users", answer);

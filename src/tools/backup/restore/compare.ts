@@ -2,7 +2,7 @@
 import type { Extent } from "../../copy/requests.js";
 import type { TargetLog } from "../../copy/target-log.js";
 import { someNames } from "../../../platform/format/lists.js";
-import { patiently, TopicGone } from "../leaders.js";
+import { TopicGone } from "../../../client/cluster/errors.js";
 
 export interface Compared {
   readonly key: string;
@@ -14,10 +14,12 @@ export interface Compared {
 }
 
 export function extentOf(target: TargetLog): Promise<Extent | null> {
-  return patiently(target.side, target.place, () => target.append(null)).catch((error: unknown) => {
-    if (error instanceof TopicGone) return null;
-    throw error;
-  });
+  return target.side
+    .withRetries(target.place, () => target.append(null))
+    .catch((error: unknown) => {
+      if (error instanceof TopicGone) return null;
+      throw error;
+    });
 }
 
 /** Pure. A log may begin earlier than the backup's: those offsets have no records. */

@@ -7,9 +7,8 @@ import { ProtocolError } from "../../../protocol/wire/schema.js";
 import { eachRecord, type RecordView } from "../../../protocol/records/record.js";
 import { awaitCoordinator } from "../../copy/await-coordinator.js";
 import { type Committed, isOtherType, offsetsOf } from "../../copy/groups.js";
-import type { Side } from "../../../client/cluster/side.js";
+import { type ClusterClient, withCoordinator } from "../../../client/cluster/cluster-client.js";
 import { UserError } from "../../../client/cluster/errors.js";
-import { withCoordinator } from "../../groups/coordinator.js";
 import { membershipOf } from "../../groups/members.js";
 import { addSettings } from "../../groups/settings.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
@@ -58,7 +57,7 @@ export async function groupsAt(store: Store, manifest: Manifest, untilMs: number
 
 /** @throws UserError if there are groups, and the cluster cannot create the topic for their offsets */
 export async function requireCoordinator(
-  side: Side,
+  side: ClusterClient,
   [first]: readonly StoredGroup[],
   options: Placed,
   warn: (text: string) => void,
@@ -73,11 +72,11 @@ export async function requireCoordinator(
 }
 
 /** Those that have members in the target. @throws UserError for one that has another type there */
-export async function activeGroups(side: Side, groups: readonly StoredGroup[]): Promise<readonly string[]> {
+export async function activeGroups(side: ClusterClient, groups: readonly StoredGroup[]): Promise<readonly string[]> {
   const active: string[] = [];
   await eachAtOnce(groups, async (stored) => {
     const { group } = stored;
-    const there = await side.run((client) => withCoordinator(client, group, (at) => membershipOf(at, group)));
+    const there = await side.atCoordinator(group, (at) => membershipOf(at, group));
     if (isOtherType(stored, there))
       throw new UserError(
         `nothing was restored: group ${group} is a share group in only one of backup and cluster; delete it, or use --without groups`,
@@ -91,12 +90,12 @@ export async function activeGroups(side: Side, groups: readonly StoredGroup[]): 
 export type GroupState = "restored" | "kept" | "active";
 
 /** @param resumed topics that an earlier run had begun: there no offset is moved back */
-export async function restoreGroups(side: Side, groups: readonly StoredGroup[], resumed: ReadonlySet<string>) {
+export async function restoreGroups(side: ClusterClient, groups: readonly StoredGroup[], resumed: ReadonlySet<string>) {
   const states = new Map<string, GroupState>();
   await eachAtOnce(groups, async (stored) => {
     const { group, offsets } = stored;
     const { read, write } = offsetsOf(stored);
-    const state = await side.run((client) =>
+    const state = await side.anyBroker((client) =>
       withCoordinator(client, group, async (at): Promise<GroupState> => {
         if ((await membershipOf(at, group)).members.length > 0) return "active";
         const own = new Map((await read(at, group)).map((one) => [partitionKey(one), one.offset]));
@@ -113,10 +112,10 @@ export async function restoreGroups(side: Side, groups: readonly StoredGroup[], 
 }
 
 /** A setting that a group has in the target stays. @returns why some were refused */
-export async function restoreGroupSettings(side: Side, all: readonly StoredGroupSettings[]) {
+export async function restoreGroupSettings(side: ClusterClient, all: readonly StoredGroupSettings[]) {
   const refusals: string[] = [];
   await eachAtOnce(all, async ({ group, settings }) => {
-    const refusal = await side.run((client) => addSettings(client, group, new Map(Object.entries(settings))));
+    const refusal = await side.anyBroker((client) => addSettings(client, group, new Map(Object.entries(settings))));
     if (refusal !== null) refusals.push(refusal);
   });
   return refusals.sort();

@@ -2,8 +2,7 @@
 import { counted } from "../../../platform/base/counted.js";
 import { allowedBy, errorOf } from "../../../client/cluster/missing-right.js";
 import { isAuthorized } from "../../../client/cluster/authorized-operations.js";
-import { withClusterClient } from "../../../client/cluster/cluster-client.js";
-import type { Side } from "../../../client/cluster/side.js";
+import { type ClusterClient, withClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { timeText } from "../../../platform/format/times.js";
 import { countRecords, lossTable, lossText, type TopicLoss } from "../../common/loss.js";
@@ -28,7 +27,12 @@ interface Context {
 }
 
 /** The harmless ways come first, and --replace only as a dry run. @throws UserError */
-export async function refuseInTheWay(side: Side, store: Store, topics: readonly TopicPlan[], context: Context) {
+export async function refuseInTheWay(
+  side: ClusterClient,
+  store: Store,
+  topics: readonly TopicPlan[],
+  context: Context,
+) {
   const { options, header, there } = context;
   const inTheWay = replacedIn(topics);
   const [first] = inTheWay;
@@ -74,11 +78,11 @@ function waysToDeleted(deleted: readonly DeletedTopic[], { options, there }: Con
 }
 
 /** A restore that fails for a right, on any topic, would leave those empty that it has deleted. @param topics that exist. @throws UserError */
-export async function checkRights(side: Side, topics: readonly TopicPlan[]): Promise<void> {
+export async function checkRights(side: ClusterClient, topics: readonly TopicPlan[]): Promise<void> {
   if (topics.length === 0) return;
   const replaced = new Set(replacedIn(topics).map(({ name }) => name));
   const names = topics.map(({ name }) => name);
-  const described = await side.run(async (client) => {
+  const described = await side.anyBroker(async (client) => {
     const found = (await client.metadata(names, "with-rights")).topics;
     const unknown = found.find(({ errorCode }) => errorCode !== 0);
     if (unknown !== undefined) throw errorOf(`topic ${unknown.name}`, unknown); // a broker may be behind
@@ -94,10 +98,10 @@ export async function checkRights(side: Side, topics: readonly TopicPlan[]): Pro
   }
 }
 
-export function countReplaced(side: Side, topics: readonly TopicPlan[]): Promise<readonly TopicLoss[]> {
+export function countReplaced(side: ClusterClient, topics: readonly TopicPlan[]): Promise<readonly TopicLoss[]> {
   const names = replacedIn(topics).map(({ name }) => name);
   if (names.length === 0) return Promise.resolve([]);
-  return side.run((client) => withClusterClient(client, (cluster) => countRecords(cluster, names)));
+  return side.anyBroker((client) => withClusterClient(client, (cluster) => countRecords(cluster, names)));
 }
 
 /** `payments with 1,200 records`. */

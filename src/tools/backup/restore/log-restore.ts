@@ -5,7 +5,6 @@ import type { TargetLog } from "../../copy/target-log.js";
 import { UserError, Retriable } from "../../../client/cluster/errors.js";
 import type { Pace } from "../at-once.js";
 import type { Batch } from "../chunk.js";
-import { patiently } from "../leaders.js";
 import type { Store } from "../store/store.js";
 import { committedBatches, type Cut } from "./committed.js";
 
@@ -24,11 +23,11 @@ export async function restoreLog(store: Store, target: TargetLog, cut: Cut, pace
   const { side, place, origin } = target;
   const foreign = () => new UserError(`${target.key} has records that are not of this restore: stop its producers`);
   const locate = async () => (await resumeAt(target, cut)) ?? Promise.reject(foreign());
-  let at = await patiently(side, place, locate);
+  let at = await side.withRetries(place, locate);
   /** After an error the log tells how much of it was appended. */
   const reach = (to: number, append: (from: number) => Promise<unknown>) => {
     let isKnown = true;
-    return patiently(side, place, async () => {
+    return side.withRetries(place, async () => {
       if (!isKnown) at = await locate();
       isKnown = false;
       if (at.end < to) await append(at.end);
@@ -40,7 +39,7 @@ export async function restoreLog(store: Store, target: TargetLog, cut: Cut, pace
   const { start } = cut.log;
   await skipTo(start);
   if (at.start < start && at.end === start)
-    await patiently(side, place, () => target.raiseStart(start, pace.line.warn));
+    await side.withRetries(place, () => target.raiseStart(start, pace.line.warn));
   let records = 0;
   for await (const { chunk, batches } of committedBatches(store, cut, at.end)) {
     for (const some of slices(batches)) {

@@ -3,15 +3,14 @@ import { groupBy } from "../../../platform/base/group-by.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { originOf } from "../../copy/batches.js";
-import type { Side } from "../../../client/cluster/side.js";
+import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { TargetLog } from "../../copy/target-log.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { timeText } from "../../../platform/format/times.js";
-import type { Ask } from "../../../cli/output/confirm.js";
+import type { Ask } from "../../common/operator.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { eachAtOnce } from "../at-once.js";
-import { patiently } from "../leaders.js";
 import {
   isInternal,
   type Manifest,
@@ -83,7 +82,7 @@ export interface Plan {
 }
 
 export async function planRestore(
-  side: Side,
+  side: ClusterClient,
   store: Store,
   manifest: Manifest,
   options: Placed,
@@ -107,7 +106,7 @@ export async function planRestore(
   const absent = options.topics?.find((name) => !all.some((one) => one.name === name));
   if (absent !== undefined) throw new UserError(`backup ${header.id} has no topic ${absent}`);
   const chosen = isWanted("topics", options) ? all.filter(({ name }) => options.topics?.includes(name) !== false) : [];
-  const there = (await side.describe(null)).filter((one) => !one.isInternal);
+  const there = (await side.lookUp(null)).filter((one) => !one.isInternal);
   const names = new Set(there.map(({ name }) => name));
   const topics = await planTopics(side, store, { manifest, untilMs, chosen, options, there: names });
   const context = { options, backup: header.id, there: names };
@@ -172,7 +171,7 @@ export async function planRestore(
 }
 
 async function planTopics(
-  side: Side,
+  side: ClusterClient,
   store: Store,
   given: {
     readonly manifest: Manifest;
@@ -197,7 +196,7 @@ async function planTopics(
       all[log.partition] = { ...cut, leftOut: await leftOutBy(store, cut) };
       if (!fits) return;
       const target = new TargetLog(side, { topic: name, partition: log.partition, topicId: existing }, origin, lane);
-      ends[log.partition] = (await patiently(side, target.place, () => resumeAt(target, cut)))?.end ?? null;
+      ends[log.partition] = (await side.withRetries(target.place, () => resumeAt(target, cut)))?.end ?? null;
     });
     const isInTheWay = existing !== null && (!fits || ends.includes(null));
     const action = existing === null ? "create" : isInTheWay ? "replace" : ends.some(Boolean) ? "resume" : "fill";

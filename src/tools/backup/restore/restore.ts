@@ -10,7 +10,7 @@ import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../../client/cluster/errors.js";
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { RoomGate, Stopped } from "../../copy/room-gate.js";
-import { Side } from "../../../client/cluster/side.js";
+import { ClusterClient, LEADER_REQUEST_MS } from "../../../client/cluster/cluster-client.js";
 import { TargetLog } from "../../copy/target-log.js";
 import { checkTarget } from "../../copy/topics.js";
 import { timeText } from "../../../platform/format/times.js";
@@ -34,7 +34,7 @@ import { newTopic, shape, type Shaped } from "./shape.js";
 import { configure, createTopic, deleteTopic } from "./topics.js";
 
 interface Job {
-  readonly side: Side;
+  readonly side: ClusterClient;
   readonly store: Store;
   readonly pace: Pace;
   readonly options: Placed;
@@ -43,7 +43,12 @@ interface Job {
 export async function restore(client: KafkaClient, store: Store, given: RestoreOptions, line: Line) {
   const { clock } = client.reach;
   const options = { places: { store: storeWords(store), cluster: [] }, ...given };
-  const job = { side: new Side("cluster", client), store, pace: new Pace(clock, line, given.throttle), options };
+  const job = {
+    side: new ClusterClient(client, { requestMs: LEADER_REQUEST_MS }),
+    store,
+    pace: new Pace(clock, line, given.throttle),
+    options,
+  };
   try {
     const checked = await untilStopped(checkAll(job), clock, options).catch((error: unknown) => {
       throw error instanceof Stopped ? new Stopped(`nothing was restored: ${error.message}`) : error;
@@ -135,7 +140,7 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
 }
 
 /** Topics are deleted last, so that a refusal of any other costs no record. */
-async function prepareTopics(side: Side, topics: readonly Shaped[], progress: Progress): Promise<void> {
+async function prepareTopics(side: ClusterClient, topics: readonly Shaped[], progress: Progress): Promise<void> {
   const replaced = replacedIn(topics);
   const others = topics.filter(({ action }) => action !== "replace");
   await eachAtOnce(others, async (topic) => {
@@ -150,7 +155,7 @@ async function prepareTopics(side: Side, topics: readonly Shaped[], progress: Pr
     await createTopic(side, newTopic(topic));
     progress.enter(topic.name, "incomplete");
   });
-  await side.run(async () => {
+  await side.anyBroker(async () => {
     await side.refresh(
       topics.map(({ name }) => name),
       0,
@@ -168,7 +173,7 @@ interface Work {
   readonly topicId: Uuid;
 }
 
-const targetOf = (side: Side, { topic, cut, topicId }: Work, lane: number, gate?: RoomGate) =>
+const targetOf = (side: ClusterClient, { topic, cut, topicId }: Work, lane: number, gate?: RoomGate) =>
   new TargetLog(side, { topic: topic.name, partition: cut.log.partition, topicId }, topic.origin, lane, gate);
 
 /** @returns how many, by topic */

@@ -4,7 +4,7 @@
  */
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { checkRoom, surveyDisks } from "../../copy/disk-survey.js";
-import type { Side } from "../../../client/cluster/side.js";
+import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { type Incoming, nearBytesOf } from "../../disks/room.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
@@ -23,7 +23,11 @@ export function bytesToRestore({ log, from, end }: Pick<PlannedCut, "log" | "fro
 }
 
 /** @returns notes. @throws UserError */
-export async function requireRoom(side: Side, topics: readonly Shaped[], options: Placed): Promise<readonly string[]> {
+export async function requireRoom(
+  side: ClusterClient,
+  topics: readonly Shaped[],
+  options: Placed,
+): Promise<readonly string[]> {
   if (options.sizeCheck === false) return [];
   const replaced = replacedIn(topics).map(({ name }) => name);
   const check = (isAtRisk: (topic: Shaped) => boolean) => {
@@ -48,7 +52,7 @@ export async function requireRoom(side: Side, topics: readonly Shaped[], options
 }
 
 /** The topics that would lose records as soon as they have their own settings again. */
-export async function pressedTopics(side: Side, topics: readonly Shaped[]): Promise<readonly Shaped[]> {
+export async function pressedTopics(side: ClusterClient, topics: readonly Shaped[]): Promise<readonly Shaped[]> {
   const atRisk = topics.filter(({ settings }) => settings.isDeletedEarly);
   if (atRisk.length === 0) return [];
   const { survey } = await surveyDisks(side, 0);

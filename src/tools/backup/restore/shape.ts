@@ -1,7 +1,7 @@
 /** Decides the replicas and settings of restored topics, and has the cluster check them. */
 import { counted } from "../../../platform/base/counted.js";
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
-import type { Side } from "../../../client/cluster/side.js";
+import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { topicSettings } from "../cluster-state.js";
 import { alterTopic, type Placed } from "./advice.js";
@@ -18,7 +18,7 @@ export const newTopic = ({ name, stored, replicas, settings }: Shaped) => ({
   settings: settings.during,
 });
 
-export async function shape(side: Side, plan: Plan, options: Placed) {
+export async function shape(side: ClusterClient, plan: Plan, options: Placed) {
   const notes: string[] = [];
   const [first] = plan.topics;
   if (first === undefined) return { topics: [], notes };
@@ -27,7 +27,7 @@ export async function shape(side: Side, plan: Plan, options: Placed) {
   const ownOf = (topic: string) => existing?.get(topic)?.flatMap(({ name, isOwn }) => (isOwn ? name : [])) ?? [];
   const coming = [...plan.addedSettings].filter(([name]) => name === UNDER_PRESSURE); // a dry run never sees it arrive
   const defaults = new Map([...(await defaultsOf(side, first.name)), ...coming]);
-  const target = { defaults, nowMs: side.first.reach.clock.wallMs(), sameRetention: options.sameRetention === true };
+  const target = { defaults, nowMs: side.clock.wallMs(), sameRetention: options.sameRetention === true };
   const shaped: readonly Shaped[] = plan.topics.map((topic) => ({
     ...topic,
     replicas: options.replicas ?? Math.min(topic.stored.replicas, side.brokers.length),

@@ -11,7 +11,7 @@ import {
 import { allowedBy, errorOf, missingRight } from "../../../client/cluster/missing-right.js";
 import { Retriable } from "../../../client/cluster/errors.js";
 import { BROKER, configChanges, TOPIC } from "../../cluster/settings.js";
-import type { Side } from "../../../client/cluster/side.js";
+import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import type { Values } from "./settings.js";
 
 /** Below the time for which the client waits. */
@@ -26,10 +26,10 @@ interface NewTopic {
 }
 
 /** @returns null if it exists */
-function create(side: Side, { name, partitions, replicas, settings }: NewTopic, validateOnly: boolean) {
+function create(side: ClusterClient, { name, partitions, replicas, settings }: NewTopic, validateOnly: boolean) {
   const configs = [...settings].map(([key, value]) => ({ name: key, value }));
   const topics = [{ name, numPartitions: partitions, replicationFactor: replicas, configs }];
-  return side.run(async (client) => {
+  return side.anyBroker(async (client) => {
     const answer = await client.ask(CreateTopicsRequest, CreateTopicsResponse, {
       topics,
       timeoutMs: TIMEOUT_MS,
@@ -44,14 +44,14 @@ function create(side: Side, { name, partitions, replicas, settings }: NewTopic, 
 }
 
 /** Whether the cluster would create it. One that exists is tried under a similar name. */
-export async function checkTopic(side: Side, topic: NewTopic): Promise<void> {
+export async function checkTopic(side: ClusterClient, topic: NewTopic): Promise<void> {
   if ((await create(side, topic, true)) === null) await create(side, { ...topic, name: like(side, topic.name) }, true);
 }
 
-const like = (side: Side, name: string) => `${name.slice(0, 240)}-${toHex(side.first.reach.random.bytes(4))}`;
+const like = (side: ClusterClient, name: string) => `${name.slice(0, 240)}-${toHex(side.first.reach.random.bytes(4))}`;
 
 /** All settings of a new topic. @param name of one that this user may create */
-export async function defaultsOf(side: Side, name: string): Promise<Values> {
+export async function defaultsOf(side: ClusterClient, name: string): Promise<Values> {
   const topic = { name, partitions: 1, replicas: 1, settings: new Map() };
   const result = (await create(side, topic, true)) ?? (await create(side, { ...topic, name: like(side, name) }, true));
   const errorCode = result?.topicConfigErrorCode ?? 0;
@@ -60,15 +60,15 @@ export async function defaultsOf(side: Side, name: string): Promise<Values> {
 }
 
 /** One that exists, such as from an attempt whose response was lost, gets the settings. */
-export async function createTopic(side: Side, topic: NewTopic): Promise<void> {
+export async function createTopic(side: ClusterClient, topic: NewTopic): Promise<void> {
   if ((await create(side, topic, false)) === null) await configure(side, topic.name, topic.settings);
 }
 
 /** @param topic null: the defaults of all brokers */
-export function configure(side: Side, topic: string | null, values: Values): Promise<void> {
+export function configure(side: ClusterClient, topic: string | null, values: Values): Promise<void> {
   const configs = configChanges([...values]);
   const resources = [{ resourceType: topic === null ? BROKER : TOPIC, resourceName: topic ?? "", configs }];
-  return side.run(async (client) => {
+  return side.anyBroker(async (client) => {
     const answer = await client.ask(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, { resources });
     const result = answer.responses[0] ?? NO_ANSWER;
     const advice = missingRight("IncrementalAlterConfigs", result.errorCode, topic ?? "");
@@ -78,8 +78,8 @@ export function configure(side: Side, topic: string | null, values: Values): Pro
 }
 
 /** By its id, so that a retry cannot delete its successor. */
-export function deleteTopic(side: Side, name: string, topicId: Uuid): Promise<void> {
-  return side.run(async (client) => {
+export function deleteTopic(side: ClusterClient, name: string, topicId: Uuid): Promise<void> {
+  return side.anyBroker(async (client) => {
     const request = { topics: [{ name: null, topicId }], timeoutMs: TIMEOUT_MS };
     const result = (await client.ask(DeleteTopicsRequest, DeleteTopicsResponse, request)).responses[0] ?? NO_ANSWER;
     if (result.errorCode !== 0 && errorName(result.errorCode) !== "UNKNOWN_TOPIC_ID")

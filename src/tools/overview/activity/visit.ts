@@ -3,19 +3,20 @@ import {
   DescribeActivityRequest,
   DescribeActivityResponse,
 } from "../../../protocol/wire/internal/describe-activity.js";
-import {
-  DescribeClusterRequest,
-  DescribeClusterResponse,
-} from "../../../protocol/wire/messages/60-describe-cluster.js";
 import type { Input } from "../../../protocol/wire/schema.js";
 import type { Live } from "../../../protocol/reports/live.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import { within } from "../../../platform/world/within.js";
-import { refusalOf } from "../../../client/cluster/missing-right.js";
-import { type Address, type ClusterConnections, KafkaClient } from "../../../client/cluster/kafka-client.js";
+import { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import {
+  type ClusterClient,
+  type ClusterConnections,
+  withClusterClient,
+} from "../../../client/cluster/cluster-client.js";
 import { answered, Retriable } from "../../../client/cluster/errors.js";
 import { durationText } from "../../../platform/format/durations.js";
 import { named } from "../../../platform/format/lists.js";
+import type { ClusterDescription } from "../../../client/cluster/lookups.js";
 import type { Kept, Loaded } from "./kept.js";
 import type { ViewMemory } from "./memory.js";
 
@@ -55,6 +56,7 @@ export function answeredWithin<T>(clock: Clock, limitMs: number, work: Promise<T
 export class Visit {
   readonly clock: Clock;
   readonly beganMs: number;
+  readonly cluster: ClusterDescription["cluster"];
   /** Resolves within about a second, whatever the brokers do. */
   readonly connections: Promise<ClusterConnections>;
   readonly #clients = new Map<number, KafkaClient>();
@@ -63,17 +65,19 @@ export class Visit {
   readonly #silent = new Set<number>();
   /** Begins with the browser's request, the first connection and DescribeCluster. */
   #costMs = 4 * COSTS.request;
-  #isOver = false;
+  readonly #brokers: ClusterClient;
 
   constructor(
     readonly client: KafkaClient,
     readonly memory: ViewMemory,
-    readonly cluster: DescribeClusterResponse,
-    listsAll: boolean,
+    brokers: ClusterClient,
+    description: ClusterDescription,
   ) {
     this.clock = client.reach.clock;
     this.beganMs = this.clock.nowMs();
-    this.connections = this.#connectAll().then(() => ({ clients: this.#clients, cluster, listsAll }));
+    this.cluster = description.cluster;
+    this.#brokers = brokers;
+    this.connections = this.#connectAll(description);
   }
 
   /** Changes when a broker begins or ceases to answer. */
@@ -135,39 +139,21 @@ export class Visit {
     };
   }
 
-  close(): void {
-    this.#isOver = true;
-    for (const one of this.#clients.values()) one.close();
-  }
-
   /** The console runs in its own broker's process, which so does both halves of a request. */
   #spendRequest(id: number): void {
     this.spend(id === this.client.broker.greeting.state?.nodeId ? COSTS.request : COSTS.request / 2);
   }
 
-  async #connectAll(): Promise<void> {
-    const { clock, beganMs } = this;
-    const up = this.cluster.brokers.filter(({ isFenced }) => !isFenced);
-    let isLate = false;
-    const attempts = up.map(async (broker) => {
-      const one = await this.#connect(broker.brokerId, broker);
-      if (isLate) one?.close();
-      else if (one !== null) this.#clients.set(broker.brokerId, one);
-      return one;
-    });
-    const all = Promise.all(attempts);
-    const first = attempts.map(async (attempt) => (await attempt) ?? all);
-    await answeredWithin(clock, ANSWER_MS, Promise.race([all, ...first]));
-    if (this.#clients.size > 0) await answeredWithin(clock, GRACE_MS + 2 * (clock.nowMs() - beganMs), all);
-    isLate = true;
-    for (const { brokerId } of up) if (!this.#clients.has(brokerId)) this.#silent.add(brokerId);
-  }
-
-  async #connect(id: number, { host, port }: Address): Promise<KafkaClient | null> {
-    this.#spendRequest(id);
-    const one = await answered(KafkaClient.connect(this.client.reach, [{ host, port }], ANSWER_MS));
-    if (this.#isOver) one?.close();
-    return one;
+  async #connectAll(description: ClusterDescription): Promise<ClusterConnections> {
+    const { clients } = await this.#brokers.everyBroker(description, GRACE_MS);
+    for (const { brokerId: id, isFenced } of this.cluster.brokers) {
+      if (isFenced) continue;
+      this.#spendRequest(id);
+      const client = clients.get(id);
+      if (client === undefined) this.#silent.add(id);
+      else this.#clients.set(id, client);
+    }
+    return { ...description, clients: this.#clients };
   }
 
   /** @returns a connection where the broker does not know the API */
@@ -177,16 +163,17 @@ export class Visit {
     const asking = client.askOwn(DescribeActivityRequest, DescribeActivityResponse, question);
     const result = await this.at(
       id,
-      asking.then(async (answer) => answer ?? (await this.#reconnect(id, client.address))),
+      asking.then(async (answer) => answer ?? (await this.#reconnect(id))),
     );
     return result instanceof KafkaClient || result?.errorCode === 0 ? result : null;
   }
 
   /** An older build has closed the connection, or the broker has just died. */
-  #reconnect(id: number, address: Address): Promise<KafkaClient | null> {
+  #reconnect(id: number): Promise<KafkaClient | null> {
     const again =
       this.#reconnects.get(id) ??
-      this.#connect(id, address).then((one) => {
+      answered(this.#brokers.connection(id)).then((one) => {
+        this.#spendRequest(id);
         if (one === null) return null;
         this.#clients.set(id, one);
         this.memory.olderUntilMs.set(id, this.clock.nowMs() + OLDER_MS);
@@ -198,20 +185,14 @@ export class Visit {
 }
 
 /** Makes a view. @throws Retriable if the client's own broker does not answer */
-export async function visiting<View extends object>(
+export function visiting<View extends object>(
   client: KafkaClient,
   memory: ViewMemory,
   make: (visit: Visit) => Promise<View>,
 ): Promise<View & Live> {
-  let listsAll = false;
-  const cluster = await client.ask(DescribeClusterRequest, DescribeClusterResponse, (version) =>
-    (listsAll = version >= 2) ? { includeFencedBrokers: true } : {},
-  );
-  if (cluster.errorCode !== 0) throw refusalOf("the cluster cannot be described", cluster);
-  const visit = new Visit(client, memory, cluster, listsAll);
-  try {
+  const look = async (brokers: ClusterClient) => {
+    const visit = new Visit(client, memory, brokers, await brokers.describe(0));
     return { ...(await make(visit)), ...visit.live() };
-  } finally {
-    visit.close();
-  }
+  };
+  return withClusterClient(client, look, { requestMs: ANSWER_MS });
 }

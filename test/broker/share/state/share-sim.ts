@@ -2,9 +2,8 @@
 import type { Uuid } from "../../../../src/platform/base/ids.js";
 import type { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { Retriable } from "../../../../src/client/cluster/errors.js";
-import { Side } from "../../../../src/client/cluster/side.js";
+import { ClusterClient, withCoordinator } from "../../../../src/client/cluster/cluster-client.js";
 import { Logs } from "../../../../src/tools/dead-letters/logs.js";
-import { withCoordinator } from "../../../../src/tools/groups/coordinator.js";
 import { messagesOf, type ApiName, type Messages } from "../../../../src/protocol/wire/apis.js";
 import { SHARE_STATE_TOPIC } from "../../../../src/controller/metadata/topic-name.js";
 import { errorName } from "../../../../src/protocol/wire/errors.js";
@@ -39,7 +38,7 @@ export class ShareSim extends LiveCluster {
       ...settings,
     });
     await cluster.start();
-    cluster.#logs = new Logs(new Side("cluster", await cluster.connect(1)));
+    cluster.#logs = new Logs(new ClusterClient(await cluster.connect(1)));
     return cluster;
   }
 
@@ -67,7 +66,7 @@ export class ShareSim extends LiveCluster {
 
   /** Resolves when all brokers know. */
   async admin<Name extends ApiName>(api: Name, value: Input<Messages<Name>["request"]> & object) {
-    const answer = await this.logs.side.run((client) => ask(client, api, value));
+    const answer = await this.logs.side.anyBroker((client) => ask(client, api, value));
     await this.sim.sleep(100);
     return answer;
   }
@@ -124,7 +123,7 @@ export class ShareSim extends LiveCluster {
     const { side } = this.logs;
     const memberId = "bWVtYmVybWVtYmVybWVtYg";
     let memberEpoch = 0;
-    await side.run((client) =>
+    await side.anyBroker((client) =>
       withCoordinator(client, groupId, async (coordinator) => {
         const subscribedTopicNames = [topic];
         const answer = await ask(coordinator, "ShareGroupHeartbeat", {

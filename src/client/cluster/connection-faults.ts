@@ -1,0 +1,56 @@
+/** From what has ended a connection to a fault, and from a fault to the class of error that says whether to retry. */
+import { NetworkFault } from "../../platform/world/network.js";
+import { ProtocolError } from "../../protocol/wire/frame.js";
+import { UnsupportedApi } from "../connection/broker-client.js";
+import { ConnectionLost } from "../connection/connection.js";
+import { LoginRefused } from "../connection/sasl-login.js";
+import { AccessRefused, BadCredentials, Retriable, Unanswered, UserError } from "./errors.js";
+import type { BrokerFault, ConnectionFault } from "./faults.js";
+
+interface Offered {
+  readonly hasTls: boolean;
+  readonly hasLogin: boolean;
+}
+
+/** @returns null for an error that says nothing about the broker */
+export function faultOf(error: unknown, where: string, offered: Offered): BrokerFault | null {
+  if (error instanceof ConnectionLost) return lossFault(error, where, offered);
+  if (error instanceof ProtocolError) return { code: "not-kafka", where };
+  if (error instanceof UnsupportedApi) return { code: "unsupported-api", where, key: error.key };
+  if (error instanceof LoginRefused) return { code: "login-refused", where, refusal: error.refusal };
+  if (!(error instanceof NetworkFault) || !offered.hasTls) return null;
+  if (error.code === "reset") return { code: "no-tls", where };
+  return error.code === "untrusted" ? { code: "broker-untrusted", where, why: error.detail } : null;
+}
+
+function lossFault(
+  { reason, detail, responses }: ConnectionLost,
+  where: string,
+  { hasTls, hasLogin }: Offered,
+): BrokerFault {
+  if (reason === "no-response") return { code: "no-response", where, detail };
+  if (reason === "malformed") return { code: "not-kafka", where };
+  if (reason === "speaks-tls") return { code: "speaks-tls", where };
+  if (reason === "untrusted") return { code: "client-untrusted", where };
+  if (responses === 0) return { code: "closed", where, reason, lacks: hasTls ? "certificate" : "tls" };
+  return { code: "closed", where, reason, lacks: responses === 1 && !hasLogin ? "login" : null };
+}
+
+export function classOf(fault: ConnectionFault): typeof UserError {
+  switch (fault.code) {
+    case "unsupported-api":
+      return UserError;
+    case "login-refused":
+      return fault.refusal.kind === "bad-credentials" ? BadCredentials : AccessRefused;
+    case "speaks-tls":
+    case "client-untrusted":
+    case "broker-untrusted":
+      return AccessRefused;
+    case "no-tls":
+      return Unanswered;
+    case "closed":
+      return fault.lacks === null ? Retriable : Unanswered;
+    default:
+      return Retriable;
+  }
+}

@@ -1,0 +1,106 @@
+/** The connections of a ClusterClient: one to any broker, and some to each broker. One that has ended is made anew. */
+import { Coalesced } from "../../platform/base/coalesced.js";
+import { addressText } from "../../platform/world/address.js";
+import type { ClusterMetadata } from "../connection/cluster-metadata.js";
+import { Retriable, UserError } from "./errors.js";
+import { type Address, errorFor, KafkaClient, type Reach } from "./kafka-client.js";
+
+export interface Bootstrap {
+  readonly reach: Reach;
+  readonly addresses: readonly Address[];
+  /** Of a request to any broker. */
+  readonly timeoutMs: number;
+}
+
+export class Connections {
+  #any: KafkaClient | null;
+  readonly #dialling = new Coalesced(() => this.#dialAny());
+  /** When each address has last failed or was avoided. The one of longest ago is tried first. */
+  readonly #leftMs = new Map<string, number>();
+  readonly #lanes = new Map<string, Promise<KafkaClient>>();
+  #isClosed = false;
+
+  /** @param first is used while it lasts, and is its owner's to close */
+  constructor(
+    private readonly bootstrap: Bootstrap,
+    private readonly metadata: ClusterMetadata,
+    private readonly first: KafkaClient | null,
+  ) {
+    this.#any = first;
+  }
+
+  /** @throws Retriable when no broker answers */
+  async any(): Promise<KafkaClient> {
+    return this.#any?.ended === false ? this.#any : this.#dialling.run();
+  }
+
+  /** Has `any` turn to another broker. @param address left out: that of its present one */
+  avoid(address = this.#any?.address): void {
+    if (address === undefined) return;
+    this.#leave(address);
+    const isPresent = this.#any !== null && addressText(this.#any.address) === addressText(address);
+    if (isPresent && this.metadata.brokers.size > 1) this.#any?.broker.connection.close();
+  }
+
+  /** @param lane each has a connection of its own, since a broker answers in order. @throws Retriable */
+  async toBroker(id: number, lane: number, timeoutMs: number): Promise<KafkaClient> {
+    const key = `${id} ${lane}`;
+    const known = this.#lanes.get(key);
+    const client = await known;
+    if (client?.ended === false) return client;
+    if (this.#lanes.get(key) !== known) return this.toBroker(id, lane, timeoutMs); // another caller has connected meanwhile
+    const address = this.metadata.brokers.get(id);
+    this.#requireOpen();
+    if (address === undefined) throw new Retriable(`broker ${id} is not available`);
+    const connecting = this.toAddress(address, timeoutMs);
+    this.#lanes.set(key, connecting);
+    connecting.catch(() => this.#lanes.delete(key));
+    return connecting;
+  }
+
+  /** A new connection, which the caller closes. Another broker has named the address, so a failure is not the user's. */
+  async toAddress(address: Address, timeoutMs: number): Promise<KafkaClient> {
+    const { reach, addresses } = this.bootstrap;
+    try {
+      return await KafkaClient.connect(reach, [address], timeoutMs);
+    } catch (error) {
+      const attempt =
+        error instanceof UserError && error.fault?.code === "no-broker" ? error.fault.attempts[0] : undefined;
+      if (attempt === undefined) throw error;
+      throw errorFor(reach, { code: "advertised", from: addressText(addresses[0] ?? address), attempt });
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    if (this.#any !== this.first) this.#any?.close();
+    for (const connecting of this.#lanes.values())
+      connecting.then(
+        (client) => client.close(),
+        () => undefined,
+      );
+  }
+
+  async #dialAny(): Promise<KafkaClient> {
+    if (this.#any?.ended === false) return this.#any;
+    this.#requireOpen();
+    if (this.#any !== null) this.#leave(this.#any.address);
+    const { reach, addresses, timeoutMs } = this.bootstrap;
+    const known = new Map(
+      [...addresses, ...this.metadata.brokers.values()].map((address) => [addressText(address), address]),
+    );
+    const leftMs = (where: string) => this.#leftMs.get(where) ?? -1;
+    const ordered = [...known].sort(([a], [b]) => leftMs(a) - leftMs(b)).map(([, address]) => address);
+    this.#any = await KafkaClient.connect(reach, ordered, timeoutMs);
+    if (this.#isClosed) this.#any.close();
+    return this.#any;
+  }
+
+  #leave(address: Address): void {
+    this.#leftMs.set(addressText(address), this.bootstrap.reach.clock.nowMs());
+  }
+
+  #requireOpen(): void {
+    if (this.#isClosed) throw new UserError("the command has ended");
+  }
+}

@@ -1,0 +1,83 @@
+/** What a fault of a connection is, in words that name no option or file. A program adds its own advice by a Wording. */
+import type { LoginRefusal } from "../connection/sasl-login.js";
+import { named } from "../../platform/format/lists.js";
+import type { BrokerFault, ConnectionFault } from "./faults.js";
+
+export type Wording = (fault: ConnectionFault) => string;
+
+/** Advice where a broker does not answer. */
+export const CHECK_ADVICE = '"kontiki check" shows whether it is down or clients get a wrong address';
+/** The same, short. */
+export const SEE_CHECK = 'see "kontiki check"';
+
+export const faultText: Wording = (fault) => {
+  switch (fault.code) {
+    case "no-broker":
+      return `no broker answers: ${fault.attempts.map(faultText).join("; ")}`;
+    case "advertised": {
+      const { from, attempt } = fault;
+      const where = attempt.where === from ? from : `${from} sends clients to ${attempt.where}`;
+      return `${where}: ${predicateOf(attempt)}; ${CHECK_ADVICE}`;
+    }
+    default:
+      return `${fault.where}${fault.code === "unreachable" ? ":" : ""} ${predicateOf(fault)}`;
+  }
+};
+
+function predicateOf(fault: BrokerFault): string {
+  switch (fault.code) {
+    case "unreachable":
+      return fault.why;
+    case "no-response":
+      return `did not answer ${fault.detail}`;
+    case "not-kafka":
+      return "does not speak Kafka's protocol";
+    case "is-controller":
+      return "is a controller, not a broker";
+    case "not-serving":
+      return `does not serve yet: ${fault.troubles.join("; ") || "it was not let into its cluster"}`;
+    case "closed":
+      return `ended the connection (${fault.reason})`;
+    case "speaks-tls":
+      return "speaks TLS";
+    case "no-tls":
+      return "ended the connection before it spoke TLS";
+    case "client-untrusted":
+      return "requires a client certificate that it trusts";
+    case "broker-untrusted":
+      return `has failed the TLS handshake: ${fault.why}`;
+    case "login-refused":
+      return refusalText(fault.refusal);
+    case "unsupported-api":
+      return `does not support API ${fault.key} in a version that this command knows`;
+  }
+}
+
+function refusalText(refusal: LoginRefusal): string {
+  switch (refusal.kind) {
+    case "unsupported":
+      return "is too old for a login by SASL";
+    case "no-such-mechanism":
+      return `does not offer this mechanism but ${refusal.offered.join(", ") || "nothing"}`;
+    case "not-wanted":
+      return "does not accept logins";
+    case "bad-server":
+      return `has failed the login: ${refusal.message}`;
+    case "bad-credentials":
+      return `refuses the login${refusal.message ? `: ${refusal.message}` : ""}`;
+  }
+}
+
+interface Reached {
+  readonly clients: ReadonlyMap<number, unknown>;
+  readonly cluster: { readonly brokers: readonly { readonly brokerId: number; readonly isFenced: boolean }[] };
+}
+
+/** Names the brokers that are not fenced, and have not answered; null if all have. @param means what follows from it */
+export function silenceText({ clients, cluster }: Reached, means = ""): string | null {
+  const silent = cluster.brokers.flatMap(({ brokerId, isFenced }) =>
+    isFenced || clients.has(brokerId) ? [] : [brokerId],
+  );
+  if (silent.length === 0) return null;
+  return `${named("broker", silent)} ${silent.length === 1 ? "does" : "do"} not answer${means === "" ? "" : `, ${means}`}: ${SEE_CHECK}`;
+}
