@@ -5,7 +5,7 @@
 import { Coalesced } from "../platform/base/coalesced.js";
 import { serveHttp, type HttpServer } from "../platform/host/http/http.js";
 import type { MetricSnapshot } from "../platform/host/metrics/meter.js";
-import { uptimeMs } from "../platform/host/process/process.js";
+import { uptimeMs, deadline } from "../platform/host/process/process.js";
 import { observeThread } from "../platform/host/metrics/process-metrics.js";
 import { PROMETHEUS_CONTENT_TYPE, prometheusText } from "../platform/host/metrics/prometheus.js";
 import type { RoleThread } from "../platform/host/threads/thread.js";
@@ -13,7 +13,6 @@ import type { HostWorld } from "../platform/host/world.js";
 import type { BrokerRole, Recovery } from "./broker-role.js";
 import type { ControllerStatus } from "./controller-thread.js";
 import { processMeter } from "./node-reports.js";
-import { Pulse, STUCK_MS } from "./pulse.js";
 import { mayStopText, type StopRequest, type StopRequests, type NodeShutdown } from "./stopping.js";
 
 const WAIT_MOST_MS = 24 * 3_600_000;
@@ -126,4 +125,36 @@ export function whatIsMissing(broker: Serving | null, quorum: ControllerStatus |
   }
   if (broker.isReady()) return null;
   return quorum?.awaits ?? broker.awaits() ?? "this broker has not been unfenced by the active controller yet";
+}
+
+/** Shorter than the default timeout of probes, a second. */
+const PATIENCE_MS = 500;
+export const STUCK_MS = 60_000;
+
+/**
+ * Liveness of a thread's event loop. It keeps responding while logs are recovered for hours, or without a quorum; a
+ * thread that does not respond for a minute is stuck, and only
+ * a restart helps. The main thread is alive if it responds to the probe at all.
+ */
+export class Pulse {
+  #askedMs: number | null = null;
+  #answered: Promise<void> = Promise.resolve();
+
+  constructor(
+    readonly thread: Pick<RoleThread, "ask">,
+    readonly nowMs: () => number = uptimeMs,
+  ) {}
+
+  /** For how long it has not responded; 0 if it responds now. */
+  async silentMs(): Promise<number> {
+    if (this.#askedMs === null) {
+      this.#askedMs = this.nowMs();
+      const turned = (): void => void (this.#askedMs = null);
+      this.#answered = this.thread.ask("pulse").then(turned, turned); // an error is a response, too
+    }
+    let late = (): void => undefined;
+    await Promise.race([this.#answered, new Promise<void>((resolve) => (late = deadline(PATIENCE_MS, resolve)))]);
+    late();
+    return this.#askedMs === null ? 0 : this.nowMs() - this.#askedMs;
+  }
 }

@@ -21,7 +21,7 @@ import { Producer } from "../../src/testing/simulator/workload/producer.js";
 import { Reader } from "../../src/testing/simulator/workload/reader.js";
 import { Reassigner } from "../../src/testing/simulator/workload/reassigner.js";
 import { Setup } from "../../src/testing/simulator/workload/setup.js";
-import { drawVersions, NEWEST, type Versions } from "../../src/testing/simulator/workload/versions.js";
+import { drawVersions, NEWEST, type Versions } from "../../src/testing/simulator/workload/requests.js";
 
 export const TOPICS: readonly TopicPlan[] = [
   { name: "ledger", partitions: 8, replicas: 3, configs: {} },

@@ -6,8 +6,7 @@ import { afterAll, expect, test } from "vitest";
 import { type Child, startNodeProcess } from "../../src/platform/host/process/child.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { clusterSettings, type ClusterPlan } from "../../src/testing/lab/compare/cluster-settings.js";
-import { type Contender, contenders, withoutOneThing } from "../../src/testing/lab/compare/contender.js";
-import { PROFILES } from "../../src/testing/lab/compare/profile.js";
+import { type Contender, contenders, PROFILES, withoutOneThing } from "../../src/testing/lab/compare/contender.js";
 import { until } from "./cluster.js";
 
 const SCRIPT = join(__dirname, "../../dist/testing/lab/nodes/metadata-process.js");

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { consoleConfig } from "../../src/node/console/config.js";
-import { principalsWithHostRules } from "../../src/node/console/host-rules.js";
+import { principalsWithHostRules } from "../../src/node/console/node-console.js";
 import { processConfig } from "../../src/node/process-config.js";
 import { readSettings } from "../../src/node/settings.js";
 import { Authority } from "../protocol/security/certificates.js";

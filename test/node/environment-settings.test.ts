@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { javaProperties } from "../../src/node/java-options.js";
+import { javaProperties } from "../../src/node/environment-settings.js";
 import { loadSettings } from "../../src/node/load-settings.js";
 import { withImageStores } from "../../src/node/security/image-stores.js";
 import { readSaslServing } from "../../src/node/security/sasl-security.js";

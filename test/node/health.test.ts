@@ -1,8 +1,7 @@
 /** What a node says of itself while it starts, recovers, catches up, and when one of its threads is stuck. */
 import { afterEach, describe, expect, test } from "vitest";
 import { CatchingUp } from "../../src/node/catching-up.js";
-import { serveRoutes, type NodeView } from "../../src/node/http-routes.js";
-import { Pulse, STUCK_MS } from "../../src/node/pulse.js";
+import { type NodeView, Pulse, serveRoutes, STUCK_MS } from "../../src/node/http-routes.js";
 import { nodeId } from "../../src/platform/base/ids.js";
 import { decideReassignments } from "../../src/controller/coordination/decide/reassign.js";
 import { decideCreateTopics } from "../../src/controller/coordination/decide/topics.js";

@@ -5,8 +5,7 @@
 import type { Uuid } from "../../platform/base/ids.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { Deadlines } from "../shards/deadlines.js";
-import type { CoordinatorLog, CoordinatorShard, WritingTransaction } from "../shards/shard.js";
-import type { StoredRecord } from "../shards/stored-record.js";
+import type { CoordinatorLog, CoordinatorShard, StoredRecord, WritingTransaction } from "../shards/shard.js";
 import { expiryOf } from "../../platform/world/expiry.js";
 import type { World } from "../../platform/world/world.js";
 import { ClassicGroups, isClassic } from "./classic/classic-groups.js";

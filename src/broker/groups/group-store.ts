@@ -5,8 +5,13 @@ import { assert } from "../../platform/base/assert.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { ProtocolError } from "../../protocol/wire/schema.js";
 import { PendingReplies, type Reply } from "../shards/pending-replies.js";
-import type { CoordinatorLog, CoordinatorRecord, CoordinatorWrite, WritingTransaction } from "../shards/shard.js";
-import type { StoredRecord } from "../shards/stored-record.js";
+import type {
+  CoordinatorLog,
+  CoordinatorRecord,
+  CoordinatorWrite,
+  StoredRecord,
+  WritingTransaction,
+} from "../shards/shard.js";
 import type { World } from "../../platform/world/world.js";
 import { newGroup } from "./classic/group.js";
 import * as classic from "./classic/stored-group.js";

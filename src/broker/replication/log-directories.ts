@@ -14,9 +14,8 @@ import type { Room } from "../log/directory/room.js";
 import type { PartitionLog } from "../log/partition-log.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
 import { isListed, listWith, mountProblem, NO_LIST, readList, writeList } from "./disks/directory-list.js";
-import { DirectorySlot, type SlotOptions } from "./disks/directory-slot.js";
+import { DirectorySlot, place, type SlotOptions } from "./disks/directory-slot.js";
 import { noteFailure, takeNotes } from "./disks/failure-notes.js";
-import { place } from "./disks/placement.js";
 
 /** A log knows its directory by the room that they share. */
 type OnDisk = Pick<PartitionLog, "room">;

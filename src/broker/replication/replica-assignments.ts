@@ -19,7 +19,6 @@ import { mayLead, reportIfRepairable } from "./leader/corruption.js";
 import { skipLostOffsets } from "./leader/given-up.js";
 import type { IsrProposals } from "./leader/isr-proposals.js";
 import type { LocalReplicas } from "./local-replicas.js";
-import { missingLogs } from "./missing-logs.js";
 import type { ReplicaManagerParts } from "./parts.js";
 import { keyOf, type Replica } from "./replica.js";
 
@@ -254,4 +253,26 @@ export class ReplicaAssignments {
     this.fetchers.unfollow(replica);
     this.#endLeadership(replica);
   }
+}
+
+/**
+ * Finds replicas of this broker whose logs are not on its disk: the folder is missing, or its topic id cannot be read.
+ *
+ * Only those in the ISR or the ELR: they could be elected, and would lead with an empty log. Others fetch everything
+ * first, as for a topic that was created while this broker was down. `has` is asked for each replica.
+ */
+export function missingLogs(
+  image: MetadataImage,
+  id: NodeId,
+  has: (topicId: Uuid, partition: number) => boolean,
+): readonly { readonly topicId: Uuid; readonly partition: number }[] {
+  const missing: { readonly topicId: Uuid; readonly partition: number }[] = [];
+  for (const topic of image.topics()) {
+    for (let i = 0; i < topic.partitionCount; i++) {
+      const p = topic.partition(i);
+      if (p?.replicas.includes(id) === true && !has(topic.id, i) && (p.isr.includes(id) || p.elr.includes(id)))
+        missing.push({ topicId: topic.id, partition: i });
+    }
+  }
+  return missing;
 }

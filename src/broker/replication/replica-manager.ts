@@ -21,10 +21,15 @@ import { FetcherManager } from "./follower/fetcher-manager.js";
 import { Appender, type Appended } from "./leader/append.js";
 import { appendCopied, type CopyOutcome } from "./leader/append-copied.js";
 import { deleteRecords, type DeleteOptions, type DeleteOutcome } from "./leader/delete-records.js";
-import { endOfEpoch, type EpochEnd } from "./leader/end-of-epoch.js";
+import {
+  endOfEpoch,
+  type EpochEnd,
+  listOffset,
+  type ListOffsetOptions,
+  type ListOffsetOutcome,
+} from "./leader/offset-queries.js";
 import { IsrProposals } from "./leader/isr-proposals.js";
 import { type LeaderLog, LedPartitionLog } from "./leader/leader-log.js";
-import { listOffset, type ListOffsetOptions, type ListOffsetOutcome } from "./leader/list-offsets.js";
 import { openTransactions, type OpenTransaction } from "./leader/open-transactions.js";
 import { CONFIRM_MS, Reader } from "./leader/read.js";
 import { TailFeed, type TailFeedParts, type TailLink } from "./leader/tail-feed.js";

@@ -1,6 +1,9 @@
-/** Counts clients' traffic by topic, in the partitions led here. Plain numbers: a batch costs an addition for each, and a scrape reads them. */
+/**
+ * Counts clients' traffic by topic, in the partitions led here. Plain numbers: a batch costs an addition for each, and
+ * a scrape reads them. The last hour of it is kept as a history.
+ */
+import { History } from "../../platform/base/history.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import { TrafficHistory } from "./traffic-history.js";
 
 export type TrafficCounts = ReturnType<typeof noCounts>;
 export type TopicTraffic = TrafficCounts & { readonly history: TrafficHistory };
@@ -83,4 +86,36 @@ export function isFailure(error: ErrorName): boolean {
 export function countIsrChange(traffic: TopicTraffic, before: number, after: number): void {
   if (after < before) traffic.isrShrinks++;
   if (after > before) traffic.isrExpands++;
+}
+
+/** `markers`: offsets that transactions' markers have taken. */
+export const TRAFFIC_COLUMNS = { bytesIn: 0, bytesOut: 1, recordsIn: 2, recordsOut: 3, markers: 4 } as const;
+export const TRAFFIC_WIDTH = Object.keys(TRAFFIC_COLUMNS).length;
+
+/** The last hour of clients' traffic in the partitions led here: of one topic, or of all. */
+export class TrafficHistory {
+  /** Null until there is traffic. */
+  amounts: History | null = null;
+
+  /** @param total counts everything too */
+  constructor(readonly total: TrafficHistory | null = null) {}
+
+  countIn(wallMs: number, records: number, bytes: number): void {
+    this.#add(wallMs, TRAFFIC_COLUMNS.recordsIn, records);
+    this.#add(wallMs, TRAFFIC_COLUMNS.bytesIn, bytes);
+  }
+
+  countOut(wallMs: number, records: number, bytes: number): void {
+    this.#add(wallMs, TRAFFIC_COLUMNS.recordsOut, records);
+    this.#add(wallMs, TRAFFIC_COLUMNS.bytesOut, bytes);
+  }
+
+  countMarker(wallMs: number): void {
+    this.#add(wallMs, TRAFFIC_COLUMNS.markers, 1);
+  }
+
+  #add(wallMs: number, column: number, amount: number): void {
+    (this.amounts ??= new History(TRAFFIC_WIDTH)).add(wallMs, column, amount);
+    if (this.total !== null) this.total.#add(wallMs, column, amount);
+  }
 }

@@ -1,4 +1,5 @@
-/** This broker's own state, for `kontiki status` and other commands of ours. It is served before the broker has joined the cluster, when nothing else is. */
+/** What ApiVersions says beside the versions: this broker's own state, and the features of the cluster. */
+import { SHARE_GROUPS_LEVEL } from "../../controller/metadata/records.js";
 import { CLUSTER } from "./authorizer.js";
 import type { RequestContext } from "./request-context.js";
 import type { BrokerServices } from "./services.js";
@@ -6,7 +7,12 @@ import type { BrokerServices } from "./services.js";
 /** Longer than a healthy disk takes. */
 const SILENT_DISK_MS = 3_000;
 
-/** `troubles` may name addresses, so they are only sent to clients that may describe the cluster. */
+/**
+ * This broker's own state, for `kontiki status` and other commands of ours. It is served before the broker has joined
+ * the cluster, when nothing else is.
+ *
+ * `troubles` may name addresses, so they are only sent to clients that may describe the cluster.
+ */
 export function brokerStateOf(
   { admission, authorizer, coordination, nodeId, world }: BrokerServices,
   { connection }: Pick<RequestContext, "connection">,
@@ -24,4 +30,46 @@ export function brokerStateOf(
     controllerId: coordination.controller ?? -1,
     troubles: mayDescribe ? troubles : admission.isOpen ? [] : ["its log has the reason"],
   };
+}
+
+// Kafka's features (KIP-584) and their versions in this cluster. They follow from our own feature level and cannot be
+// changed. Tools take `metadata.version` for the release
+// whose behaviour they may expect; producers and consumers choose their protocols by the others. A feature that is not
+// listed is off.
+
+interface Feature {
+  readonly name: string;
+  /** The versions that this build supports. */
+  readonly min: number;
+  readonly max: number;
+  /** Our feature level from which on the newest version is finalized. Before that the feature is off. */
+  readonly since: number;
+}
+
+const FEATURES: readonly Feature[] = [
+  { name: "eligible.leader.replicas.version", min: 1, max: 1, since: 1 }, // KIP-966
+  { name: "group.version", min: 0, max: 1, since: 2 }, // groups of the consumer protocol (KIP-848)
+  { name: "kraft.version", min: 1, max: 1, since: 1 }, // dynamic voters (KIP-853)
+  { name: "metadata.version", min: 30, max: 30, since: 1 }, // 4.3-IV0
+  { name: "share.version", min: 0, max: 2, since: SHARE_GROUPS_LEVEL }, // 1: share groups (KIP-932); 2: dead letters (KIP-1191)
+  { name: "streams.version", min: 0, max: 1, since: SHARE_GROUPS_LEVEL }, // KIP-1071
+  { name: "transaction.version", min: 0, max: 2, since: 2 }, // an epoch for each transaction (KIP-890)
+];
+
+/** @param version of ApiVersions: clients that use a version below 4 do not accept a minimum of 0 (KAFKA-17011) */
+export function supportedFeatures(version: number) {
+  return FEATURES.filter((one) => one.min > 0 || version >= 4).map(({ name, min, max }) => ({
+    name,
+    minVersion: min,
+    maxVersion: max,
+  }));
+}
+
+/** The finalized features at this feature level of the cluster. */
+export function finalizedFeatures(featureLevel: number) {
+  return FEATURES.filter((one) => featureLevel >= one.since).map(({ name, max }) => ({
+    name,
+    minVersionLevel: max,
+    maxVersionLevel: max,
+  }));
 }

@@ -1,7 +1,6 @@
 /** Creates an internal topic when a client first looks for its coordinator, as Kafka does. */
 import type { Coordination } from "../../controller/coordination/coordination.js";
-import { defaultReplicationFactor } from "../../controller/metadata/default-replication-factor.js";
-import { tooFewBrokers } from "../../controller/metadata/too-few-brokers.js";
+import { defaultReplicationFactor, tooFewBrokers } from "../../controller/metadata/default-replication-factor.js";
 import { internalTopicSettings } from "../../controller/metadata/topic-name.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { World } from "../../platform/world/world.js";

@@ -10,8 +10,7 @@ import {
 } from "../../protocol/records/batch.js";
 import { readControlRecord } from "../../protocol/records/control.js";
 import { DECOMPRESSED_MAX_BYTES, readRecords, RecordCursor, recordsSection } from "../../protocol/records/record.js";
-import type { CoordinatorShard } from "./shard.js";
-import { StoredRecord } from "./stored-record.js";
+import { type CoordinatorShard, StoredRecord } from "./shard.js";
 
 /** @returns how many records it has */
 export function replayBatch(shard: CoordinatorShard, bytes: Buffer, { position, bytes: size }: BatchSpan): number {

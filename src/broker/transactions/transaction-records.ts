@@ -2,8 +2,7 @@
 import { TransactionLogKey, TransactionLogValue } from "../../protocol/wire/internal/transaction-log.js";
 import { encodeKey, encodeVersioned, TRANSACTION_LOG_KEY } from "../../protocol/wire/internal/prefix.js";
 import { ProtocolError, Reader } from "../../protocol/wire/schema.js";
-import type { CoordinatorRecord } from "../shards/shard.js";
-import type { StoredRecord } from "../shards/stored-record.js";
+import type { CoordinatorRecord, StoredRecord } from "../shards/shard.js";
 import { STATUS_NAMES, type Partitions, type Transaction } from "./transaction.js";
 
 /** In Kafka this needs transaction.version 1. */

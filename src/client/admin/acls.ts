@@ -1,6 +1,5 @@
 /** Access rules. A cluster without an authorizer answers all of these with SECURITY_DISABLED. */
-import type { Acl } from "../../protocol/security/acl/acl.js";
-import type { AclFilter } from "../../protocol/security/acl/filter.js";
+import type { Acl, AclFilter } from "../../protocol/security/acl/acl.js";
 import { OPERATION_CODES, RESOURCE_CODES } from "../../protocol/security/acl/operation.js";
 import { DescribeAclsRequest, DescribeAclsResponse } from "../../protocol/wire/messages/29-describe-acls.js";
 import { CreateAclsRequest, CreateAclsResponse } from "../../protocol/wire/messages/30-create-acls.js";

@@ -4,7 +4,10 @@
  *
  *   broker ──session──▶ decide(newest image) ──records──▶ decision log ──commit──▶ replay ──▶ feed ──▶ brokers
  */
+import type { Logger } from "../../platform/world/logger.js";
 import type { World } from "../../platform/world/world.js";
+import type { ClusterImage } from "../metadata/cluster-image.js";
+import type { ImageChanges } from "../metadata/image.js";
 import type { DecideContext } from "./decide/context.js";
 import { BrokerLifecycle } from "./lifecycle/broker-lifecycle.js";
 import { FeatureUpgrade } from "./lifecycle/feature-upgrade.js";
@@ -72,4 +75,13 @@ export class ActiveController {
   inspect() {
     return { ...this.sessions.inspect(), ...this.lifecycle.inspect() };
   }
+}
+
+/** Logs topics that were created and deleted. */
+export function logTopics(logger: Logger, image: ClusterImage, changes: ImageChanges): void {
+  for (const id of changes.topicsCreated) {
+    const topic = image.topicById(id);
+    logger.info({ event: "topic-created", topic: topic?.name, partitions: topic?.partitionCount }, "topic created");
+  }
+  for (const [, name] of changes.topicsDeleted) logger.info({ event: "topic-deleted", topic: name }, "topic deleted");
 }

@@ -1,8 +1,8 @@
 /** Older builds cannot read the records of some features. So the first client that uses one raises the cluster's feature level, if all nodes are new enough. */
 import { SHARE_GROUPS_LEVEL } from "../metadata/records.js";
 import type { World } from "../../platform/world/world.js";
+import type { Refusal } from "./admin.js";
 import type { Coordination } from "./coordination.js";
-import { needFeatureLevel } from "./feature-upgrade.js";
 
 const LEVELS = {
   transactions: 2,
@@ -43,4 +43,28 @@ export class NeededFeatures {
     if (this.#failure !== null && this.#failure !== before)
       this.world.logger.warn({ detail: this.#failure }, `${feature} refused: feature level could not be raised`);
   }
+}
+
+/**
+ * For what an older build cannot read: the cluster goes to the feature level that brings it before its time, because a
+ * client needs it now.
+ *
+ * Resolves once the level is in force here too. A refusal names the nodes that are too old, and what to do.
+ */
+export async function needFeatureLevel(
+  coordination: Pick<Coordination, "image" | "admin">,
+  level: number,
+  deadlineMs: number,
+): Promise<{ readonly ok: true } | Refusal> {
+  if (coordination.image.featureLevel >= level) return { ok: true };
+  const { error, message, results } = await coordination.admin({ kind: "raise-feature-level", level }, deadlineMs);
+  if (error !== null) return { ok: false, error, message: message ?? "the feature level could not be raised" };
+  const refuse = (why: string): Refusal => ({ ok: false, error: "UNSUPPORTED_VERSION", message: why });
+  if (results.length === 0)
+    return refuse("the active controller runs an older build that cannot do this: upgrade all nodes first");
+  const older = results.filter((one) => one.error !== "NONE").map((one) => one.name);
+  if (older.length === 0) return { ok: true };
+  return refuse(
+    `not every node can read this yet: upgrade ${older.length === 1 ? "node" : "nodes"} ${older.join(", ")}; a broker that is gone for good is forgotten by "kontiki brokers unregister ID"`,
+  );
 }

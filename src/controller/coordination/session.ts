@@ -28,8 +28,7 @@ import type {
   SessionState,
   TopicIdPartition,
 } from "./coordination.js";
-import { DiskHealth } from "./disk-health.js";
-import { LogEnds } from "./log-ends.js";
+import { DiskHealth, LogEnds } from "./heartbeat-facts.js";
 import type { Membership, SessionPort } from "./membership.js";
 import { toOlder } from "./older-commands.js";
 import type { QuorumAdministration, VoterCommand } from "./quorum-administration.js";

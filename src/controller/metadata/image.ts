@@ -81,7 +81,7 @@ export interface BrokerImage {
   readonly unregistered?: true;
   /** Its own file has cordoned.log.dirs: see cordon.ts. Builds that do not know the field keep it, and give such a broker new partitions. */
   readonly cordoned?: true;
-  /** How long it may be silent before others lead in its place: coordination/failure-detector/silence.ts. Left out, or unknown to the build: until its lease ends. */
+  /** How long it may be silent before others lead in its place: coordination/failure-detector/verdict.ts. Left out, or unknown to the build: until its lease ends. */
   readonly patienceMs?: number;
 }
 

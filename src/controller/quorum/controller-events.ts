@@ -1,9 +1,14 @@
-/** What a controller of the quorum notes: leaders that come and go, and the metadata. Followers note that too, so that it outlives the active controller. */
+/** What a controller of the quorum records for operators: events, and figures for metrics. */
 import type { NodeId } from "../../platform/base/ids.js";
 import { noteMetadata, type AppliedBatch } from "../coordination/events/metadata-events.js";
 import type { Leadership, QuorumStatus } from "../raft/quorum.js";
 import type { World } from "../../platform/world/world.js";
+import type { ClusterImage } from "../metadata/cluster-image.js";
 
+/**
+ * What a controller of the quorum notes: leaders that come and go, and the metadata. Followers note that too, so that
+ * it outlives the active controller.
+ */
 export class ControllerEvents {
   #known: { readonly leader: NodeId; readonly term: number } | null = null;
   #lostMs: number | null = null;
@@ -35,5 +40,23 @@ export class ControllerEvents {
     }
     const isNews = batch.absences !== null || Number(batch.after.position) > (this.#oldIndex ?? Infinity);
     if (isNews) noteMetadata(this.world.events, batch);
+  }
+}
+
+/** What this controller did while it was the active one, for metrics. */
+export class ActiveStats {
+  active = false;
+  /** Leaders elected outside ISR and ELR meanwhile: each is counted by one controller. */
+  uncleanElections = 0;
+  #seen = 0;
+
+  turn(active: boolean, image: ClusterImage): void {
+    this.active = active;
+    this.#seen = image.uncleanElections;
+  }
+
+  applied(image: ClusterImage): void {
+    this.uncleanElections += image.uncleanElections - this.#seen;
+    this.#seen = image.uncleanElections;
   }
 }

@@ -4,7 +4,6 @@ import type { NodeId } from "../../platform/base/ids.js";
 import { CallStream } from "../coordination/calls/call-stream.js";
 import type { BrokerRegistration } from "../coordination/coordination.js";
 import type { Registering } from "../coordination/decide/brokers.js";
-import { patienceMs, undisputedMs } from "../coordination/failure-detector/silence.js";
 import type { Lease, Membership, SessionPort } from "../coordination/membership.js";
 import type { ReportScope } from "../coordination/report.js";
 import { BrokerSession } from "../coordination/session.js";
@@ -18,10 +17,12 @@ import {
 import type { ClusterImage } from "../metadata/cluster-image.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";
+import type { AdminReply, Refusal } from "../coordination/admin.js";
+import { patienceMs, undisputedMs } from "../coordination/failure-detector/verdict.js";
+import type { QuorumAdministration, QuorumDescription, VoterCommand } from "../coordination/quorum-administration.js";
 import { ControllerSearch } from "./controller-search.js";
 import { FeedClient } from "./feed-client.js";
 import { quorumReport } from "./member-reports.js";
-import { QuorumAdministrator } from "./quorum-administrator.js";
 
 export interface QuorumMembershipConfig {
   readonly nodeId: NodeId;
@@ -260,5 +261,39 @@ export class QuorumMembership implements Membership {
   #abandon(call: CallStream): void {
     call.abandon();
     this.#session?.ended(call);
+  }
+}
+
+const RETRY_MS = 20;
+
+/** Voters are described and changed by the active controller: requests travel on the broker's session. */
+export class QuorumAdministrator implements QuorumAdministration {
+  constructor(
+    readonly world: Pick<World, "clock">,
+    readonly session: () => Pick<BrokerSession, "ask" | "admin" | "awaits" | "isClosed">,
+    readonly controllers: QuorumAdministration["controllers"],
+  ) {}
+
+  changeVoters(command: VoterCommand, deadlineMs: number): Promise<AdminReply> {
+    return this.session().admin(command, deadlineMs);
+  }
+
+  /** Retried as long as there is time, since it changes nothing. */
+  async describe(deadlineMs: number): Promise<QuorumDescription | Refusal> {
+    const { clock } = this.world;
+    const session = this.session();
+    const deadline = clock.nowMs() + deadlineMs;
+    for (;;) {
+      const request = { kind: "describe-quorum" } as const;
+      const response = await session.ask(request, request.kind, Math.max(1, deadline - clock.nowMs()));
+      if ("kind" in response) return response.quorum;
+      if (session.isClosed || clock.nowMs() >= deadline)
+        return {
+          ok: false,
+          error: "NOT_CONTROLLER",
+          message: session.awaits ?? `the active controller did not answer within ${deadlineMs} ms`,
+        };
+      await clock.sleep(RETRY_MS);
+    }
   }
 }

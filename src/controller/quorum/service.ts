@@ -1,6 +1,6 @@
 /** A controller of our own quorum: the active one while it leads, and on every controller the metadata feed. */
 import type { NodeId } from "../../platform/base/ids.js";
-import { ActiveController } from "../coordination/active-controller.js";
+import { ActiveController, logTopics } from "../coordination/active-controller.js";
 import { MIN_ISR } from "../coordination/decide/configs.js";
 import { decideContext, type ControllerBuild, type OwnSettings } from "../coordination/decide/context.js";
 import { foundingRecords } from "../coordination/decide/founding.js";
@@ -9,20 +9,17 @@ import { ReachableAddresses } from "../coordination/failure-detector/reachable-a
 import type { RebalanceSettings } from "../coordination/lifecycle/leader-rebalance.js";
 import type { SessionHost } from "../coordination/sessions.js";
 import type { ShutdownQueue } from "../coordination/shutdown/shutdown-queue.js";
-import { logTopics } from "../coordination/topic-events.js";
 import { SESSION } from "../coordination/wire.js";
 import type { ChangeLog } from "../metadata/changes.js";
 import type { ClusterImage } from "../metadata/cluster-image.js";
 import type { Leadership, MemberStatus, Quorum } from "../raft/quorum.js";
 import { Signal } from "../../platform/world/signal.js";
 import type { World } from "../../platform/world/world.js";
-import { ActiveStats } from "./active-stats.js";
-import { ControllerEvents } from "./controller-events.js";
-import { describeQuorum, notActive } from "./describe-quorum.js";
+import { ActiveStats, ControllerEvents } from "./controller-events.js";
+import { changeVoters, describeQuorum, GONE_MS, notActive } from "./voters.js";
 import { serveFeed } from "./feed-server.js";
 import { MetadataMachine } from "./machine.js";
 import { serveReports } from "./member-reports.js";
-import { changeVoters, GONE_MS } from "./voters.js";
 
 type ControllerSettings = OwnSettings & RebalanceSettings;
 

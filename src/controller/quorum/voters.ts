@@ -1,17 +1,17 @@
 /**
- * An operator adds and removes voters (KIP-853). The quorum decides whether a change may be made; here a command becomes the changes that it takes,
- * one after another, and what stands against it is waited for as long as the operator has time.
+ * An operator adds and removes voters (KIP-853). The quorum decides whether a change may be made; here a command
+ * becomes the changes that it takes, one after another, and what stands against it is waited for as long as the
+ * operator has time. The file also describes the quorum, as its members report it.
  *
  *     add      no member ──▶ learner ──caught up──▶ voter
  *     remove   leader ──hands over──▶ voter ──▶ learner
  */
 import { NO_UUID, type NodeId } from "../../platform/base/ids.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import type { Quorum, QuorumStatus, VoterChange } from "../raft/quorum.js";
+import type { Quorum, QuorumStatus, VoterChange, MemberStatus } from "../raft/quorum.js";
 import type { World } from "../../platform/world/world.js";
-import type { VoterCommand } from "../coordination/quorum-administration.js";
-import { isNodeId, type ControllerResponse } from "../coordination/wire.js";
-import { notActive } from "./describe-quorum.js";
+import type { VoterCommand, QuorumMember } from "../coordination/quorum-administration.js";
+import { isNodeId, type ControllerResponse, type ControllerAddress } from "../coordination/wire.js";
 
 const LOOK_MS = 50;
 /** A learner that was silent for so long may be forgotten. */
@@ -154,4 +154,46 @@ export function handsOverFirst(
     return false;
   const others = voters.filter((one) => one.id !== nodeId);
   return others.filter((one) => wallMs - one.lastCaughtUpMs < IN_STEP_MS).length * 2 > others.length;
+}
+
+// The quorum as its members report it: to operators who ask, and to brokers that look for the active controller.
+
+export function describeQuorum(quorum: Quorum | null): ControllerResponse {
+  const status = quorum?.status();
+  if (status === undefined || status.leader === null) return notActive(quorum, null);
+  const member = (one: MemberStatus): QuorumMember => ({
+    id: one.id,
+    directoryId: one.directoryId,
+    logEnd: BigInt(one.reportedIndex + 1),
+    lastFetchMs: one.lastContactMs,
+    lastCaughtUpMs: one.lastCaughtUpMs,
+    host: one.host,
+    port: one.port,
+  });
+  return {
+    kind: "describe-quorum",
+    quorum: {
+      ok: true,
+      leader: status.leader,
+      term: status.term,
+      highWatermark: BigInt(status.commitIndex + 1),
+      voters: status.voters.map(member),
+      observers: status.learners.map(member),
+    },
+  };
+}
+
+/** The response of another than the active controller. @param leader null where none is known */
+export function notActive(quorum: Quorum | null, leader: NodeId | null): ControllerResponse {
+  const status = quorum?.status();
+  const found = status?.voters.find((one) => one.id === leader);
+  const awaits = leader === null ? (status?.awaits ?? null) : null;
+  const controllers = (status?.voters ?? []).map(({ id, host, port }): ControllerAddress => ({ id, host, port }));
+  return {
+    kind: "not-active",
+    leader,
+    ...(found === undefined ? {} : { at: { host: found.host, port: found.port } }),
+    ...(awaits === null ? {} : { awaits }),
+    ...(controllers.length === 0 ? {} : { controllers }),
+  };
 }

@@ -5,6 +5,8 @@ import type { MetadataImage } from "../../controller/metadata/image.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Logger } from "../../platform/world/logger.js";
 import { NetworkFault } from "../../platform/world/network.js";
+import { ANY, readEntry } from "../../protocol/security/acl/acl.js";
+import { plainAddress } from "../../protocol/security/quotas/address.js";
 import { isLoopback, isWildcard } from "../addresses.js";
 import type { BrokerRole } from "../broker-role.js";
 import type { BrokerConfig } from "../config.js";
@@ -12,7 +14,6 @@ import { SettingsError } from "../settings.js";
 import type { ClusterAccess } from "./api-call.js";
 import { ApiThread } from "./api-thread.js";
 import { type ConsoleConfig, LISTENER } from "./config.js";
-import { principalsWithHostRules } from "./host-rules.js";
 import { serveConsole } from "./serve.js";
 
 type Broker = Pick<BrokerRole, "addresses" | "coordination">;
@@ -93,4 +94,28 @@ function accessOf({ listener }: ConsoleConfig, { access }: BrokerConfig): (broke
 
 function isEverywhere(host: string): boolean {
   return host === "" || isWildcard(host);
+}
+
+/**
+ * ACLs with a host. Brokers see the console's connections come from its node, so some of these would not hold for a
+ * browser.
+ *
+ * An ACL that allows another address is no way around anything: it does not apply.
+ *
+ * @param own this machine's addresses
+ * @returns principals that are denied something from some address, or allowed something from this machine
+ */
+export function principalsWithHostRules(
+  image: Pick<MetadataImage, "config" | "configured">,
+  own: readonly string[],
+): ReadonlySet<string> {
+  const principals = new Set<string>();
+  for (const resource of image.configured("acl"))
+    for (const text of image.config("acl", resource).keys()) {
+      const entry = readEntry(text);
+      if (entry === null || entry.host === ANY) continue;
+      const host = plainAddress(entry.host) ?? entry.host;
+      if (entry.permission === "deny" || isLoopback(host) || own.includes(host)) principals.add(entry.principal);
+    }
+  return principals;
 }

@@ -2,7 +2,7 @@
  * Metrics of a controller: our own, and those of Kafka. Of the latter the active controller alone reports values, and the others report 0: so a sum over all nodes is right, and so is the
  * largest of them.
  */
-import type { ActiveStats } from "../../controller/quorum/active-stats.js";
+import type { ActiveStats } from "../../controller/quorum/controller-events.js";
 import type { ClusterImage } from "../../controller/metadata/cluster-image.js";
 import type { Meter } from "../../platform/world/meter.js";
 

@@ -1,6 +1,6 @@
 /** Authorization settings: the authorizer, super users, and what is allowed without ACLs. */
 import type { AccessConfig } from "../../broker/server/acl-authorizer.js";
-import { readSuperUsers } from "../../protocol/security/acl/super-users.js";
+import { readSuperUsers } from "../../protocol/security/principal.js";
 import { SettingsError, type Settings } from "../settings.js";
 
 /** Kafka's authorizers use the same ACLs; the older one stored them in ZooKeeper. */

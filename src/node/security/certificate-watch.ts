@@ -1,5 +1,5 @@
 /** Logs and metrics for the certificates of listeners: whether they match the advertised host, when they expire, and whether new files were loaded. */
-import { otherNamesOf } from "../../platform/host/tls/names.js";
+import { otherNamesOf } from "../../platform/host/tls/subject.js";
 import type { CertificateState, ListenerTls } from "../../protocol/security/listener-security.js";
 import type { World } from "../../platform/world/world.js";
 

@@ -5,14 +5,13 @@
 import { subjectOfChain } from "../../platform/host/tls/subject.js";
 import type { RpcSecurity } from "../../platform/host/rpc/security.js";
 import type { PeerTls } from "../../broker/replication/follower/replica-client.js";
-import { readSuperUsers } from "../../protocol/security/acl/super-users.js";
+import { principalTexts, readSuperUsers } from "../../protocol/security/principal.js";
 import {
   tlsClientOptions,
   type ListenerSecurity,
   type ListenerTls,
   type SecurityProtocol,
 } from "../../protocol/security/listener-security.js";
-import { principalTexts } from "../../protocol/security/principal.js";
 import { certificateNames } from "../../protocol/security/principal-mapping.js";
 import type { TlsMaterial } from "../../platform/world/tls.js";
 import { isLoopback } from "../addresses.js";

@@ -1,8 +1,8 @@
 /** The TLS settings of one listener. Certificates are reloaded when their files change. */
 import { X509Certificate } from "node:crypto";
 import { isErrorNamed } from "../../platform/base/realm.js";
-import { cipherList } from "../../platform/host/tls/ciphers.js";
-import { wallMs } from "../../platform/host/disk/store-file.js";
+import { cipherList } from "../../platform/host/tls/context.js";
+import { wallMs } from "../../platform/host/disk/input-file.js";
 import type { CertificateState, ListenerTls, SecurityProtocol } from "../../protocol/security/listener-security.js";
 import { readPrincipalRules, type PrincipalRules } from "../../protocol/security/principal-mapping.js";
 import type { TlsIdentity, TlsMaterial, TlsServerOptions, TlsVersion } from "../../platform/world/tls.js";

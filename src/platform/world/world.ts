@@ -15,7 +15,6 @@ import type { Network } from "./network.js";
 import type { Pass } from "./pass.js";
 import type { Random } from "./random.js";
 import type { Rpc } from "./rpc.js";
-import type { Pause, ThreadWatch } from "./thread-watch.js";
 
 export interface World {
   readonly clock: Clock;
@@ -64,4 +63,17 @@ export type Job = (
 /** By name. */
 export interface JobTable {
   readonly [job: string]: Job;
+}
+
+/** How busy a thread is, to explain slow requests. Times are those of the World's clock. */
+export interface ThreadWatch {
+  /** How long its event loop has been active, from an arbitrary start. */
+  busyMs(): number;
+  end(): void;
+}
+
+/** Garbage collection paused the thread. */
+export interface Pause {
+  readonly fromMs: number;
+  readonly toMs: number;
 }

@@ -2,14 +2,15 @@
  * Compresses and decompresses the records section, synchronously. Native packages are used if installed; each has a fallback in JavaScript.
  * Every output has a limit, whatever size a header claims.
  */
+import { gunzipSync, gzipSync } from "node:zlib";
+import { isErrorNamed } from "../../platform/base/realm.js";
 import { CODECS, type CodecName } from "./batch.js";
-import { gunzip, gzip } from "./gzip.js";
 import { lz4Compress, lz4Decompress } from "./lz4.js";
 import { snappyCompress, snappyDecompress } from "./snappy.js";
 import { zstdCompress, zstdDecompress } from "./zstd.js";
-import { CodecError } from "./codec-error.js";
+import { CodecError } from "./codec-support.js";
 
-export { CodecError } from "./codec-error.js";
+export { CodecError } from "./codec-support.js";
 export { initZstd as initCodecs } from "./zstd.js";
 
 export function codecName(code: number): CodecName {
@@ -38,4 +39,23 @@ export function decompress(codec: CodecName, bytes: Uint8Array, limits: { readon
 
 export function compress(codec: CodecName, bytes: Uint8Array): Uint8Array {
   return BY_NAME[codec].compress(bytes);
+}
+
+// gzip by Node's zlib. Concatenated members are one stream, as in RFC 1952.
+
+function gunzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
+  try {
+    return gunzipSync(bytes, { maxOutputLength: Math.max(1, maxBytes) });
+  } catch (error) {
+    const large = isErrorNamed(error, "RangeError");
+    throw new CodecError(
+      large ? "too-large" : "corrupt",
+      large ? `more than ${maxBytes} bytes when decompressed` : "corrupt gzip stream",
+      { cause: error },
+    );
+  }
+}
+
+export function gzip(bytes: Uint8Array): Uint8Array {
+  return gzipSync(bytes);
 }

@@ -1,6 +1,6 @@
 /** LZ4 blocks in JavaScript: literals, and matches up to 64 KiB back. The fallback without a native package, which also distinguishes a corrupt block from one that is too large. */
 import { asBuffer } from "./batch.js";
-import { CodecError } from "./codec-error.js";
+import { CodecError } from "./codec-support.js";
 
 /** For fewer bytes a loop is faster than a call to copy. */
 const COPY_FROM_BYTES = 48;

@@ -3,8 +3,7 @@
  * Writes the framing, as the Java client does, and reads both. Uses a native package for blocks if installed, else JavaScript.
  */
 import { asBuffer } from "./batch.js";
-import { CodecError } from "./codec-error.js";
-import { lazy } from "./lazy.js";
+import { CodecError, lazy } from "./codec-support.js";
 
 const MAGIC = Buffer.from([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00]);
 const HEADER_BYTES = 16;

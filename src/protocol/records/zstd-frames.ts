@@ -1,6 +1,6 @@
 /** Reads Zstandard's frame and block headers without decoding, to bound the size of the output in advance. RFC 8878 §3.1.1. */
 import { asBuffer } from "./batch.js";
-import { CodecError } from "./codec-error.js";
+import { CodecError } from "./codec-support.js";
 
 const MAGIC = 0xfd2fb528;
 const SKIPPABLE = 0x184d2a50; // and the fifteen after it

@@ -7,8 +7,7 @@
 import * as zlib from "node:zlib";
 import { isErrorNamed } from "../../platform/base/realm.js";
 import { asBuffer } from "./batch.js";
-import { CodecError } from "./codec-error.js";
-import { lazy } from "./lazy.js";
+import { CodecError, lazy } from "./codec-support.js";
 import { BLOCK_MAX_BYTES, zstdFrames, type ZstdFrame } from "./zstd-frames.js";
 
 export interface Zstd {

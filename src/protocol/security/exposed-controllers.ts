@@ -2,8 +2,7 @@
  * ACLs protect nothing while every client that reaches the controllers' port counts as a node, since nodes may change ACLs and users. Apache Kafka lets no broker register there
  * unless the anonymous user is authorized to. This checks whether a node's settings leave that port open, and says how to close it.
  */
-import { readSuperUsers } from "./acl/super-users.js";
-import { ANONYMOUS } from "./principal.js";
+import { ANONYMOUS, readSuperUsers } from "./principal.js";
 
 const ACCEPTS = "kontiki.controller.accepts";
 const MAP = "listener.security.protocol.map";

@@ -1,4 +1,4 @@
-/** The principal of a connection. */
+/** The principal of a connection, and the principals that may do everything. */
 
 export interface Principal {
   /** "User" for every client that authenticates by one of Kafka's mechanisms. */
@@ -25,4 +25,19 @@ export function principalText({ type, name }: Principal): string {
 export function principalTexts({ type, name, formerName }: Principal): readonly [string, ...string[]] {
   const text = principalText({ type, name });
   return formerName === undefined ? [text] : [text, principalText({ type, name: formerName })];
+}
+
+/**
+ * `super.users`: principals that may do everything, regardless of ACLs. Separated by semicolons, since a certificate's
+ * name has commas; there is no escaping.
+ * @returns the principals as ACLs write them, or which item is wrong
+ */
+export function readSuperUsers(text: string): ReadonlySet<string> | { readonly wrong: string } {
+  const users = text
+    .split(";")
+    .map((one) => one.trim())
+    .filter((one) => one !== "");
+  const wrong = users.find((one) => !/^[^:]+:./s.test(one));
+  if (wrong !== undefined) return { wrong: `${wrong} is not a principal: write User:NAME, separated by semicolons` };
+  return new Set(users);
 }

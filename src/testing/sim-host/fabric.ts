@@ -4,7 +4,6 @@ import { NetworkFault, type NetworkFaultCode, NoSuchName, type Remote } from "..
 import type { KnownNames } from "../../platform/world/known-names.js";
 import type { Life } from "./life.js";
 import { Link, type LinkFaults, type NetworkFaultEffect, NO_LINK_FAULTS, type Station } from "./links.js";
-import { NameServers } from "./name-servers.js";
 import type { Scheduler } from "./scheduler.js";
 import type { SeededRandom } from "./seeded-random.js";
 import { type Keepalive, Socket, type Watch } from "./socket.js";
@@ -280,5 +279,27 @@ export class Fabric {
     const station = this.#stations.get(name);
     if (station === undefined) throw new Error(`no machine is called ${name}`);
     return station;
+  }
+}
+
+/** DNS of the simulation: lookups succeed at once, or hang while a fault lasts. */
+export class NameServers {
+  /** Machines whose lookups hang, with their pending lookups. */
+  readonly #silent = new Map<string, (() => void)[]>();
+
+  /** Makes lookups of this machine hang, or completes them. */
+  silence(machine: string, silent: boolean): void {
+    const waiting = this.#silent.get(machine) ?? [];
+    if (silent) return void this.#silent.set(machine, waiting);
+    this.#silent.delete(machine);
+    for (const answered of waiting) answered();
+  }
+
+  /** @returns whether the lookup completed at once */
+  ask(machine: string, answered: () => void): boolean {
+    const waiting = this.#silent.get(machine);
+    if (waiting === undefined) answered();
+    else waiting.push(answered);
+    return waiting === undefined;
   }
 }

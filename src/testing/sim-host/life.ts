@@ -3,7 +3,7 @@
  * begins or settles.
  */
 import { type Halt, Lifetime, never } from "../../platform/world/lifetime.js";
-import { PendingCalls } from "../../platform/world/pending-calls.js";
+import { PendingCalls } from "../../platform/world/disk.js";
 import type { Observer } from "./observer.js";
 import type { SimEvent, Thread } from "./scheduler.js";
 

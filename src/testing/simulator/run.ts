@@ -7,7 +7,7 @@ import type { CoveragePoint } from "./coverage/points.js";
 
 /** A broken invariant or oracle rule. */
 export interface Violation {
-  /** File name in invariants/ or oracle/, for instance "election-safety". */
+  /** Its `name` in invariants/ or oracle/, for instance "election-safety". */
   readonly rule: string;
   readonly atMs: number;
   readonly text: string;

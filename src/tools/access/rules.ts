@@ -1,5 +1,5 @@
 /** Access rules from the options of a command line, which are those of kafka-acls.sh, with its shortcuts for producers and consumers. */
-import type { AclFilter } from "../../protocol/security/acl/filter.js";
+import { type Acl, type AclFilter, ANY } from "../../protocol/security/acl/acl.js";
 import {
   CLUSTER,
   OPERATION_CODES,
@@ -7,7 +7,6 @@ import {
   type AclOperation,
   type AclResourceType,
 } from "../../protocol/security/acl/operation.js";
-import { ANY, type Acl } from "../../protocol/security/acl/acl.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
 /** Options may be repeated: each combination is a rule. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Names } from "../../../src/broker/groups/names.js";
+import { Names } from "../../../src/broker/groups/offset-records.js";
 
 test("a name is what its bytes say, however many there were, in memory that is used again and again", () => {
   const made: string[] = [];

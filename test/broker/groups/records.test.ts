@@ -8,7 +8,7 @@ import { groupRecord, offsetRecord } from "../../../src/broker/groups/group-reco
 import { GroupCoordinatorShard } from "../../../src/broker/groups/group-shard.js";
 import { coordinatorPartition, javaHash } from "../../../src/protocol/wire/hashes.js";
 import { onLoaded } from "../../../src/broker/groups/classic/membership.js";
-import { subscribedTopics } from "../../../src/broker/groups/classic/subscription.js";
+import { subscribedTopics } from "../../../src/broker/groups/classic/protocols.js";
 import { readBatchHeader, splitBatches } from "../../../src/protocol/records/batch.js";
 import { readRecords } from "../../../src/protocol/records/record.js";
 import { checkConsumerGroup } from "./consumer/check.js";

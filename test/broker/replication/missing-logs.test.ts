@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { epoch, nodeId, uuid } from "../../../src/platform/base/ids.js";
 import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
 import { replay } from "../../../src/controller/metadata/replay.js";
-import { missingLogs } from "../../../src/broker/replication/missing-logs.js";
+import { missingLogs } from "../../../src/broker/replication/replica-assignments.js";
 
 const US = nodeId(1);
 const OTHER = nodeId(2);

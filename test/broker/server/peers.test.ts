@@ -2,11 +2,14 @@
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/ids.js";
 import { listTransactions } from "../../../src/broker/server/api/66-list-transactions.js";
-import { findTransactions } from "../../../src/broker/server/peers/known-transactions.js";
+import {
+  findTransactions,
+  type QuestionParts,
+  TransactionQuestions,
+} from "../../../src/broker/server/peers/transaction-questions.js";
 import { claimAsText, PEER_SOFTWARE } from "../../../src/broker/server/peers/peer-handshake.js";
 import { PeerMarkers } from "../../../src/broker/server/peers/marker-links.js";
 import { PeerLinks, type PeerParts, type Question } from "../../../src/broker/server/peers/peer-links.js";
-import { TransactionQuestions, type QuestionParts } from "../../../src/broker/server/peers/transaction-questions.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { encodeResponseFrame } from "../../../src/protocol/wire/frame.js";
 import { ApiVersionsResponse } from "../../../src/protocol/wire/messages/18-api-versions.js";

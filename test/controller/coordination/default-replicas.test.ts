@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/ids.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
-import { decideUnregister } from "../../../src/controller/coordination/decide/unregister.js";
+import { decideUnregister } from "../../../src/controller/coordination/decide/brokers.js";
 import { Model } from "./model.js";
 
 function replicas(model: Model, name: string, replicationFactor = -1): number | string {

@@ -11,8 +11,8 @@ import {
   lookAtUpgrade,
   olderNodes,
 } from "../../../src/controller/coordination/decide/feature-upgrade.js";
-import { decideUnregister } from "../../../src/controller/coordination/decide/unregister.js";
-import { needFeatureLevel } from "../../../src/controller/coordination/feature-upgrade.js";
+import { decideUnregister } from "../../../src/controller/coordination/decide/brokers.js";
+import { needFeatureLevel } from "../../../src/controller/coordination/needed-features.js";
 import { FeatureUpgrade } from "../../../src/controller/coordination/lifecycle/feature-upgrade.js";
 import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
 import { TestNet } from "../quorum/world.js";

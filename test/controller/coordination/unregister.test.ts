@@ -1,9 +1,8 @@
 /** Brokers that are gone for good: what is forgotten of them, and what must not be. */
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/ids.js";
-import { unfenceBlock } from "../../../src/controller/coordination/decide/brokers.js";
+import { decideUnregister, unfenceBlock } from "../../../src/controller/coordination/decide/brokers.js";
 import { decideReassignments } from "../../../src/controller/coordination/decide/reassign.js";
-import { decideUnregister } from "../../../src/controller/coordination/decide/unregister.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
 import { checkImage } from "../../../src/controller/metadata/check-image.js";
 import { SnapshotLoader, snapshotBlocks } from "../../../src/controller/metadata/snapshot.js";

@@ -6,8 +6,12 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { askServer, valuesIn } from "../../../src/testing/lab/four-letter-words.js";
 import type { Remote } from "../../../src/platform/world/network.js";
 import type { World } from "../../../src/platform/world/world.js";
-import { type Answer, connectZooKeeper, type ZooKeeper } from "../../../src/controller/zookeeper/client/client.js";
-import { createChroot } from "../../../src/controller/zookeeper/client/create-chroot.js";
+import {
+  type Answer,
+  connectZooKeeper,
+  createChroot,
+  type ZooKeeper,
+} from "../../../src/controller/zookeeper/client/client.js";
 import type { ZooKeeperConfig } from "../../../src/controller/zookeeper/client/session.js";
 import type { Change, WatchEvent } from "../../../src/controller/zookeeper/wire/messages.js";
 import { type HostMaking, hostMaking } from "../../platform/host/making.js";

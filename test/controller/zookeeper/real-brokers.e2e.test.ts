@@ -4,7 +4,7 @@
  */
 import { Kafka, logLevel } from "kafkajs";
 import { afterEach, describe, expect, test } from "vitest";
-import { processAtPort } from "../../../src/platform/host/network/socket-owner.js";
+import { processAtPort } from "../../../src/platform/host/network/process-sockets.js";
 import { fromService, nodeParty, SERVICE } from "../../../src/testing/lab/compare/cuts.js";
 import { Cuts, type Party, Relay } from "../../../src/testing/lab/compare/relay.js";
 import type { FoundZooKeeper } from "../../../src/testing/lab/find-zookeeper.js";

@@ -1,6 +1,6 @@
 /** A client whose server is a tree in the same turn: for what is about nodes, and not about connections. */
 import type { Answer, MultiAnswer, ZooKeeper } from "../../../src/controller/zookeeper/client/client.js";
-import { Counters } from "../../../src/controller/zookeeper/client/counters.js";
+import { Counters } from "../../../src/controller/zookeeper/client/connection.js";
 import type { ZkState } from "../../../src/controller/zookeeper/client/session.js";
 import { DataTree } from "../../../src/controller/zookeeper/server/data-tree.js";
 import type { Change, ChangeResult, Stat, ZkError } from "../../../src/controller/zookeeper/wire/messages.js";

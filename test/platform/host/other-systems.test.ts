@@ -5,7 +5,7 @@ import * as os from "node:os";
 import * as path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { fileQuirks, retryWhileOpen } from "../../../src/platform/host/disk/file-quirks.js";
-import { exclusiveFlags, openExclusively, type OpenLockSystem } from "../../../src/platform/host/disk/open-lock.js";
+import { exclusiveFlags, openExclusively, type OpenLockSystem } from "../../../src/platform/host/disk/lock.js";
 import { exportLine } from "../../../src/platform/host/process/process.js";
 import { stopAsked, stopMessage } from "../../../src/platform/host/process/stop-message.js";
 

@@ -4,9 +4,8 @@ import * as fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
 import { CODECS, type CodecName } from "../../../src/protocol/records/batch.js";
 import { CodecError, compress, decompress, initCodecs } from "../../../src/protocol/records/codecs.js";
-import { lz4Compress, lz4Decompress, nativeLz4, plainLz4 } from "../../../src/protocol/records/lz4.js";
+import { lz4Compress, lz4Decompress, nativeLz4, plainLz4, xxh32 } from "../../../src/protocol/records/lz4.js";
 import { nativeSnappy, plainSnappy, snappyCompress, snappyDecompress } from "../../../src/protocol/records/snappy.js";
-import { xxh32 } from "../../../src/protocol/records/xxh32.js";
 import {
   nativeZstd,
   nodeZstd,

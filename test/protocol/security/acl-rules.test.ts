@@ -1,19 +1,20 @@
 /** Kafka's rules of access: the set that answers quickly says what a look at every single rule says. */
 import { describe, expect, test } from "vitest";
-import { matches, type AclFilter } from "../../../src/protocol/security/acl/filter.js";
-import type { Operation, AclOperation } from "../../../src/protocol/security/acl/operation.js";
 import {
+  type Acl,
+  type AclEntry,
+  type AclFilter,
   entryText,
+  matches,
   readEntry,
   readResource,
-  resourceText,
-  type AclEntry,
   type Resource,
-  type Acl,
+  resourceText,
 } from "../../../src/protocol/security/acl/acl.js";
+import type { Operation, AclOperation } from "../../../src/protocol/security/acl/operation.js";
 import { AclIndex, type AclRequest } from "../../../src/protocol/security/acl/acl-index.js";
 import { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
-import { readSuperUsers } from "../../../src/protocol/security/acl/super-users.js";
+import { readSuperUsers } from "../../../src/protocol/security/principal.js";
 
 const NAMES = ["a", "ab", "abc", "abd", "b", "ba", "*", "*a", "a/b"];
 const PRINCIPALS = ["User:alice", "User:bob", "User:CN=a b, O=c"];

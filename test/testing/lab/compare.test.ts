@@ -2,19 +2,16 @@
 import { describe, expect, test } from "vitest";
 import { compareOptions } from "../../../src/cli/runs/compare-options.js";
 import { clusterSettings, type ClusterPlan } from "../../../src/testing/lab/compare/cluster-settings.js";
-import { contenders, nameOf, withoutOneThing } from "../../../src/testing/lab/compare/contender.js";
+import { contenders, nameOf, PROFILES, withoutOneThing } from "../../../src/testing/lab/compare/contender.js";
 import { betweenNodes, fromService } from "../../../src/testing/lab/compare/cuts.js";
 import { readEvent } from "../../../src/testing/lab/compare/events.js";
 import { failoverPhases, leaderPhases } from "../../../src/testing/lab/compare/phases.js";
-import { planned } from "../../../src/testing/lab/compare/plan.js";
+import { isSteady, planned, timeLeftMs, turns, unsteady } from "../../../src/testing/lab/compare/plan.js";
 import { courseOf, firstByAnother, longestGapMs, missing } from "../../../src/testing/lab/compare/probe/audit.js";
-import { PROFILES } from "../../../src/testing/lab/compare/profile.js";
 import { ARMS, type Measurement } from "../../../src/testing/lab/compare/results.js";
-import { timeLeftMs, turns } from "../../../src/testing/lab/compare/schedule.js";
-import { isSteady, unsteady } from "../../../src/testing/lab/compare/steady.js";
 import { worstCourse } from "../../../src/testing/lab/compare/summary/worst-outcome.js";
 import { readSettings } from "../../../src/node/settings.js";
-import { trafficIn } from "../../../src/platform/host/network/socket-traffic.js";
+import { trafficIn } from "../../../src/platform/host/network/process-sockets.js";
 
 describe("who is measured when", () => {
   test("arms take turns, and each begins a round as often as the others", () => {

@@ -4,7 +4,7 @@ import { InvariantError } from "../../../src/platform/base/assert.js";
 import type { SimCluster } from "../../../src/testing/simulator/cluster/cluster.js";
 import { DamageTracker } from "../../../src/testing/simulator/faults/damage-tracker.js";
 import type { Observer } from "../../../src/testing/sim-host/observer.js";
-import { lineage } from "../../../src/testing/simulator/invariants/lineage.js";
+import { lineage } from "../../../src/testing/simulator/invariants/partition-log.js";
 import { DiskFault } from "../../../src/platform/world/disk.js";
 import { Stage } from "./invariants/staging.js";
 

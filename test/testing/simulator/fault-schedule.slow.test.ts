@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { DamageTracker } from "../../../src/testing/simulator/faults/damage-tracker.js";
 import { FaultSchedule } from "../../../src/testing/simulator/faults/fault-schedule.js";
 import { ActiveFaults } from "../../../src/testing/simulator/faults/active-faults.js";
-import { lineage } from "../../../src/testing/simulator/invariants/lineage.js";
+import { lineage } from "../../../src/testing/simulator/invariants/partition-log.js";
 import type { FaultPlan } from "../../../src/testing/simulator/plan/plan.js";
 import { Stage } from "./invariants/staging.js";
 

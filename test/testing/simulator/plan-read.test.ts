@@ -4,8 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { drawPlan } from "../../../src/testing/simulator/plan/draw.js";
 import type { Plan } from "../../../src/testing/simulator/plan/plan.js";
-import { placeOfFault } from "../../../src/testing/simulator/plan/json.js";
-import { readPlan } from "../../../src/testing/simulator/plan/read.js";
+import { placeOfFault, readPlan } from "../../../src/testing/simulator/plan/read.js";
 
 const PLANS = join(__dirname, "plans");
 const plan = drawPlan("7", { nodes: 3, faults: ["kill"] });

@@ -1,7 +1,7 @@
 /** Members list the protocols that they support, in order of preference; the group elects one that all have in common. For consumers, protocols are assignors. */
 import { assert } from "../../../platform/base/assert.js";
+import { ProtocolError, Reader } from "../../../protocol/wire/schema.js";
 import { NO_BYTES, type Group, type Profile, type Protocol } from "./group.js";
-import { subscribedTopics } from "./subscription.js";
 
 type Members = Pick<Group, "members" | "common">;
 
@@ -77,4 +77,25 @@ export function topicsOf({ current: { protocolType, protocol }, members }: Group
     for (const topic of wanted) topics.add(topic);
   }
   return topics;
+}
+
+/**
+ * Reads the topics of a ConsumerProtocolSubscription, the only part of a classic consumer's metadata that the broker
+ * uses.
+ *
+ * Null if it is not a subscription. Versions differ only in what follows the topics.
+ */
+export function subscribedTopics(metadata: Uint8Array): readonly string[] | null {
+  try {
+    const reader = new Reader(metadata);
+    if (reader.int16() < 0) return null;
+    const count = reader.int32();
+    if (count < 0 || count * 2 > reader.remaining) return null;
+    const topics: string[] = [];
+    for (let i = 0; i < count; i++) topics.push(reader.text(reader.int16()));
+    return topics;
+  } catch (error) {
+    if (error instanceof ProtocolError) return null;
+    throw error;
+  }
 }

@@ -2,7 +2,7 @@
 import { unreachable } from "../../../platform/base/assert.js";
 import type { Awaited } from "../../../protocol/reports/rebalances.js";
 import type * as classic from "../classic/group.js";
-import { subscribedTopics } from "../classic/subscription.js";
+import { subscribedTopics } from "../classic/protocols.js";
 import * as consumer from "../consumer/group.js";
 import type { AnyGroup } from "../kinds.js";
 import type { ModernGroup } from "../modern/kinds.js";

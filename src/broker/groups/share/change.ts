@@ -1,7 +1,12 @@
-/** Changes of a share group. Each is the content of one record, and sets one value or deletes it. */
+/**
+ * Changes of a share group, and the turn in which the rules decide on them. Each change is the content of one record,
+ * and sets one value or deletes it.
+ */
+import type { ShareGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
+import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { unreachable } from "../../../platform/base/assert.js";
 import type { Partitions } from "../consumer/partitions.js";
-import { put } from "../modern/changes.js";
+import { put, type Changes } from "../modern/changes.js";
 import type { CurrentAssignment, Profile, ShareGroup } from "./group.js";
 import type { StatePartitions } from "./state-partitions.js";
 
@@ -63,4 +68,14 @@ export function removalOf({ members, targets, assignments }: ShareGroup): readon
     { of: "state-partitions", value: null },
     { of: "group", value: null },
   ];
+}
+
+// One event of a share group: what the rules need to handle it, and what they decide on.
+
+export interface Turn {
+  readonly wallMs: number;
+  readonly topics: Pick<MetadataImage, "topic" | "topicById" | "position">;
+  readonly settings: Pick<ShareGroupSettings, "sessionTimeoutMs" | "heartbeatIntervalMs" | "assignmentIntervalMs">;
+  readonly membersMax: number;
+  readonly changes: Changes<ShareGroup, Change>;
 }

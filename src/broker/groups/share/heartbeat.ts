@@ -1,7 +1,7 @@
 /** ShareGroupHeartbeat: members join, stay and leave by the same request. */
 import { samePartitions, type Partitions } from "../consumer/partitions.js";
 import { refuse, type Client, type Refusal } from "../member.js";
-import { removalOfMember } from "./change.js";
+import { removalOfMember, type Turn } from "./change.js";
 import {
   NO_ASSIGNMENT,
   sameNames,
@@ -11,7 +11,6 @@ import {
   type ShareGroup,
 } from "./group.js";
 import { bumpEpoch, updateTargets } from "./targets.js";
-import type { Turn } from "./turn.js";
 
 /** A member gets partitions only in heartbeat responses, so while some are on their way the interval is shorter. */
 const WAITING_INTERVAL_MS = 100;

@@ -18,7 +18,7 @@ import {
 } from "./heartbeat.js";
 import { SHARE_KIND } from "./kind.js";
 import { listedTopics, NO_STATE, uninitialized, without, type StatePartitions } from "./state-partitions.js";
-import type { Turn } from "./turn.js";
+import type { Turn } from "./change.js";
 
 /** When the log has refused to remove a member. */
 const RETRY_MS = 1_000;

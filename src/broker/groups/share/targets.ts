@@ -5,7 +5,7 @@ import { hashTopics, nextEpoch } from "../modern/epochs.js";
 import { assignSimple } from "./assignor.js";
 import { NO_ASSIGNMENT, subscribedTopics, type ShareGroup } from "./group.js";
 import { NO_STATE, uninitialized } from "./state-partitions.js";
-import type { Turn } from "./turn.js";
+import type { Turn } from "./change.js";
 
 export function bumpEpoch(group: ShareGroup, turn: Turn): void {
   const topicsHash = hashTopics(subscribedTopics(group), turn.topics);

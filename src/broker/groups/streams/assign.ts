@@ -6,7 +6,7 @@ import type { Status } from "./status.js";
 import { assignSticky } from "./sticky.js";
 import { NO_TASKS, sameTasks } from "./tasks.js";
 import type { Topology } from "./topology.js";
-import type { Turn } from "./turn.js";
+import type { Turn } from "./change.js";
 
 export interface Running {
   readonly topology: Topology;

@@ -1,6 +1,11 @@
-/** Changes of a streams group. Each is the content of one record, and sets one value or deletes it. */
+/**
+ * Changes of a streams group, and the turn in which the rules decide on them. Each change is the content of one
+ * record, and sets one value or deletes it.
+ */
+import type { StreamsGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
 import { unreachable } from "../../../platform/base/assert.js";
-import { put } from "../modern/changes.js";
+import { put, type Changes } from "../modern/changes.js";
+import type { Topics } from "./configure.js";
 import {
   NO_ASSIGNMENT,
   NO_PROFILE,
@@ -116,4 +121,14 @@ function setMember(group: StreamsGroup, id: string, member: Member | null): void
 
 function keysOf({ assigned, revoking }: CurrentAssignment): readonly string[] {
   return ROLES.flatMap((role) => [...eachTask(assigned[role]), ...eachTask(revoking[role])]).map(keyOf);
+}
+
+// One event of a streams group: what the rules need to handle it, and what they decide on.
+
+export interface Turn {
+  readonly nowMs: number; // monotonic
+  readonly wallMs: number;
+  readonly topics: Topics;
+  readonly rules: StreamsGroupSettings & { readonly membersMax: number };
+  readonly changes: Changes<StreamsGroup, Change>;
 }

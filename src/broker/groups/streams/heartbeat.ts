@@ -1,7 +1,7 @@
 /** StreamsGroupHeartbeat: members join, stay and leave by the same request. If nothing changes, its cost does not depend on the size of the group. */
 import { refuse, type Client, type Found, type Refusal } from "../member.js";
 import { assignIfDue, bumpEpoch, bumpEpochIf, type Running } from "./assign.js";
-import { removalOfMember } from "./change.js";
+import { removalOfMember, type Turn } from "./change.js";
 import { configure, isCurrent } from "./configure.js";
 import {
   epochOf,
@@ -18,7 +18,6 @@ import { reconcile } from "./reconcile.js";
 import type { Status } from "./status.js";
 import { eachTask, has, includes, keyOf, NO_TASKS, ROLES, sameTasks, type Tasks } from "./tasks.js";
 import { sameTopology, type InternalTopic, type Topology } from "./topology.js";
-import type { Turn } from "./turn.js";
 
 /** A member gets tasks only in heartbeat responses, so while it waits for some the interval is shorter. */
 export const WAITING_INTERVAL_MS = 500;

@@ -1,9 +1,53 @@
-/** Streams groups, as the shared parts of the coordinator see them. */
-import type { ModernKind } from "../modern/kind.js";
+/** Streams groups as the shared parts of the coordinator see them, with the rules for their offsets. */
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import type { Caller } from "../member.js";
+import type { OffsetRules, ModernKind } from "../modern/kind.js";
+import type { TopicPartition } from "../offsets.js";
+import { type StreamsGroup, isBlank, newStreamsGroup, stateOf } from "./group.js";
 import { removalOf, replay, type Change } from "./change.js";
-import { STREAMS_OFFSETS } from "./commit.js";
-import { isBlank, newStreamsGroup, stateOf, type StreamsGroup } from "./group.js";
 import { changeOf, recordOf } from "./records.js";
+import { keyOf } from "./tasks.js";
+
+/** Offsets of streams groups: who may commit and fetch them, which may be deleted, and when they expire. */
+const STREAMS_OFFSETS: OffsetRules<StreamsGroup> = {
+  checkCommit,
+
+  /** Producers know only the errors of generations. */
+  checkTransactionalCommit(group, caller, items) {
+    if (caller.generation < 0 && caller.memberId === "" && caller.instanceId === null) return "NONE"; // before KIP-447: the producer is fenced by its epoch
+    const error = checkCommit(group, caller, items);
+    return error === "STALE_MEMBER_EPOCH" ? "ILLEGAL_GENERATION" : error;
+  },
+
+  checkFetch(group, memberId, epoch) {
+    if (memberId === null && epoch < 0) return "NONE";
+    const member = group.members.get(memberId ?? "");
+    if (member === undefined) return "UNKNOWN_MEMBER_ID";
+    return epoch === member.current.epoch ? "NONE" : "STALE_MEMBER_EPOCH";
+  },
+
+  checkOffsetDelete: (group, topic) =>
+    group.members.size > 0 && group.readers.has(topic) ? "GROUP_SUBSCRIBED_TO_TOPIC" : "NONE",
+
+  expiryBase(group) {
+    if (group.members.size > 0) return (topic, value) => (group.readers.has(topic) ? null : value.commitMs);
+    return (_, value) => Math.max(group.targetMetadata?.atMs ?? 0, value.commitMs); // set when the last member leaves
+  },
+};
+
+/** With its current epoch a member may commit any offset. With an older one, those of the active tasks that it had by then and still has. */
+function checkCommit(group: StreamsGroup, caller: Caller, items: readonly TopicPartition[]): ErrorName {
+  if (caller.generation < 0 && group.members.size === 0) return "NONE"; // from an admin client
+  const current = group.members.get(caller.memberId)?.current;
+  if (current === undefined) return "UNKNOWN_MEMBER_ID";
+  if (caller.generation >= current.epoch) return caller.generation === current.epoch ? "NONE" : "STALE_MEMBER_EPOCH";
+  const hadAll = items.every(({ topic, partition }) => {
+    const subtopology = group.readers.get(topic);
+    const since = subtopology === undefined ? undefined : current.assignedIn.get(keyOf({ subtopology, partition }));
+    return since !== undefined && since <= caller.generation;
+  });
+  return hadAll ? "NONE" : "STALE_MEMBER_EPOCH";
+}
 
 export const STREAMS_KIND: ModernKind<StreamsGroup, Change> = {
   protocolType: "streams",

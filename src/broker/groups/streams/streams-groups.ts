@@ -11,7 +11,7 @@ import { endpointsOf } from "./endpoints.js";
 import { type CurrentAssignment, type Endpoints, newStreamsGroup, type Session, type StreamsGroup } from "./group.js";
 import { isLate, onHeartbeat, removeMember, type Accepted, type Heartbeat } from "./heartbeat.js";
 import { STREAMS_KIND } from "./kind.js";
-import type { Turn } from "./turn.js";
+import type { Turn } from "./change.js";
 
 /** When a member's removal is tried again after the log has refused it. */
 const RETRY_MS = 1_000;

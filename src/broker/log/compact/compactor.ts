@@ -11,7 +11,7 @@ import {
   readBatchHeader,
   type BatchHeader,
 } from "../../../protocol/records/batch.js";
-import { CodecError } from "../../../protocol/records/codec-error.js";
+import { CodecError } from "../../../protocol/records/codec-support.js";
 import { RecordCursor, RecordFault, recordsSection } from "../../../protocol/records/record.js";
 import { AbortedData, BatchFates, type FateRules, type LastRecord } from "./batch-fate.js";
 import { KeyHash } from "./key-hash.js";

@@ -9,12 +9,11 @@ import { decodeCheckpoint } from "./checkpoint-file.js";
 import { readCheckpoints, type FoundCheckpoints } from "./checkpoints.js";
 import { LogDirectoryRefused } from "./folder-owner.js";
 import { readMetaProperties, writeMetaProperties, type MetaProperties } from "./meta-properties.js";
-import { CLEAN_SHUTDOWN, SYNC_FAILED, UNSYNCED, parseFolderName } from "../files/file-names.js";
+import { CLEAN_SHUTDOWN, SYNC_FAILED, UNSYNCED, parseFolderName, parseSegmentName } from "../files/file-names.js";
 import { markFolder } from "../files/small-files.js";
 import { redoJournal } from "../journal/redo.js";
 import { DEFAULT_RESERVE, type Reserve } from "./room.js";
 import { RoomWatch } from "./room-watch.js";
-import { removeSpareIndexes } from "./spare-indexes.js";
 import { logFolders, Unrecovered } from "./unrecovered.js";
 
 const LOCK = ".lock";
@@ -135,4 +134,30 @@ async function spreadSyncFailure(world: World, path: string): Promise<void> {
     }
     await unlinkDurably(disk, `${path}/${name}`);
   }
+}
+
+const BLOCK_BYTES = 4096;
+
+/**
+ * The last resort of a start on a disk without a byte and without ballast, as an older release leaves it: indexes of
+ * closed segments are removed, which are
+ * rebuilt in memory when they are needed. That is room for the few writes that come before retention, those of a
+ * controller on the same disk included.
+ */
+async function removeSpareIndexes({ disk, logger }: World, path: string, wantedBytes: number): Promise<void> {
+  let bytes = 0;
+  for (const name of await logFolders(disk, path)) {
+    if (bytes >= wantedBytes) break;
+    const entries = await disk.list(`${path}/${name}`);
+    const files = entries.map((entry) => ({ ...entry, ...parseSegmentName(entry.name) }));
+    const newest = files.findLast(({ suffix }) => suffix === "log")?.base ?? 0;
+    for (const file of files) {
+      const isIndex = file.suffix === "index" || file.suffix === "timeindex";
+      if (!isIndex || (file.base ?? newest) >= newest || bytes >= wantedBytes) continue;
+      await disk.unlink(`${path}/${name}/${file.name}`);
+      bytes += Math.ceil(file.bytes / BLOCK_BYTES) * BLOCK_BYTES;
+    }
+  }
+  if (bytes > 0)
+    logger.warn({ path, bytes }, "disk is full: removed indexes of old segments, which are rebuilt when read");
 }

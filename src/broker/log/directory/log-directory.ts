@@ -18,7 +18,14 @@ import { startDirectory, writeCleanShutdown, type DirectoryState } from "./direc
 import { PartitionLog } from "../partition-log.js";
 import { FilePool } from "../files/file-pool.js";
 import { DelayedRemovals } from "./delayed-removals.js";
-import { FolderNames } from "./folder-names.js";
+import {
+  confirmTopicId,
+  createPartitionFolder,
+  FolderNames,
+  hasRecords,
+  listStrays,
+  readTopicId,
+} from "./partition-folder.js";
 import { LogDirectoryRefused } from "./folder-owner.js";
 import { Journal } from "../journal/journal.js";
 import { IndexFiles } from "../read/index-files.js";
@@ -29,7 +36,6 @@ import { recoverLog } from "../recover/recovery.js";
 import { HeaderWalk } from "../read/header-walk.js";
 import { partitionOf, type Unrecovered } from "./unrecovered.js";
 import type { DirectoryServices } from "./directory-services.js";
-import { confirmTopicId, createPartitionFolder, hasRecords, listStrays, readTopicId } from "./partition-folder.js";
 import type { Reserve, Room } from "./room.js";
 import { leavingFor, setAside } from "./set-aside.js";
 import { SyncScheduler } from "../append/sync-scheduler.js";

@@ -1,8 +1,11 @@
-/** A partition's folder says in `partition.metadata` to which topic id its log belongs. */
+/** A partition's folder: the topic id that its log belongs to, and names that differ only in letter case. */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { isFull, type Disk, type DiskEntry } from "../../../platform/world/disk.js";
 import { decodePartitionMetadata, encodePartitionMetadata, isStray, PARTITION_METADATA } from "../files/file-names.js";
 import { readSmallFile, syncFile, writeSmallFile, writeTail } from "../files/small-files.js";
+import { FolderTaken } from "../types.js";
+
+// A partition's folder says in `partition.metadata` to which topic id its log belongs.
 
 /** Null without a readable one. */
 export function readTopicId(disk: Disk, folder: string): string | null {
@@ -41,4 +44,39 @@ export async function listStrays(disk: Disk, path: string): Promise<{ name: stri
     strays.push({ name, bytes: files.reduce((sum, file) => sum + (file.kind === "file" ? file.bytes : 0), 0) });
   }
   return strays;
+}
+
+/**
+ * On a disk that ignores letter case, the topics `Orders` and `orders` share a folder: the second log must not take
+ * the first one's folder for a stray of its own.
+ */
+export class FolderNames {
+  /** Folders of logs that are being opened. */
+  readonly #opening = new Set<string>();
+
+  constructor(readonly disk: Pick<Disk, "ignoresCase">) {}
+
+  /**
+   * Opens a log in its folder.
+   * @param held the folders of other logs
+   * @throws FolderTaken while one of them is the same
+   */
+  async use<T>(name: string, held: Iterable<string>, open: () => Promise<T>): Promise<T> {
+    const other = this.disk.ignoresCase === true ? this.#sameAs(name, held) : undefined;
+    if (other !== undefined)
+      throw new FolderTaken(
+        `this disk ignores letter case, and ${other} has the folder of ${name}: delete one of the two topics`,
+      );
+    this.#opening.add(name);
+    try {
+      return await open();
+    } finally {
+      this.#opening.delete(name);
+    }
+  }
+
+  #sameAs(name: string, held: Iterable<string>): string | undefined {
+    const folded = name.toLowerCase();
+    return [...held, ...this.#opening].find((other) => other !== name && other.toLowerCase() === folded);
+  }
 }

@@ -1,6 +1,6 @@
 /** The index of aborted transactions, whose records a read-committed reader skips. `.txnindex` files have Kafka's format. */
 import { crc32c } from "../../../platform/base/crc32c.js";
-import { CodecError } from "../../../protocol/records/codec-error.js";
+import { CodecError } from "../../../protocol/records/codec-support.js";
 import { readControlRecord } from "../../../protocol/records/control.js";
 import { readRecords, RecordFault } from "../../../protocol/records/record.js";
 

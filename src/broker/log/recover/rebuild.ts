@@ -1,4 +1,6 @@
-/** Restores in-memory state from files: a segment's indexes, and the producers at an offset. */
+/**
+ * Restores in-memory state from files: a segment's indexes, the producers at an offset, and the aborted transactions.
+ */
 import type { Disk } from "../../../platform/world/disk.js";
 import { segmentName } from "../files/file-names.js";
 import { OffsetIndex } from "../read/offset-index.js";
@@ -11,9 +13,11 @@ import { unlessDamaged } from "./damaged-range.js";
 import { scanSegment, type Visit } from "./batch-scan.js";
 import type { Indexes, Segment } from "../segment.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
+import { writeAborted } from "../files/derived-files.js";
 import { readSmallFile } from "../files/small-files.js";
 import { TimeIndex } from "../read/time-index.js";
-import { readMarker } from "../producers/transactions.js";
+import { readMarker, abortedChecksum, decodeAborted, type AbortedTransaction } from "../producers/transactions.js";
+import type { LogFolder } from "./log-folder.js";
 
 /**
  * Sets a segment to the last indexed batch at or before `from`, or to its first byte if the index disagrees with the batches.
@@ -104,4 +108,43 @@ export async function rebuildProducers(services: DirectoryServices, at: Producer
     await scanSegment(segment, services.buffers, visit, position);
   }
   return producers;
+}
+
+// Recovery of the index of aborted transactions (`.txnindex`).
+
+/**
+ * The offset up to which the files can be trusted after a power failure. Files of segments below the recovery point were synced before it was recorded. In the segment that
+ * holds it, the newest entries may be torn, so its batches have to be read.
+ */
+export function trustedIndex({ files }: LogFolder, segments: readonly Segment[], recoveryPoint: number): number {
+  const base = segments.findLast((segment) => segment.base <= recoveryPoint)?.base;
+  return base === undefined || (files.get(segmentName(base, "txnindex")) ?? 0) === 0 ? recoveryPoint : base;
+}
+
+/** First offset of the oldest segment whose file has a wrong checksum; Infinity without one. From there on the batches have to be read. */
+export function damagedIndex(folder: LogFolder, segments: readonly Segment[]): number {
+  for (const { base } of segments) {
+    const checksum = folder.read(segmentName(base, "txnsum"));
+    const entries = folder.read(segmentName(base, "txnindex")) ?? new Uint8Array(0);
+    if (checksum !== null && !abortedChecksum(entries).equals(checksum)) return base;
+  }
+  return Infinity;
+}
+
+/** Aborted transactions that ended below `below`; the scan finds the others. */
+export function loadAborted(folder: LogFolder, segments: readonly Segment[], below: number): AbortedTransaction[] {
+  return segments.flatMap(({ base }) => {
+    const bytes = base >= below ? null : folder.read(segmentName(base, "txnindex"));
+    return bytes === null ? [] : decodeAborted(bytes).filter(({ lastOffset }) => lastOffset < below);
+  });
+}
+
+/** Durable when it resolves: below a checkpoint, recovery does not read the batches again. */
+export async function saveRecovered(
+  { disk, path, files }: LogFolder,
+  { base, next }: Segment,
+  aborted: readonly AbortedTransaction[],
+): Promise<void> {
+  const own = aborted.filter(({ lastOffset }) => lastOffset >= base && lastOffset < next);
+  if (own.length > 0 || files.has(segmentName(base, "txnindex"))) await writeAborted(disk, path, base, own);
 }

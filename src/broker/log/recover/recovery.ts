@@ -17,13 +17,12 @@ import { finishSwaps } from "./finish-swaps.js";
 import { LogScan, type Scanned } from "./log-scan.js";
 import { COMPACTED, segmentName, SYNC_FAILED } from "../files/file-names.js";
 import { Producers } from "../producers/producer-state.js";
-import { loadSnapshot } from "./rebuild.js";
+import { damagedIndex, loadAborted, loadSnapshot, saveRecovered, trustedIndex } from "./rebuild.js";
 import { Segment } from "../segment.js";
 import { quarantine } from "./quarantine.js";
 import { markFolder } from "../files/small-files.js";
 import { syncRecovered } from "./sync-recovered.js";
 import type { AbortedTransaction } from "../producers/transactions.js";
-import { damagedIndex, loadAborted, trustedIndex, saveRecovered } from "./aborted-index.js";
 import { LogFolder } from "./log-folder.js";
 import {
   planRecovery,

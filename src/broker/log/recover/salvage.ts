@@ -12,6 +12,7 @@ import {
   stampBase,
 } from "../../../protocol/records/batch.js";
 import type { DiskFile } from "../../../platform/world/disk.js";
+import { assembleBatch } from "../../../protocol/records/builder.js";
 import { CleanedSegment } from "../compact/cleaned-segment.js";
 import type { CompactionParts } from "../compact/types.js";
 import { swapIn } from "../compact/swap.js";
@@ -22,7 +23,6 @@ import type { Segment } from "../segment.js";
 import { classifyBadBatch } from "./bad-batch.js";
 import { wholeBatchAt } from "./batch-scan.js";
 import type { DamagedRange } from "./damaged-range.js";
-import { emptyBatches } from "./empty-batches.js";
 import { scanIntact } from "./intact-scan.js";
 import { quarantine } from "./quarantine.js";
 
@@ -131,4 +131,26 @@ async function withoutPlaceholders<T>(
 ): Promise<T> {
   const raw = state.services.disk.open(file.path);
   return use(raw).finally(() => raw.close());
+}
+
+const OFFSETS_MAX = 0x7fffffff;
+const NOTHING = { attributes: 0, recordCount: 0, baseTimestamp: -1, maxTimestamp: -1 };
+const NOBODY = { producerId: -1n, producerEpoch: -1, baseSequence: -1 };
+
+/**
+ * Batches without records, which stand for offsets whose records are lost. Readers pass them like those that
+ * compaction leaves.
+ *
+ * As few as cover [base, next).
+ */
+export function emptyBatches(
+  range: { readonly base: number; readonly next: number },
+  leaderEpoch: number,
+): Uint8Array[] {
+  const batches: Uint8Array[] = [];
+  for (let baseOffset = range.base; baseOffset < range.next; baseOffset += OFFSETS_MAX) {
+    const lastOffsetDelta = Math.min(range.next - baseOffset, OFFSETS_MAX) - 1;
+    batches.push(assembleBatch(new Uint8Array(0), { ...NOTHING, ...NOBODY, baseOffset, lastOffsetDelta, leaderEpoch }));
+  }
+  return batches;
 }

@@ -1,9 +1,9 @@
-/** One entry of `log.dirs` with the disk that is in it: open, or offline. A disk that replaces it gets a new slot. */
+/** The entries of `log.dirs` with their disks, and the choice of one for a new replica. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { World } from "../../../platform/world/world.js";
 import { LogDirectoryRefused } from "../../log/directory/folder-owner.js";
 import { openLogDirectory, type LogDirectory } from "../../log/directory/log-directory.js";
-import type { Reserve } from "../../log/directory/room.js";
+import type { Reserve, RoomLevel } from "../../log/directory/room.js";
 import { DiskGuard } from "./guarded-world.js";
 
 export interface SlotOptions {
@@ -17,6 +17,7 @@ export interface SlotOptions {
   readonly paths: readonly string[];
 }
 
+/** One entry of `log.dirs` with the disk that is in it: open, or offline. A disk that replaces it gets a new slot. */
 export class DirectorySlot {
   /** Null if it could not be opened. */
   directory: LogDirectory | null = null;
@@ -66,4 +67,26 @@ export class DirectorySlot {
   absorbs(error: unknown): boolean {
     return this.#guard?.absorbs(error) ?? false;
   }
+}
+
+export interface Candidate {
+  /** Open there, or being opened. */
+  readonly logs: number;
+  readonly freeBytes: number;
+  readonly level: RoomLevel;
+  readonly isCordoned: boolean;
+}
+
+/**
+ * Chooses the log directory of a new replica. Pure.
+ *
+ * Directories get logs in proportion to their free room. The one with most room alone would get all partitions of a
+ * new topic, which are empty at first. One that is cordoned or
+ * has no room is taken only if all are.
+ */
+export function place<One extends Candidate>(candidates: readonly One[]): One | null {
+  const rank = ({ level, isCordoned }: One) =>
+    (level === "none" ? 4 : level === "reserve" ? 2 : 0) + Number(isCordoned);
+  const load = ({ logs, freeBytes }: One) => (logs + 1) / Math.max(1, freeBytes);
+  return candidates.toSorted((a, b) => rank(a) - rank(b) || load(a) - load(b))[0] ?? null;
 }

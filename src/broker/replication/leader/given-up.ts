@@ -1,7 +1,7 @@
 /** The leader of a partition that was given up: coordination/decide/give-up.ts. */
 import { assert } from "../../../platform/base/assert.js";
 import type { Epoch } from "../../../platform/base/ids.js";
-import { emptyBatches } from "../../log/recover/empty-batches.js";
+import { emptyBatches } from "../../log/recover/salvage.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Replica } from "../replica.js";
 

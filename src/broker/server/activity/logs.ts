@@ -2,7 +2,7 @@
 import { latelyMs, noSums, type History, type Span } from "../../../platform/base/history.js";
 import type { TopicImage } from "../../../controller/metadata/image.js";
 import type { Replica } from "../../replication/replica.js";
-import { TRAFFIC_COLUMNS, TRAFFIC_WIDTH } from "../../replication/traffic-history.js";
+import { TRAFFIC_COLUMNS, TRAFFIC_WIDTH } from "../../replication/traffic.js";
 import type { Walk } from "./walk.js";
 
 /** Up to so many partitions are looked up; for more, all replicas are looked through. */

@@ -10,11 +10,10 @@ import { errorCode } from "../../../protocol/wire/errors.js";
 import { ApiVersionsRequest, ApiVersionsResponse } from "../../../protocol/wire/messages/18-api-versions.js";
 import { ADVERTISED } from "../../../protocol/wire/apis.js";
 import type { Input } from "../../../protocol/wire/schema.js";
-import { finalizedFeatures, supportedFeatures } from "../features.js";
+import { brokerStateOf, finalizedFeatures, supportedFeatures } from "../broker-state.js";
 import { handler } from "../handler.js";
 import { admitNode, nodeThatShows } from "../peers/node-proof.js";
 import { QUORUM_APIS } from "../quorum-apis.js";
-import { brokerStateOf } from "../broker-state.js";
 
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 

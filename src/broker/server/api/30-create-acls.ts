@@ -8,7 +8,7 @@
  */
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { CLUSTER_DENIED, NO_AUTHORIZER } from "../access.js";
-import { alterRules } from "../alter-rules.js";
+import { alterRules } from "../alter-security.js";
 import { handler } from "../handler.js";
 import { readRule } from "./access-rules.js";
 

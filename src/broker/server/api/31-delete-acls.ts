@@ -10,7 +10,7 @@ import { errorFields } from "../../../protocol/wire/errors.js";
 import type { Acl } from "../../../protocol/security/acl/acl.js";
 import { CLUSTER_DENIED, NO_AUTHORIZER } from "../access.js";
 import { DONE } from "../admin.js";
-import { alterRules } from "../alter-rules.js";
+import { alterRules } from "../alter-security.js";
 import { handler } from "../handler.js";
 import { entryFields, readFilter, resourceFields } from "./access-rules.js";
 

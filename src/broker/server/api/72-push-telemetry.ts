@@ -6,7 +6,7 @@
 import { NO_UUID } from "../../../platform/base/ids.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { handler } from "../handler.js";
-import { identityOf } from "../telemetry/client-identity.js";
+import { identityOf } from "../telemetry/subscriptions.js";
 
 /** Kafka gives these ids to nobody. */
 const RESERVED: readonly string[] = [NO_UUID, "AAAAAAAAAAAAAAAAAAAAAQ"];

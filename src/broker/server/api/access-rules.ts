@@ -1,7 +1,7 @@
 /** Converts ACLs and their filters between requests and our types. */
 import type { DescribeAclsRequest } from "../../../protocol/wire/messages/29-describe-acls.js";
 import type { CreateAclsRequest } from "../../../protocol/wire/messages/30-create-acls.js";
-import type { AclFilter } from "../../../protocol/security/acl/filter.js";
+import type { Acl, AclEntry, AclFilter, Resource } from "../../../protocol/security/acl/acl.js";
 import {
   CLUSTER,
   OPERATION_CODES,
@@ -9,7 +9,6 @@ import {
   type AclOperation,
   type AclResourceType,
 } from "../../../protocol/security/acl/operation.js";
-import type { AclEntry, Resource, Acl } from "../../../protocol/security/acl/acl.js";
 import type { Outcome } from "../admin.js";
 
 const ANY = 1;

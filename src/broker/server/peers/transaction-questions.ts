@@ -1,7 +1,4 @@
-/**
- * Verifies for partition leaders on this broker that a producer's transaction may write to the partition. Its coordinator is on this broker, or on another one, which
- * receives AddPartitionsToTxn (KIP-890). If the producer's previous transaction has not ended completely, it retries for a moment.
- */
+/** What partition leaders on this broker ask the coordinators of transactions. */
 import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
@@ -13,6 +10,8 @@ import type { TransactionalProducer, TransactionVerifier } from "../../replicati
 import type { TransactionCoordinator } from "../../transactions/coordinator.js";
 import type { TopicPartition } from "../../transactions/transaction.js";
 import type { World } from "../../../platform/world/world.js";
+import { messagesOf } from "../../../protocol/wire/apis.js";
+import type { KnownTransaction } from "../../transactions/hanging-transactions.js";
 import { Batches, type Pending } from "./batches.js";
 import type { PeerLinks } from "./peer-links.js";
 
@@ -39,6 +38,12 @@ export interface QuestionParts {
   readonly transactions: () => TransactionCoordinator;
 }
 
+/**
+ * Verifies for partition leaders on this broker that a producer's transaction may write to the partition. Its
+ * coordinator is on this broker, or on another one, which
+ * receives AddPartitionsToTxn (KIP-890). If the producer's previous transaction has not ended completely, it retries
+ * for a moment.
+ */
 export class TransactionQuestions implements TransactionVerifier {
   readonly #batches = new Map<NodeId, Batches<Question, ErrorName>>();
 
@@ -153,4 +158,46 @@ function transactionOf({ producer, add, items }: OfProducer) {
     verifyOnly: !add,
     topics: [...topics].map(([name, partitions]) => ({ name, partitions })),
   };
+}
+
+const LOOKUP_DEADLINE_MS = 10_000;
+
+/**
+ * Looks up producers' transactions at their coordinator on another broker, with Kafka's ListTransactions and
+ * DescribeTransactions (KIP-664).
+ *
+ * One call at a time for each broker. @returns null unless the broker has responded for all transactions that it
+ * coordinates
+ */
+export async function findTransactions(
+  links: PeerLinks,
+  at: NodeId,
+  producerIds: readonly bigint[],
+): Promise<readonly KnownTransaction[] | null> {
+  const list = {
+    ...messagesOf("ListTransactions"),
+    version: 1,
+    value: { stateFilters: [], producerIdFilters: [...producerIds] },
+  };
+  const listed = await links.ask(at, "lookups", list, LOOKUP_DEADLINE_MS);
+  if (listed === null) return null;
+  if (listed.errorCode !== 0) {
+    links.renew(at, "lookups"); // it may not know our registration yet, or be another broker
+    return null;
+  }
+  if (listed.transactionStates.length === 0) return [];
+  const describe = {
+    ...messagesOf("DescribeTransactions"),
+    version: 0,
+    value: { transactionalIds: listed.transactionStates.map(({ transactionalId }) => transactionalId) },
+  };
+  const described = await links.ask(at, "lookups", describe, LOOKUP_DEADLINE_MS);
+  if (described === null || described.transactionStates.some(({ errorCode }) => errorCode !== 0)) return null;
+  return described.transactionStates.map(({ transactionState, transactionStartTimeMs, topics, ...producer }) => ({
+    state: transactionState,
+    startedMs: Number(transactionStartTimeMs),
+    producerId: producer.producerId,
+    producerEpoch: producer.producerEpoch,
+    partitions: topics.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition }))),
+  }));
 }

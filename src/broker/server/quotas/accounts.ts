@@ -2,8 +2,7 @@
 import type { ClientQuotaKey } from "../../../protocol/security/quotas/alteration.js";
 import { entityKey, matchQuota, type Limits, type QuotaMatch } from "../../../protocol/security/quotas/entities.js";
 import type { Principal } from "../../../protocol/security/principal.js";
-import { Rate, type SampleWindow } from "../../../protocol/security/quotas/rate.js";
-import { TokenBucket } from "../../../protocol/security/quotas/token-bucket.js";
+import { Rate, type SampleWindow, TokenBucket } from "../../../protocol/security/quotas/rate.js";
 
 /** Clients choose their ids, so the number and the length of remembered ones are limited. */
 const ACCOUNTS_MAX = 10_000;

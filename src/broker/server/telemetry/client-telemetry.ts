@@ -1,7 +1,7 @@
 /**
  * Metrics of clients (KIP-714). A client asks one broker what to push, and pushes it there at intervals; the broker shows the newest values on /metrics.
  *
- *   subscriptions.ts ──▶ GetTelemetrySubscriptions      PushTelemetry ──▶ otlp.ts ──▶ series-names.ts ──▶ pushed-series.ts ──▶ /metrics
+ *   subscriptions.ts ──▶ GetTelemetrySubscriptions      PushTelemetry ──▶ otlp.ts ──▶ pushed-series.ts ──▶ pushed-series.ts ──▶ /metrics
  *
  * Nothing is stored or shared between brokers: a subscription's id is a checksum, which any broker can verify. No timer runs: silent clients expire at the next request or scrape.
  */

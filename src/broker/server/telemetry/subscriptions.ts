@@ -4,6 +4,8 @@ import { PatternError } from "../../groups/consumer/patterns/parse.js";
 import { DEFAULT_PUSH_INTERVAL_MS } from "../../../controller/metadata/client-metrics-settings.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { listOf } from "../../../controller/metadata/setting-value.js";
+import type { Uuid } from "../../../platform/base/ids.js";
+import type { RequestContext } from "../request-context.js";
 
 const SELECTORS = [
   "client_id",
@@ -89,4 +91,15 @@ function matches(matcher: Matcher, text: string): boolean {
 
 export function isRequested({ metrics }: Requested, name: string): boolean {
   return metrics.some((prefix) => prefix === ALL_METRICS || name.startsWith(prefix));
+}
+
+export function identityOf(id: Uuid, { clientId, connection }: RequestContext): ClientIdentity {
+  return {
+    client_id: clientId ?? "",
+    client_instance_id: id,
+    client_software_name: connection.softwareName || "unknown",
+    client_software_version: connection.softwareVersion || "unknown",
+    client_source_address: connection.remoteHost,
+    client_source_port: String(connection.remotePort ?? ""),
+  };
 }

@@ -2,8 +2,7 @@
 import { FetchRequest } from "../../../protocol/wire/messages/01-fetch.js";
 import { ProduceRequest } from "../../../protocol/wire/messages/00-produce.js";
 import type { TraceSlowResponse } from "../../../protocol/wire/internal/trace-slow.js";
-import type { Pause, ThreadWatch } from "../../../platform/world/thread-watch.js";
-import type { World } from "../../../platform/world/world.js";
+import type { Pause, ThreadWatch, World } from "../../../platform/world/world.js";
 import { quantileMs, Times } from "../request-times.js";
 import { RequestTrace, type Client, type Moment } from "./request-trace.js";
 import { heldUp, totalMs, type Stages } from "./stages.js";

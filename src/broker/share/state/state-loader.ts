@@ -4,7 +4,7 @@
  */
 import { SHARE_STATE_KEYS } from "../../../protocol/wire/internal/prefix.js";
 import { ProtocolError } from "../../../protocol/wire/schema.js";
-import type { StoredRecord } from "../../shards/stored-record.js";
+import type { StoredRecord } from "../../shards/shard.js";
 import type { SharePartitionKey } from "../persister.js";
 import { applyUpdate, type StoredState } from "./share-state.js";
 import { mergeBatches } from "./state-batches.js";

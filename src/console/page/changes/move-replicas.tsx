@@ -1,7 +1,6 @@
 import { useState } from "preact/hooks";
 import type { MoveTarget } from "../../../protocol/reports/changes.js";
-import { Loaded } from "../kit/loaded.js";
-import { Field } from "../kit/parts.js";
+import { Field, Loaded } from "../kit/parts.js";
 import { useView } from "../kit/use-view.js";
 import { Change, Opener, useForm } from "./change.js";
 

@@ -4,11 +4,10 @@ import type { Paged } from "../../../protocol/reports/live.js";
 import type { TopicsView } from "../../../protocol/reports/topics.js";
 import { GroupTable } from "../groups/group-table.js";
 import { count } from "../kit/format.js";
-import { Loaded } from "../kit/loaded.js";
-import { Card, Page } from "../kit/parts.js";
+import { Card, Loaded, Page } from "../kit/parts.js";
 import { href, topicHref, useParam } from "../kit/route.js";
 import { useView } from "../kit/use-view.js";
-import { TopicTable } from "../topics/topic-table.js";
+import { TopicTable } from "../topics/topics-page.js";
 
 const SHOWN = 8;
 const OFFERED = 24;

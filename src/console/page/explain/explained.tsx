@@ -1,8 +1,7 @@
 /** What `kontiki explain` prints: the cause, what shows it, what to do, and what has happened. */
 import type { Explanation, Finding, TimelineEntry } from "../../../protocol/reports/explanation.js";
 import { ago } from "../kit/format.js";
-import { Card, Command, Empty, Time, type Tone } from "../kit/parts.js";
-import { Verdict } from "../kit/verdict.js";
+import { Card, Command, Empty, Time, type Tone, Verdict } from "../kit/parts.js";
 import { capitalized, Gaps } from "../kit/words.js";
 
 /** An explanation asks every node. */

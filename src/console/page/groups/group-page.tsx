@@ -7,17 +7,13 @@ import { Explained, EXPLAIN_EVERY_MS, toneOf } from "../explain/explained.js";
 import { Chart, SpanSwitch } from "../kit/chart.js";
 import { brief, count, plural } from "../kit/format.js";
 import { useList } from "../kit/list.js";
-import { Loaded } from "../kit/loaded.js";
-import { Card, Page } from "../kit/parts.js";
+import { Card, Loaded, Page, Tabs, Verdict } from "../kit/parts.js";
 import { groupHref, href, useParam } from "../kit/route.js";
-import { Tabs } from "../kit/tabs.js";
 import { useView } from "../kit/use-view.js";
-import { Verdict } from "../kit/verdict.js";
 import { Gaps, groupName } from "../kit/words.js";
-import { Deliveries } from "./deliveries.js";
+import { Deliveries, Offsets } from "./group-progress.js";
 import { GivenUp, State } from "./group-table.js";
 import { Members } from "./members.js";
-import { Offsets } from "./offsets.js";
 import { RebalanceList } from "./rebalances.js";
 
 const TABS = [

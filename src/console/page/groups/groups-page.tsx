@@ -2,8 +2,7 @@ import type { GroupSort, GroupsView } from "../../../protocol/reports/groups.js"
 import type { Overview } from "../../../protocol/reports/overview.js";
 import { plural } from "../kit/format.js";
 import { Filter, Pager, useList } from "../kit/list.js";
-import { Loaded } from "../kit/loaded.js";
-import { Empty, Page } from "../kit/parts.js";
+import { Empty, Loaded, Page } from "../kit/parts.js";
 import { href } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
 import { useView } from "../kit/use-view.js";

@@ -1,7 +1,8 @@
 /** The small parts that every view is made of. */
 import type { ComponentChildren } from "preact";
-import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useId, useLayoutEffect, useRef, useState, useEffect } from "preact/hooks";
 import { clock, dateTime, day, isDate } from "./format.js";
+import type { View } from "./use-view.js";
 
 export type Tone = "good" | "warn" | "bad" | "plain" | "accent";
 
@@ -172,5 +173,62 @@ export function Time({ atMs }: { atMs: number }) {
     <time dateTime={utc} title={utc}>
       {day(atMs) === day(Date.now()) ? clock(atMs) : `${day(atMs)} ${clock(atMs)}`}
     </time>
+  );
+}
+
+/** The parts of one subject, each with an address of its own. */
+export function Tabs<Name extends string | undefined>(props: {
+  label: string;
+  tabs: readonly (readonly [text: string, name: Name])[];
+  shown: Name;
+  hrefOf: (name: Name) => string;
+}) {
+  return (
+    <nav class="tabs" aria-label={props.label}>
+      {props.tabs.map(([text, name]) => (
+        <a key={text} href={props.hrefOf(name)} aria-current={name === props.shown ? "page" : undefined}>
+          {text}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+/** How things stand, in one sentence. A screen reader says it when its words change, not for each new number. */
+export function Verdict({ tone, sentence, children }: { tone: Tone; sentence: string; children?: ComponentChildren }) {
+  const words = sentence.replaceAll(/[\d,.]/g, "");
+  const isFirst = useRef(true);
+  const [news, setNews] = useState("");
+  useEffect(() => {
+    if (!isFirst.current) setNews(sentence);
+    isFirst.current = false;
+  }, [words]);
+  return (
+    <div class={`verdict ${tone}`}>
+      <Sign tone={tone} />
+      <p class="sentence">{sentence}</p>
+      {children}
+      <p class="unseen" role="status">
+        {news}
+      </p>
+    </div>
+  );
+}
+
+/** A view's data once there is some, with what keeps it from being fresh. */
+export function Loaded<T>({ view, children }: { view: View<T>; children: (data: T) => ComponentChildren }) {
+  const { data, error, status } = view;
+  const isAnnounced = status === 0 && data !== undefined; // the top of the page says that the server is away
+  return (
+    <>
+      {error !== null && !isAnnounced && (
+        <Notice tone={data === undefined ? "bad" : "warn"}>
+          {error}
+          {data !== undefined && <span class="muted"> What follows is the last answer.</span>}
+        </Notice>
+      )}
+      {data === undefined && error === null && <p class="loading">Loading…</p>}
+      {data !== undefined && children(data)}
+    </>
   );
 }

@@ -1,16 +1,23 @@
-/** The frame around every view. */
+/** The frame around every view, and the view that each address means. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { SessionView } from "../../../protocol/reports/session.js";
+import { ClusterPage } from "../cluster/cluster-page.js";
+import { FindPage } from "../cluster/find-page.js";
+import { PartitionPage } from "../explain/partition-page.js";
+import { GroupPage } from "../groups/group-page.js";
+import { GroupsPage } from "../groups/groups-page.js";
 import { messageOf, onNews } from "../kit/api.js";
-import { Loaded } from "../kit/loaded.js";
-import { Notice, Page, Time } from "../kit/parts.js";
+import { Loaded, Notice, Page, Time, Empty } from "../kit/parts.js";
 import { useRoute } from "../kit/route.js";
 import { Session } from "../kit/session.js";
 import { useView } from "../kit/use-view.js";
+import { PlayerPage } from "../quorum/player-page.js";
+import { QuorumPage } from "../quorum/quorum-page.js";
+import { TopicPage } from "../topics/topic-page.js";
+import { TopicsPage } from "../topics/topics-page.js";
 import { Header } from "./header.js";
 import { Login } from "./login.js";
-import { viewAt } from "./routes.js";
 
 export function App() {
   const view = useView<SessionView>("session", {}, { poll: false });
@@ -95,6 +102,27 @@ function Guarded({ children }: { children: ComponentChildren }) {
   return (
     <Page title="This view has failed" actions={<button onClick={retry}>Try again</button>}>
       <Notice tone="bad">That is a bug in the page; the cluster is not affected. {messageOf(error)}</Notice>
+    </Page>
+  );
+}
+
+/** Which view an address means. */
+function viewAt([section, name, tab, partition]: readonly string[], { hasCluster }: SessionView) {
+  if (!hasCluster) return <PlayerPage />;
+  if (section === undefined) return <ClusterPage />;
+  if (section === "quorum") return <QuorumPage />;
+  if (section === "find") return <FindPage />;
+  if (section === "topics") {
+    if (name === undefined || name === "") return <TopicsPage />;
+    if (tab === "partitions" && partition) return <PartitionPage key={partition} topic={name} partition={partition} />;
+    return <TopicPage name={name} tab={tab} />;
+  }
+  if (section === "groups") return name === undefined ? <GroupsPage /> : <GroupPage name={name} tab={tab} />;
+  return (
+    <Page title="No such page">
+      <Empty title="The console has nothing at this address">
+        Begin at <a href="#/">the cluster</a>.
+      </Empty>
     </Page>
   );
 }

@@ -1,14 +1,16 @@
-import type { TopicSort, TopicsView } from "../../../protocol/reports/topics.js";
+/** The page that lists the topics, and its table. */
+import type { ComponentChildren } from "preact";
+import type { TopicSort, TopicsView, TopicRow } from "../../../protocol/reports/topics.js";
 import { CreateTopic } from "../changes/create-topic.js";
-import { plural } from "../kit/format.js";
+import { byteRate } from "../cluster/traffic.js";
+import { plural, bytes, count } from "../kit/format.js";
 import { Filter, Pager, Toggle, useList } from "../kit/list.js";
-import { Loaded } from "../kit/loaded.js";
-import { Command, Empty, Page } from "../kit/parts.js";
+import { Command, Empty, Loaded, Page, Badge } from "../kit/parts.js";
 import { href, useRoute } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
+import { type Column, type Order, Table } from "../kit/table.js";
 import { useView } from "../kit/use-view.js";
-import { Gaps } from "../kit/words.js";
-import { TopicTable } from "./topic-table.js";
+import { Gaps, Amount, HEALTH_TONES, TopicLink } from "../kit/words.js";
 
 export function TopicsPage() {
   const params = useRoute().query;
@@ -55,4 +57,35 @@ function NoTopics() {
       <Command text="kontiki topics create orders" />
     </Empty>
   );
+}
+
+const COLUMNS: readonly Column<TopicRow>[] = [
+  { title: "Topic", sort: "name", cell: ({ name }) => <TopicLink name={name} /> },
+  {
+    title: "Health",
+    sort: "health",
+    cell: ({ health }) => <Badge tone={HEALTH_TONES[health]}>{health}</Badge>,
+  },
+  { title: "Partitions", sort: "partitions", number: true, wide: true, cell: ({ partitions }) => count(partitions) },
+  { title: "Replicas", number: true, wide: true, cell: ({ replicationFactor }) => replicationFactor },
+  { title: "Records", sort: "records", number: true, wide: true, cell: ({ records }) => <Amount of={records} /> },
+  { title: "Size", sort: "bytes", number: true, cell: (row) => <Amount of={row.bytes} as={bytes} /> },
+  {
+    title: "In",
+    sort: "bytesIn",
+    number: true,
+    wide: true,
+    cell: ({ rates }) => <Amount of={rates?.bytesIn} as={byteRate} />,
+  },
+  {
+    title: "Out",
+    sort: "bytesOut",
+    number: true,
+    wide: true,
+    cell: ({ rates }) => <Amount of={rates?.bytesOut} as={byteRate} />,
+  },
+];
+
+export function TopicTable(props: { rows: readonly TopicRow[]; empty: ComponentChildren; order?: Order }) {
+  return <Table label="Topics" rowKey={({ name }) => name} columns={COLUMNS} {...props} />;
 }

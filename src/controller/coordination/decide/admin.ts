@@ -10,7 +10,7 @@ import { decideGiveUp } from "./give-up.js";
 import { decideReassignments } from "./reassign.js";
 import { decideAlterSecurity } from "./security.js";
 import { decideCreatePartitions, decideCreateTopics, decideDeleteTopics } from "./topics.js";
-import { decideUnregister } from "./unregister.js";
+import { decideUnregister } from "./brokers.js";
 
 /** @param partitionsMax how many may be made */
 export function decideAdmin(

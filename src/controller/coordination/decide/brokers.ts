@@ -1,4 +1,7 @@
-/** Brokers register, are unfenced, stop and are fenced (KIP-631, KIP-841), and what that means for the partitions that they hold. */
+/**
+ * Brokers register, are unfenced, stop, are fenced and are unregistered (KIP-631, KIP-841), and what that means for
+ * the partitions that they hold.
+ */
 import { NO_UUID, type NodeId } from "../../../platform/base/ids.js";
 import type { BrokerRegistration, TopicIdPartition } from "../coordination.js";
 import type { BrokerState, ClusterImage } from "../../metadata/cluster-image.js";
@@ -7,7 +10,7 @@ import { isConditionId } from "../../metadata/replica-condition.js";
 import { isInternalTopic } from "../../metadata/topic-name.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import type { Refusal } from "../admin.js";
+import type { Refusal, AdminReply, AdminResult } from "../admin.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
 import {
   changeBlock,
@@ -268,4 +271,39 @@ export function resumeInterrupted(image: ClusterImage, id: NodeId, turn: Turn, c
   // A broker that asked others to lead asks again. One that was silent may still rely on its lease.
   if (broker.stopping && !broker.fenced) return stopBlock(image, id, turn, context, "ordinary");
   return (broker.fenced ? fenceBlock : unfenceBlock)(image, id, turn, context);
+}
+
+/** In sync on a broker that is up: they lose it in one batch with its registration, which must not hold the controller up. */
+const PARTITIONS_MAX = 10_000;
+
+/**
+ * A broker that is gone for good is unregistered, as in Kafka: it is listed no more and gets no new replicas, while
+ * its partitions go on naming it until they are
+ * reassigned. What it alone has in sync stays its own: should it come back with that disk, it leads again; with
+ * another one it does not.
+ */
+export function decideUnregister(image: ClusterImage, id: NodeId, context: DecideContext): Decision<AdminReply> {
+  const answer = (
+    result: Pick<AdminResult, "error" | "message">,
+    records: readonly MetadataRecord[] = [],
+  ): Decision<AdminReply> => ({
+    records,
+    reply: { error: null, message: null, results: [{ ...result, name: String(id) }] },
+  });
+  const broker = image.broker(id);
+  if (broker === null || broker.unregistered === true)
+    return answer({ error: "BROKER_ID_NOT_REGISTERED", message: `Broker ID ${id} is not currently registered` });
+  // Of one that is fenced already the partitions have gone elsewhere, or are on their way.
+  const { records, next } = broker.fenced
+    ? { records: [], next: null }
+    : fenceBlock(image, id, { from: START, limit: PARTITIONS_MAX }, context);
+  if (next !== null)
+    return answer({
+      error: "POLICY_VIOLATION",
+      message: `broker ${id} is up and in sync on more partitions than can leave it at once: stop it first`,
+    });
+  return answer({ error: "NONE", message: null }, [
+    ...records,
+    { kind: "broker-unregistered", id, secret: `${context.uuid()}${context.uuid()}` },
+  ]);
 }

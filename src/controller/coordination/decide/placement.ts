@@ -1,6 +1,11 @@
-/** Where replicas go: spread over racks first, then over brokers, leaders in turn. Pure but for the draw of where to begin. */
+/** Where the replicas of a partition go: chosen here, or assigned by a client and checked. */
 import { groupBy } from "../../../platform/base/group-by.js";
 import type { NodeId } from "../../../platform/base/ids.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import type { ClusterImage } from "../../metadata/cluster-image.js";
+import { registeredBroker } from "../../metadata/image.js";
+import { REPLICAS_MAX } from "../../metadata/partition-columns.js";
+import { isAlive } from "./context.js";
 
 export interface Placeable {
   readonly id: NodeId;
@@ -8,6 +13,8 @@ export interface Placeable {
 }
 
 /**
+ * Where replicas go: spread over racks first, then over brokers, leaders in turn. Pure but for the draw of where to
+ * begin.
  * @param brokers those that may hold replicas now; at least `replicas` of them
  * @returns for each partition its replicas, the preferred leader first
  */
@@ -49,4 +56,36 @@ function interleaved(brokers: readonly Placeable[]): readonly Placeable[] {
   for (let i = 0; out.length < brokers.length; i++)
     for (const rack of racks) if (rack[i] !== undefined) out.push(rack[i] as Placeable);
   return out;
+}
+
+/**
+ * Checks of replicas that a client assigns by hand.
+ *
+ * One item of an admin command is refused; the others go on.
+ */
+export class Refused extends Error {
+  constructor(
+    readonly error: ErrorName,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+/** @throws Refused */
+export function checkReplicas(image: ClusterImage, brokers: readonly NodeId[]): void {
+  if (brokers.length === 0 || brokers.length > REPLICAS_MAX || new Set(brokers).size !== brokers.length)
+    throw new Refused("INVALID_REPLICA_ASSIGNMENT", "each partition needs some brokers, each once");
+  for (const id of brokers)
+    if (registeredBroker(image, id) === null)
+      throw new Refused("INVALID_REPLICA_ASSIGNMENT", `there is no broker ${id}`);
+}
+
+/** For a new partition, which needs a leader at once. @throws Refused */
+export function checkAssignment(image: ClusterImage, brokers: readonly NodeId[], width: number): void {
+  checkReplicas(image, brokers);
+  if (brokers.length !== width)
+    throw new Refused("INVALID_REPLICA_ASSIGNMENT", "every partition needs the same number of replicas");
+  if (!brokers.some((id) => isAlive(image, id)))
+    throw new Refused("INVALID_REPLICA_ASSIGNMENT", `none of the brokers ${brokers.join(", ")} is up`);
 }

@@ -12,7 +12,7 @@ import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { PartitionImage } from "../../metadata/image.js";
 import { REPLICAS_MAX, type ReassignedRow } from "../../metadata/partition-columns.js";
 import type { MetadataRecord } from "../../metadata/records.js";
-import { checkReplicas, Refused } from "./assignment.js";
+import { checkReplicas, Refused } from "./placement.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
 import { elected, same, topicRules, type TopicRules } from "./partition-change.js";
 

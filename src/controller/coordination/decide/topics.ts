@@ -3,11 +3,10 @@ import { epoch, NO_UUID, type NodeId, type Uuid } from "../../../platform/base/i
 import type { AdminReply, AdminResult, CommandOf, MorePartitions, NewTopic } from "../admin.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import { isCordoned } from "../../metadata/cordon.js";
-import { defaultReplicationFactor } from "../../metadata/default-replication-factor.js";
+import { defaultReplicationFactor, tooFewBrokers } from "../../metadata/default-replication-factor.js";
 import { REPLICAS_MAX, type PartitionState } from "../../metadata/partition-columns.js";
 import { replay } from "../../metadata/replay.js";
 import type { MetadataRecord } from "../../metadata/records.js";
-import { tooFewBrokers } from "../../metadata/too-few-brokers.js";
 import {
   CLUSTER_METADATA_TOPIC,
   foldedTopicName,
@@ -17,10 +16,9 @@ import {
 } from "../../metadata/topic-name.js";
 import { brokerLayers, layeredValues } from "../../metadata/setting-layers.js";
 import { TOPIC_SETTINGS, topicSettingText } from "../../metadata/topic-settings.js";
-import { checkAssignment, Refused } from "./assignment.js";
+import { checkAssignment, place, Refused } from "./placement.js";
 import { topicConflict, wrongTopicSetting } from "./configs.js";
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
-import { place } from "./placement.js";
 
 const ONE_FOLDER = "since this disk ignores letter case, and both would have the same folder";
 

@@ -20,7 +20,6 @@ import {
 import type { DecideContext } from "../decide/context.js";
 import type { DecisionLog, Outcome } from "../decision-log.js";
 import type { Absence } from "../events/metadata-events.js";
-import { Lanes } from "./lanes.js";
 import { walkPartitions, type WalkParts } from "./partition-walk.js";
 
 export interface BrokerLifecycleHooks {
@@ -227,4 +226,26 @@ export class BrokerLifecycle implements WalkParts {
 
 function silence(ms: number | undefined): { readonly silentMs?: number } {
   return ms === undefined ? {} : { silentMs: Math.round(ms) };
+}
+
+/**
+ * Runs the work for each broker one piece at a time: a broker is not registered while the leaders of its old
+ * incarnation still move.
+ */
+export class Lanes {
+  readonly #last = new Map<NodeId, Promise<unknown>>();
+
+  /** Runs `work` once all that was asked for this broker before is done. Work that fails halts the node. */
+  run<T>(id: NodeId, work: () => Promise<T>): Promise<T> {
+    const before = this.#last.get(id);
+    const mine = before === undefined ? work() : before.then(work);
+    this.#last.set(id, mine);
+    return mine.finally(() => {
+      if (this.#last.get(id) === mine) this.#last.delete(id);
+    });
+  }
+
+  get busy(): number {
+    return this.#last.size;
+  }
 }

@@ -22,7 +22,7 @@ import {
   type ZkError,
 } from "../wire/messages.js";
 import { pathError } from "../wire/paths.js";
-import type { Counters } from "./counters.js";
+import type { Counters } from "./connection.js";
 import type { Reply } from "./request-queue.js";
 import { Session, type ZkState, type ZooKeeperConfig } from "./session.js";
 
@@ -269,4 +269,22 @@ function isInvalid(change: Change): boolean {
 function multiError(errors: readonly (ZkError | null)[]): MultiAnswer {
   const at = errors.findIndex((error) => error !== null && error !== "runtime-inconsistency");
   return { ok: false, error: errors[at] ?? "system-error", at };
+}
+
+/** Creates the missing nodes of the chroot, in a separate session: nothing can be created below a chroot that does not exist. Kafka's brokers do so at startup. */
+export async function createChroot(world: World, config: ZooKeeperConfig): Promise<Answer<null>> {
+  const names = config.chroot.split("/").slice(1);
+  if (names.length === 0) return { ok: true, value: null, zxid: 0n };
+  const root = connectZooKeeper(world, { ...config, chroot: "" });
+  let zxid = 0n;
+  try {
+    for (let depth = 1; depth <= names.length; depth++) {
+      const answer = await root.create(`/${names.slice(0, depth).join("/")}`, new Uint8Array(0));
+      if (answer.ok) zxid = answer.zxid;
+      else if (answer.error !== "node-exists") return answer;
+    }
+    return { ok: true, value: null, zxid };
+  } finally {
+    await root.close();
+  }
 }

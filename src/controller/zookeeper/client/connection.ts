@@ -20,7 +20,6 @@ import {
   XIDS,
   type ZkError,
 } from "../wire/messages.js";
-import type { Counters } from "./counters.js";
 import { dialFaultText } from "./servers.js";
 
 /** Enough for a list of 100,000 children with names of 36 characters. */
@@ -225,4 +224,16 @@ export class ServerConnection {
         : "not be a ZooKeeper server";
     this.end(`it closes connections at once: it may have no quorum yet, or ${cause}`);
   }
+}
+
+/** Of a client, over all of its connections. */
+export class Counters {
+  requests = 0;
+  /** Of those requests. */
+  writes = 0;
+  pings = 0;
+  sentBytes = 0;
+  receivedBytes = 0;
+  events = 0;
+  reconnects = 0;
 }

@@ -8,13 +8,12 @@
  */
 import { Coalesced } from "../../../platform/base/coalesced.js";
 import type { NodeId } from "../../../platform/base/ids.js";
-import { ActiveController } from "../../coordination/active-controller.js";
+import { ActiveController, logTopics } from "../../coordination/active-controller.js";
 import { decideContext, type DecideContext, type OwnSettings } from "../../coordination/decide/context.js";
 import { foundingRecords } from "../../coordination/decide/founding.js";
 import { noteMetadata } from "../../coordination/events/metadata-events.js";
 import type { RebalanceSettings } from "../../coordination/lifecycle/leader-rebalance.js";
 import type { SessionHost } from "../../coordination/sessions.js";
-import { logTopics } from "../../coordination/topic-events.js";
 import type { ControllerResponse } from "../../coordination/wire.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
 import type { World } from "../../../platform/world/world.js";

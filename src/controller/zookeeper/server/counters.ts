@@ -1,4 +1,6 @@
-/** What `mntr` reports. */
+/** The figures that `mntr` reports, and how they are measured. */
+import { override } from "../../../platform/base/override.js";
+import type { World } from "../../../platform/world/world.js";
 
 export class Counters {
   packetsReceived = 0;
@@ -29,4 +31,23 @@ export class Durations {
   get averageMs(): number {
     return this.count === 0 ? 0 : this.totalMs / this.count;
   }
+}
+
+/** A World that records how long syncs of files take: ZooKeeper's fsynctime. */
+export function countedWorld(world: World, { fsyncs }: Counters): World {
+  const { disk, clock } = world;
+  return override(world, {
+    disk: override(disk, {
+      open(path, options) {
+        const file = disk.open(path, options);
+        return override(file, {
+          async sync() {
+            const startMs = clock.nowMs();
+            await file.sync();
+            fsyncs.add(clock.nowMs() - startMs);
+          },
+        });
+      },
+    }),
+  });
 }

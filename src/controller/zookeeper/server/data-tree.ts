@@ -5,7 +5,7 @@
 import { assert, unreachable } from "../../../platform/base/assert.js";
 import type { Change, ChangeResult, MultiOutcome, Stat, WatchEvent, ZkError } from "../wire/messages.js";
 import { nameOf, parentOf, pathError, ROOT } from "../wire/paths.js";
-import { addTo, removeFrom } from "./sets.js";
+import { addTo, removeFrom } from "./watches.js";
 
 export interface TreeNode {
   readonly path: string;

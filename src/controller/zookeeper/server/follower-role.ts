@@ -4,8 +4,7 @@ import type { Timer } from "../../../platform/world/clock.js";
 import type { RpcAddress, RpcStream } from "../../../platform/world/rpc.js";
 import type { World } from "../../../platform/world/world.js";
 import { decodeFromLeader, encodeActive, encodeRequests, encodeSync, MEMBERS, type FromLeader } from "./member-wire.js";
-import type { MemberRole } from "./member-role.js";
-import { batchLength, TurnBatch } from "./turn-batch.js";
+import { batchLength, type MemberRole, TurnBatch } from "./member-role.js";
 
 const BACKOFF = { firstMs: 10, maxMs: 200 };
 const QUEUE_MAX_BYTES = 64 << 20;

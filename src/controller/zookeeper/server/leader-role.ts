@@ -7,12 +7,10 @@ import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
 import { OPCODES } from "../wire/messages.js";
 import type { Counters } from "./counters.js";
-import { Expiry } from "./expiry.js";
+import { Expiry, type Session } from "./sessions.js";
 import { encodeEntry, encodeRequest, NO_CONNECTION } from "./log-entry.js";
 import { decodeToLeader, encodeSynced, encodeAccepted } from "./member-wire.js";
-import type { Session } from "./sessions.js";
-import type { MemberRole } from "./member-role.js";
-import { batchLength, TurnBatch } from "./turn-batch.js";
+import { batchLength, type MemberRole, TurnBatch } from "./member-role.js";
 
 /** Of requests that wait while the quorum is busy. Above it the disks cannot keep up, and clients are disconnected. */
 const QUEUE_MAX_BYTES = 64 << 20;

@@ -1,4 +1,5 @@
 /** What a server does for its clients: as the ensemble's leader (leader-role.ts), or as a follower (follower-role.ts). */
+import type { World } from "../../../platform/world/world.js";
 import type { Session } from "./sessions.js";
 
 export interface MemberRole {
@@ -14,4 +15,37 @@ export interface MemberRole {
   applied(index: number): void;
   onSession(change: "opened" | "closed", session: Session): void;
   end(): void;
+}
+
+/**
+ * Collects the requests of one turn of the event loop, so that they are sent together and written to the disk
+ * together.
+ */
+export class TurnBatch {
+  #items: Uint8Array[] = [];
+
+  constructor(
+    readonly world: World,
+    readonly over: (items: readonly Uint8Array[]) => void,
+  ) {}
+
+  add(item: Uint8Array): void {
+    this.#items.push(item);
+    if (this.#items.length > 1) return;
+    this.world.clock.soon(() => {
+      const items = this.#items;
+      this.#items = [];
+      this.over(items);
+    });
+  }
+}
+
+/** Of a message or an entry, exceeded by one request at most: transport and quorum accept several times as much. */
+const BATCH_BYTES = 1 << 20;
+
+/** How many items, from the first one on, form the next batch. */
+export function batchLength(items: readonly Uint8Array[]): number {
+  let count = 0;
+  for (let bytes = 0; count < items.length && bytes < BATCH_BYTES; count++) bytes += items[count]?.length ?? 0;
+  return count;
 }

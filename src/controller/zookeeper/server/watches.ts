@@ -1,7 +1,6 @@
 /** Sends changes to the connections that watch them. A watch ends with its connection: the client sets it again on the next one. */
 import type { WatchEvent } from "../wire/messages.js";
 import { parentOf, ROOT } from "../wire/paths.js";
-import { addTo, removeFrom } from "./sets.js";
 
 /** `data` and `children` fire once; `persistent` and `recursive` remain set. */
 export type WatchKind = "data" | "children" | "persistent" | "recursive";
@@ -88,4 +87,18 @@ class WatchTable<Watcher> {
     }
     this.#byWatcher.delete(watcher);
   }
+}
+
+// Sets by a key, none of them empty.
+
+export function addTo<K, T>(sets: Map<K, Set<T>>, key: K, item: T): void {
+  const set = sets.get(key);
+  if (set === undefined) sets.set(key, new Set([item]));
+  else set.add(item);
+}
+
+export function removeFrom<K, T>(sets: Map<K, Set<T>>, key: K, item: T): void {
+  const set = sets.get(key);
+  set?.delete(item);
+  if (set?.size === 0) sets.delete(key);
 }

@@ -18,9 +18,8 @@ import { FileDescriptors } from "./file-descriptors.js";
 import { space } from "./space.js";
 import { DiskTraffic, type DiskWork, type SyncClass } from "./traffic.js";
 import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "./paths.js";
-import { fileQuirks, retryWhileOpen } from "./file-quirks.js";
+import { fileQuirks, makeFolder, retryWhileOpen } from "./file-quirks.js";
 import type { Life } from "../process/life.js";
-import { makeFolder } from "./make-folder.js";
 
 const STATS_AT_ONCE = 16;
 const QUIRKS = fileQuirks(process.platform);

@@ -1,4 +1,5 @@
-/** How files on macOS and Windows differ from those on Linux. */
+/** How files and folders on macOS, Windows and unusual file systems differ from those on Linux. */
+import * as fs from "node:fs";
 import { errorCode } from "../../base/realm.js";
 import { sleep } from "../real-timers.js";
 
@@ -37,5 +38,19 @@ export async function retryWhileOpen<T>(
       if (!refusesOpenFiles || !OPEN_SOMEWHERE.has(errorCode(error)) || waitedMs >= PATIENCE_MS) throw error;
     }
     await sleep(RETRY_MS);
+  }
+}
+
+/**
+ * Makes a folder, and those above it.
+ * @returns the first one that it has made; undefined if all were there
+ */
+export async function makeFolder(path: string, mode: number): Promise<string | undefined> {
+  try {
+    return await fs.promises.mkdir(path, { recursive: true, mode });
+  } catch (error) {
+    if (errorCode(error) !== "ENOENT") throw error;
+    // Node looks for the folder after a failure, and reports that it is missing. Only the synchronous call tells of a full or broken disk.
+    return fs.mkdirSync(path, { recursive: true, mode });
   }
 }

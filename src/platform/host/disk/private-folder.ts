@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import * as fs from "node:fs/promises";
 import * as path from "node:path";
 import { errorCode } from "../../base/realm.js";
-import { makeFolder } from "./make-folder.js";
+import { makeFolder } from "./file-quirks.js";
 
 const READ_BYTES = 1024 * 1024;
 /** A removal may take an empty folder away just after it was created. */

@@ -4,7 +4,7 @@
  */
 import { diskFault } from "./fault.js";
 import { never } from "../../world/lifetime.js";
-import { PendingCalls } from "../../world/pending-calls.js";
+import { PendingCalls } from "../../world/disk.js";
 import type { Life } from "../process/life.js";
 import { realNowMs } from "../real-timers.js";
 import { dataGate, type PoolWork } from "../threads/thread-pool.js";

@@ -4,14 +4,15 @@
  * were slow before are limited among themselves. The last answer is kept for connections that cannot wait (dial-known-address.ts); each connection asks again.
  */
 import * as dns from "node:dns";
+import type { LookupAddress } from "node:dns";
 import type * as net from "node:net";
+import { BroadcastChannel } from "node:worker_threads";
 import { errorCode } from "../../base/realm.js";
 import { Semaphore } from "../../base/semaphore.js";
 import { KnownNames } from "../../world/known-names.js";
 import { NetworkFault, NoSuchName } from "../../world/network.js";
 import { queryNameFor, readNameSettings } from "./query-name.js";
 import { clearTimeout, realNowMs, setTimeout } from "../real-timers.js";
-import { sharedNames } from "./shared-names.js";
 
 export type LookUp = (name: string) => Promise<readonly dns.LookupAddress[]>;
 
@@ -96,3 +97,30 @@ export function lookupFor(addresses: readonly dns.LookupAddress[]): net.LookupFu
 
 /** Shared by this thread. */
 export const nameResolver = new NameResolver(lookUpBySystem, sharedNames());
+
+const CHANNEL = "kontiki-names";
+
+interface Answer {
+  readonly name: string;
+  readonly addresses: readonly LookupAddress[];
+}
+
+/**
+ * Shares DNS answers between the threads of a process, since its broker and its controller connect to the same nodes.
+ */
+function sharedNames(): Pick<KnownNames<LookupAddress>, "of" | "note"> {
+  const known = new KnownNames<LookupAddress>();
+  const channel = new BroadcastChannel(CHANNEL);
+  channel.onmessage = (event) => {
+    const { name, addresses } = (event as { readonly data: Answer }).data; // only this function sends there
+    known.note(name, addresses);
+  };
+  channel.unref();
+  return {
+    of: (name) => known.of(name),
+    note(name, addresses) {
+      known.note(name, addresses);
+      channel.postMessage({ name, addresses } satisfies Answer);
+    },
+  };
+}

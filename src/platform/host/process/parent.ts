@@ -1,8 +1,9 @@
 /**
- * Detects that the parent of this process has ended.
+ * The parent of this process: the channel to it, and how its end is detected.
  *
- * A node of `kontiki dev` notices by the channel to its parent (child.ts). Processes started by npm have no channel: npm starts them through a shell, forwards SIGTERM only to that shell, and forwards
- * nothing when it is killed. So they check whether their parents are still the same.
+ * A node of `kontiki dev` notices the end by that channel (child.ts). Processes started by npm have no channel: npm
+ * starts them through a shell, forwards SIGTERM only to that shell, and forwards nothing when it is killed. So they
+ * check whether their parents are still the same.
  */
 import { hasOutlivedTerminal, procFile } from "./signals.js";
 import { clearTimeout, setImmediate, setInterval, setTimeout } from "../real-timers.js";
@@ -45,4 +46,15 @@ function parents(): readonly number[] {
   const shell = /\0-c\0/.test(procFile(`${process.ppid}/cmdline`));
   const above = shell ? /^\d+ \(.*\) \S (\d+) /s.exec(procFile(`${process.ppid}/stat`))?.[1] : undefined;
   return above === undefined ? [process.ppid] : [process.ppid, Number(above)];
+}
+
+// The channel of a child process to its parent (child.ts): plain data in both directions.
+
+export function onParentMessage(callback: (fact: unknown) => void): void {
+  process.on("message", callback);
+}
+
+/** No effect without a parent. */
+export function sendToParent(fact: { readonly [name: string]: unknown }): void {
+  if (process.connected) process.send?.(fact);
 }

@@ -9,8 +9,7 @@ import { forPeople } from "../foreign-text.js";
 import type { LogSink } from "../logging/logger.js";
 import { clearTimeout, setTimeout } from "../real-timers.js";
 
-export { sendToParent } from "./parent-channel.js";
-export { onNpmGone, onParentGone } from "./parent.js";
+export { onNpmGone, onParentGone, sendToParent } from "./parent.js";
 export { onStopSignal, type StopSignal } from "./signals.js";
 
 /** Without the runtime and the script. */

@@ -1,6 +1,6 @@
 /** Node's measurements of this thread's event loop and garbage collections. */
 import { performance, PerformanceObserver } from "node:perf_hooks";
-import type { Pause, ThreadWatch } from "../../world/thread-watch.js";
+import type { Pause, ThreadWatch } from "../../world/world.js";
 import type { Life } from "../process/life.js";
 
 /** @param onPause called for each collection, some turns of the event loop later */

@@ -1,5 +1,9 @@
-/** The subject of a certificate in the form of RFC 2253, exactly as Java writes it, since mapping rules and principals are written for that. */
+/**
+ * The names in a certificate. Its subject has the form of RFC 2253, exactly as Java writes it, since mapping rules and
+ * principals are written for that.
+ */
 import { X509Certificate } from "node:crypto";
+import { isIP } from "node:net";
 
 /** Other attributes are written by OID, with their value in hex. */
 const TYPES: { readonly [oid: string]: string } = {
@@ -86,4 +90,15 @@ function readOid(bytes: Buffer): string {
     number = 0;
   }
   return numbers.join(".");
+}
+
+/**
+ * Whether a certificate is for an advertised host name, checked as clients do.
+ * @param chain PEM, the node's certificate first. @returns the names it is for, if `host` is not among them; otherwise
+ * null
+ */
+export function otherNamesOf(chain: string, host: string): string | null {
+  const certificate = new X509Certificate(chain);
+  const found = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
+  return found === undefined ? (certificate.subjectAltName ?? certificate.subject) : null;
 }

@@ -6,8 +6,7 @@
  */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { plainAddress } from "../quotas/address.js";
-import { matches, type AclFilter } from "./filter.js";
-import { ANY, ANY_USER, type AclEntry, type Resource } from "./acl.js";
+import { type AclEntry, type AclFilter, ANY, ANY_USER, matches, type Resource } from "./acl.js";
 import type { Operation, ResourceType, AclOperation, AclResourceType } from "./operation.js";
 
 /** The client of a request. */

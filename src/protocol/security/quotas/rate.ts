@@ -1,7 +1,4 @@
-/**
- * A rate as Kafka measures it, over the last eleven samples of one second. A client above its quota is throttled
- * until the rate over these samples has come down to it (KIP-13, KIP-219).
- */
+/** The two ways in which a client's use of a quota is measured: a rate over samples, and a bucket of tokens. */
 
 /** `quota.window.num` and `quota.window.size.seconds`. */
 export interface SampleWindow {
@@ -19,6 +16,10 @@ interface Sample {
 /** The maximum of throttle_time_ms, and of a timer. */
 export const THROTTLE_MAX_MS = 2 ** 31 - 1;
 
+/**
+ * A rate as Kafka measures it, over the last eleven samples of one second. A client above its quota is throttled
+ * until the rate over these samples has come down to it (KIP-13, KIP-219).
+ */
 export class Rate {
   /** Oldest first; at most those of the window, and one that is partly outside. */
   #kept: Sample[] = [];
@@ -85,4 +86,38 @@ export class Rate {
 
 function sumOf(samples: readonly Sample[]): number {
   return samples.reduce((sum, { amount }) => sum + amount, 0);
+}
+
+/**
+ * Limits the rate of metadata changes. They come in bursts, and a rate over samples would throttle a client for
+ * minutes after one large request. So each change takes tokens from a
+ * bucket that fills at the quota's rate and holds those of a whole window. A request may take more than there is, and
+ * is then throttled until the bucket is positive again (KIP-599).
+ */
+export class TokenBucket {
+  /** Null: full. */
+  #tokens: number | null = null;
+  #seenMs = 0;
+
+  constructor(readonly window: SampleWindow) {}
+
+  /** Negative if more was taken than there was. */
+  left(perSecond: number, nowMs: number): number {
+    const full = (this.window.samples * this.window.sampleMs * perSecond) / 1_000;
+    const filled = (this.#tokens ?? full) + ((nowMs - this.#seenMs) / 1_000) * perSecond;
+    this.#tokens = Math.min(full, filled);
+    this.#seenMs = nowMs;
+    return this.#tokens;
+  }
+
+  /** A negative number returns tokens. */
+  take(tokens: number, perSecond: number, nowMs: number): void {
+    this.#tokens = this.left(perSecond, nowMs) - tokens;
+  }
+
+  /** How long until the bucket is positive again. */
+  throttleMs(perSecond: number, nowMs: number): number {
+    const left = this.left(perSecond, nowMs);
+    return left >= 0 ? 0 : Math.min(THROTTLE_MAX_MS, Math.round((-left / perSecond) * 1_000));
+  }
 }

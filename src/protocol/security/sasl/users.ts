@@ -1,4 +1,5 @@
 /** Credentials of users: from the metadata, then the administrator from the settings. Unknown users get one that looks the same to clients. */
+import { createHmac } from "node:crypto";
 import {
   credentialOf,
   isScram,
@@ -6,8 +7,10 @@ import {
   saltPassword,
   SCRAM_MECHANISMS,
   type ScramMechanism,
+  hashBytes,
+  ITERATIONS,
+  saltFrom,
 } from "../scram.js";
-import { decoyCredential } from "./decoy-credential.js";
 import type { KnownCredential } from "./scram-server.js";
 import type { SaslServerOptions } from "./server-options.js";
 
@@ -75,4 +78,20 @@ export class Users {
 /** Whether the metadata has a password of that user. An entry may also exist only for quotas. */
 export function hasPassword(kept: ReadonlyMap<string, string>): boolean {
   return [...kept.keys()].some(isScram);
+}
+
+/**
+ * The credential of a user that does not exist: the same salt from every node, and keys that match no password.
+ * @param secret known only to the nodes, or clients could distinguish this salt from a real one
+ */
+export function decoyCredential(secret: Uint8Array, mechanism: ScramMechanism, user: string): KnownCredential {
+  const bytes = (what: string) => createHmac("sha512", secret).update(`${what}/${mechanism}/${user}`).digest();
+  const length = hashBytes(mechanism);
+  return {
+    salt: saltFrom(bytes("salt")),
+    iterations: ITERATIONS.min,
+    storedKey: bytes("stored").subarray(0, length),
+    serverKey: bytes("server").subarray(0, length),
+    isReal: false,
+  };
 }

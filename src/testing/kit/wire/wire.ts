@@ -13,14 +13,15 @@ import type { Clock } from "../../../platform/world/clock.js";
 import type { Connection } from "../../../platform/world/network.js";
 import type { Exchange } from "../exchange.js";
 import type { ActiveFault, Fault } from "../types.js";
-import { Conversation } from "./conversation.js";
 import { Faults } from "./faults.js";
 import { FetchSessions } from "./fetch-sessions.js";
 import { Link } from "./link.js";
 import { Members } from "./members.js";
+import { type Inspector, type Passage, type RequestState, untouched } from "./passage.js";
 import { Rebalances } from "./rebalance.js";
 import { Recording } from "./recording.js";
-import type { Shared } from "./request-passage.js";
+import { type Shared, type Origin, RequestPassage } from "./request-passage.js";
+import { Request, withoutLength } from "./request.js";
 import { ruleOf } from "./rule.js";
 import { judge } from "./verdict.js";
 
@@ -92,5 +93,41 @@ export class Wire {
     fault?.take();
     fault?.land();
     return fault === undefined;
+  }
+}
+
+/** The requests of one connection: tells them from SASL tokens, and sends each on its way. */
+export class Conversation implements Inspector {
+  /** After version 0 of SaslHandshake, so many frames are tokens without a header. */
+  #tokensDue = 0;
+
+  constructor(
+    private readonly shared: Shared,
+    private readonly origin: Origin,
+    readonly onEnd: () => void,
+  ) {}
+
+  get needsWholeFrames(): boolean {
+    return this.shared.faults.active.length > 0;
+  }
+
+  onRequest(frame: Buffer, state: RequestState): Passage {
+    if (this.#tokensDue > 0) {
+      this.#tokensDue--;
+      return untouched(frame);
+    }
+    const request = Request.read(withoutLength(frame));
+    if (request === null) return untouched(frame);
+    const handshake = request.version === 0 ? request.as("SaslHandshake") : null;
+    if (handshake === null) return new RequestPassage(this.shared, this.origin, { request, frame, state });
+    this.#tokensDue = handshake.mechanism.startsWith("SCRAM") ? 2 : 1;
+    const onAnswered = (response: Uint8Array) => {
+      if (request.responseAs("SaslHandshake", response)?.errorCode !== 0) this.#tokensDue = 0;
+    };
+    return new RequestPassage(this.shared, this.origin, { request, frame, state, onAnswered });
+  }
+
+  onClientClose(): void {
+    this.origin.peer.isClosedByClient = true;
   }
 }

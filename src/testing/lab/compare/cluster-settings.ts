@@ -1,8 +1,7 @@
 /** Settings of the nodes of one cluster: those of `kontiki dev`, with one lease for all, and with addresses that may lead through relays. */
 import { nodeSettings } from "../../../node/dev-settings.js";
 import type { Remote } from "../../../platform/world/network.js";
-import type { Contender } from "./contender.js";
-import { leaseSettings, type Profile } from "./profile.js";
+import { type Contender, leaseSettings, type Profile } from "./contender.js";
 
 /** Where a node listens, and what it advertises. */
 export interface NodePorts {

@@ -6,15 +6,12 @@
  */
 import type { HostWorld } from "../../../platform/host/world.js";
 import { machineConditions, probeDisk, watchOthers } from "./conditions.js";
-import { nameOf } from "./contender.js";
+import { nameOf, type ProfileName, PROFILES } from "./contender.js";
 import { reasonOf, type Experiment, type Found, type Lab, type Trial } from "./lab.js";
-import { planned, type PlannedTurn, type Wanted } from "./plan.js";
+import { planned, type PlannedTurn, timeLeftMs, unsteady, type Wanted } from "./plan.js";
 import { Processes } from "./processes.js";
-import { PROFILES, type ProfileName } from "./profile.js";
 import type { Arm, Conditions, Results } from "./results.js";
-import { timeLeftMs } from "./schedule.js";
 import type { CoordinationService } from "./service.js";
-import { unsteady } from "./steady.js";
 import { startService, unavailableReason } from "./services.js";
 
 const NOTE_MAX_CHARACTERS = 1_000;

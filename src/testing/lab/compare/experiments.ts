@@ -8,7 +8,7 @@ import { metadataLoad } from "./experiments/metadata-load.js";
 import { splitBrain } from "./experiments/split-brain.js";
 import { footprint, powerLoss, restarts } from "./experiments/whole-cluster.js";
 import type { Experiment } from "./lab.js";
-import type { Profile } from "./profile.js";
+import type { Profile } from "./contender.js";
 
 /** Small sizes are quick, and measured twice a round. */
 const SMALL: readonly number[] = [100, 100, 1_000, 1_000];

@@ -1,9 +1,8 @@
 /** What all experiments share: a World, a folder, and the processes that were started. */
 import { errorMessage } from "../../../platform/base/realm.js";
 import type { HostWorld } from "../../../platform/host/world.js";
-import type { Contender } from "./contender.js";
+import type { Contender, Profile } from "./contender.js";
 import type { Processes } from "./processes.js";
-import type { Profile } from "./profile.js";
 import type { FaultOutcome, Measurement, MetricId, Timeline } from "./results.js";
 import type { CoordinationService } from "./service.js";
 

@@ -2,7 +2,7 @@
 import { freePorts } from "../../../platform/host/network/free-ports.js";
 import { machineMs } from "../../../platform/host/machine-clock.js";
 import { pathBeside } from "../../../platform/host/process/process.js";
-import { processAtPort } from "../../../platform/host/network/socket-owner.js";
+import { processAtPort } from "../../../platform/host/network/process-sockets.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../../protocol/wire/messages/19-create-topics.js";
 import { ElectLeadersRequest, ElectLeadersResponse } from "../../../protocol/wire/messages/43-elect-leaders.js";
 import type { Remote } from "../../../platform/world/network.js";

@@ -1,10 +1,10 @@
-/** The experiments of a comparison, and the order in which arms run them. */
-import { contenders, onceMore, withoutOneThing, type Contender } from "./contender.js";
+/** The experiments of a comparison, the order in which arms run them, and when they have been repeated enough. */
+import { groupBy } from "../../../platform/base/group-by.js";
+import { type Contender, contenders, onceMore, type Profile, withoutOneThing } from "./contender.js";
 import { experiments } from "./experiments.js";
 import type { Experiment } from "./lab.js";
-import type { Profile } from "./profile.js";
-import type { Arm, MetricId } from "./results.js";
-import { turns, type Turn } from "./schedule.js";
+import type { Arm, MetricId, Measurement } from "./results.js";
+import { median } from "./summary/statistics.js";
 
 export interface Wanted {
   readonly arms: readonly Arm[];
@@ -39,4 +39,72 @@ export function planned(
     .map((turn) => ({ ...turn, experiments: turn.experiments.filter((one) => turn.round <= (one.rounds ?? rounds)) }))
     .filter((turn) => turn.experiments.length > 0)
     .sort((a, b) => a.round - b.round); // within a round the arms as shipped come first
+}
+
+/**
+ * The order of measurements. Arms take turns, and each round begins with the next one, so that a machine that slows down affects all alike.
+ *
+ *     round 1  A B C     round 2  B C A     round 3  C A B
+ */
+export interface Turn<Contender> {
+  readonly round: number;
+  readonly arm: Contender;
+}
+
+export function turns<Contender>(arms: readonly Contender[], rounds: number): readonly Turn<Contender>[] {
+  return Array.from({ length: rounds }, (_, i) => {
+    const first = i % arms.length;
+    return [...arms.slice(first), ...arms.slice(0, first)].map((arm) => ({ round: i + 1, arm }));
+  }).flat();
+}
+
+/** Estimates the remaining time from the pace so far. @param plannedMs of each step, in order */
+export function timeLeftMs(plannedMs: readonly number[], done: number, elapsedMs: number): number {
+  const sum = (some: readonly number[]) => some.reduce((all, one) => all + one, 0);
+  const [past, coming] = [sum(plannedMs.slice(0, done)), sum(plannedMs.slice(done))];
+  const pace = past === 0 ? 1 : elapsedMs / past;
+  return Math.round(coming * pace);
+}
+
+// When an experiment has been repeated enough: once no median of it moves any more. Where single rounds lie 20 %
+// apart, that takes about seven rounds, and leaves a median within 8 %
+// of the true one.
+
+/** The share by which a median may still have moved over the last rounds. */
+export const STEADY = { share: 0.1, rounds: 2 };
+
+/**
+ * The experiments of a turn that have to be repeated. Earlier rounds decide, so that all arms have the same ones, and only the arms as shipped: runs with a property turned off end
+ * with them.
+ */
+export function unsteady(
+  { round, experiments }: Pick<PlannedTurn, "round" | "experiments">,
+  found: readonly { readonly experiment: string; readonly measurements: readonly Measurement[] }[],
+  leastRounds: number,
+): readonly Experiment[] {
+  if (round <= leastRounds) return experiments;
+  return experiments.filter(({ title }) => {
+    const measurements = found.filter(({ experiment }) => experiment === title).flatMap((one) => one.measurements);
+    return !isSteady(measurements.filter((one) => one.without === null && one.round < round));
+  });
+}
+
+/** @param measurements of one experiment, all arms */
+export function isSteady(measurements: readonly Measurement[]): boolean {
+  const groups = groupBy(measurements, (one) =>
+    JSON.stringify([one.metric, one.arm, one.without, one.case, one.partitions]),
+  );
+  return groups.size > 0 && [...groups.values()].every(hasSteadyMedian);
+}
+
+function hasSteadyMedian(measurements: readonly Measurement[]): boolean {
+  const last = Math.max(...measurements.map(({ round }) => round));
+  const medianUntil = (round: number): number | null => {
+    const values = measurements.filter((one) => one.round <= round).map(({ value }) => value);
+    return values.length === 0 ? null : median(values);
+  };
+  const now = medianUntil(last) ?? 0;
+  return Array.from({ length: STEADY.rounds }, (_, i) => medianUntil(last - i - 1)).every(
+    (before) => before !== null && Math.abs(before - now) <= STEADY.share * now,
+  );
 }

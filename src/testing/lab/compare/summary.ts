@@ -8,8 +8,7 @@
  */
 import { ARMS, type Arm, type Measurement, type MetricId, PHASES, type Results } from "./results.js";
 import { type Cause, causesOf } from "./summary/causes.js";
-import { type Group, grouped, measured, type Metric, NOTHING } from "./summary/groups.js";
-import { metricScatters } from "./summary/metric-scatter.js";
+import { type Group, grouped, measured, type Metric, metricScatters, NOTHING } from "./summary/groups.js";
 import {
   byRound,
   compare,

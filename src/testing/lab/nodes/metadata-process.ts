@@ -5,7 +5,7 @@
 import "../../../platform/host/process/launch.js";
 import { machineMs } from "../../../platform/host/machine-clock.js";
 import type { MetricSnapshot } from "../../../platform/host/metrics/meter.js";
-import { onParentMessage, sendToParent } from "../../../platform/host/process/parent-channel.js";
+import { onParentMessage, sendToParent } from "../../../platform/host/process/parent.js";
 import {
   commandLine,
   exit,

@@ -28,8 +28,7 @@ import { DescribeQuorumRequest, DescribeQuorumResponse } from "../../../protocol
 import type { Connection, Remote } from "../../../platform/world/network.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Counts, Group, Member } from "./measure.js";
-import { Ownerships, type Positions } from "./ownership.js";
-import { rangesOf } from "./ranges.js";
+import { Ownerships, type Positions, rangesOf } from "./ownership.js";
 
 const TOPIC = "orders";
 const GROUP = { groupId: "readers" };

@@ -15,8 +15,7 @@
 import type { World } from "../../../platform/world/world.js";
 import type { Answer, ZooKeeper } from "../../../controller/zookeeper/client/client.js";
 import type { Counts, Group, Member } from "./measure.js";
-import { Ownerships } from "./ownership.js";
-import { rangesOf } from "./ranges.js";
+import { Ownerships, rangesOf } from "./ownership.js";
 
 const GROUP = "/consumers/readers";
 /** An ephemeral node for each member, and one for each partition that is owned. */

@@ -1,5 +1,5 @@
 /**
- * Coverage points: rare situations that a swarm of seeds has to reach. They are detected from disks and wires (quorum.ts, metadata.ts, partitions.ts) or by
+ * Coverage points: rare situations that a swarm of seeds has to reach. They are detected from disks and wires (quorum.ts, metadata.ts, watch.ts) or by
  * clients, never reported by a node itself.
  */
 export const POINTS = [

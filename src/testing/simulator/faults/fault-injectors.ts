@@ -3,7 +3,6 @@ import * as disks from "./disk-faults.js";
 import * as ensemble from "./ensemble-faults.js";
 import type { FaultInjector } from "./fault-injector.js";
 import * as folders from "./folder-faults.js";
-import { lateMessages } from "./late-messages.js";
 import * as links from "./link-faults.js";
 import * as nodes from "./node-faults.js";
 import * as room from "./room-faults.js";
@@ -42,7 +41,7 @@ export const FAULT_INJECTORS: ReadonlyMap<string, FaultInjector> = new Map<strin
   ["one-way", links.oneWay],
   ["flapping", links.flapping],
   ["link-slow", links.linkSlow],
-  ["late-messages", lateMessages],
+  ["late-messages", links.lateMessages],
   ["resets", links.resets],
   ["half-open", links.halfOpen],
   ["refused-dials", links.refusedDials],

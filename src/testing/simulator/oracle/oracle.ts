@@ -3,47 +3,34 @@
  * first violation is reported with its rule's name. The oracle uses only what clients have sent and received.
  */
 import type { CoveragePoint } from "../coverage/points.js";
-import { abortedRead } from "./aborted-read.js";
-import { badBytes } from "./bad-bytes.js";
-import { booksBalance } from "./books-balance.js";
-import { committedOffset } from "./committed-offset.js";
-import { copiedOnce } from "./copied-once.js";
-import { deletedData } from "./deleted-data.js";
-import { duplicate } from "./duplicate.js";
-import { endGoesBack } from "./end-goes-back.js";
-import { fencedProducer } from "./fenced-producer.js";
-import { followerInRange } from "./follower-in-range.js";
-import { foundByTime } from "./found-by-time.js";
-import { generationBack } from "./generation-back.js";
-import { groupOwner } from "./group-owner.js";
+import {
+  abortedRead,
+  booksBalance,
+  copiedOnce,
+  fencedProducer,
+  lastStable,
+  tornTransaction,
+} from "./transaction-rules.js";
+import {
+  badBytes,
+  deletedData,
+  inconsistentOffsets,
+  lastValue,
+  nonmonotonicPoll,
+  pollSkip,
+  unseen,
+  visibleThenGone,
+} from "./read-rules.js";
+import { committedOffset, generationBack, groupOwner, oldGenerationCommit, oneHolder } from "./group-rules.js";
+import { duplicate, lostWrite, refusedWritePresent, reordered, sequenceForgotten } from "./write-rules.js";
+import { endGoesBack, followerInRange, foundByTime, logStart } from "./offset-rules.js";
 import type { Entry } from "./history.js";
 import { History } from "./history-lines.js";
-import { inconsistentOffsets } from "./inconsistent-offsets.js";
-import { lastStable } from "./last-stable.js";
-import { lastValue } from "./last-value.js";
-import { logStart } from "./log-start.js";
-import { lostWrite } from "./lost-write.js";
-import { metadataBack } from "./metadata-back.js";
-import { nonmonotonicPoll } from "./nonmonotonic-poll.js";
-import { oldGenerationCommit } from "./old-generation-commit.js";
-import { oneHolder } from "./one-holder.js";
-import { pollSkip } from "./poll-skip.js";
-import { refusedWritePresent } from "./refused-write-present.js";
-import { reordered } from "./reordered.js";
+import { metadataBack, topicGone, topicIdReused } from "./metadata-rules.js";
 import type { RuleContext, Rule, Allowances } from "./rule.js";
 import { ObservedLogs } from "./observed-logs.js";
 import { ObservedShares } from "./observed-shares.js";
-import { sequenceForgotten } from "./sequence-forgotten.js";
-import { shareAcknowledged } from "./share-acknowledged.js";
-import { shareDeadLetters } from "./share-dead-letters.js";
-import { shareDeliveryCount } from "./share-delivery-count.js";
-import { shareLost } from "./share-lost.js";
-import { shareRecords } from "./share-records.js";
-import { tornTransaction } from "./torn-transaction.js";
-import { topicGone } from "./topic-gone.js";
-import { topicIdReused } from "./topic-id-reused.js";
-import { unseen } from "./unseen.js";
-import { visibleThenGone } from "./visible-then-gone.js";
+import { shareAcknowledged, shareDeadLetters, shareDeliveryCount, shareLost, shareRecords } from "./share-rules.js";
 
 /** More specific rules first, since one bug may violate several. */
 export const RULES: readonly Rule[] = [

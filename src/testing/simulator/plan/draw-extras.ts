@@ -1,7 +1,6 @@
 /** What only some seeds of a swarm get on top of their plan. A seed that gets none of it keeps its plan. */
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
-import type { Plan } from "./plan.js";
-import { withRacks } from "./draw-racks.js";
+import type { Plan, ClientPlan } from "./plan.js";
 import { withShareGroups } from "./draw-shares.js";
 
 /** In the order in which they are added, each with its share of the seeds. */
@@ -17,4 +16,24 @@ export function withExtras(seeded: SeededRandom, plan: Plan, wanted: readonly Ex
   return EXTRAS.filter(({ name, share }) =>
     wanted === "swarm" ? seeded.fork(`has ${name}`).chance(share) : wanted.includes(name),
   ).reduce((before, { name, add }) => add(seeded.fork(name), before), plan);
+}
+
+const ZONES: readonly string[] = ["a", "b", "c"];
+/** Share of the consumers that have a rack; it may be one without a broker. */
+const PLACED = 0.85;
+
+/** Puts the brokers and consumers of a plan into racks, so that consumers read from followers (KIP-392). */
+function withRacks(seeded: SeededRandom, plan: Plan): Plan {
+  const zones = ZONES.slice(0, seeded.pick([2, 3, 3]));
+  const placed = (client: ClientPlan): ClientPlan => {
+    const { kind } = client;
+    if (kind !== "reader" && kind !== "group" && kind !== "consumers" && kind !== "copy") return client;
+    const draws = seeded.fork(client.name);
+    return draws.chance(PLACED) ? { ...client, rack: draws.pick(ZONES) } : client;
+  };
+  return {
+    ...plan,
+    racks: Array.from({ length: plan.nodes }, (_, i) => zones[i % zones.length] ?? ""),
+    clients: plan.clients.map(placed),
+  };
 }

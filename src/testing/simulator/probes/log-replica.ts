@@ -5,12 +5,11 @@ import { eachRecord } from "../../../protocol/records/record.js";
 import type { FileContent } from "../../sim-host/file-content.js";
 import type { TreeNode } from "../../sim-host/file-tree.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
-import { DirectoryView, numbered } from "./directory-view.js";
+import { DirectoryView, numbered, RecordFolder, type View } from "./record-folder.js";
 import type { JournalProbe } from "./journal-probe.js";
 import { Listeners } from "./listeners.js";
 import type { BatchFact, PartitionFacts } from "./partition-facts.js";
 import { type Placed, RecordFile, type RecordFileEvents, recordsOf } from "./record-file.js";
-import { RecordFolder, type View } from "./record-folder.js";
 
 /** Changes on disk of any replica. */
 export class LogEvents {

@@ -5,10 +5,9 @@ import type { Membership } from "../../../controller/raft/types.js";
 import type { FileContent } from "../../sim-host/file-content.js";
 import type { TreeNode } from "../../sim-host/file-tree.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
-import { DirectoryView, numbered } from "./directory-view.js";
+import { DirectoryView, numbered, RecordFolder, type View } from "./record-folder.js";
 import { Listeners } from "./listeners.js";
 import { type Placed, RecordFile, type RecordFileEvents, recordsOf } from "./record-file.js";
-import { RecordFolder, type View } from "./record-folder.js";
 
 /** Identity of a voter, as `id/directory id`. A wiped node gets a new one. */
 export type VoterKey = string;

@@ -1,10 +1,13 @@
-/** The record files of one folder: those of the quorum's log, or the segments of a partition. */
+/** Follows the files of a folder on a simulated disk. */
 import type { FileContent, SyncSnapshot } from "../../sim-host/file-content.js";
+import type { TreeNode } from "../../sim-host/file-tree.js";
+import type { MachineDisk } from "../../sim-host/machine-disk.js";
 import type { RecordFile } from "./record-file.js";
 
 /** What a process finds now, or after a power loss. */
 export type View = "written" | "durable";
 
+/** The record files of one folder: those of the quorum's log, or the segments of a partition. */
 export class RecordFolder<R> {
   protected readonly files = new Map<FileContent, RecordFile<R>>();
   /** By first index or offset. */
@@ -31,4 +34,50 @@ export class RecordFolder<R> {
   get lastWritten(): R | null {
     return this.written.findLast(({ written }) => written.length > 0)?.written.at(-1)?.record ?? null;
   }
+}
+
+const NO_NAMES: ReadonlyMap<string, TreeNode> = new Map();
+
+/** A value computed from the names in a folder, cached until they change. */
+export class DirectoryView<T> {
+  #made: { readonly folder: TreeNode | null; readonly version: number; readonly value: T } | null = null;
+
+  constructor(
+    private readonly disk: MachineDisk,
+    private readonly path: string,
+    private readonly view: "entries" | "durable",
+    private readonly make: (names: ReadonlyMap<string, TreeNode>) => T,
+  ) {}
+
+  /** Returns the same value while the names are unchanged. */
+  read(): T {
+    const folder = this.disk.tree.find(this.path);
+    const isFolder = folder?.kind === "directory";
+    const version = !isFolder ? -1 : this.view === "entries" ? folder.entriesVersion : folder.durableVersion;
+    if (this.#made === null || this.#made.folder !== folder || this.#made.version !== version)
+      this.#made = { folder, version, value: this.make(isFolder ? folder[this.view] : NO_NAMES) };
+    return this.#made.value;
+  }
+
+  /** Drops the cached value, after file contents have changed. */
+  forget(): void {
+    this.#made = null;
+  }
+}
+
+/** Files whose names are a number of 20 digits with this extension, by number. */
+export function numbered(
+  names: ReadonlyMap<string, TreeNode>,
+  ending: string,
+): readonly { readonly number: number; readonly content: Extract<TreeNode, { kind: "file" }> }[] {
+  const found = [];
+  let ascends = true;
+  for (const [name, content] of names) {
+    if (content.kind !== "file" || name.length !== 20 + ending.length || !name.endsWith(ending)) continue;
+    const number = Number(name.slice(0, 20));
+    if (!Number.isSafeInteger(number)) continue;
+    ascends &&= number >= (found.at(-1)?.number ?? 0);
+    found.push({ number, content });
+  }
+  return ascends ? found : found.sort((a, b) => a.number - b.number);
 }

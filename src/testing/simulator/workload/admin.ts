@@ -28,7 +28,7 @@ import { outcomeIn } from "./link.js";
 import { recordsOf } from "./payload.js";
 import { nextAttempt, produce } from "./produce.js";
 import { readAll } from "./read-all.js";
-import { NEWEST } from "./versions.js";
+import { NEWEST } from "./requests.js";
 
 interface Own {
   readonly id: Uuid;

@@ -8,7 +8,7 @@ import {
 } from "../../../protocol/wire/messages/68-consumer-group-heartbeat.js";
 import type { Partition } from "../oracle/operation.js";
 import type { ClientPlan } from "../plan/plan.js";
-import { indexesByTopic } from "./by-topic.js";
+import { indexesByTopic } from "./requests.js";
 import { ClusterView } from "./cluster-view.js";
 import type { Actor, ClientProcess } from "./context.js";
 import { Coordinator } from "./coordinator.js";

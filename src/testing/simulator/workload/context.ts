@@ -7,7 +7,7 @@ import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import type { CoveragePoint } from "../coverage/points.js";
 import type { Counts } from "../run.js";
 import type { World } from "../../../platform/world/world.js";
-import type { Versions } from "./versions.js";
+import type { Versions } from "./requests.js";
 
 /** Where clients are: a simulated cluster, or one of real processes (test/chaos). */
 export interface Site {

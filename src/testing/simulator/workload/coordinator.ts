@@ -10,7 +10,7 @@ import {
 import type { Message } from "../../../protocol/wire/schema.js";
 import type { Commit, Member } from "../oracle/history.js";
 import type { Partition } from "../oracle/operation.js";
-import { indexesByTopic, offsetsByTopic } from "./by-topic.js";
+import { indexesByTopic, offsetsByTopic } from "./requests.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { ClientProcess } from "./context.js";
 import type { Fetcher } from "./fetcher.js";

@@ -6,7 +6,7 @@ import { errorName } from "../../../protocol/wire/errors.js";
 import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
 import type { Poll } from "../oracle/history.js";
 import type { Partition } from "../oracle/operation.js";
-import { byTopic, indexesByTopic } from "./by-topic.js";
+import { byTopic, indexesByTopic } from "./requests.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { ClientProcess } from "./context.js";
 import type { Link } from "./link.js";

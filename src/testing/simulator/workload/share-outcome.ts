@@ -9,7 +9,7 @@ import { splitBatches } from "../../../protocol/records/batch.js";
 import { eachRecord, type RecordView } from "../../../protocol/records/record.js";
 import type { Partition } from "../oracle/operation.js";
 import type { DeadLetter } from "../oracle/share-history.js";
-import { byTopic, indexesByTopic } from "./by-topic.js";
+import { byTopic, indexesByTopic } from "./requests.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { Coordinator } from "./coordinator.js";
 import { listOffset } from "./list-offset.js";

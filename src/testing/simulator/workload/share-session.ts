@@ -13,7 +13,7 @@ import {
   type ShareGroup,
   VERDICTS,
 } from "../oracle/share-history.js";
-import { byTopic, indexesByTopic } from "./by-topic.js";
+import { byTopic, indexesByTopic } from "./requests.js";
 import type { ClientProcess } from "./context.js";
 import { type Answer, type Link, outcomeIn } from "./link.js";
 import { readAll } from "./read-all.js";

@@ -23,7 +23,7 @@ import type { Commit, Identity, Transaction, Writer } from "../oracle/history.js
 import type { Outcome, Partition } from "../oracle/operation.js";
 import { getOrInsert } from "../maps.js";
 import { isRefusal } from "../oracle/outcomes.js";
-import { indexesByTopic, offsetsByTopic } from "./by-topic.js";
+import { indexesByTopic, offsetsByTopic } from "./requests.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { ClientProcess } from "./context.js";
 import { Coordinator } from "./coordinator.js";

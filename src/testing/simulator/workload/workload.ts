@@ -27,7 +27,7 @@ import { Reassigner } from "./reassigner.js";
 import { ShareMember } from "./share-member.js";
 import { RunAllowances } from "./allowances.js";
 import { VoterAdmin } from "./voter-admin.js";
-import { drawVersions, NEWEST, type Versions } from "./versions.js";
+import { drawVersions, NEWEST, type Versions } from "./requests.js";
 
 const COME_BACK_MS = 1_500;
 

@@ -1,6 +1,6 @@
 /** Whom PLAIN takes, and what is said of listeners that nobody, or more than was meant, can log in at. */
 import { expect, test } from "vitest";
-import { notesOnUsers, STORED, takesStored } from "../../../../src/broker/server/sasl/known-users.js";
+import { notesOnUsers, STORED, takesStored } from "../../../../src/broker/server/sasl/authenticator.js";
 
 const NAMED = new Map([["alice", "secret"]]);
 const NOBODY = new Map<string, string>();

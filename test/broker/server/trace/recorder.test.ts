@@ -6,7 +6,7 @@ import { KEPT_MAX, Recorder } from "../../../../src/broker/server/trace/recorder
 import { heldUp, slowest, stagesOf, totalMs, type Marks } from "../../../../src/broker/server/trace/stages.js";
 import type { AppendStages } from "../../../../src/broker/replication/leader/append-trace.js";
 import type { Clock } from "../../../../src/platform/world/clock.js";
-import type { Pause } from "../../../../src/platform/world/thread-watch.js";
+import type { Pause } from "../../../../src/platform/world/world.js";
 
 const NOW = 1_000;
 const marks = (more: Partial<Marks> = {}): Marks => ({

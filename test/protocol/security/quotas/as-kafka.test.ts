@@ -7,8 +7,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { readOperations, readOwner, type NamedEntity } from "../../../../src/protocol/security/quotas/alteration.js";
 import { readFilter } from "../../../../src/protocol/security/quotas/filter.js";
-import { Rate } from "../../../../src/protocol/security/quotas/rate.js";
-import { TokenBucket } from "../../../../src/protocol/security/quotas/token-bucket.js";
+import { Rate, TokenBucket } from "../../../../src/protocol/security/quotas/rate.js";
 
 interface Facts {
   readonly alter: readonly (readonly [

@@ -3,8 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { plainAddress } from "../../../../src/protocol/security/quotas/address.js";
 import { entityKey, matchQuota, type QuotaEntity } from "../../../../src/protocol/security/quotas/entities.js";
-import { Rate } from "../../../../src/protocol/security/quotas/rate.js";
-import { TokenBucket } from "../../../../src/protocol/security/quotas/token-bucket.js";
+import { Rate, TokenBucket } from "../../../../src/protocol/security/quotas/rate.js";
 
 const SEED = { seed: 18, numRuns: 300 };
 const anyWindow = fc.record({ samples: fc.integer({ min: 2, max: 20 }), sampleMs: fc.constantFrom(100, 1_000, 5_000) });

@@ -1,6 +1,6 @@
 /** What each mechanism's server side makes of a client's messages, right and wrong ones. */
 import { describe, expect, test } from "vitest";
-import { decoyCredential } from "../../../../src/protocol/security/sasl/decoy-credential.js";
+import { decoyCredential } from "../../../../src/protocol/security/sasl/users.js";
 import { BearerExchange } from "../../../../src/protocol/security/sasl/oauthbearer.js";
 import { PlainExchange } from "../../../../src/protocol/security/sasl/plain.js";
 import { ScramExchange } from "../../../../src/protocol/security/sasl/scram-server.js";

@@ -5,36 +5,40 @@ import type { MetadataRecord, PartitionChange } from "../../../../src/controller
 import { encodeSnapshot } from "../../../../src/broker/log/producers/producer-snapshot.js";
 import { Producers } from "../../../../src/broker/log/producers/producer-state.js";
 import type { SimNode } from "../../../../src/testing/simulator/cluster/node.js";
-import { ackedDurable } from "../../../../src/testing/simulator/invariants/acked-durable.js";
-import { brokerEpoch } from "../../../../src/testing/simulator/invariants/broker-epoch.js";
-import { committedKept } from "../../../../src/testing/simulator/invariants/committed-kept.js";
-import { deletedStaysDeleted } from "../../../../src/testing/simulator/invariants/deleted-stays-deleted.js";
-import { followerBehindHw } from "../../../../src/testing/simulator/invariants/follower-behind-hw.js";
-import { fsyncFailureIsFinal } from "../../../../src/testing/simulator/invariants/fsync-failure-is-final.js";
-import { answersCommitted } from "../../../../src/testing/simulator/invariants/answers-committed.js";
-import { leaseConfirmed } from "../../../../src/testing/simulator/invariants/lease-confirmed.js";
-import { placeLost } from "../../../../src/testing/simulator/invariants/place-lost.js";
-import { isrByCompareAndSet } from "../../../../src/testing/simulator/invariants/isr-by-compare-and-set.js";
-import { leaderInIsrOrElr } from "../../../../src/testing/simulator/invariants/leader-in-isr-or-elr.js";
-import { laggardsLeave } from "../../../../src/testing/simulator/invariants/laggards-leave.js";
-import { lineage } from "../../../../src/testing/simulator/invariants/lineage.js";
-import { minIsr } from "../../../../src/testing/simulator/invariants/min-isr.js";
-import { noTruncationBelowHw } from "../../../../src/testing/simulator/invariants/no-truncation-below-hw.js";
-import { oneLeaderPerEpoch } from "../../../../src/testing/simulator/invariants/one-leader-per-epoch.js";
-import { partitionEpochs } from "../../../../src/testing/simulator/invariants/partition-epochs.js";
-import { producerIdBlocks } from "../../../../src/testing/simulator/invariants/producer-id-blocks.js";
-import { producerState } from "../../../../src/testing/simulator/invariants/producer-state.js";
-import { readsLeased } from "../../../../src/testing/simulator/invariants/reads-leased.js";
-import { replicasLeaveLast } from "../../../../src/testing/simulator/invariants/replicas-leave-last.js";
-import { sequencesContiguous } from "../../../../src/testing/simulator/invariants/sequences-contiguous.js";
-import { slowKeepsLeaders } from "../../../../src/testing/simulator/invariants/slow-keeps-leaders.js";
-import { topicIds } from "../../../../src/testing/simulator/invariants/topic-ids.js";
-import { visibleBelowHw } from "../../../../src/testing/simulator/invariants/visible-below-hw.js";
-import { emptyDiskFollows } from "../../../../src/testing/simulator/invariants/empty-disk-follows.js";
-import { leadersSettle } from "../../../../src/testing/simulator/invariants/leaders-settle.js";
-import { pressureSpares } from "../../../../src/testing/simulator/invariants/pressure-spares.js";
-import { servedElsewhere } from "../../../../src/testing/simulator/invariants/served-elsewhere.js";
-import { writesReturn } from "../../../../src/testing/simulator/invariants/writes-return.js";
+import {
+  ackedDurable,
+  committedKept,
+  deletedStaysDeleted,
+  followerBehindHw,
+  lineage,
+  noTruncationBelowHw,
+  visibleBelowHw,
+} from "../../../../src/testing/simulator/invariants/partition-log.js";
+import {
+  answersCommitted,
+  brokerEpoch,
+  leaseConfirmed,
+  readsLeased,
+  slowKeepsLeaders,
+} from "../../../../src/testing/simulator/invariants/controller.js";
+import {
+  emptyDiskFollows,
+  fsyncFailureIsFinal,
+  leadersSettle,
+  pressureSpares,
+  servedElsewhere,
+  writesReturn,
+} from "../../../../src/testing/simulator/invariants/disks.js";
+import {
+  leaderInIsrOrElr,
+  oneLeaderPerEpoch,
+  partitionEpochs,
+  placeLost,
+  replicasLeaveLast,
+} from "../../../../src/testing/simulator/invariants/leadership.js";
+import { isrByCompareAndSet, laggardsLeave, minIsr } from "../../../../src/testing/simulator/invariants/isr.js";
+import { producerIdBlocks, topicIds } from "../../../../src/testing/simulator/invariants/ids.js";
+import { producerState, sequencesContiguous } from "../../../../src/testing/simulator/invariants/producers.js";
 import type { Invariant } from "../../../../src/testing/simulator/invariants/invariant.js";
 import type { TopicPlan } from "../../../../src/testing/simulator/plan/plan.js";
 import type { Hello } from "../../../../src/controller/raft/wire.js";

@@ -2,18 +2,22 @@
 import { expect, test } from "vitest";
 import { encodeMembership } from "../../../../src/controller/raft/members.js";
 import { sealed } from "../../../../src/controller/raft/store/store-format.js";
-import { checkQuorum } from "../../../../src/testing/simulator/invariants/check-quorum.js";
-import { commitRule } from "../../../../src/testing/simulator/invariants/commit-rule.js";
-import { committedDurable } from "../../../../src/testing/simulator/invariants/committed-durable.js";
-import { electionSafety } from "../../../../src/testing/simulator/invariants/election-safety.js";
-import { leaderCompleteness } from "../../../../src/testing/simulator/invariants/leader-completeness.js";
-import { logMatching } from "../../../../src/testing/simulator/invariants/log-matching.js";
-import { noTruncationBelowCommit } from "../../../../src/testing/simulator/invariants/no-truncation-below-commit.js";
-import { removedLeaderLeaves } from "../../../../src/testing/simulator/invariants/removed-leader-leaves.js";
-import { snapshots } from "../../../../src/testing/simulator/invariants/snapshots.js";
-import { stateMachineSafety } from "../../../../src/testing/simulator/invariants/state-machine-safety.js";
-import { voteOnceDurably } from "../../../../src/testing/simulator/invariants/vote-once-durably.js";
-import { voterChange } from "../../../../src/testing/simulator/invariants/voter-change.js";
+import {
+  checkQuorum,
+  electionSafety,
+  leaderCompleteness,
+  removedLeaderLeaves,
+  voteOnceDurably,
+  voterChange,
+} from "../../../../src/testing/simulator/invariants/raft-elections.js";
+import {
+  commitRule,
+  committedDurable,
+  logMatching,
+  noTruncationBelowCommit,
+  snapshots,
+  stateMachineSafety,
+} from "../../../../src/testing/simulator/invariants/raft-log.js";
 import { data, logBytes, members, Stage, VOTERS } from "./staging.js";
 
 const one = [expect.anything()];

@@ -2,8 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { uuid } from "../../../../src/platform/base/ids.js";
 import type { Invariant } from "../../../../src/testing/simulator/invariants/invariant.js";
-import { shareLock } from "../../../../src/testing/simulator/invariants/share-lock.js";
-import { shareSettled } from "../../../../src/testing/simulator/invariants/share-settled.js";
+import { shareLock, shareSettled } from "../../../../src/testing/simulator/invariants/share-groups.js";
 import { type Verdict, VERDICTS } from "../../../../src/testing/simulator/oracle/share-history.js";
 import type { ClientPlan } from "../../../../src/testing/simulator/plan/plan.js";
 import type { ShareRequest } from "../../../../src/testing/simulator/probes/share-probe.js";

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { nodeId, uuid } from "../../../../src/platform/base/ids.js";
 import { encodeBatch } from "../../../../src/controller/metadata/records.js";
 import type { MetadataRecord } from "../../../../src/controller/metadata/records.js";
-import { slowKeepsLeaders } from "../../../../src/testing/simulator/invariants/slow-keeps-leaders.js";
+import { slowKeepsLeaders } from "../../../../src/testing/simulator/invariants/controller.js";
 import { id, Stage, VOTERS } from "./staging.js";
 
 const REGISTERED: MetadataRecord = {

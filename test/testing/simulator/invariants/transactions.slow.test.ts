@@ -5,8 +5,7 @@ import { buildBatch, type BatchOptions, type NewRecord } from "../../../../src/p
 import { buildMarker } from "../../../../src/protocol/records/control.js";
 import { stampBase } from "../../../../src/protocol/records/batch.js";
 import { compaction } from "../../../../src/testing/simulator/invariants/compaction.js";
-import { markersDecided } from "../../../../src/testing/simulator/invariants/markers-decided.js";
-import { stableDecided } from "../../../../src/testing/simulator/invariants/stable-decided.js";
+import { markersDecided, stableDecided } from "../../../../src/testing/simulator/invariants/transactions.js";
 import { id, Stage, TOPIC } from "./staging.js";
 
 const PRODUCER = { id: 7n, epoch: 3 };

@@ -5,8 +5,7 @@ import { ClusterImage } from "../../../../src/controller/metadata/cluster-image.
 import { Publisher } from "../../../../src/controller/metadata/publisher.js";
 import { encodeBatch, type MetadataRecord } from "../../../../src/controller/metadata/records.js";
 import { replay } from "../../../../src/controller/metadata/replay.js";
-import { oneControllerFollowed } from "../../../../src/testing/simulator/invariants/one-controller-followed.js";
-import { successorReadsAll } from "../../../../src/testing/simulator/invariants/successor-reads-all.js";
+import { oneControllerFollowed, successorReadsAll } from "../../../../src/testing/simulator/invariants/zookeeper.js";
 import type { SimNode } from "../../../../src/testing/simulator/cluster/node.js";
 import type { WrittenBatch } from "../../../../src/controller/zookeeper/coordination/znode-log.js";
 import { id, Stage, TOPIC } from "./staging.js";

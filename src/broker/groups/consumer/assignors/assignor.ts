@@ -1,4 +1,4 @@
-/** A server-side assignor: a pure function that computes the target of each member. */
+/** What the server-side assignors share. An assignor is a pure function that computes the target of each member. */
 import type { Uuid } from "../../../../platform/base/ids.js";
 import type { Partitions } from "../partitions.js";
 
@@ -20,3 +20,46 @@ export interface AssignedMember {
 }
 
 export type Assignor = (input: AssignorInput) => ReadonlyMap<string, Partitions>;
+
+export const UNASSIGNED = -1;
+
+/**
+ * Topics, partitions and classes of members by number, so that tens of thousands of partitions are assigned within
+ * milliseconds.
+ */
+export class Board {
+  readonly topicIds: readonly Uuid[];
+  readonly #numbers: ReadonlyMap<Uuid, number>;
+  /** Topic t has the partitions from first[t] to below first[t + 1]. */
+  readonly first: Int32Array;
+  readonly topicOf: Int32Array; // by partition
+  /** The class that a partition is assigned to. */
+  readonly place: Int32Array;
+  /** The topics of each class. */
+  readonly wants: readonly Int32Array[];
+  /** The classes that subscribe to each topic. */
+  readonly wantedBy: readonly (readonly number[])[];
+
+  constructor({ classes, topics }: AssignorInput) {
+    this.topicIds = [...topics.keys()];
+    this.#numbers = new Map(this.topicIds.map((id, i) => [id, i]));
+    this.first = new Int32Array(topics.size + 1);
+    [...topics.values()].forEach((count, i) => (this.first[i + 1] = (this.first[i] as number) + count));
+    const count = this.first[topics.size] as number;
+    this.topicOf = new Int32Array(count);
+    this.topicIds.forEach((_, i) => this.topicOf.fill(i, this.first[i], this.first[i + 1]));
+    this.place = new Int32Array(count).fill(UNASSIGNED);
+    this.wants = classes.map((one) => Int32Array.from(one.topics, (id) => this.#numbers.get(id) ?? UNASSIGNED));
+    const wantedBy = this.topicIds.map((): number[] => []);
+    this.wants.forEach((wanted, i) => wanted.forEach((topic) => wantedBy[topic]?.push(i)));
+    this.wantedBy = wantedBy;
+  }
+
+  /** The number of a topic's partition; UNASSIGNED where there is none. */
+  numberOf(topicId: Uuid, partition: number): number {
+    const topic = this.#numbers.get(topicId);
+    if (topic === undefined) return UNASSIGNED;
+    const number = (this.first[topic] as number) + partition;
+    return partition >= 0 && number < (this.first[topic + 1] as number) ? number : UNASSIGNED;
+  }
+}

@@ -3,8 +3,7 @@
  * topics, until no move makes the load of members more equal.
  */
 import { Heap } from "../../../../platform/base/heap.js";
-import type { MemberClass } from "./assignor.js";
-import { UNASSIGNED, type Board } from "./board.js";
+import { type Board, type MemberClass, UNASSIGNED } from "./assignor.js";
 
 /**
  * Limit on visited pairs of class and topic. Some hundred different subscriptions stay below it; thousands that overlap may end slightly unbalanced.

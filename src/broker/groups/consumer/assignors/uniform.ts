@@ -7,8 +7,7 @@
 import { assert } from "../../../../platform/base/assert.js";
 import type { Uuid } from "../../../../platform/base/ids.js";
 import type { Partitions } from "../partitions.js";
-import type { AssignedMember, AssignorInput } from "./assignor.js";
-import { Board, UNASSIGNED } from "./board.js";
+import { type AssignedMember, type AssignorInput, Board, UNASSIGNED } from "./assignor.js";
 import { balanceShares } from "./shares.js";
 
 /** The partitions of a member during the assignment. The last is taken away first: it is of the topic that the member has most of. */

@@ -1,6 +1,6 @@
 /** Throughput, propagation and cost of metadata changes. */
 import { machineMs } from "../../../../platform/host/machine-clock.js";
-import { socketTraffic } from "../../../../platform/host/network/socket-traffic.js";
+import { socketTraffic } from "../../../../platform/host/network/process-sockets.js";
 import { PROBE } from "../../nodes/seen.js";
 import { inTurn, measured, type Experiment, type Trial } from "../lab.js";
 import type { MetadataCluster } from "../metadata-cluster.js";

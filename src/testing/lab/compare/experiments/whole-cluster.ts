@@ -1,7 +1,7 @@
 /** Of the whole cluster: footprint while idle, cold start, recovery from a power loss, rolling restart. */
 import { machineMs } from "../../../../platform/host/machine-clock.js";
 import { usageOf } from "../../../../platform/host/process/usage.js";
-import { socketTraffic } from "../../../../platform/host/network/socket-traffic.js";
+import { socketTraffic } from "../../../../platform/host/network/process-sockets.js";
 import { measured, together, until, type Experiment, type Found, type Trial } from "../lab.js";
 import { NodeCluster } from "../node-cluster.js";
 import type { LabProcess } from "../processes.js";

@@ -1,19 +1,26 @@
-/** Controller failover over the number of partitions, both logarithmic. */
+/** The pictures of a controller failover in the report. */
+import { closeUp, electionsIn } from "../../../../console/drawings/lanes.js";
+import { picturesOf } from "../../../../console/drawings/moment.js";
 import { logarithmic, type Scale } from "../../../../console/drawings/scale.js";
-import { line, type Point, text } from "../../../../console/drawings/svg.js";
+import { line, type Point, text, type Picture } from "../../../../console/drawings/svg.js";
+import { timeLine } from "../../../../console/drawings/time-line.js";
 import { thousands } from "../../../../platform/base/counted.js";
-import type { Arm } from "../results.js";
+import type { Moment } from "../../../../protocol/reports/quorum.js";
+import type { Arm, Timeline } from "../results.js";
 import type { Figures, Row } from "../summary/row.js";
 import { ARM_NAMES, valueText } from "../summary/words.js";
 import { apart, drawing, path, sign } from "./drawing.js";
-import { type Markup, markup } from "./markup.js";
+import { type Markup, markup, type Content } from "./markup.js";
 
 const SIZE = { width: 760, height: 360 };
 const PLOT = { left: 62, right: 590, top: 14, bottom: 304 };
 /** Horizontal offsets, so that the signs of different arms do not overlap. */
 const BESIDE: { readonly [arm in Arm]: number } = { raft: -7, zookeeper: 0, "zookeeper-design": 7 };
 
-/** @param rows  of one metric and case, at least two sizes */
+/**
+ * Controller failover over the number of partitions, both logarithmic.
+ * @param rows of one metric and case, at least two sizes
+ */
 export function failoverPlot(rows: readonly Row[]): Markup {
   const sizes = rows.map(({ partitions }) => partitions ?? 0);
   const samples = rows.flatMap(({ figures }) => figures.flatMap((one) => one.samples.map(({ value }) => value)));
@@ -58,4 +65,43 @@ function rounds(row: Row, { arm, samples }: Figures, x: Scale, y: Scale): readon
       `${ARM_NAMES[arm]}, ${thousands(row.partitions ?? 0)} partitions, round ${round}: ${valueText(value, row.metric.unit)}`,
     ),
   );
+}
+
+const WIDTH = 760;
+const HALF_WIDTH = 370;
+
+/**
+ * One failover in each design, in the pictures of the console: before, over time, and after.
+ *
+ * None for results of older builds, which have not recorded them.
+ */
+export function failoverPictures(timelines: readonly Timeline[]): readonly Content[] {
+  const failovers = timelines.flatMap(({ recorded, ...rest }) =>
+    recorded === undefined ? [] : [{ ...rest, ...recorded }],
+  );
+  if (failovers.length === 0) return [];
+  const lastMs = failovers.flatMap(({ events }) => events).reduce((most, { atMs }) => Math.max(most, atMs), 1);
+  const period = { fromMs: -lastMs / 5, untilMs: lastMs, zeroMs: 0, zeroLabel: "fault" };
+  return [
+    markup`<p class="soft">The first round, as the nodes reported it before the fault and after the failover. The first time line of each design has the same scale; nothing was recorded after the failover.</p>`,
+    ...failovers.map(({ arm, title, before, after, lanes }) => {
+      const { kind } = after;
+      const election = electionsIn(lanes).findLast(({ untilMs }) => untilMs >= 0);
+      const endMs = Math.max(...lanes.map(({ spans }) => spans.at(-1)?.fromMs ?? 0));
+      const close = election === undefined ? null : closeUp(election, endMs);
+      return markup`<h3>${ARM_NAMES[arm]}: ${title}</h3>
+${figure("Over time", timeLine({ kind, lanes, ...period }, WIDTH))}
+${close === null ? "" : figure("The election, close up", timeLine({ kind, lanes, ...close }, WIDTH))}
+<div class="pair">${column("Before", before)}${column("After", after)}</div>
+`;
+    }),
+  ];
+}
+
+function column(when: string, moment: Moment): Markup {
+  return markup`<div>${picturesOf(moment).map(({ title, draw }) => figure(`${when}: ${title.toLowerCase()}`, draw(HALF_WIDTH)))}</div>`;
+}
+
+function figure(title: string, { svg, says }: Picture): Markup {
+  return markup`<figure><b>${title}</b><div class="scroll">${svg}</div><figcaption aria-hidden="true">${says}</figcaption></figure>`;
 }

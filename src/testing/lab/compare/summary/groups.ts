@@ -1,6 +1,7 @@
 /** Groups comparable measurements: of one metric, case and size. Arm, round and the property that was turned off differ within a group. */
 import { groupBy } from "../../../../platform/base/group-by.js";
 import { type Arm, type Measurement, METRICS } from "../results.js";
+import { differences, logarithms, type Scatter, scatterOf } from "./statistics.js";
 
 export type Metric = (typeof METRICS)[number];
 
@@ -40,4 +41,22 @@ function compareCases(a: string, b: string): number {
 /** @param without  what was turned off; null for the arm as shipped */
 export function measured(group: Group, arm: Arm, without: string | null): readonly Measurement[] {
   return group.measurements.filter((one) => one.arm === arm && one.without === without);
+}
+
+/**
+ * The scatter between rounds of a metric, over all cases, sizes and contenders, each relative to the first one of its
+ * group.
+ *
+ * Of logarithms: times scatter by factors.
+ */
+export function metricScatters(groups: readonly Group[]): ReadonlyMap<Metric, Scatter> {
+  const byMetric = groupBy(groups, ({ metric }) => metric);
+  return new Map([...byMetric].map(([metric, ones]) => [metric, scatterOf(ones.flatMap(comparisons))]));
+}
+
+function comparisons({ measurements }: Group): readonly (readonly number[])[] {
+  const positive = measurements.filter(({ value }) => value > 0);
+  const contenders = groupBy(positive, ({ arm, without }) => `${arm} ${without ?? ""}`);
+  const [first = [], ...others] = [...contenders].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, samples]) => samples);
+  return others.map((one) => differences(logarithms(first), logarithms(one)));
 }

@@ -1,0 +1,96 @@
+/** What a leader tells about the offsets of one partition: ListOffsets and OffsetForLeaderEpoch. */
+import type { Epoch } from "../../../platform/base/ids.js";
+import type { World } from "../../../platform/world/world.js";
+import type { ErrorName } from "../../../protocol/wire/errors.js";
+import type { FoundLeader } from "../local-replicas.js";
+import type { Isolation } from "../replicas.js";
+import { isCorruption, onCorruption } from "./corruption.js";
+
+export interface ListOffsetOptions {
+  /** A time, or one of Kafka's special timestamps, which are negative. */
+  readonly timestamp: bigint;
+  readonly currentEpoch: number;
+  readonly isolation: Isolation;
+  readonly replicaId: number;
+}
+
+export type ListOffsetOutcome =
+  | { readonly error: "NONE"; readonly timestamp: bigint; readonly offset: bigint; readonly epoch: number }
+  | { readonly error: Exclude<ErrorName, "NONE"> };
+
+const LATEST = -1n;
+const EARLIEST = -2n;
+const MAX_TIMESTAMP = -3n;
+const EARLIEST_LOCAL = -4n;
+const LATEST_TIERED = -5n;
+const EARLIEST_PENDING_UPLOAD = -6n;
+
+/** ListOffsets of one partition: by timestamp, or by one of Kafka's special timestamps. */
+export async function listOffset(
+  world: World,
+  found: FoundLeader,
+  options: ListOffsetOptions,
+): Promise<ListOffsetOutcome> {
+  if (!found.ok) return refuse(found.error);
+  const { replica } = found;
+  if (replica.role.name !== "leader") return refuse("NOT_LEADER_OR_FOLLOWER");
+  const { view } = replica.role;
+  if (options.currentEpoch >= 0 && options.currentEpoch !== view.epoch)
+    return refuse(options.currentEpoch < view.epoch ? "FENCED_LEADER_EPOCH" : "UNKNOWN_LEADER_EPOCH");
+  const { timestamp } = options;
+  if (timestamp < EARLIEST_PENDING_UPLOAD) return refuse("UNSUPPORTED_VERSION");
+
+  const { log } = replica;
+  const epoch = view.epoch;
+  const nothing: ListOffsetOutcome = { error: "NONE", timestamp: -1n, offset: -1n, epoch: -1 };
+  const asReplica = options.replicaId >= 0;
+  const end = asReplica
+    ? log.writtenEnd
+    : options.isolation === "read-committed"
+      ? replica.lastStable
+      : replica.highWatermark;
+  // While a new leader's high watermark is below the start of its epoch, it may be lower than the offsets that clients have seen (KIP-207).
+  const isBehind = !asReplica && view.highWatermark < view.epochStart;
+  if (timestamp === LATEST)
+    return isBehind ? refuse("OFFSET_NOT_AVAILABLE") : { error: "NONE", timestamp: -1n, offset: BigInt(end), epoch };
+  if (timestamp === EARLIEST || timestamp === EARLIEST_LOCAL)
+    return {
+      error: "NONE",
+      timestamp: -1n,
+      offset: BigInt(log.start),
+      epoch: log.start === log.end ? epoch : log.epochAt(log.start),
+    };
+  if (timestamp === LATEST_TIERED || timestamp === EARLIEST_PENDING_UPLOAD) return nothing;
+  const finding = timestamp === MAX_TIMESTAMP ? log.findMaxTimestamp(end) : log.findTimestamp(Number(timestamp), end);
+  const hit = await finding.catch((error: unknown) => {
+    if (!isCorruption(error)) throw error;
+    return replica.epoch === epoch ? onCorruption(world, replica, error, log.start) : "NOT_LEADER_OR_FOLLOWER";
+  });
+  if (typeof hit === "string") return refuse(hit);
+  if (hit === null) return isBehind ? refuse("OFFSET_NOT_AVAILABLE") : nothing;
+  return { error: "NONE", timestamp: BigInt(hit.timestampMs), offset: BigInt(hit.offset), epoch: hit.epoch };
+}
+
+function refuse(error: ErrorName): ListOffsetOutcome {
+  return { error: error === "NONE" ? "UNKNOWN_SERVER_ERROR" : error };
+}
+
+export interface EpochEnd {
+  readonly error: ErrorName;
+  readonly epoch: number;
+  readonly end: bigint;
+}
+
+/** OffsetForLeaderEpoch of one partition: where an epoch ends in the leader's log (KIP-101, KIP-320). */
+export function endOfEpoch(
+  found: FoundLeader,
+  { currentEpoch, epoch }: { readonly currentEpoch: number; readonly epoch: number },
+): EpochEnd {
+  if (!found.ok) return { error: found.error, epoch: -1, end: -1n };
+  const current = found.replica.epoch;
+  if (currentEpoch >= 0 && currentEpoch !== current)
+    return { error: currentEpoch < current ? "FENCED_LEADER_EPOCH" : "UNKNOWN_LEADER_EPOCH", epoch: -1, end: -1n };
+  if (epoch > current || epoch < 0) return { error: "NONE", epoch: -1, end: -1n };
+  const end = found.replica.log.endOfEpoch(epoch as Epoch);
+  return { error: "NONE", epoch: end.epoch, end: BigInt(end.end) };
+}

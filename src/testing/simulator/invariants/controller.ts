@@ -1,0 +1,227 @@
+/** Invariants of what the active controller tells brokers: responses, leases and registrations. */
+import { patienceMs, undisputedMs } from "../../../controller/coordination/failure-detector/verdict.js";
+import type { ProcessConfig } from "../../../node/process-config.js";
+import type { Incarnation, SimNode } from "../cluster/node.js";
+import { getOrInsert } from "../maps.js";
+import type { Invariant } from "./invariant.js";
+
+export const answersCommitted: Invariant = {
+  name: "answers-committed",
+  source: "Raft §5.3",
+  says: "Before a controller responds to a broker, the decision is on the disks of a majority of voters.",
+  only: "raft",
+  watch(_, { raft, controllers }, violate) {
+    controllers.onAnswered.on(({ from, to, position }) => {
+      if (position <= raft.committedEnd) return;
+      const node = raft.nodes.get(from);
+      // Its own disk may be the last to have the entry, if its followers are a majority without it.
+      const fact = node === undefined ? null : raft.entryMeant(node, node.vote?.term ?? 0, position);
+      // A leader knows that an entry is committed before it announces it.
+      if (
+        fact !== null &&
+        raft.countedBy(fact, node?.vote?.term ?? 0).some((members) => raft.isQuorumOf(members, fact))
+      )
+        return;
+      violate(
+        `node ${from} responds to broker ${to} with entry ${position}, ${fact === null ? "which is on no disk" : `which is durable on ${[...fact.durableOn].join(", ") || "no disk"}`}`,
+      );
+    });
+  },
+};
+
+export const leaseConfirmed: Invariant = {
+  name: "lease-confirmed",
+  source: "Ongaro's thesis §6.4",
+  says: "A controller confirms a broker's lease only if its registration was not fenced when the broker asked.",
+  watch(_, { controllers, metadata, uncommitted }, violate) {
+    /** Broker, controller and call → the epoch of its registration, if that was already fenced. */
+    const over = new Map<string, bigint>();
+    /** Epoch of a broker's registration if it is fenced; otherwise null. */
+    const fenced = (id: number): bigint | null => {
+      const broker = metadata.image.broker(id as never); // a node id
+      return broker?.fenced === true ? broker.epoch : null;
+    };
+    controllers.onConfirm.on(({ broker, controller, call, stands }) => {
+      const key = `${broker} ${controller} ${call}`;
+      const before = over.get(key);
+      over.delete(key);
+      if (stands === null) {
+        const epoch = fenced(broker);
+        if (epoch !== null) over.set(key, epoch);
+      } else if (stands && before !== undefined && fenced(broker) === before && !uncommitted.mayBeBehind) {
+        violate(
+          `controller ${controller} confirms the lease of broker ${broker}, but its registration with epoch ${before} was fenced before it asked`,
+        );
+      }
+    });
+  },
+};
+
+/** Tolerance for slow clocks. */
+const LATE = 1.1;
+const SLACK_MS = 100;
+
+/** Otherwise another broker may coordinate the group and have newer commits. */
+export const readsLeased: Invariant = {
+  name: "reads-leased",
+  source: "Ongaro's thesis §6.4",
+  says: "A group coordinator returns committed offsets only while its broker's lease is valid, so that no other broker can have replaced it, or after a controller has confirmed the lease.",
+  watch(run, { clients, controllers }, violate) {
+    const leaseMs = leaseOf(run.cluster.nodes[0]?.config) * LATE + SLACK_MS;
+    const stoodMs = new Map<number, number>();
+    const askedMs = new WeakMap<object, number>();
+    controllers.onStands.on(({ to }) => void stoodMs.set(to, run.sim.nowMs));
+    clients.onGroupAsked.on(({ call }) => void askedMs.set(call, run.sim.nowMs));
+    clients.onGroupRead.on(({ node, call }) => {
+      const asked = askedMs.get(call) ?? run.sim.nowMs;
+      const stood = stoodMs.get(node) ?? -Infinity;
+      if (stood < asked - leaseMs)
+        violate(
+          `node ${node} returns committed offsets at ${Math.round(run.sim.nowMs)} ms for a request of ${Math.round(asked)} ms, but a controller last confirmed its registration at ${Math.round(stood)} ms`,
+        );
+    });
+  },
+};
+
+/** A ZooKeeper session is no lease: it may expire while a server that is cut off from its leader still answers. */
+function leaseOf(config: ProcessConfig | undefined): number {
+  if (config?.coordinator !== "raft") return 0;
+  const leaseMs = config.settings.number("broker.session.timeout.ms");
+  return undisputedMs(
+    patienceMs({ heartbeatMs: config.settings.number("broker.heartbeat.interval.ms"), leaseMs }),
+    leaseMs,
+  );
+}
+
+const TIMEOUT_MS = 1_000; // default election timeout of the simulator
+/** Tolerance for clocks, on half that timeout, after which a voter counts as silent. */
+const SURE = 0.9;
+/** Messages that arrived later may not have been processed. */
+const UNREAD_MS = 100;
+/** A single message may have come over a connection that the receiver had closed. */
+const APART_MS = 50;
+const ENTRIES_MAX = 2_000;
+
+/** An entry may be committed many seconds after it was written, when a disk that hung responds again, or another has begun to hang. */
+interface Written {
+  readonly atMs: number;
+  /** Brokers that were giving up leadership of their own accord at that time, or whose registered process had ended. */
+  readonly yielding: readonly number[];
+}
+
+/**
+ * Determined from the messages that the deciding controller had received when it wrote its decision: while a busy broker's heartbeats are late, the voter on the same node,
+ * which has its own thread, still answers.
+ */
+export const slowKeepsLeaders: Invariant = {
+  name: "slow-keeps-leaders",
+  source: "Kafka's broker sessions, which end only without heartbeats",
+  says: "Leadership moves away from a running broker only if its node is completely silent. A slow broker remains leader until its lease expires.",
+  only: "raft",
+  watch(run, { controllers, metadata, raft }, violate) {
+    const timeoutMs = Number(run.plan.settings["controller.quorum.election.timeout.ms"] ?? TIMEOUT_MS);
+    const silentMs = (timeoutMs / 2) * SURE;
+    /** `to from` → times of the latest messages. */
+    const arrived = new Map<string, number[]>();
+    /** Index and term → the first writing of the entry. */
+    const written = new Map<string, Written>();
+    /** A later process of the node may send messages as a voter before its broker registers. */
+    const registeredIn = new Map<number, Incarnation | null>();
+    controllers.onRegistered.on(({ to }) => registeredIn.set(to, run.cluster.node(to).current));
+    const yields = ({ id, current }: SimNode) =>
+      controllers.yielding.has(id) || current?.stopping === true || registeredIn.get(id)?.process.ended === true;
+    /** Messages on half-open connections are not received. */
+    const isHalfOpen = (ids: readonly number[], atMs: number) =>
+      run.plan.faults.some(
+        (fault) =>
+          fault.kind === "half-open" &&
+          fault.nodes.some((id) => ids.includes(id)) &&
+          fault.atMs <= atMs &&
+          atMs - silentMs <= fault.atMs + fault.forMs,
+      );
+    raft.onArrived.on(({ from, to }) => {
+      const times = getOrInsert(arrived, `${to} ${from}`, () => []);
+      times.push(run.sim.nowMs);
+      if (times.length > 2 * ENTRIES_MAX) times.splice(0, ENTRIES_MAX);
+    });
+    raft.onEntry.on(({ fact }) => {
+      const key = `${fact.index} ${fact.term}`;
+      if (written.has(key)) return;
+      written.set(key, { atMs: run.sim.nowMs, yielding: run.cluster.nodes.filter(yields).map(({ id }) => id) });
+      if (written.size > ENTRIES_MAX) written.delete(written.keys().next().value ?? "");
+    });
+    metadata.onRecord.on(({ record, position, image }) => {
+      if (record.kind !== "broker-changed" || !record.stopping || image.broker(record.id)?.stopping === true) return;
+      const term = raft.committed[position]?.term ?? 0;
+      const controller = Number(raft.leaders.get(term)?.split("/")[0]);
+      const decision = written.get(`${position} ${term}`);
+      if (decision === undefined || decision.yielding.includes(record.id)) return;
+      const decidedMs = decision.atMs;
+      const times = arrived.get(`${controller} ${record.id}`) ?? [];
+      if (isHalfOpen([record.id, controller], decidedMs)) return;
+      const signs = times.filter((atMs) => atMs > decidedMs - silentMs && atMs < decidedMs - UNREAD_MS);
+      const [first = 0, last = 0] = [signs[0], signs.at(-1)];
+      if (last - first >= APART_MS)
+        violate(
+          `controller ${controller} moves leadership away from broker ${record.id} at ${Math.round(decidedMs)} ms, but its node sent messages from ${Math.round(first)} to ${Math.round(last)} ms`,
+        );
+    });
+  },
+};
+
+/** A broker's epoch is the position of its registration in the metadata, or assigned by ZooKeeper. */
+export const brokerEpoch: Invariant = {
+  name: "broker-epoch",
+  source: "KIP-631; KIP-841",
+  says: "Each registration of a broker has a higher epoch than the previous one, which is fenced by then. A broker is unfenced only once it has applied the metadata up to its own registration.",
+  watch(_, { metadata, controllers }, violate) {
+    const epochs = new Map<number, number>();
+    const places = new Map<number, number>();
+    /** Broker → position of its registration. */
+    const positions = new Map<number, number>();
+    const applied = new Map<number, number>();
+    const assigned: { readonly to: number; readonly epoch: number }[] = [];
+    metadata.onRecord.on(({ record, position, image }) => {
+      if (record.kind === "broker-registered") {
+        const before = epochs.get(record.id) ?? -1;
+        const epoch = Number(record.epoch ?? position);
+        if (epoch <= before)
+          violate(`broker ${record.id} is registered in epoch ${epoch}, after its registration in ${before}`);
+        const old = image.broker(record.id);
+        if (old !== null && !old.fenced)
+          violate(
+            `broker ${record.id} is registered at ${position} while its registration at ${old.epoch} is not fenced`,
+          );
+        epochs.set(record.id, epoch);
+        places.set(epoch, record.id);
+        positions.set(record.id, position);
+      }
+      if (record.kind === "broker-changed" && Number(record.epoch) !== epochs.get(record.id))
+        violate(
+          `a change of broker ${record.id} at ${position} has epoch ${record.epoch}, but its registration has ${epochs.get(record.id) ?? -1}`,
+        );
+      if (
+        record.kind === "broker-changed" &&
+        !record.fenced &&
+        image.broker(record.id)?.fenced === true &&
+        (applied.get(record.id) ?? -1) < (positions.get(record.id) ?? -1)
+      ) {
+        violate(
+          `broker ${record.id} is unfenced at ${position}, but has applied the metadata only up to ${applied.get(record.id) ?? -1}; its registration is at ${positions.get(record.id) ?? -1}`,
+        );
+      }
+    });
+    controllers.onHeartbeat.on((beat) => applied.set(beat.from, Number(beat.applied)));
+    controllers.onRegistered.on(({ to, epoch }) => assigned.push({ to, epoch: Number(epoch) }));
+    const settle = () => {
+      for (let i = assigned.length - 1; i >= 0; i--) {
+        const one = assigned[i];
+        if (one === undefined || one.epoch > Number(metadata.image.position)) continue; // the controller applies it before others do
+        assigned.splice(i, 1);
+        if (places.get(one.epoch) !== one.to)
+          violate(`broker ${one.to} was assigned epoch ${one.epoch}, but has no such registration`);
+      }
+    };
+    return { scan: settle };
+  },
+};

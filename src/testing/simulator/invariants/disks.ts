@@ -1,0 +1,254 @@
+/** Invariants of disks that fill up, fail or are replaced. */
+import type { PartitionImage } from "../../../controller/metadata/image.js";
+import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
+import { partitionsOf } from "../controllers.js";
+import { minIsrOf } from "../health.js";
+import { getOrInsert } from "../maps.js";
+import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
+import type { TopicPlan } from "../plan/plan.js";
+import type { FailedSync } from "../probes/failed-syncs.js";
+import type { LogReplica } from "../probes/log-replica.js";
+import type { PartitionFacts } from "../probes/partition-facts.js";
+import type { Invariant } from "./invariant.js";
+
+export const fsyncFailureIsFinal: Invariant = {
+  name: "fsync-failure-is-final",
+  source: "Rebello et al., Can Applications Recover from fsync Failures?, USENIX ATC 2020",
+  says: "After a failed sync a process sends nothing more, and ends. A broker with several folders may go on, and appends nothing more in that folder.",
+  watch(run, probes, violate) {
+    const failed: (FailedSync & { readonly atCount: number })[] = [];
+    const processOf = (name: string) => name.slice(0, name.lastIndexOf("/"));
+    /** Of brokers that may go on. */
+    const offline: (FailedSync & {
+      readonly atCount: number;
+      readonly folder: object | null;
+      readonly root: string;
+    })[] = [];
+    probes.onSyncFailed.on((one) => {
+      const { folders, machine } = run.cluster.node(one.node);
+      const isOfLogs = folders.length > 1 && one.life.thread.name.endsWith("/broker");
+      const root = isOfLogs ? folders.find((path) => `${one.path}/`.startsWith(`${path}/`)) : undefined;
+      const atCount = run.sim.scheduler.count;
+      if (root === undefined) failed.push({ ...one, atCount });
+      else offline.push({ ...one, atCount, root, folder: machine.disk.tree.find(root) });
+    });
+    probes.logs.onAdded.on(({ replica }) => {
+      const one = offline.find(
+        ({ node, life, root, folder, atCount }) =>
+          node === replica.node &&
+          !life.halted &&
+          run.sim.scheduler.count > atCount &&
+          replica.folder.startsWith(`${root}/`) &&
+          run.cluster.node(node).machine.disk.tree.find(root) === folder, // or an empty volume is in its place
+      );
+      if (one !== undefined)
+        violate(`node ${one.node} appends to ${replica.folder} after a failed sync of ${one.path}`);
+    });
+    probes.onSent.on(({ node, life }) => {
+      if (failed.length === 0) return;
+      const one = failed.find(
+        (other) =>
+          processOf(other.life.thread.name) === processOf(life.thread.name) && run.sim.scheduler.count > other.atCount,
+      );
+      if (one !== undefined) violate(`node ${node} sends messages after a failed sync of ${one.path}`);
+    });
+    return {
+      onEvent() {
+        if (failed.length === 0) return;
+        for (let i = failed.length - 1; i >= 0; i--) {
+          const one = failed[i];
+          if (one === undefined) continue;
+          if (one.life.halted) failed.splice(i, 1);
+          else if (run.sim.scheduler.count > one.atCount) {
+            failed.splice(i, 1);
+            violate(`node ${one.node} continues after a failed sync of ${one.path}`);
+          }
+        }
+      },
+    };
+  },
+};
+
+const RETURN_MS = 1_000;
+
+/** Counted from the arrival of the request: its response may have waited behind another one. */
+export const writesReturn: Invariant = {
+  name: "writes-return",
+  source: "the reserve of a disk, `kontiki.disk.reserve.percent`",
+  says: "No record is refused for want of room once the disks of its replicas have had room for a second, and there is a controller.",
+  watch(run, { clients, room, metadata }, violate) {
+    if (!room.isActive) return;
+    const askedMs = new WeakMap<object, number>();
+    clients.onProduce.on(({ call }) => void askedMs.set(call, run.sim.nowMs));
+    clients.onRefused.on((refused) => {
+      const { node, error, call, partition } = refused;
+      if (error !== "KAFKA_STORAGE_ERROR") return;
+      const nodes = [node, ...(metadata.topic(refused)?.partition(partition)?.replicas ?? [])];
+      if (nodes.some((id) => run.isDamaged(id) || room.of(id).some(({ hasRoom }) => !hasRoom))) return;
+      const afterMs = (askedMs.get(call) ?? 0) - Math.max(room.changedMs(nodes), room.steadySinceMs());
+      if (afterMs > RETURN_MS)
+        violate(
+          `node ${node} refuses records of ${metadata.topic(refused)?.name ?? refused.topic}-${partition} with ${error}, but the disks of all replicas have had room for ${Math.round(afterMs)} ms`,
+        );
+    });
+  },
+};
+
+/** Besides the time that a controller without room takes to step down. */
+const SLACK_MS = 2_000;
+
+interface Watch {
+  /** Since when enough replicas could serve the partition, and nothing has changed. */
+  readonly sinceMs: number;
+  /** The first sign since then that it is not served. A broker learns of its disk only when it writes. */
+  troubleMs: number | null;
+  /** At the last scan, if the leader had more. */
+  waitedAt: number | null;
+}
+
+/** Signs are refused records, and a high watermark that stands while the leader has more. */
+export const servedElsewhere: Invariant = {
+  name: "served-elsewhere",
+  source: "KIP-112; KIP-858",
+  says: "A replica on a full or failed disk does not keep its partition from taking records, if `min.insync.replicas` others have room and all committed records.",
+  watch(run, { clients, room, metadata, logs }, violate) {
+    if (!room.isActive) return;
+    const setting = (name: string) => run.cluster.nodes[0]?.config.settings.number(name) ?? 0;
+    const boundMs = 2 * setting("controller.quorum.election.timeout.ms") + SLACK_MS;
+    let watched = new Map<PartitionFacts, Watch>();
+    const askedMs = new WeakMap<object, number>();
+
+    const ableOf = (facts: PartitionFacts, { replicas }: PartitionImage) =>
+      replicas.filter((id) => {
+        const replica = logs.replicaOf(id, facts);
+        if (replica === null || run.isDamaged(id) || room.at(id, replica.folder)?.hasRoom !== true) return false;
+        return (facts.nonDurable ? replica.end : replica.durableEnd) >= facts.committedEnd;
+      });
+    const trouble = (facts: PartitionFacts, atMs: number, what: string) => {
+      const watch = watched.get(facts);
+      const state = metadata.image.topicById(facts.topicId)?.partition(facts.partition) ?? null;
+      if (watch === undefined || state === null || atMs < watch.sinceMs) return;
+      if (Math.max(room.steadySinceMs(), room.changedMs(state.replicas)) > watch.sinceMs) return;
+      watch.troubleMs ??= atMs;
+      if (atMs - watch.troubleMs > boundMs)
+        violate(
+          `${what}, ${Math.round(atMs - watch.troubleMs)} ms after the first such sign, but ${ableOf(facts, state).join(", ")} have room and all committed records; the leader is ${state.leader ?? "none"}, the ISR ${state.isr.join(", ")}`,
+        );
+    };
+    clients.onProduce.on(({ call }) => void askedMs.set(call, run.sim.nowMs));
+    clients.onRefused.on((refused) => {
+      const { node, error, partition, call } = refused;
+      const facts = logs.partitions.get(`${metadata.topic(refused)?.id ?? ""}/${partition}`);
+      if (facts !== undefined && (error === "KAFKA_STORAGE_ERROR" || error === "NOT_ENOUGH_REPLICAS"))
+        trouble(facts, askedMs.get(call) ?? 0, `node ${node} refuses records of ${facts.name} with ${error}`);
+    });
+    return {
+      scan() {
+        const { nowMs } = run.sim;
+        const steadyMs = room.steadySinceMs();
+        const before = watched;
+        watched = new Map();
+        if (steadyMs >= nowMs) return;
+        for (const [state, topic] of partitionsOf(metadata.image)) {
+          const facts = logs.partitions.get(`${state.topicId}/${state.index}`);
+          if (facts === undefined || topic.startsWith("__") || state.adding.length + state.removing.length > 0)
+            continue;
+          if (ableOf(facts, state).length < minIsrOf(run.cluster, metadata.image, topic, state)) continue;
+          const known = before.get(facts);
+          const isSame = known !== undefined && known.sinceMs >= Math.max(steadyMs, room.changedMs(state.replicas));
+          const watch = isSame ? known : { sinceMs: nowMs, troubleMs: null, waitedAt: null };
+          watched.set(facts, watch);
+          const end = state.leader === null ? Infinity : (logs.replicaOf(state.leader, facts)?.end ?? 0);
+          if (watch.waitedAt === facts.committedEnd)
+            trouble(facts, nowMs, `the high watermark of ${facts.name} stands at ${facts.committedEnd}`);
+          watch.waitedAt = end > facts.committedEnd ? facts.committedEnd : null;
+        }
+      },
+    };
+  },
+};
+
+/** Each replica may find out only as the leader that it has no room, and the preferred one may get its turn back. A reassignment starts the count again. */
+export const leadersSettle: Invariant = {
+  name: "leaders-settle",
+  source: "Kafka's preferred leaders, which are elected only when they can serve",
+  says: "While the room on the disks does not change, a partition changes its leader at most once more than it has replicas.",
+  watch(run, { room, metadata }, violate) {
+    if (!room.isActive) return;
+    const changes = new Map<string, readonly { readonly atMs: number; readonly leader: number }[]>();
+    metadata.onRow.on(({ topic, before, change, members }) => {
+      const key = `${before.topicId}/${before.index}`;
+      if (members.replicas.join() !== before.replicas.join()) return void changes.delete(key);
+      if (change.leader === null || change.leader === before.leader) return;
+      const sinceMs = Math.max(room.steadySinceMs(), room.changedMs(before.replicas));
+      const since = [...(changes.get(key) ?? []), { atMs: run.sim.nowMs, leader: change.leader }].filter(
+        ({ atMs }) => atMs > sinceMs,
+      );
+      changes.set(key, since);
+      if (since.length > before.replicas.length + 1)
+        violate(
+          `${topic}-${before.index} is led by ${since.map(({ leader }) => leader).join(", then ")}, though nothing has changed for ${Math.round(run.sim.nowMs - sinceMs)} ms`,
+        );
+    });
+  },
+};
+
+const RETENTION: readonly string[] = ["retention.ms", "retention.bytes"];
+const BROKER_RETENTION = ["log.retention.ms", "log.retention.bytes", "log.retention.minutes"] as const;
+/** A deletion may end so long after it was decided. */
+const DECIDED_MS = 5_000;
+
+/** Checked on each replica, also on followers, whose deletions no client sees. Topics that clients or share coordinators delete records of, or that have a retention of their own, are left out. */
+export const pressureSpares: Invariant = {
+  name: "pressure-spares",
+  source: "`kontiki.retention.under.pressure`",
+  says: "Records are deleted before their time only on a disk that is near its reserve, only if they are committed, and never of internal or compacted topics, or of those that say `keep`.",
+  watch(run, { room, brokers }, violate) {
+    const { topics, settings } = run.plan;
+    if (!room.isActive || BROKER_RETENTION.some((name) => name in settings)) return;
+    const planned = new Map(topics.map(({ name, configs }) => [name, configs]));
+    const deletes = (configs: TopicPlan["configs"]) =>
+      (configs[UNDER_PRESSURE] ?? settings[UNDER_PRESSURE]) === "delete";
+    const wrong = ({ node, facts, folder }: LogReplica, start: number, isNew: boolean): string | null => {
+      if (facts.topic === SHARE_STATE_TOPIC) return null;
+      const configs = facts.topic.startsWith("__") ? {} : planned.get(facts.topic);
+      if (configs === undefined || RETENTION.some((name) => name in configs) || run.isDamaged(node)) return null;
+      if (facts.compacted) return "it is compacted";
+      if (!deletes(configs)) return "its topic says keep";
+      if (start > facts.committedEnd && !facts.nonDurable && !facts.unclean)
+        return `only offsets below ${facts.committedEnd} are committed`;
+      const calmMs = Math.max(room.calmSinceMs(node), room.at(node, folder)?.nearMs ?? 0);
+      return isNew && run.sim.nowMs - calmMs > DECIDED_MS ? "its disk has ample room" : null;
+    };
+    /** Partition → the highest start of any replica: others follow it whatever their room. */
+    const highest = new Map<object, number>();
+    brokers.onMark.on(({ replica, row, before }) => {
+      if (row.start <= (before?.start ?? 0)) return;
+      const known = highest.get(replica.facts) ?? 0;
+      highest.set(replica.facts, Math.max(known, row.start));
+      const why = wrong(replica, row.start, before !== null && row.start > known);
+      if (why !== null) violate(`node ${replica.node} has deleted ${replica.name} up to ${row.start}, but ${why}`);
+    });
+  },
+};
+
+/** Other invariants excuse all of a node until it is repaired; this one excuses nothing. */
+export const emptyDiskFollows: Invariant = {
+  name: "empty-disk-follows",
+  source: "KIP-858; KIP-966",
+  says: "A replica whose disk was replaced by an empty one does not lead before it has all committed records again.",
+  watch(_, { logs, brokers }, violate) {
+    /** Node → partitions → what was committed when its copy was lost. */
+    const lost = new Map<number, Map<PartitionFacts, number>>();
+    logs.onLost.on(({ node, facts }) => getOrInsert(lost, node, () => new Map()).set(facts, facts.committedEnd));
+    brokers.onMark.on(({ node, replica: { facts }, row }) => {
+      const end = lost.get(node)?.get(facts);
+      if (end === undefined) return;
+      if (row.end >= end || facts.unclean || facts.nonDurable) lost.get(node)?.delete(facts);
+      else if (row.role === "leader")
+        violate(
+          `node ${node} leads ${facts.name} in epoch ${row.epoch} with a log up to ${row.end}, but records up to ${end} were committed when its disk was replaced`,
+        );
+    });
+  },
+};

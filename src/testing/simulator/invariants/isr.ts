@@ -1,0 +1,193 @@
+/** Invariants of the set of in-sync replicas. */
+import type { Uuid } from "../../../platform/base/ids.js";
+import { minIsrOf } from "../health.js";
+import type { LogReplica } from "../probes/log-replica.js";
+import type { Invariant } from "./invariant.js";
+
+/** Members must have the broker epoch that the leader knows. */
+export const isrByCompareAndSet: Invariant = {
+  name: "isr-by-compare-and-set",
+  source: "KIP-497; KIP-841; KIP-903; KAFKA-7128",
+  says: "The ISR grows only at the request of a leader that knows the partition's newest state. A joining replica is neither fenced nor shutting down, and has all committed records on its disk.",
+  watch(run, { metadata, controllers, logs }, violate) {
+    /** Registered incarnation → its process. */
+    const processes = new Map<Uuid, object | null>();
+    controllers.onRegister.on(({ from, ask }) => processes.set(ask.incarnation, run.cluster.node(from).current));
+    metadata.onRow.on(({ topic, before, change, members, position, image }) => {
+      const joined = change.isr.filter((id) => !before.isr.includes(id));
+      if (joined.length === 0) return;
+      const report = (text: string) => violate(`${topic}-${before.index} at ${position}: ${text}`);
+      const leave = members.removing.length < before.removing.length; // the join completes a reassignment
+      if (change.leader !== before.leader && !leave) {
+        // Elected from the ELR, or uncleanly: no other replica may join.
+        const others = joined.filter((id) => id !== change.leader);
+        if (others.length > 0)
+          report(`${others.join(", ")} join the ISR with the election of ${change.leader ?? "no leader"}`);
+        return;
+      }
+      const asked = [...controllers.isrRequestsFor(before.topicId, before.index)].find(
+        (ask) =>
+          ask.from === before.leader &&
+          ask.leaderEpoch === before.leaderEpoch &&
+          ask.partitionEpoch === before.partitionEpoch &&
+          isSame(
+            ask.isr.map(({ id }) => id).filter((id) => members.replicas.includes(id)),
+            change.isr,
+          ),
+      );
+      if (asked === undefined)
+        return report(
+          `the ISR goes from ${before.isr.join(", ")} to ${change.isr.join(", ")}; leader ${before.leader ?? "none"} did not request that in epoch ${before.leaderEpoch} at partition epoch ${before.partitionEpoch}`,
+        );
+      for (const id of joined) {
+        const broker = image.broker(id);
+        const seen = asked.isr.find((one) => one.id === id)?.brokerEpoch;
+        if (broker === null || broker.fenced || broker.stopping)
+          report(
+            `broker ${id} joins the ISR but is ${broker === null ? "not registered" : broker.fenced ? "fenced" : "stopping"}`,
+          );
+        else if (broker.epoch !== seen)
+          report(`broker ${id} joins the ISR in epoch ${broker.epoch}; the leader saw epoch ${seen ?? "none"}`);
+        // Its process has ended, and is not fenced yet. The next one reports what it has lost when it registers.
+        const process = broker === null ? undefined : processes.get(broker.incarnation);
+        if (process !== undefined && process !== run.cluster.node(id).current) continue;
+        const facts = logs.partition(before.topicId, topic, before.index);
+        if (facts.unclean || facts.nonDurable || run.isDamaged(id)) continue;
+        const end = logs.replicaOf(id, facts)?.durableEnd ?? 0;
+        if (end < facts.committedEnd)
+          report(
+            `broker ${id} joins the ISR with a durable log up to ${end}, but records up to ${facts.committedEnd} are committed`,
+          );
+      }
+    });
+  },
+};
+
+function isSame(a: readonly number[], b: readonly number[]): boolean {
+  return a.length === b.length && a.every((id) => b.includes(id));
+}
+
+/** Tolerance for a leader's slow clock. */
+const DRIFT = 1.06;
+/** Additional time between heartbeats of a healthy broker. */
+const BEAT_SLACK_MS = 1_000;
+
+/** A follower in the ISR that has not reached `end`, where its leader's log ended at `sinceMs`. */
+interface Behind {
+  readonly end: number;
+  readonly sinceMs: number;
+}
+
+/**
+ * Otherwise acks=all would time out. The leader has to request it, unless it has already requested a change,
+ * does not know the partition's newest state, or cannot reach the controller: then the time starts again. It does for
+ * all partitions while the quorum commits nothing, since a leader with several unanswered calls sends no more.
+ */
+export const laggardsLeave: Invariant = {
+  name: "laggards-leave",
+  source: "KIP-16",
+  says: "A replica that lags for longer than `replica.lag.time.max.ms` is removed from the ISR.",
+  watch(run, { brokers, controllers, logs, metadata, uncommitted, failedSyncs }, violate) {
+    const setting = (name: string) => run.cluster.nodes[0]?.config.settings.number(name) ?? 0;
+    const lagMaxMs = setting("replica.lag.time.max.ms") * DRIFT;
+    const beatMaxMs = setting("broker.heartbeat.interval.ms") + BEAT_SLACK_MS;
+    /** Times of each broker's last two heartbeats; the second one is only sent after a response to the first. */
+    const beats = new Map<number, { readonly before: number; readonly last: number }>();
+    controllers.onHeartbeat.on(
+      ({ from }) => void beats.set(from, { before: beats.get(from)?.last ?? -Infinity, last: run.sim.nowMs }),
+    );
+    let behind = new Map<string, Behind>();
+    /** Committed position at the last scan, if more was written but not committed. */
+    let waitedAt: number | null = null;
+
+    const canAsk = ({ node, facts }: LogReplica, epoch: number, partitionEpoch: number): boolean => {
+      const state = metadata.image.topicById(facts.topicId)?.partition(facts.partition);
+      if (
+        facts.nonDurable ||
+        state?.leader !== node ||
+        state.leaderEpoch !== epoch ||
+        state.partitionEpoch !== partitionEpoch
+      )
+        return false;
+      const [newest] = controllers.isrRequestsFor(facts.topicId, facts.partition);
+      return (
+        newest === undefined ||
+        newest.from !== node ||
+        newest.leaderEpoch !== epoch ||
+        newest.partitionEpoch !== partitionEpoch
+      );
+    };
+
+    return {
+      scan() {
+        const { nowMs } = run.sim;
+        const now = new Map<string, Behind>();
+        const { waitsAt } = uncommitted;
+        const stands = waitsAt !== null && waitedAt === waitsAt;
+        waitedAt = waitsAt;
+        if (stands) return void (behind = now);
+        for (const node of run.cluster.nodes) {
+          const beat = beats.get(node.id);
+          if (beat === undefined || nowMs - beat.last > beatMaxMs) continue;
+          for (const { topic, partition, role, epoch, partitionEpoch, isr } of brokers.rowsOf(node)) {
+            const led = role === "leader" ? logs.replica(node.id, topic, partition) : null;
+            if (led === null || !canAsk(led, epoch, partitionEpoch)) continue;
+            for (const id of isr) {
+              if (id === node.id || run.isDamaged(id) || failedSyncs.mayLack(id)) continue;
+              const key = `${led.facts.topicId}/${partition}/${partitionEpoch}/${id}`; // it may have left the ISR and rejoined since the last scan
+              const end = logs.replicaOf(id, led.facts)?.durableEnd ?? 0;
+              const known = behind.get(key);
+              const one = known === undefined || end >= known.end ? { end: led.end, sinceMs: nowMs } : known;
+              now.set(key, one);
+              // Two heartbeats since the limit: the leader was running and had a connection to the controller.
+              if (beat.before > one.sinceMs + lagMaxMs)
+                return violate(
+                  `node ${id} is still in the ISR of ${led.name} with a durable log up to ${end}; leader ${node.id} had ${one.end} already ${Math.round(nowMs - one.sinceMs)} ms ago`,
+                );
+            }
+          }
+        }
+        behind = now;
+      },
+    };
+  },
+};
+
+/** A replica with a new disk, or that has reported lost records, is no longer eligible. */
+export const minIsr: Invariant = {
+  name: "min-isr",
+  source: "KIP-966",
+  says: "While the ISR is smaller than `min.insync.replicas`, replicas that leave it remain eligible to lead, and the high watermark does not advance.",
+  watch(run, { metadata, controllers, brokers }, violate) {
+    metadata.onRow.on(({ topic, before, change, members, position, image }) => {
+      if (change.unclean) return;
+      const had = [...before.isr, ...before.elr];
+      const has = [...change.isr, ...change.elr];
+      const least = Math.min(minIsrOf(run.cluster, image, topic, members), had.length);
+      if (has.length >= least) return;
+      const excused = had
+        .filter((id) => !has.includes(id))
+        .every((id) => controllers.renewed.has(id) || controllers.hasLost(id, before));
+      if (!excused)
+        violate(
+          `${topic}-${before.index} at ${position}: ISR and ELR go from ${had.join(", ")} to ${has.join(", ") || "none"}, at least ${least} are required`,
+        );
+    });
+    brokers.onMark.on(({ node, row, before, image }) => {
+      if (
+        row.role !== "leader" ||
+        before?.role !== "leader" ||
+        before.epoch !== row.epoch ||
+        row.highWatermark <= before.highWatermark
+      )
+        return;
+      if (before.partitionEpoch !== row.partitionEpoch) return; // the state is read after responses only: the ISR may have been large enough in between
+      const partition = image.topic(row.topic)?.partition(row.partition) ?? null;
+      const least = partition === null ? 1 : minIsrOf(run.cluster, image, row.topic, partition);
+      if (row.isr.length < least)
+        violate(
+          `node ${node} advances the high watermark of ${row.topic}-${row.partition} from ${before.highWatermark} to ${row.highWatermark} with ISR ${row.isr.join(", ")}, at least ${least} are required`,
+        );
+    });
+  },
+};

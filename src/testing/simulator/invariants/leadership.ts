@@ -1,0 +1,171 @@
+/** Invariants of who may lead a partition, and in which epoch. */
+import type { Uuid } from "../../../platform/base/ids.js";
+import { partitionsOf } from "../controllers.js";
+import { getOrInsert } from "../maps.js";
+import type { Invariant } from "./invariant.js";
+
+export const partitionEpochs: Invariant = {
+  name: "partition-epochs",
+  source: "KIP-101; KIP-497",
+  says: "A partition's epoch increases by one with each change. Its leader epoch never decreases, and increases with each change of leader.",
+  watch(_, { metadata }, violate) {
+    metadata.onRow.on(({ topic, before, change, position }) => {
+      const at = `${topic}-${before.index} at ${position}`;
+      if (change.partitionEpoch !== before.partitionEpoch + 1)
+        violate(`the partition epoch of ${at} goes from ${before.partitionEpoch} to ${change.partitionEpoch}`);
+      if (change.leaderEpoch < before.leaderEpoch)
+        violate(`the leader epoch of ${at} decreases from ${before.leaderEpoch} to ${change.leaderEpoch}`);
+      if (change.leader !== before.leader && change.leaderEpoch <= before.leaderEpoch)
+        violate(
+          `the leader of ${at} goes from ${before.leader ?? "none"} to ${change.leader ?? "none"} within leader epoch ${change.leaderEpoch}`,
+        );
+    });
+  },
+};
+
+/** The first disk with a batch of an epoch is that of its leader. */
+export const oneLeaderPerEpoch: Invariant = {
+  name: "one-leader-per-epoch",
+  source: "KIP-101",
+  says: "In each leader epoch, only one broker appends to a partition, and only one process of it.",
+  watch(run, { metadata, logs }, violate) {
+    const leaders = new Map<string, number>();
+    const writers = new Map<string, string>();
+    const note = (topicId: string, topic: string, partition: number, epoch: number, leader: number | null) => {
+      if (leader === null) return;
+      const known = getOrInsert(leaders, `${topicId}/${partition}/${epoch}`, () => leader);
+      if (known !== leader)
+        violate(`${known} and ${leader} are both leaders of ${topic}-${partition} in epoch ${epoch}`);
+    };
+    metadata.onRecord.on(({ record, image }) => {
+      if (record.kind === "partitions-made")
+        record.rows.forEach((row, i) =>
+          note(
+            record.topicId,
+            image.topicById(record.topicId)?.name ?? record.topicId,
+            record.first + i,
+            row.leaderEpoch,
+            row.leader,
+          ),
+        );
+    });
+    metadata.onRow.on(({ topic, before, change }) =>
+      note(before.topicId, topic, before.index, change.leaderEpoch, change.leader),
+    );
+    logs.onFirstWritten.on(({ replica, fact }) => {
+      const { facts, node } = replica;
+      if (run.isDamaged(node)) return;
+      const leader = metadata.leaderOf(facts.topicId, facts.partition, fact.epoch);
+      if (typeof leader === "number" && run.isDamaged(leader)) return; // its log is only readable up to the damage, so that others seem to have later batches first
+      if (leader !== node)
+        return violate(
+          `node ${node} appends offset ${fact.base} of ${facts.name} in epoch ${fact.epoch}, whose leader is ${leader ?? "unknown"}`,
+        );
+      const process = run.cluster.node(node).current?.process.name ?? "";
+      const writer = getOrInsert(writers, `${facts.topicId}/${facts.partition}/${fact.epoch}`, () => process);
+      if (writer !== process)
+        violate(
+          `${process} appends offset ${fact.base} of ${facts.name} in epoch ${fact.epoch}, in which ${writer} was leader`,
+        );
+    });
+  },
+};
+
+/** A leader is in the ISR, and a new one is registered and not fenced. */
+export const leaderInIsrOrElr: Invariant = {
+  name: "leader-in-isr-or-elr",
+  source: "KIP-966",
+  says: "A leader is elected from the ISR or the eligible leader replicas (ELR). If both are empty, the replica with the longest log is elected. Any other election is unclean, and has to be enabled or requested.",
+  watch(run, { metadata, controllers }, violate) {
+    /** Partition and broker → the end of its log that it last reported. */
+    const ends = new Map<string, { readonly lastEpoch: number; readonly end: number }>();
+    controllers.onHeartbeat.on((beat) => {
+      for (const { topicId, partition, lastEpoch, end } of beat.ends)
+        ends.set(`${topicId}/${partition}/${beat.from}`, { lastEpoch, end });
+    });
+    metadata.onRow.on(({ topic, before, change, members, position, image }) => {
+      const report = (text: string) => violate(`${topic}-${before.index} at ${position}: ${text}`);
+      const { leader } = change;
+      if (leader === null) return;
+      if (!change.isr.includes(leader)) return report(`leader ${leader} is not in the ISR ${change.isr.join(", ")}`);
+      if (leader === before.leader) return;
+      const sets = `ISR ${before.isr.join(", ") || "empty"}, ELR ${before.elr.join(", ") || "empty"}`;
+      const broker = image.broker(leader);
+      if (broker === null || broker.fenced)
+        return report(`broker ${leader} is elected but is ${broker === null ? "not registered" : "fenced"}`);
+      // At the end of a reassignment the leader has requested the remaining ISR, which isr-by-compare-and-set checks.
+      const eligible =
+        before.isr.includes(leader) || before.elr.includes(leader) || members.removing.length < before.removing.length;
+      if (!eligible && !change.unclean) return report(`broker ${leader} is elected, but was in neither: ${sets}`);
+      const allowed =
+        image.config("topic", topic).get("unclean.leader.election.enable") ??
+        image.config("broker", "").get("unclean.leader.election.enable") ??
+        run.plan.settings["unclean.leader.election.enable"];
+      if (!change.unclean || allowed === "true" || controllers.uncleanAsked) return;
+      if (before.isr.length + before.elr.length > 0)
+        return report(`broker ${leader} is elected uncleanly, which was not enabled: ${sets}`);
+      const endOf = (id: number) => ends.get(`${before.topicId}/${before.index}/${id}`) ?? { lastEpoch: -1, end: -1 };
+      const own = endOf(leader);
+      const longer = before.replicas
+        .map(endOf)
+        .find(({ lastEpoch, end }) => lastEpoch > own.lastEpoch || (lastEpoch === own.lastEpoch && end > own.end));
+      if (longer !== undefined)
+        report(
+          `no replica was eligible, and broker ${leader} is elected with a log up to ${own.end} in epoch ${own.lastEpoch}; another one has ${longer.end} in epoch ${longer.lastEpoch}`,
+        );
+    });
+  },
+};
+
+/** Each change of replicas increases the leader epoch, or the leader would continue to count the old ones. */
+export const replicasLeaveLast: Invariant = {
+  name: "replicas-leave-last",
+  source: "KIP-455",
+  says: "In a reassignment, no old replica is removed before all new ones are in sync.",
+  watch(_, { metadata }, violate) {
+    metadata.onRow.on(({ topic, before, change, members: { replicas }, position }) => {
+      if (replicas === before.replicas) return;
+      const report = (text: string) => violate(`${topic}-${before.index} at ${position}: ${text}`);
+      const old = before.replicas.filter((id) => !before.adding.includes(id));
+      const left = old.filter((id) => !replicas.includes(id));
+      const late = replicas.filter((id) => !old.includes(id) && !change.isr.includes(id));
+      if (left.length > 0 && late.length > 0)
+        report(`${left.join(", ")} are removed, but ${late.join(", ")} are not in sync yet`);
+      if (change.leaderEpoch <= before.leaderEpoch)
+        report(
+          `replicas go from ${before.replicas.join(", ")} to ${replicas.join(", ")} within leader epoch ${before.leaderEpoch}`,
+        );
+    });
+  },
+};
+
+/** It may lack committed records. */
+export const placeLost: Invariant = {
+  name: "place-lost",
+  source: "KIP-966",
+  says: "A broker that registers with a new disk is removed from every ISR and ELR. One that reports lost records is removed from those of the affected partitions.",
+  watch(_, { controllers, metadata }, violate) {
+    /** Incarnation → partitions that were in all of its reports of lost records. It registers again when it discovers more losses. */
+    const lost = new Map<Uuid, ReadonlySet<string>>();
+    controllers.onRegister.on(({ ask }) => {
+      const reported = ask.lost.map(({ topicId, partition }) => `${topicId}/${partition}`);
+      const before = lost.get(ask.incarnation);
+      lost.set(ask.incarnation, new Set(before === undefined ? reported : reported.filter((one) => before.has(one))));
+    });
+    metadata.onRecord.on(({ record, position, image }) => {
+      if (record.kind !== "broker-registered") return;
+      const { id } = record;
+      const old = image.broker(id);
+      const renewed = old !== null && !old.directories.some((one) => record.directories.includes(one));
+      const reported = lost.get(record.incarnation);
+      if (!renewed && (reported?.size ?? 0) === 0) return;
+      for (const [{ topicId, index, isr, elr }, topic] of partitionsOf(image)) {
+        const stays = isr.includes(id) || elr.includes(id);
+        if (stays && (renewed || reported?.has(`${topicId}/${index}`) === true))
+          return violate(
+            `broker ${id} registers at ${position} ${renewed ? "with a new disk" : "with lost records"}, but stays in the ${isr.includes(id) ? "ISR" : "ELR"} of ${topic}-${index}`,
+          );
+      }
+    });
+  },
+};

@@ -1,0 +1,292 @@
+/** Invariants of a partition's log on its replicas: what is acknowledged, kept and shown to readers. */
+import { decodeCheckpoint, LOG_STARTS } from "../../../broker/log/directory/checkpoint-file.js";
+import type { SimNode } from "../cluster/node.js";
+import { partitionsOf } from "../controllers.js";
+import type { LogReplica } from "../probes/log-replica.js";
+import type { BatchFact, PartitionFacts } from "../probes/partition-facts.js";
+import { type Invariant, checkAfterEvent } from "./invariant.js";
+
+/**
+ * With kontiki.acks.durable=false it only has to be written by every in-sync replica. Checked when the high watermark
+ * advances and when a response is sent.
+ */
+export const ackedDurable: Invariant = {
+  name: "acked-durable",
+  source: "Kafka's `acks`, with `kontiki.acks.durable`",
+  says: "Records below the high watermark, and records acknowledged with acks=all, are on the disk of every in-sync replica. Records acknowledged with acks=1 are written by the leader.",
+  watch(run, { logs, brokers, clients, metadata, uncommitted, invalidations, failedSyncs }, violate) {
+    const lacks = (facts: PartitionFacts, id: number, end: number, batch: BatchFact | null): string | null => {
+      if (run.isDamaged(id) || failedSyncs.mayLack(id) || (facts.nonDurable && (invalidations.get(id) ?? 0) > 0))
+        return null;
+      const replica = logs.replicaOf(id, facts);
+      const view = facts.nonDurable ? "written" : "durable";
+      const has = replica === null ? 0 : facts.nonDurable ? replica.keptEnd : replica.durableEnd;
+      if (has < end) return `the log of node ${id} is ${view} up to ${has}`;
+      // Below the log start offset a replica may have batches that its leader never had, since the leader has deleted the point where the logs diverge.
+      const isKept = batch !== null && replica !== null && batch.base >= Math.max(facts.start, replica.start);
+      return isKept && !replica.holds(batch, view) ? `node ${id} has a different batch at ${batch.base}` : null;
+    };
+    const judge = (
+      what: string,
+      facts: PartitionFacts,
+      members: readonly number[],
+      end: number,
+      batch: BatchFact | null,
+    ) => {
+      if (facts.unclean) return;
+      for (const id of members) {
+        const problem = lacks(facts, id, end, batch);
+        if (problem !== null) return violate(`${what}, but ${problem}; the ISR is ${members.join(", ")}`);
+      }
+    };
+    /** A replica that left the ISR may truncate its log before the leader learns that it has left, and replicas of a deleted topic may be removed before all brokers know. */
+    const stillIn = (isr: readonly number[], { topicId, partition }: PartitionFacts) => {
+      const now: readonly number[] = metadata.image.topicById(topicId)?.partition(partition)?.isr ?? [];
+      return isr.filter((id) => now.includes(id));
+    };
+    const marked = (replica: LogReplica, isr: readonly number[], mark: number) => {
+      const { facts } = replica;
+      const last = facts.committed.at(-1) ?? null;
+      judge(
+        `node ${replica.node} has high watermark ${mark} for ${facts.name}`,
+        facts,
+        stillIn(isr, facts),
+        mark,
+        last !== null && last.last < mark ? last : null,
+      );
+    };
+    brokers.onMark.on(({ replica, row, before }) => {
+      if (
+        row.role !== "leader" ||
+        row.highWatermark <= (before?.role === "leader" && before.epoch === row.epoch ? before.highWatermark : -1)
+      )
+        return;
+      marked(replica, row.isr, row.highWatermark);
+    });
+    logs.onMissing.on(({ replica, highWatermark }) => {
+      if (!replica.facts.unclean && !replica.facts.nonDurable && !run.isDamaged(replica.node))
+        violate(
+          `node ${replica.node} has high watermark ${highWatermark} for ${replica.name}, but its log ends at ${replica.end}`,
+        );
+    });
+    clients.onAcknowledged.on((acknowledged) => {
+      const { node, acks, partition, base } = acknowledged;
+      const named = metadata.topic(acknowledged);
+      const replica = named === null ? null : logs.replica(node, named.name, partition);
+      const state = named?.partition(partition) ?? null;
+      if (replica === null || state === null || replica.facts.topicId !== named?.id) return;
+      const batch = replica.batchAt(base);
+      // A replaced leader may have truncated it since.
+      if (
+        base >= replica.keptEnd &&
+        !run.isDamaged(node) &&
+        brokers.leads(run.cluster.node(node), named.name, partition)
+      )
+        violate(`node ${node} acknowledges offset ${base} of ${replica.name}, but its log ends at ${replica.keptEnd}`);
+      if (acks === 1 || uncommitted.mayBeBehind) return;
+      if (batch !== null)
+        judge(
+          `node ${node} acknowledges offset ${base} of ${replica.name}`,
+          replica.facts,
+          state.isr,
+          batch.last + 1,
+          batch,
+        );
+    });
+  },
+};
+
+export const lineage: Invariant = {
+  name: "lineage",
+  source: "KIP-101; KIP-279",
+  says: "Batches with the same offset and leader epoch are identical on every disk. A log has no gaps except after compaction, and its epochs never decrease.",
+  watch(run, { logs }, violate) {
+    logs.onConflict.on(({ replica, known, text }) => {
+      if (!run.isDamaged(replica.node))
+        violate(
+          `offset ${known.base} of epoch ${known.epoch} of ${replica.name} is different on node ${replica.node}: ${text}`,
+        );
+    });
+    logs.onAdded.on(({ replica, fact, before }) => {
+      if (before === null || run.isDamaged(replica.node)) return;
+      if (fact.base !== before.last + 1 && (!replica.facts.compacted || fact.base <= before.last))
+        violate(`node ${replica.node} writes offset ${fact.base} of ${replica.name} after ${before.last}`);
+      if (fact.epoch < before.epoch)
+        violate(
+          `node ${replica.node} writes offset ${fact.base} of ${replica.name} in epoch ${fact.epoch} after one of ${before.epoch}`,
+        );
+    });
+  },
+};
+
+/**
+ * In a compacted log, recovery may cut batches that the replica had never synced, and so never acknowledged: a gap among them cannot be told from damage, since the mark
+ * that allows gaps was not synced either. Whatever makes such batches durable, recovery too, syncs the mark first (test/broker/log/compacted-mark.test.ts).
+ */
+export const noTruncationBelowHw: Invariant = {
+  name: "no-truncation-below-hw",
+  source: "KIP-101; KIP-279; KIP-595",
+  says: "No replica truncates a committed batch.",
+  watch(run, { logs, failedSyncs }, violate) {
+    logs.onCut.on(({ replica, facts: gone }) => {
+      const { facts, node } = replica;
+      if (facts.unclean || facts.nonDurable || run.isDamaged(node) || failedSyncs.mayLack(node)) return;
+      const lost = gone.find(
+        (fact) =>
+          fact.base >= facts.start &&
+          !(facts.compacted && fact.base >= replica.unsyncedFrom) &&
+          fact.last < facts.committedEnd &&
+          facts.committed[facts.committedFrom(fact.base)] === fact,
+      );
+      if (lost !== undefined)
+        violate(
+          `node ${node} truncates offset ${lost.base} of epoch ${lost.epoch} in ${facts.name}, but everything below ${facts.committedEnd} is committed`,
+        );
+    });
+  },
+};
+
+/** How many of the newest batches are checked for a new leader, and at each scan, once a second. At the end of a phase all are. */
+const NEWEST = 100;
+const NEWEST_OF_SCAN = 25;
+
+export const committedKept: Invariant = {
+  name: "committed-kept",
+  source: "Kafka's replication: any in-sync replica can lead without loss",
+  says: "Every new leader and every in-sync replica has all committed batches.",
+  watch(run, { logs, brokers, metadata, uncommitted, failedSyncs }, violate) {
+    const isExcused = (node: number) => run.isDamaged(node) || failedSyncs.mayLack(node);
+    const check = (replica: LogReplica, who: string, newest: number, view: "written" | "durable") => {
+      const { facts } = replica;
+      if (facts.unclean || facts.nonDurable || isExcused(replica.node)) return;
+      const first = Math.max(
+        facts.committedFrom(Math.max(facts.start, replica.start)),
+        facts.committed.length - newest,
+      );
+      for (let i = first; i < facts.committed.length; i++) {
+        const fact = facts.committed[i];
+        if (fact === undefined || fact.base < replica.start || replica.holds(fact, view)) continue;
+        const has = replica.batchAt(fact.base, view);
+        return violate(
+          `${who} lacks committed offset ${fact.base} of epoch ${fact.epoch} of ${facts.name}: it has ${has === null ? `a log from ${replica.start} to ${replica.end}` : `a batch of epoch ${has.epoch} there`}`,
+        );
+      }
+    };
+    brokers.onMark.on(({ replica, row, before }) => {
+      if (row.role !== "leader" || (before?.role === "leader" && before.epoch === row.epoch)) return;
+      // A leader that does not know yet that it was replaced may lack batches of its successor.
+      if (metadata.image.topic(row.topic)?.partition(row.partition)?.leaderEpoch !== row.epoch) return;
+      check(replica, `node ${replica.node}, leader in epoch ${row.epoch},`, NEWEST, "written");
+    });
+    const checkIsr = (newest: number) => {
+      if (uncommitted.mayBeBehind) return; // the ISR may have changed
+      for (const [{ topicId, index, isr }] of partitionsOf(metadata.image)) {
+        const facts = logs.partitions.get(`${topicId}/${index}`);
+        if (facts === undefined) continue;
+        const mayLack = facts.unclean || facts.nonDurable || facts.committedEnd <= facts.start;
+        for (const id of isr) {
+          const replica = logs.replicaOf(id, facts);
+          if (replica !== null) check(replica, `node ${id}, in the ISR,`, newest, "durable");
+          else if (newest === Infinity && !mayLack && !isExcused(id))
+            violate(`node ${id}, in the ISR, has no log of ${facts.name}`);
+        }
+      }
+    };
+    return { scan: () => checkIsr(NEWEST_OF_SCAN), atEnd: () => checkIsr(Infinity) };
+  },
+};
+
+/** The new log start offset is on the disk of every replica that may become leader. */
+export const deletedStaysDeleted: Invariant = {
+  name: "deleted-stays-deleted",
+  source: "KIP-107",
+  says: "Records whose deletion was acknowledged do not reappear with the next leader.",
+  watch(run, { clients, logs, metadata, uncommitted }, violate) {
+    /** Partition → highest acknowledged log start offset. */
+    const deleted = new Map<PartitionFacts, number>();
+    const keptBy = (id: number, facts: PartitionFacts): number => {
+      const replica = logs.replicaOf(id, facts);
+      return replica === null ? 0 : Math.max(replica.durableStart, checkpointedStart(run.cluster.node(id), replica));
+    };
+    metadata.onRow.on(({ before, change }) => {
+      const facts = logs.partitions.get(`${before.topicId}/${before.index}`);
+      const start = facts === undefined ? undefined : deleted.get(facts);
+      if (facts === undefined || start === undefined || facts.unclean) return;
+      const returned = change.isr.find(
+        (id) => !before.isr.includes(id) && !run.isDamaged(id) && keptBy(id, facts) < start,
+      );
+      if (returned !== undefined)
+        violate(
+          `node ${returned} joins the ISR of ${facts.name} with log start ${keptBy(returned, facts)} on its disk, but records below ${start} were deleted`,
+        );
+    });
+    clients.onDeleted.on(({ node, topic, partition, start }) => {
+      const named = metadata.image.topic(topic);
+      const state = named?.partition(partition) ?? null;
+      if (named === null || state?.leader !== node || uncommitted.mayBeBehind) return; // a replaced leader does not know the current ISR
+      const facts = logs.partition(named.id, topic, partition);
+      if (facts.unclean) return;
+      deleted.set(facts, Math.max(start, deleted.get(facts) ?? 0));
+      for (const id of [...state.isr, ...state.elr]) {
+        if (run.isDamaged(id)) continue;
+        const kept = keptBy(id, facts);
+        if (kept < start)
+          return violate(
+            `node ${node} acknowledges log start ${start} for ${facts.name}, but node ${id}, which may become its leader, has ${kept} on its disk`,
+          );
+      }
+    });
+  },
+};
+
+/** The log start offset in the durable checkpoint file. */
+function checkpointedStart({ machine }: SimNode, { folder }: LogReplica): number {
+  const slash = folder.lastIndexOf("/");
+  const root = machine.disk.tree.find(folder.slice(0, slash));
+  const file = root?.kind === "directory" ? root.durable.get(LOG_STARTS) : undefined;
+  return file?.kind !== "file" ? 0 : (decodeCheckpoint(file.peekDurable())?.get(folder.slice(slash + 1)) ?? 0);
+}
+
+/** A leader's own high watermark is read before this check, so only followers can fail it. */
+export const followerBehindHw: Invariant = {
+  name: "follower-behind-hw",
+  source: "KIP-392",
+  says: "A follower shows consumers no high watermark beyond one that a leader has established.",
+  watch(run, { clients, logs, metadata }, violate) {
+    return checkAfterEvent(clients.onStable, (shown) => {
+      const { node, partition, highWatermark } = shown;
+      const topic = metadata.topic(shown);
+      const facts = topic === null ? undefined : logs.replica(node, topic.name, partition)?.facts;
+      if (facts === undefined || facts.topicId !== topic?.id || facts.unclean || run.isDamaged(node)) return;
+      if (highWatermark > Math.max(facts.committedEnd, facts.unreadEnd) && run.cluster.node(node).isUp)
+        violate(
+          `node ${node} returns high watermark ${highWatermark} for ${facts.name}, but only offsets below ${facts.committedEnd} are committed`,
+        );
+    });
+  },
+};
+
+/** Compared with the batches that were below a leader's high watermark. */
+export const visibleBelowHw: Invariant = {
+  name: "visible-below-hw",
+  source: "Kafka's Fetch: consumers read up to the high watermark; KIP-392",
+  says: "Consumers read only committed batches, from leaders and from followers.",
+  watch(run, { clients, logs, metadata }, violate) {
+    return checkAfterEvent(clients.onServed, (one) => {
+      const topic = metadata.topic(one);
+      const replica = topic === null ? null : logs.replica(one.node, topic.name, one.partition);
+      if (replica === null || replica.facts.topicId !== topic?.id || replica.facts.unclean) return;
+      const { facts } = replica;
+      const what = `node ${one.node} returns offsets ${one.base} to ${one.last} of ${facts.name}, epoch ${one.epoch}`;
+      if (run.isDamaged(one.node)) return; // its log is only readable up to the damage
+      const { current, isUp } = run.cluster.node(one.node);
+      if (one.last >= facts.committedEnd && current !== null && !isUp) return; // killed during this event: its high watermark can no longer be read
+      if (one.last >= Math.max(facts.committedEnd, facts.unreadEnd))
+        return violate(`${what}, but only offsets below ${facts.committedEnd} are committed`);
+      if (facts.nonDurable || facts.compacted) return; // compaction changes checksums
+      const fact = facts.committed[facts.committedFrom(one.base)];
+      if (fact !== undefined && fact.base === one.base && (fact.epoch !== one.epoch || fact.crc !== one.crc))
+        violate(`${what}, but the committed batch there has epoch ${fact.epoch}`);
+    });
+  },
+};

@@ -1,0 +1,141 @@
+/** Invariants of idempotent producers. */
+import { crc32c } from "../../../platform/base/crc32c.js";
+import { readBatchHeader } from "../../../protocol/records/batch.js";
+import { decodeVersioned } from "../../../protocol/wire/internal/prefix.js";
+import { ProducerSnapshot } from "../../../protocol/wire/internal/producer-snapshot.js";
+import type { FileContent } from "../../sim-host/file-content.js";
+import type { LogReplica } from "../probes/log-replica.js";
+import type { BatchFact } from "../probes/partition-facts.js";
+import { ProducerExpiry } from "../probes/producer-expiry.js";
+import type { Invariant } from "./invariant.js";
+
+const WRAP = 2 ** 31;
+
+/**
+ * A new epoch starts at sequence 0. A leader without state of the producer accepts any sequence, as in Kafka: the state has expired, or retention had deleted the producer's last
+ * batch before the replica was reset to its leader's log start offset.
+ */
+export const sequencesContiguous: Invariant = {
+  name: "sequences-contiguous",
+  source: "KIP-98; KIP-360",
+  says: "The committed batches of an idempotent producer have consecutive sequence numbers, and its epoch never decreases.",
+  watch(run, { logs }, violate) {
+    const newest = new Map<string, BatchFact>();
+    const expiry = new ProducerExpiry(run, logs);
+    logs.onCommitted.on(({ partition, fact }) => {
+      if (fact.producerId < 0 || fact.control || fact.sequence < 0 || partition.unclean || partition.nonDurable) return;
+      const key = `${partition.topicId}/${partition.partition}/${fact.producerId}`;
+      const before = newest.get(key);
+      newest.set(key, fact);
+      if (before === undefined) return;
+      const report = (text: string) => {
+        const isDeleted = before.last < partition.start;
+        if (!isDeleted && !expiry.mayHaveExpiredBefore(before, fact))
+          violate(`producer ${fact.producerId} on ${partition.name}, offset ${fact.base}: ${text}`);
+      };
+      if (fact.producerEpoch < before.producerEpoch)
+        return report(`epoch ${fact.producerEpoch} after ${before.producerEpoch}`);
+      const next =
+        fact.producerEpoch > before.producerEpoch ? 0 : (before.sequence + (before.last - before.base) + 1) % WRAP;
+      if (fact.sequence !== next)
+        report(
+          `sequence ${fact.sequence} of epoch ${fact.producerEpoch}, expected ${next}; offset ${before.base} before it has ${before.sequence}`,
+        );
+    });
+  },
+};
+
+const HEAD_BYTES = 10;
+/** Checked at every third scan, since the files are rarely written. */
+const EVERY = 3;
+
+/** Compaction may keep an empty batch without its producer id. */
+const hasNoProducer = (batch: Buffer | null) => batch !== null && readBatchHeader(batch).producerId === -1n;
+
+/** Expired producers are removed from the snapshot. */
+export const producerState: Invariant = {
+  name: "producer-state",
+  source: "KIP-98",
+  says: "A broker's snapshot of producer state matches its log.",
+  watch(run, { logs }, violate) {
+    const judged = new WeakSet<FileContent>();
+    const expiry = new ProducerExpiry(run, logs);
+    const judge = (replica: LogReplica, offset: number, file: FileContent, path: string) => {
+      const bytes = file.peek();
+      if (bytes.length < HEAD_BYTES || bytes.readUInt32BE(2) !== crc32c(bytes.subarray(6)) || offset > replica.end)
+        return; // incomplete, or obsolete
+      judged.add(file);
+      if (replica.start > 0) return; // it may include producers whose batches were deleted
+      const { producerEntries } = decodeVersioned(ProducerSnapshot, bytes, "refuse");
+      const kept = new Map(
+        producerEntries.map(({ producerId, epoch, lastSequence: last }) => [Number(producerId), { epoch, last }]),
+      );
+      const made = new Map<
+        number,
+        { readonly epoch: number; readonly last: number; readonly fact: BatchFact; readonly data: BatchFact | null }
+      >();
+      /** Producers whose last batch was emptied: the snapshot may be from before or after that. */
+      const inDoubt = new Set<number>();
+      let next = 0;
+      for (const fact of replica.from(0, offset)) {
+        if (fact.base !== next) return; // a power loss has left a gap, and the node has not recovered yet
+        next = fact.last + 1;
+        if (fact.producerId < 0) continue;
+        const isEmptied = replica.facts.compacted && hasNoProducer(replica.bytesOf(fact));
+        if (isEmptied) {
+          inDoubt.add(fact.producerId);
+          continue;
+        }
+        if (!fact.control) inDoubt.delete(fact.producerId);
+        const epoch = fact.producerEpoch;
+        const before = made.get(fact.producerId);
+        // A transaction marker has no sequence. If it raises the epoch, sequences of the previous one no longer matter.
+        const previous = fact.control && before?.epoch === epoch ? before.last : -1;
+        const last = fact.sequence < 0 ? previous : (fact.sequence + fact.last - fact.base) % 2 ** 31;
+        made.set(fact.producerId, { epoch, last, fact, data: fact.control ? (before?.data ?? null) : fact });
+      }
+      if (next !== offset) return;
+      for (const [id, has] of kept) {
+        if (inDoubt.has(id)) continue;
+        const of = made.get(id);
+        // The producer had expired, and is known again only from the marker of its transaction.
+        if (
+          has.last === -1 &&
+          of?.epoch === has.epoch &&
+          of.data !== null &&
+          expiry.mayHaveExpired(replica.node, of.data)
+        )
+          continue;
+        if (of === undefined || of.epoch !== has.epoch || of.last !== has.last) {
+          return violate(
+            `node ${replica.node} has epoch ${has.epoch} and sequence ${has.last} of producer ${id} in ${path}, but its log has ${of === undefined ? "no such producer" : `epoch ${of.epoch} and sequence ${of.last}`}`,
+          );
+        }
+      }
+      const missing = [...made].find(([id, { fact }]) => !kept.has(id) && !expiry.mayHaveExpired(replica.node, fact));
+      if (missing !== undefined)
+        violate(`node ${replica.node} has no state of producer ${missing[0]} in ${path}, but its log has one`);
+    };
+    let scans = 0;
+    const look = () => {
+      for (const node of run.cluster.nodes) {
+        if (run.isDamaged(node.id)) continue;
+        for (const replica of logs.replicasOf(node.id)) {
+          const folder = node.machine.disk.tree.find(replica.folder);
+          if (folder?.kind !== "directory") continue;
+          for (const [name, file] of folder.entries) {
+            const named = name.endsWith(".snapshot") ? /^(\d{20})\.snapshot$/.exec(name) : null;
+            if (named !== null && file.kind === "file" && !judged.has(file))
+              judge(replica, Number(named[1]), file, `${replica.folder}/${name}`);
+          }
+        }
+      }
+    };
+    return {
+      scan() {
+        if (scans++ % EVERY === 0) look();
+      },
+      atEnd: look,
+    };
+  },
+};

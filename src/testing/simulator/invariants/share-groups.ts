@@ -1,0 +1,191 @@
+/** Invariants of share groups. */
+import { count, getOrInsert } from "../maps.js";
+import { VERDICTS } from "../oracle/share-history.js";
+import type { PartitionFacts } from "../probes/partition-facts.js";
+import {
+  shareKey,
+  type ShareRequest,
+  type ShareResponse,
+  type TopicPartition,
+  type StoredState,
+} from "../probes/share-probe.js";
+import { type Invariant, checkAfterEvent } from "./invariant.js";
+
+/** When a request arrived: the earliest that a lock may have begun which it has acquired or renewed. */
+interface Arrival {
+  /** By the broker's monotonic clock. */
+  readonly atMs: number;
+  /** How often the member has opened or closed a session with this broker. */
+  readonly session: number;
+  /** The broker's replicas, which may be from some events before. */
+  readonly rows: readonly { readonly topic: string; readonly partition: number; readonly epoch: number }[];
+}
+
+interface Lock {
+  readonly by: ShareRequest;
+  readonly arrival: Arrival;
+  readonly count: number;
+  sinceMs: number;
+  isReleased: boolean;
+}
+
+const SLACK_MS = 50;
+
+/** A lock ends early when its member acknowledges the record, closes its session or loses its connection, and with the leader epoch. */
+export const shareLock: Invariant = {
+  name: "share-lock",
+  source: "KIP-932; KIP-1222",
+  says: "While a member of a share group holds a record, within its lock and its renewals and under one leader, the record is not delivered again, and no other member can acknowledge it.",
+  watch(run, { shares, brokers, metadata, logs }, violate) {
+    const lockMs = new Map(
+      run.plan.clients.flatMap((one) => (one.kind === "share-group" ? [[one.group, one.lockMs]] : [])),
+    );
+    /** Share partition → offset → its last delivery. */
+    const locks = new Map<string, Map<number, Lock>>();
+    const locksOf = ({ group }: ShareRequest, at: TopicPartition) =>
+      getOrInsert(locks, shareKey(group, at), () => new Map());
+    const arrivals = new WeakMap<ShareRequest, Arrival>();
+    /** The locks of other members on what a request acknowledges, when it arrived. */
+    const foreign = new WeakMap<ShareRequest, Set<Lock>>();
+    const sessions = new Map<string, number>();
+    const sessionKey = ({ node, member }: ShareRequest) => `${node} ${member}`;
+    const nowAt = (node: number) => run.cluster.node(node).machine.clock.monotonicMs(run.sim.nowMs);
+
+    function isHeld({ by, arrival, sinceMs, isReleased }: Lock, at: TopicPartition, offset: number): boolean {
+      if (isReleased || !by.connection.isReceiving || sessions.get(sessionKey(by)) !== arrival.session) return false;
+      if (nowAt(by.node) > sinceMs + (lockMs.get(by.group) ?? 0) - SLACK_MS) return false;
+      const name = metadata.topic({ topic: "", topicId: at.topicId })?.name;
+      const isIt = (row: Arrival["rows"][number]) => row.topic === name && row.partition === at.partition;
+      const now = run.cluster.node(by.node).current?.broker?.inspectReplicas().partitions.find(isIt);
+      const isLost = logs.partitions.get(`${at.topicId}/${at.partition}`)?.unclean === true;
+      return now !== undefined && !isLost && now.start <= offset && now.epoch === arrival.rows.find(isIt)?.epoch;
+    }
+
+    function text({ by, count, sinceMs }: Lock, at: TopicPartition, offset: number): string {
+      const name = metadata.topic({ topic: "", topicId: at.topicId })?.name ?? at.topicId;
+      return `offset ${offset} of ${name}-${at.partition}, which ${by.member} of ${by.group} has held for at most ${Math.round(nowAt(by.node) - sinceMs)} ms as delivery ${count}`;
+    }
+
+    function confirm({ request, confirmed }: ShareResponse, { atMs }: Arrival): void {
+      for (const at of request.acknowledged) {
+        if (!confirmed.some(({ topicId, partition }) => topicId === at.topicId && partition === at.partition)) continue;
+        for (const { offset, type } of at.records) {
+          const lock = locksOf(request, at).get(offset);
+          if (lock?.by.node !== request.node) continue;
+          if (lock.by.member === request.member) {
+            if (type === VERDICTS.renew) lock.sinceMs = Math.max(lock.sinceMs, atMs);
+          } else if (foreign.get(request)?.has(lock) === true && isHeld(lock, at, offset))
+            return violate(`node ${request.node} lets ${request.member} acknowledge ${text(lock, at, offset)}`);
+        }
+      }
+    }
+
+    function deliver({ request, acquired }: ShareResponse, arrival: Arrival): void {
+      for (const at of acquired) {
+        const held = locksOf(request, at);
+        for (let offset = at.first; offset <= at.last; offset++) {
+          const lock = held.get(offset);
+          if (lock !== undefined && lock.count > at.count) continue; // this response was overtaken
+          if (lock !== undefined && lock.by.node !== request.node)
+            run.cover("record delivered again by another leader");
+          else if (lock !== undefined && isHeld(lock, at, offset))
+            return violate(`node ${request.node} delivers to ${request.member} ${text(lock, at, offset)}`);
+          held.set(offset, { by: request, arrival, count: at.count, sinceMs: arrival.atMs, isReleased: false });
+        }
+      }
+    }
+
+    shares.onRequest.on((request) => {
+      const session = count(sessions, sessionKey(request), Number(request.endsSession));
+      arrivals.set(request, {
+        atMs: nowAt(request.node),
+        session,
+        rows: brokers.rowsOf(run.cluster.node(request.node)),
+      });
+      for (const at of request.acknowledged) {
+        for (const { offset, type } of at.records) {
+          const lock = locksOf(request, at).get(offset);
+          if (lock === undefined) continue;
+          if (lock.by.member !== request.member) getOrInsert(foreign, request, () => new Set()).add(lock);
+          else if (type !== VERDICTS.renew) lock.isReleased = true;
+        }
+      }
+    });
+    shares.onResponse.on((response) => {
+      const arrival = arrivals.get(response.request);
+      if (arrival === undefined) return;
+      confirm(response, arrival);
+      deliver(response, arrival);
+    });
+  },
+};
+
+interface Progress {
+  /** The highest start offset that was stored. */
+  start: number;
+  /** Offsets that a member has accepted or rejected, whatever the response. */
+  readonly acknowledged: Set<number>;
+  /** Offset → the highest count that was stored. */
+  readonly counts: Map<number, number>;
+}
+
+const ACKNOWLEDGED = 2; // and the states above it: archiving, archived
+
+/** Checked on each record of `__share_group_state` as it is written. Compacted topics are left out, since their records may be gone. */
+export const shareSettled: Invariant = {
+  name: "share-settled",
+  source: "KIP-932",
+  says: "The stored state of a share group is done with a record only if a member has accepted or rejected it, its deliveries are used up, it is deleted, or the group must not get it.",
+  watch(run, { shares, logs, brokers }, violate) {
+    const plans = new Map(run.plan.clients.flatMap((one) => (one.kind === "share-group" ? [[one.group, one]] : [])));
+    const all = new Map<string, Progress>();
+    const progressOf = (key: string) =>
+      getOrInsert(all, key, () => ({ start: 0, acknowledged: new Set<number>(), counts: new Map() }));
+    shares.onRequest.on(({ group, acknowledged }) => {
+      for (const at of acknowledged)
+        for (const { offset, type } of at.records)
+          if (type === VERDICTS.accept || type === VERDICTS.reject)
+            progressOf(shareKey(group, at)).acknowledged.add(offset);
+    });
+    return checkAfterEvent(shares.onStored, (stored) => {
+      const plan = plans.get(stored.group);
+      const facts = logs.partitions.get(`${stored.topicId}/${stored.partition}`);
+      if (plan === undefined || facts === undefined || facts.compacted || facts.unclean || facts.nonDurable) return;
+      const progress = progressOf(shareKey(stored.group, stored));
+      const countOf = (offset: number) => progress.counts.get(offset) ?? 0;
+      const isDue = (offset: number) =>
+        offset >= facts.start && !isHidden(facts, offset, plan.isolation === "read-committed");
+      for (const offset of settle(progress, stored)) {
+        if (progress.acknowledged.has(offset) || countOf(offset) >= plan.deliveryLimit || !isDue(offset)) continue;
+        for (const node of run.cluster.nodes) brokers.look(node); // the log may have moved since the last look
+        if (isDue(offset) && (offset < facts.committedEnd || offset >= facts.unreadEnd))
+          return violate(
+            `${stored.group} is stored as done with offset ${offset} of ${facts.name} after ${countOf(offset)} of ${plan.deliveryLimit} deliveries, but no member has accepted or rejected it`,
+          );
+      }
+    });
+  },
+};
+
+/** Notes the counts and the start offset. @returns the offsets that this state is done with */
+function settle(progress: Progress, { start, ranges }: StoredState): readonly number[] {
+  const done: number[] = [];
+  for (; progress.start < start; progress.start++) done.push(progress.start);
+  for (const { first, last, count, state } of ranges) {
+    for (let offset = first; offset <= last; offset++) {
+      if (count > (progress.counts.get(offset) ?? 0)) progress.counts.set(offset, count);
+      if (state >= ACKNOWLEDGED) done.push(offset);
+    }
+  }
+  return done;
+}
+
+/** A marker, or with read_committed a record of an aborted transaction. */
+function isHidden(facts: PartitionFacts, offset: number, readCommitted: boolean): boolean {
+  const index = facts.committedFrom(offset);
+  const batch = facts.committed[index];
+  if (batch === undefined || !batch.transactional) return false;
+  if (batch.control) return true;
+  const marker = facts.committed.find((one, i) => i > index && one.control && one.producerId === batch.producerId);
+  return readCommitted && marker?.end === "abort";
+}

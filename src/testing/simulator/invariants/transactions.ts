@@ -1,0 +1,115 @@
+/** Invariants of transactions. */
+import { getOrInsert } from "../maps.js";
+import type { LogReplica } from "../probes/log-replica.js";
+import type { BatchFact, PartitionFacts } from "../probes/partition-facts.js";
+import type { TransactionDecision } from "../probes/transaction-probe.js";
+import { type Invariant, checkAfterEvent } from "./invariant.js";
+
+interface Marker {
+  readonly replica: LogReplica;
+  readonly fact: BatchFact;
+  /** The producer has written to this partition since the previous marker. */
+  readonly endsData: boolean;
+  /** A disk that was stalled writes it late: there is a newer leader, with which the producer may have continued. */
+  readonly isSuperseded: boolean;
+}
+
+/** A later leader has written, so this will never be committed. */
+const hasLaterLeader = (facts: PartitionFacts, { epoch }: BatchFact): boolean => {
+  for (const other of facts.byEpoch.keys()) if (other > epoch) return true;
+  return false;
+};
+
+/** The decision was not replicated when its coordinator was replaced: the next one uses the decision before it. */
+const isLost = ({ facts, fact }: TransactionDecision): boolean =>
+  hasLaterLeader(facts, fact) && facts.committed[facts.committedFrom(fact.base)] !== fact;
+
+/** Checked when the leader writes the marker. If the coordinator has failed by then, its high watermark is unknown. */
+export const markersDecided: Invariant = {
+  name: "markers-decided",
+  source: "KIP-98; KIP-890",
+  says: "A transaction marker is written only after its coordinator's decision is committed, matches that decision, and does not end a later transaction.",
+  watch(run, { logs, transactions, brokers }, violate) {
+    const due: Marker[] = [];
+    /** Partition → producer → whether it has written since its last marker, and the decision of that marker. */
+    const producers = new WeakMap<
+      PartitionFacts,
+      Map<number, { wrote: boolean; decision: TransactionDecision | null }>
+    >();
+    const stateOf = (facts: PartitionFacts, producerId: number) => {
+      const known = getOrInsert(producers, facts, () => new Map());
+      return getOrInsert(known, producerId, () => ({ wrote: false, decision: null }));
+    };
+    logs.onFirstWritten.on(({ replica, fact }) => {
+      if (!fact.transactional) return;
+      const one = stateOf(replica.facts, fact.producerId);
+      const isSuperseded = hasLaterLeader(replica.facts, fact);
+      if (fact.end !== null) due.push({ replica, fact, endsData: one.wrote, isSuperseded });
+      if (!isSuperseded) one.wrote = fact.end === null;
+    });
+
+    function wrong({ replica, fact, endsData, isSuperseded }: Marker): string | null {
+      const decision = transactions.decision(fact.producerId, fact.producerEpoch);
+      if (decision === null) return "its coordinator has not decided";
+      const { node, facts, fact: written } = decision;
+      if (facts.unclean || run.isDamaged(node)) return null;
+      if (fact.end !== null && (isSuperseded || isLost(decision)))
+        if (transactions.everDecided(fact.producerId, fact.producerEpoch, fact.end)) return null;
+      if (decision.end !== fact.end) return `its coordinator decided to ${decision.end} it`;
+      const one = stateOf(replica.facts, fact.producerId);
+      const isLate = endsData && one.decision === decision;
+      one.decision = decision;
+      if (isLate) return "that decision was for an earlier transaction, whose marker is already here";
+      if (facts.committedEnd <= written.last) for (const one of run.cluster.nodes) brokers.look(one);
+      const led = brokers.ledRow(run.cluster.node(node), facts.topic, facts.partition);
+      return facts.committedEnd > written.last || led === null || led.highWatermark > written.last
+        ? null
+        : `the decision at offset ${written.base} of ${facts.name} is not committed`;
+    }
+
+    return {
+      onEvent() {
+        if (due.length === 0) return;
+        for (const marker of due.splice(0)) {
+          const { replica, fact } = marker;
+          const why = replica.facts.unclean || run.isDamaged(replica.node) ? null : wrong(marker);
+          if (why !== null)
+            return violate(
+              `node ${replica.node} writes a marker to ${fact.end ?? "end"} the transaction of producer ${fact.producerId} in epoch ${fact.producerEpoch}, at offset ${fact.base} of ${replica.name}: ${why}`,
+            );
+        }
+      },
+    };
+  },
+};
+
+/** A transaction starts above all earlier last stable offsets, so each response can be compared with the transactions that are open now. */
+export const stableDecided: Invariant = {
+  name: "stable-decided",
+  source: "KIP-98; KAFKA-9807",
+  says: "Every transaction below the last stable offset that a broker returns has a committed marker.",
+  watch(run, { clients, logs, metadata }, violate) {
+    /** Partition → producer → first offset of its open transaction. */
+    const open = new Map<PartitionFacts, Map<number, number>>();
+    logs.onCommitted.on(({ partition, fact }) => {
+      if (!fact.transactional) return;
+      const producers = getOrInsert(open, partition, () => new Map());
+      if (fact.end !== null) producers.delete(fact.producerId);
+      else if (!producers.has(fact.producerId)) producers.set(fact.producerId, fact.base);
+    });
+    return checkAfterEvent(clients.onStable, (stable) => {
+      const { node, partition, lastStable } = stable;
+      const found = metadata.topic(stable);
+      const facts = found === null ? undefined : logs.partitions.get(`${found.id}/${partition}`);
+      const producers = facts === undefined || facts.unclean || facts.nonDurable ? undefined : open.get(facts);
+      if (facts === undefined || producers === undefined || run.isDamaged(node)) return;
+      if (!run.cluster.node(node).isUp) return; // its high watermark can no longer be read
+      if (lastStable > facts.committedEnd && lastStable <= facts.unreadEnd) return;
+      for (const [producerId, since] of producers)
+        if (since < lastStable && since >= facts.start)
+          violate(
+            `node ${node} returns last stable offset ${lastStable} for ${facts.name}, but producer ${producerId} has a transaction open since ${since}`,
+          );
+    });
+  },
+};

@@ -1,0 +1,225 @@
+/** Rules for what readers get. */
+import { getOrInsert } from "../maps.js";
+import { MARKER, valueText, writeText, type Write, type FinalLog, counterOf } from "./history.js";
+import type { Partition } from "./operation.js";
+import { mayRepeat } from "./producer-expiry.js";
+import type { Rule } from "./rule.js";
+
+export const badBytes: Rule = {
+  name: "bad-bytes",
+  source: "Kafka's record format: each batch has a checksum",
+  says: "Consumers get only records that producers sent to that partition, complete, and in batches with valid checksums.",
+  watch({ observed }, violate) {
+    return (entry) => {
+      if (entry.f !== "poll") return;
+      const { partition, reader, damage } = entry.poll;
+      if (damage !== null) return violate(`${partition.text}: ${reader}: ${damage}`);
+      for (const { offset, value, write } of observed.polled) {
+        if (value === MARKER) continue;
+        if (write === null)
+          return violate(`${partition.text}: offset ${offset} holds ${valueText(value)}, which was never sent`);
+        if (write.partition.topic !== partition.topic || write.partition.index !== partition.index)
+          return violate(
+            `${partition.text}: offset ${offset} holds a record for ${write.partition.text}: ${writeText(write)}`,
+          );
+      }
+    };
+  },
+};
+
+export const deletedData: Rule = {
+  name: "deleted-data",
+  source: "KIP-516",
+  says: "A topic that is created with the name of a deleted one is empty.",
+  watch({ observed }, violate) {
+    return (entry) => {
+      if (entry.f !== "poll") return;
+      const { partition } = entry.poll;
+      for (const { offset, value, write } of observed.polled) {
+        if (
+          write !== null &&
+          write.partition.topic === partition.topic &&
+          write.partition.topicId !== partition.topicId
+        ) {
+          return violate(
+            `${partition.text} of id ${partition.topicId}: offset ${offset} holds ${valueText(value)}, written to the topic with id ${write.partition.topicId}`,
+          );
+        }
+      }
+    };
+  },
+};
+
+export const inconsistentOffsets: Rule = {
+  name: "inconsistent-offsets",
+  source: "Jepsen's Kafka workload: inconsistent-offsets",
+  says: "An offset always has the same record for all consumers, and a record is at the offset of its acknowledgement.",
+  watch({ allowances, observed }, violate) {
+    const elsewhere = (write: Write) => {
+      if (write.outcome !== "ok" || write.offset < 0 || write.places.length === 0) return;
+      if (!write.writer.idempotent && write.attempts > 1) return; // earlier attempts may be in the log too; write-rules.ts checks the acknowledged one
+      if (
+        write.places.includes(write.offset) ||
+        (write.writer.idempotent && mayRepeat(allowances, write, [...write.places, write.offset]))
+      )
+        return;
+      violate(
+        `${write.partition.text}: read at offset ${write.places.join(" and ")}, acknowledged elsewhere: ${writeText(write)}`,
+      );
+    };
+    return (entry) => {
+      if (entry.f === "write" && entry.type === "ok" && !allowances.mayLose(entry.write.partition))
+        elsewhere(entry.write);
+      if (entry.f !== "poll" || allowances.mayLose(entry.poll.partition)) return;
+      for (const { offset, value, before, write, isNew } of observed.polled) {
+        if (before !== undefined && before !== value)
+          return violate(
+            `${entry.poll.partition.text}: offset ${offset} held ${valueText(before)}, and now ${valueText(value)} for ${entry.poll.reader} in epoch ${entry.poll.epoch}`,
+          );
+        if (isNew && write !== null) elsewhere(write);
+      }
+    };
+  },
+};
+
+/** Checked for consumers with assigned partitions. Only compacted logs have gaps. */
+export const pollSkip: Rule = {
+  name: "poll-skip",
+  source: "Jepsen's Kafka workload: int-poll-skip",
+  says: "A consumer gets the record at the requested offset and all after it, without gaps.",
+  watch({ allowances }, violate) {
+    return (entry) => {
+      if (entry.f !== "poll") return;
+      const { partition, offsets, position, logStart, reader } = entry.poll;
+      if (allowances.mayLose(partition) || allowances.isCompacted(partition)) return;
+      let expected = position;
+      for (const offset of offsets) {
+        if (offset > expected && logStart < offset)
+          return violate(
+            `${partition.text}: ${reader} requested offset ${position} and got ${offset}, expected ${expected}; the log begins at ${logStart}`,
+          );
+        expected = offset + 1;
+      }
+    };
+  },
+};
+
+/** Checked for consumers with assigned partitions. */
+export const nonmonotonicPoll: Rule = {
+  name: "nonmonotonic-poll",
+  source: "Jepsen's Kafka workload: int-nonmonotonic-poll; KIP-74",
+  says: "A consumer gets records in ascending order of offsets, and none before its position.",
+  watch(_, violate) {
+    return (entry) => {
+      if (entry.f !== "poll") return;
+      const { partition, offsets, position, early, reader } = entry.poll;
+      if (early >= 0)
+        return violate(
+          `${partition.text}: ${reader} requested offset ${position} and got a batch that ends with ${early}`,
+        );
+      for (let i = 1; i < offsets.length; i++) {
+        const [a, b] = [offsets[i - 1] ?? 0, offsets[i] ?? 0];
+        if (b <= a) return violate(`${partition.text}: ${reader} got offset ${b} after ${a} in one response`);
+      }
+    };
+  },
+};
+
+export const visibleThenGone: Rule = {
+  name: "visible-then-gone",
+  source: "KIP-320",
+  says: "A record that a consumer has read stays in the log, at its offset.",
+  watch({ allowances, observed }, violate) {
+    function check(log: FinalLog): void {
+      const seen = observed.values(log.partition);
+      for (let at = log.start; at < seen.length; at++) {
+        const value = seen[at];
+        if (log.values[at - log.start] === undefined && allowances.isCompacted(log.partition)) continue;
+        if (value !== undefined && log.values[at - log.start] !== value)
+          return violate(
+            `${log.partition.text}: offset ${at} held ${valueText(value)}, and ${valueText(log.values[at - log.start])} at the end; the log is ${log.start}..${log.end}`,
+          );
+      }
+    }
+    return (entry) => {
+      if (entry.f === "out-of-range" && entry.refused.follower === undefined) {
+        const { partition, position, start, reader, epoch } = entry.refused;
+        if (start <= position && !allowances.mayLose(partition))
+          violate(
+            `${partition.text}: ${reader} has read up to ${position}, but got OFFSET_OUT_OF_RANGE in epoch ${epoch}; the log begins at ${start}`,
+          );
+      } else if (entry.f === "final-log" && !allowances.mayLose(entry.log.partition)) check(entry.log);
+    };
+  },
+};
+
+export const unseen: Rule = {
+  name: "unseen",
+  source: "Jepsen's Kafka workload: unseen",
+  says: "After recovery, once producers have stopped, every consumer reaches the end of its partitions, and the lag of every share group falls to zero.",
+  watch(_, violate) {
+    const logs = new Map<number, FinalLog>();
+    return (entry) => {
+      if (entry.f === "final-log") logs.set(entry.log.partition.number, entry.log);
+      else if (entry.f === "final-position") {
+        const { reader, partition, position } = entry.at;
+        const log = logs.get(partition.number);
+        if (log !== undefined && position < log.end)
+          violate(`${partition.text}: ${reader} is at ${position}, but the log ends at ${log.end}`);
+      }
+    };
+  },
+};
+
+interface Newest {
+  readonly offset: number;
+  readonly tombstone: boolean;
+  readonly write: Write;
+}
+
+/** A later record replaces it, unless its transaction was aborted. Tombstones may be removed. */
+export const lastValue: Rule = {
+  name: "last-value",
+  source: "Kafka's log compaction; KAFKA-14055",
+  says: "A compacted log keeps the last value of each key at its offset, and no value of a deleted key.",
+  watch({ allowances, observed }, violate) {
+    /** Of records that were acknowledged or read. */
+    const newest = new Map<Partition, Map<string, Newest>>();
+
+    function note(write: Write, base: number): void {
+      if (write.keys === undefined) return;
+      const keys = getOrInsert(newest, write.partition, () => new Map());
+      for (const [i, { key, tombstone }] of write.keys.entries())
+        if ((keys.get(key)?.offset ?? -1) < base + i) keys.set(key, { offset: base + i, tombstone, write });
+    }
+
+    function check(log: FinalLog): void {
+      const { partition, start, values, committed } = log;
+      const last = new Map<string, number>();
+      for (const [i, value] of values.entries()) {
+        const write = value === undefined ? null : observed.write(value);
+        if (write?.keys === undefined || committed?.hidden.has(start + i) === true) continue;
+        const key = write.keys[counterOf(value ?? 0) % write.writer.perBatch]?.key;
+        if (key !== undefined) last.set(key, start + i);
+      }
+      for (const [key, { offset, tombstone, write }] of newest.get(partition) ?? []) {
+        const at = last.get(key) ?? -1;
+        if (at >= offset || (at < 0 && tombstone)) continue;
+        return violate(
+          `${partition.text}: ${tombstone ? "the deletion" : "the value"} of ${key} at offset ${offset} is gone, and ${at < 0 ? "the key has no record" : `the key's last record is at ${at}`}: ${writeText(write)}`,
+        );
+      }
+    }
+
+    return (entry) => {
+      if (entry.f === "write" && entry.type === "ok" && entry.write.transaction === undefined)
+        note(entry.write, entry.write.offset);
+      else if (entry.f === "transaction" && entry.type === "ok" && entry.transaction.asked === "commit") {
+        for (const write of entry.transaction.writes) if (write.outcome === "ok") note(write, write.offset);
+      } else if (entry.f === "poll") {
+        for (const { write, base, isNew } of observed.polled)
+          if (isNew && write !== null && write.transaction === undefined) note(write, base);
+      } else if (entry.f === "final-log" && !allowances.mayLose(entry.log.partition)) check(entry.log);
+    };
+  },
+};

@@ -1,0 +1,204 @@
+/** Rules for writes: each is stored once and in order, and none that was acknowledged is lost. */
+import { getOrInsert } from "../maps.js";
+import { valueText, writeText, type Write, type FinalLog, valueOf } from "./history.js";
+import type { Partition } from "./operation.js";
+import { mayRepeat, mayHaveExpired } from "./producer-expiry.js";
+import { copiesMax, type Rule } from "./rule.js";
+
+/** A leader may append a batch again after the state of its idempotent producer has expired. */
+export const duplicate: Rule = {
+  name: "duplicate",
+  source: "KIP-98; Jepsen's Kafka workload: duplicate",
+  says: "A record of an idempotent producer is in the log only once, any other at most as often as it was sent and not refused.",
+  watch({ allowances, observed, cover }, violate) {
+    return (entry) => {
+      if (entry.f !== "poll" || allowances.mayLose(entry.poll.partition)) return;
+      for (const { write, isNew, offset, value } of observed.polled) {
+        if (!isNew || write === null || write.places.length <= copiesMax(write)) continue;
+        if (write.writer.idempotent && mayRepeat(allowances, write, write.places)) {
+          cover("batch taken again from a forgotten producer");
+          continue;
+        }
+        return violate(
+          `${entry.poll.partition.text}: ${valueText(value)} at offset ${offset}: its batch is at ${write.places.join(" and ")}: ${writeText(write)}`,
+        );
+      }
+    };
+  },
+};
+
+/** A leader accepts a batch out of sequence only after the producer's state has expired. */
+export const reordered: Rule = {
+  name: "reordered",
+  source: "KIP-98",
+  says: "Batches of an idempotent producer are in the log in the order in which it sent them, without gaps.",
+  watch({ allowances, observed }, violate) {
+    return (entry) => {
+      if (entry.f === "poll") {
+        if (allowances.mayLose(entry.poll.partition)) return;
+        for (const { write, isNew } of observed.polled) {
+          if (!isNew || write === null || !write.writer.idempotent) continue;
+          let before = write.before;
+          for (let i = 0; before !== null && before.places.length === 0 && i < LOOK_BACK_MAX; i++)
+            before = before.before;
+          if (before !== null) compare(before, write);
+        }
+      } else if (entry.f === "final-log") {
+        const { partition, start } = entry.log;
+        if (allowances.mayLose(partition) || allowances.isCompacted(partition)) return;
+        for (const writer of observed.writers.values()) {
+          if (!writer.idempotent) continue;
+          for (const write of writer.writes) if (write.partition === partition) check(write, start);
+        }
+      }
+    };
+
+    function check(write: Write, start: number): void {
+      const { before } = write;
+      if (write.places.length === 0 || before === null) return;
+      if (before.places.length > 0) return compare(before, write);
+      // It may have been deleted, or lost with a leader that had both if acks=1.
+      if (start > 0 || before.acks !== -1) return;
+      const place = first(write);
+      const last = lastBelow(write, place);
+      if (last === null || !mayHaveExpired(allowances, last, write, place))
+        violate(
+          `${write.partition.text}: ${writeText(write)} is at ${place}, but the batch before it is missing: ${writeText(before)}`,
+        );
+    }
+
+    function compare(before: Write, write: Write): void {
+      const [earlier, place] = [first(before), first(write)];
+      if (earlier > place && !mayHaveExpired(allowances, write, before, earlier))
+        violate(
+          `${write.partition.text}: ${writeText(write)} is at ${place}, before ${writeText(before)} at ${before.places.join(" and ")}`,
+        );
+    }
+  },
+};
+
+const LOOK_BACK_MAX = 50;
+
+function first({ places }: Write): number {
+  return Math.min(...places);
+}
+
+/** The producer's last batch in the log before the one at `place`. */
+function lastBelow(write: Write, place: number): Write | null {
+  let last: Write | null = null;
+  let at = -1;
+  for (const one of write.writer.writes) {
+    if (one.partition !== write.partition) continue;
+    for (const taken of one.places) if (taken < place && taken > at) [last, at] = [one, taken];
+  }
+  return last;
+}
+
+export const refusedWritePresent: Rule = {
+  name: "refused-write-present",
+  source: "Kafka's error codes: outcomes.ts lists the definite ones",
+  says: "A batch that was definitely refused never appears in the log.",
+  watch({ observed }, violate) {
+    return (entry) => {
+      if (entry.f === "write" && entry.type === "fail" && entry.write.places.length > 0)
+        violate(
+          `${entry.write.partition.text}: refused, but read at ${entry.write.places.join(" and ")}: ${writeText(entry.write)}`,
+        );
+      if (entry.f !== "poll") return;
+      for (const { write, offset } of observed.polled)
+        if (write !== null && write.outcome === "fail")
+          return violate(`${entry.poll.partition.text}: offset ${offset} holds a record of ${writeText(write)}`);
+    };
+  },
+};
+
+/**
+ * Always checked for acks=all, and for acks=1 if the leader epoch is still the same, since the next leader may lack the record.
+ * With acks=0 there is no guarantee. Records below the log start offset were deleted, which offset-rules.ts checks, and
+ * read-rules.ts checks compacted logs.
+ */
+export const lostWrite: Rule = {
+  name: "lost-write",
+  source: "Jepsen's Kafka workload: lost-write",
+  says: "At the end of the run an acknowledged record is in the log, at the offset of its acknowledgement.",
+  watch({ allowances, cover }, violate) {
+    const acknowledged = new Map<Partition, Write[]>();
+
+    function check(log: FinalLog): void {
+      if (allowances.mayLose(log.partition) || allowances.isCompacted(log.partition)) return;
+      for (const write of acknowledged.get(log.partition) ?? []) {
+        const gone = firstMissing(write, log);
+        if (gone === null) continue;
+        if (write.acks === 1 && write.epoch !== log.epoch) cover("written batch lost with its leader");
+        else
+          return violate(
+            `${log.partition.text}: offset ${gone} holds ${valueText(log.values[gone - log.start])}, not its record of ${writeText(write)}; the log is ${log.start}..${log.end} in epoch ${log.epoch}`,
+          );
+      }
+    }
+
+    return (entry) => {
+      if (entry.f === "write" && entry.type === "ok" && entry.write.offset >= 0)
+        getOrInsert(acknowledged, entry.write.partition, () => []).push(entry.write);
+      else if (entry.f === "final-log") check(entry.log);
+    };
+  },
+};
+
+/** First offset at which a record of the batch is missing. */
+function firstMissing(write: Write, log: FinalLog): number | null {
+  for (let i = 0; i < write.count; i++) {
+    const at = write.offset + i;
+    if (
+      at >= log.start &&
+      log.values[at - log.start] !== valueOf(write.writer.number, write.index * write.writer.perBatch + i)
+    )
+      return at;
+  }
+  return null;
+}
+
+/** A leader remembers so many of a producer's latest batches in a partition. A batch that was delayed at a replaced leader may be older. */
+const REMEMBERED = 5;
+
+/**
+ * This applies to new batches and to retries. After a producer's state has expired, a leader accepts any batch; this one
+ * is out of order only if another one was accepted first.
+ */
+export const sequenceForgotten: Rule = {
+  name: "sequence-forgotten",
+  source: "KIP-98",
+  says: "After an acknowledged batch of an idempotent producer, the next one is never rejected as out of order.",
+  watch({ allowances }, violate) {
+    return (entry) => {
+      if (entry.f !== "sequence-broken") return;
+      const { write } = entry;
+      const { before } = write;
+      if (write.acks !== -1 || allowances.mayLose(write.partition)) return;
+      if (
+        before !== null &&
+        (before.outcome !== "ok" ||
+          (allowances.producerExpiresMs(before.sentMs) <= entry.atMs && mayBeOvertaken(write)))
+      )
+        return;
+      if (
+        write.writer.writes.filter(
+          (one) => one.partition === write.partition && one.index > write.index && one.attempts > 0, // including those without a response yet
+        ).length >= REMEMBERED
+      )
+        return;
+      violate(
+        `${write.partition.text}: ${writeText(write)} was rejected as out of order although the batch before it was acknowledged: ${before === null ? "none" : writeText(before)}`,
+      );
+    };
+  },
+};
+
+/** Whether another batch of its producer may have been accepted first. */
+function mayBeOvertaken(write: Write): boolean {
+  return write.writer.writes.some(
+    (one) =>
+      one.partition === write.partition &&
+      (one.index > write.index ? one.attempts > 0 : one !== write && one.attempts > 1),
+  );
+}
