@@ -95,9 +95,6 @@ export function lookupFor(addresses: readonly dns.LookupAddress[]): net.LookupFu
   };
 }
 
-/** Shared by this thread. */
-export const nameResolver = new NameResolver(lookUpBySystem, sharedNames());
-
 const CHANNEL = "kontiki-names";
 
 interface Answer {
@@ -124,3 +121,6 @@ function sharedNames(): Pick<KnownNames<LookupAddress>, "of" | "note"> {
     },
   };
 }
+
+/** Shared by this thread. */
+export const nameResolver = new NameResolver(lookUpBySystem, sharedNames());
