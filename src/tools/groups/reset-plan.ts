@@ -3,7 +3,7 @@ import { decodeText } from "../../platform/base/text-file.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { numberRanges } from "../../platform/format/lists.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import type { Bounds } from "./bounds.js";
+import type { Bounds } from "./lag.js";
 
 /** A whole topic, or some of its partitions, as Kafka's own tool takes them: `orders:0,1,4-7`. */
 export interface TopicChoice {

@@ -16,7 +16,7 @@ import type { StartAt } from "../common/input-values.js";
 import type { Ask } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
-import { boundsOf, type Bounds } from "./bounds.js";
+import { boundsOf, type Bounds } from "./lag.js";
 import { lookUpGroup } from "./coordinator.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { isAbsent, type Membership } from "./members.js";

@@ -11,7 +11,7 @@ import type { CommandResult } from "../common/result.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
-import { knownBounds } from "./bounds.js";
+import { knownBounds } from "./lag.js";
 import { withConnections, withCoordinator } from "../../client/cluster/cluster-client.js";
 import { givenUpText, type OpenGivenUp, sumGivenUp } from "./given-up.js";
 import { type Membership, memberName, ownersOf } from "./members.js";

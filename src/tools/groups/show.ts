@@ -15,7 +15,7 @@ import { gather } from "../../client/cluster/gather.js";
 import type { CommandResult } from "../common/result.js";
 import { byPartition, partitionKey, partitionOf, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { settingsResult } from "./alter.js";
-import { type Bounds, knownBounds } from "./bounds.js";
+import { type Bounds, knownBounds } from "./lag.js";
 import { lookUpGroup } from "./coordinator.js";
 import { withAllBrokers, withCoordinator } from "../../client/cluster/cluster-client.js";
 import { isAbsent, ownersOf } from "./members.js";

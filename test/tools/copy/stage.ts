@@ -5,7 +5,7 @@ import { expect, onTestFinished, vi } from "vitest";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { copy, type CopyOptions } from "../../../src/tools/copy/copy.js";
 import type { CopiedGroup } from "../../../src/tools/copy/groups.js";
-import { boundsOf } from "../../../src/tools/groups/bounds.js";
+import { boundsOf } from "../../../src/tools/groups/lag.js";
 import { DeleteRecordsRequest, DeleteRecordsResponse } from "../../../src/protocol/wire/messages/21-delete-records.js";
 import type { Message } from "../../../src/protocol/wire/schema.js";
 import type { TestCluster } from "../../../src/testing.js";

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { alterQuotas, deleteQuotas } from "../../../src/tools/access/quotas.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { createTopic, deleteTopic } from "../../../src/tools/cluster/topics.js";
-import { boundsOf } from "../../../src/tools/groups/bounds.js";
+import { boundsOf } from "../../../src/tools/groups/lag.js";
 import type { PerfOptions } from "../../../src/tools/perf/options.js";
 import { perf } from "../../../src/tools/perf/perf.js";
 import type { TestResult } from "../../../src/tools/perf/result.js";
