@@ -6,7 +6,11 @@ import type { Queue, QueueOptions } from "./client/queue/types.js";
 export { QueueError } from "./client/queue/queue-error.js";
 export type * from "./client/queue/types.js";
 
-/** Nothing is connected before the first loop asks for a job. @throws QueueError "bad-option" */
+/**
+ * Makes a worker of a share group. It connects when its first loop asks for a job.
+ *
+ * @throws QueueError "bad-option"
+ */
 export function openQueue(options: QueueOptions): Queue {
   return new ShareQueue(options, { makeWorld: makeClientWorld, warn: emitWarning });
 }

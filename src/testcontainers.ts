@@ -20,17 +20,21 @@ import { addressText } from "./platform/world/address.js";
 
 export type { RemoteBroker, RemoteCluster, RemoteFault, RemoteSnapshot } from "./testing/kit/control/remote.js";
 
-/** As those of `startTestCluster`. Files that settings name are the container's. */
+/** The options of `startTestCluster`, without those for addresses and the log. Paths in settings are the container's. */
 export type KontikiContainerOptions = Omit<TestClusterOptions, (typeof NOT_HERE)[number]>;
 
 const NOT_HERE = ["port", "host", "advertised", "log"] as const;
 const FIRST_PORT = 9092;
 const CONTROL_PORT = "9080";
 
+/** Describes a container that runs a test cluster. `start()` runs it. */
 export class KontikiContainer extends GenericContainer {
   readonly #options: KontikiContainerOptions;
 
-  /** @param image built from deploy/Dockerfile. @throws TypeError, RangeError */
+  /**
+   * @param image the name of an image that was built from deploy/Dockerfile
+   * @throws TypeError or RangeError for a wrong option
+   */
   constructor(image: string, options: KontikiContainerOptions = {}) {
     if (typeof image !== "string")
       throw new TypeError('KontikiContainer: takes the name of an image first, as in ("kontiki", { nodes: 3 })');
@@ -45,7 +49,7 @@ export class KontikiContainer extends GenericContainer {
       .withWaitStrategy(Wait.forLogMessage("control: http://"));
   }
 
-  /** Ready for clients when it resolves. A container that is reused gets a new cluster. */
+  /** Resolves when the cluster is ready for clients. A container that is reused gets a new cluster. */
   override async start(): Promise<StartedKontikiContainer> {
     const container = await super.start();
     try {
@@ -73,7 +77,7 @@ export class StartedKontikiContainer extends AbstractStartedContainer {
     this.#offerCalls();
   }
 
-  /** With a new cluster, perhaps on other ports. */
+  /** Restarts the container with a new cluster, perhaps on other ports. */
   override async restart(options?: Partial<RestartOptions>): Promise<void> {
     await super.restart(options);
     this.#cluster = await startCluster(this, this.#options);

@@ -4,7 +4,10 @@ import type { TestCluster, TestClusterOptions } from "./testing/kit/types.js";
 
 export type * from "./testing/kit/types.js";
 
-/** Ready for clients when it resolves. The brokers' code is loaded by the first call, so a test file that is skipped does not pay for it. */
+/**
+ * Starts real brokers inside this process, with their data in memory, and resolves when they are ready for clients.
+ * The first call loads the brokers' code, so a test file that is skipped does not pay for it.
+ */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   return (await import("./testing/kit/test-cluster.js")).startTestCluster(options);
 }

@@ -21,24 +21,33 @@ import { UntrustedNodes } from "./security/untrusted-nodes.js";
 import { readSettings, SettingsError } from "./settings.js";
 
 export interface ClusterOptions {
-  /** 1, 3 or 5. */
+  /** Number of nodes: 1, 3 or 5. From three on, topics have three replicas, two of which must be in sync. Default: 1. */
   readonly nodes?: number;
-  /** First client port; free ports when left out. */
+  /**
+   * Client port of the first node, on loopback; the others have the next ones. The controllers of the Raft quorum
+   * listen 10,000 higher. Default: free ports.
+   */
   readonly port?: number;
-  /** The data folder; a temporary one, removed at close, when left out. */
+  /**
+   * Folder for the data of all nodes. A later start on the same folder finds its topics and records again.
+   * Default: a temporary folder, which `close()` removes.
+   */
   readonly data?: string;
-  /** `zookeeper`: the nodes use the ZooKeeper that `zookeeper.connect` in the settings names, or else a built-in server. Default `raft`. */
+  /**
+   * What coordinates the nodes. With `"zookeeper"` they use the ZooKeeper that `zookeeper.connect` in `settings`
+   * names, or else a built-in server. Default: `"raft"`.
+   */
   readonly coordination?: "raft" | "zookeeper";
-  /** More settings for all nodes, by Kafka's names. */
+  /** Settings of all nodes, by Kafka's names: `{ "num.partitions": 6 }`. */
   readonly settings?: { readonly [name: string]: string | number | boolean };
 }
 
 export interface Cluster {
   /** `host:port` of each node. */
   readonly bootstrap: readonly string[];
-  /** The same, separated by commas. */
+  /** The same addresses, separated by commas. */
   readonly bootstrapServers: string;
-  /** May be called more than once. */
+  /** Stops the nodes, and rejects if one of them has failed meanwhile. It may be called more than once. */
   close(): Promise<void>;
 }
 
@@ -60,7 +69,12 @@ interface Surroundings {
 /** A free port may be taken by another cluster before this one listens on it. */
 const PORT_TRIES = 5;
 
-/** Ready for clients when it resolves; leaves nothing behind if it rejects. @throws SettingsError, NetworkFault "address-in-use" */
+/**
+ * Starts a cluster on real files inside this process, and resolves when it is ready for clients. If it rejects, it
+ * leaves nothing behind.
+ *
+ * @throws SettingsError for a wrong option or setting, and NetworkFault "address-in-use" if a port is taken
+ */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const count = options.nodes ?? 1;
   if (!Number.isSafeInteger(count) || count < 1)

@@ -16,21 +16,25 @@ export interface QueueOptions {
    * is `latest`, which skips the records that are there already.
    */
   readonly from?: "earliest" | "latest" | undefined;
-  /** Shown by `kontiki groups describe`. Default: `kontiki-queue`. */
+  /** The `client.id`, which `kontiki groups describe` shows. Default: `kontiki-queue`. */
   readonly clientId?: string | undefined;
-  /** `true` trusts the authorities of the system. */
+  /** Connects with TLS. `true` trusts the authorities of the system. Default: no TLS. */
   readonly tls?: boolean | QueueTls | undefined;
+  /** Logs in with a password or a token. Default: no login. */
   readonly sasl?: QueueSasl | undefined;
   /** How long a loop tries to reach the cluster at its start. Afterwards it never gives up. Default: 10,000. */
   readonly connectTimeoutMs?: number | undefined;
-  /** Gets trouble that does not end a loop. Default: `process.emitWarning`. */
+  /** Is called with errors that do not end a loop. Default: `process.emitWarning`. */
   readonly onWarning?: ((warning: QueueError) => void) | undefined;
 }
 
-/** PEM text, not paths. */
+/** Certificates and keys are PEM text, not paths. */
 export interface QueueTls {
+  /** The authorities whose certificates are trusted. Default: those of the system. */
   readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
+  /** The client's certificate, for brokers that require one. */
   readonly cert?: string | Uint8Array | undefined;
+  /** The private key of `cert`. */
   readonly key?: string | Uint8Array | undefined;
   /** The name that brokers' certificates must be for. Default: the host that is dialled. `null`: any. */
   readonly servername?: string | null | undefined;
@@ -54,7 +58,7 @@ export type QueueSasl =
 export interface TakeOptions {
   /** How many jobs may be handed out and unanswered at once. Default: 1. */
   readonly concurrency?: number | undefined;
-  /** The most jobs that are fetched ahead. No more are than the worker can do in 0.1 s. Default: 100. */
+  /** The most jobs that are fetched ahead. A worker fetches no more than it can do in 0.1 s. Default: 100. */
   readonly prefetch?: number | undefined;
   /** A job without an answer after this time is given back as by `retryLater`, and its signal aborts. Default: no limit. */
   readonly jobTimeoutMs?: number | undefined;
@@ -94,7 +98,7 @@ export interface Job {
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
   readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[];
-  /** 1 the first time. */
+  /** How often the record has been delivered; 1 the first time. */
   readonly deliveryCount: number;
   /** Aborts with a QueueError when the job is no longer this worker's: another one may have it. */
   readonly signal: Signal;
@@ -102,14 +106,17 @@ export interface Job {
   text(): string;
   /** The last header of this name, as UTF-8; null if there is none. */
   header(name: string): string | null;
-  /** The type is not checked. @throws SyntaxError */
+  /** Parses the value as JSON, without checking its type. @throws SyntaxError */
   json<Value = unknown>(): Value;
-  /** It never comes again. */
+  /** Acknowledges the job, which never comes again. */
   done(): Promise<boolean>;
-  /** It comes again at once, to any worker, unless its deliveries are used up. */
+  /** Gives the job back. It comes again at once, to any worker, unless its deliveries are used up. */
   retry(): Promise<boolean>;
-  /** The same after a wait, by default the loop's `retryDelayMs`. Other jobs go on meanwhile. @throws QueueError "bad-option" */
+  /** Gives the job back after a wait, by default the loop's `retryDelayMs`. Other jobs go on meanwhile. @throws QueueError "bad-option" */
   retryLater(delayMs?: number): void;
-  /** It never comes again, and goes to the group's dead letters if there are any. Kontiki writes the reason into the letter. */
+  /**
+   * Gives up on the job. It never comes again, and goes to the group's dead letters if there are any. Kontiki writes
+   * the reason into the letter.
+   */
   reject(reason?: string | Error): Promise<boolean>;
 }

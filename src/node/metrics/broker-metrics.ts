@@ -29,13 +29,13 @@ const TRAFFIC: readonly { readonly name: string; readonly help: string; readonly
   { name: "totalproducerequests", help: "Partitions that Produce requests wrote to.", of: "produceRequests" },
   {
     name: "failedproducerequests",
-    help: "Of those, failed with an error that a retry does not solve.",
+    help: "Partitions of Produce requests that failed with an error that a retry does not solve.",
     of: "failedProduceRequests",
   },
   { name: "totalfetchrequests", help: "Partitions that clients' Fetch requests read from.", of: "fetchRequests" },
   {
     name: "failedfetchrequests",
-    help: "Of those, failed with an error that a retry does not solve.",
+    help: "Partitions of clients' Fetch requests that failed with an error that a retry does not solve.",
     of: "failedFetchRequests",
   },
 ];
@@ -97,29 +97,35 @@ function observeOwn({ services, replicas }: ObservedBroker): void {
   const { world, coordination, settings } = services;
   const gauge = (name: string, help: string, read: Read) => world.meter.observe(`kontiki_${name}`, help, read);
   const counts = () => countReplicas(replicas.held);
-  gauge("broker_leased", "1 while this broker holds its lease.", () => (coordination.leased ? 1 : 0));
+  gauge("broker_leased", "1 while this broker is unfenced and the controller has answered a recent heartbeat.", () =>
+    coordination.leased ? 1 : 0,
+  );
   gauge(
     "disk_silent_seconds",
     "For how long the disk has not responded to any request.",
     () => world.disk.silentMs / 1000,
   );
-  gauge("metadata_position", "Position of the newest metadata applied here.", () =>
+  gauge("metadata_position", "Position in the metadata log of the newest change that this broker has applied.", () =>
     Number(coordination.image.position),
   );
   gauge("replicas_leaders", "Partitions led here.", (scrape) => scrape.share(counts).leaders);
   gauge("replicas_followers", "Partitions followed here.", (scrape) => scrape.share(counts).followers);
   gauge(
     "replicas_tailing",
-    "Partitions followed here that are in sync, and need no Fetch.",
+    "Partitions followed here that are in sync, and get new records by the short round of replication, without a Fetch.",
     () => replicas.tailingCount,
   );
   gauge(
     "partitions_under_replicated",
-    "Partitions led here whose ISR is not full.",
+    "Partitions led here with a replica out of sync, including replicas that a reassignment adds.",
     (scrape) => scrape.share(counts).incomplete,
   );
-  gauge("requests_waiting", "Produce and fetch requests that wait.", () => replicas.purgatory.count);
-  gauge("acks_durable", "1 if acknowledged means on disk by this broker's default.", () =>
+  gauge(
+    "requests_waiting",
+    "Produce requests that wait for replicas, and Fetch requests that wait for records.",
+    () => replicas.purgatory.count,
+  );
+  gauge("acks_durable", "1 if kontiki.acks.durable is true on this broker: acks=all waits for the disks.", () =>
     settings.flag("kontiki.acks.durable") ? 1 : 0,
   );
 }
@@ -134,7 +140,9 @@ function observeAsKafka({ services, listeners, address }: ObservedBroker): void 
   meter.observe("kafka_exporter_build_info", "Always 1: dashboards for kafka_exporter find clusters by it.", () =>
     samples([[{}, 1]]),
   );
-  meter.observe("kafka_broker_info", "1 for this broker.", () => samples([[{ id: nodeId, address }, 1]]));
+  meter.observe("kafka_broker_info", "Always 1. The labels have this broker's id and address.", () =>
+    samples([[{ id: nodeId, address }, 1]]),
+  );
   meter.observe(
     "kafka_server_socket_server_metrics_connection_count",
     "Open connections of clients and followers.",
@@ -162,7 +170,7 @@ function observeReplicas({ services, replicas }: ObservedBroker): void {
   );
   observe(
     "underminisrpartitioncount",
-    "Partitions led here with fewer: writes with acks=all are rejected.",
+    "Partitions led here with fewer than min.insync.replicas replicas in sync: writes with acks=all are rejected.",
     (count) => count.underMinIsr,
   );
   observe("isrshrinks_total", "ISR shrinks of partitions led here.", () => replicas.traffic.total().isrShrinks);
@@ -181,7 +189,7 @@ function observeTraffic({ services, replicas }: ObservedBroker): void {
   for (const { name, help, of } of TRAFFIC)
     services.world.meter.observe(
       `kafka_server_brokertopicmetrics_${name}_total`,
-      `${help} Without a topic: all of them.`,
+      `${help} The series without a topic is the total.`,
       (scrape) => {
         const { labels, counts } = scrape.share(topics);
         return { labels, values: counts.map((count) => count[of]) };
@@ -211,7 +219,7 @@ function observeRequests({ services }: ObservedBroker): void {
     world.meter.observe(`kafka_network_requestmetrics_${name}`, help, read, {}, type);
   const count = () => samples(known().map(([request, of]) => [{ request }, of.count]));
   observe("requests_total", "Requests answered.", count, "counter");
-  observe("totaltimems_count", "Requests answered.", count, "counter");
+  observe("totaltimems_count", "Requests answered; the same as requests_total.", count, "counter");
   observe(
     "totaltimems",
     "Milliseconds until the response was ready, in the last minute; a Fetch waits for records.",

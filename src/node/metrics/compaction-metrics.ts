@@ -29,10 +29,10 @@ export function observeCompaction(meter: Meter, compaction: ReplicaCompaction, o
       ),
     );
   uncleanable("partitions_count", "Logs whose compaction has failed.", (logs) => logs.length);
-  uncleanable("bytes", "Bytes of those logs.", (logs) =>
+  uncleanable("bytes", "Bytes of the logs whose compaction has failed.", (logs) =>
     logs.reduce((sum, { cleanBytes, dirtyBytes, heldBytes }) => sum + cleanBytes + dirtyBytes + heldBytes, 0),
   );
-  manager("max_dirty_percent", "The dirty part of the dirtiest log.", (scrape) =>
+  manager("max_dirty_percent", "Percent of the dirtiest log that is still to be compacted.", (scrape) =>
     Math.round(100 * scrape.share(standings).reduce((most, one) => Math.max(most, dirtyRatio(one)), 0)),
   );
   manager("time_since_last_run_ms", "Milliseconds since the last compaction ended, or since the start.", () =>
@@ -46,7 +46,7 @@ export function observeCompaction(meter: Meter, compaction: ReplicaCompaction, o
   );
   meter.observe(
     "kontiki_compaction_held_bytes",
-    "Bytes that must not be compacted yet, and the reason for the oldest; the active segment is always among them.",
+    "Bytes that must not be compacted yet. The active segment is always among them.",
     (scrape) =>
       samples(
         scrape.share(logs).map(({ topic, partition, heldBytes, heldBy }) => {
@@ -60,7 +60,7 @@ export function observeCompaction(meter: Meter, compaction: ReplicaCompaction, o
 function observeCleaner(meter: Meter, compaction: ReplicaCompaction): void {
   const cleaner = (name: string, help: string, read: () => number) =>
     meter.observe(`kafka_log_logcleaner_${name}`, help, () => samples([[{}, Math.round(read())]]));
-  cleaner("cleaner_recopy_percent", "How much of its input the last compaction kept.", () => {
+  cleaner("cleaner_recopy_percent", "Percent of its input that the last compaction kept.", () => {
     const { bytesBefore, bytesAfter } = compaction.last ?? { bytesBefore: 0, bytesAfter: 0 };
     return bytesBefore === 0 ? 0 : (100 * bytesAfter) / bytesBefore;
   });
@@ -69,7 +69,7 @@ function observeCleaner(meter: Meter, compaction: ReplicaCompaction): void {
     "How full the map of keys was in the last compaction: log.cleaner.dedupe.buffer.size bounds it.",
     () => 100 * (compaction.last?.keysFilled ?? 0),
   );
-  cleaner("max_clean_time_secs", "How long the last compaction took.", () => (compaction.last?.tookMs ?? 0) / 1000);
+  cleaner("max_clean_time_secs", "Seconds that the last compaction took.", () => (compaction.last?.tookMs ?? 0) / 1000);
   cleaner(
     "max_compaction_delay_secs",
     "For how long the log compacted last had waited beyond max.compaction.lag.ms.",

@@ -23,7 +23,7 @@ export function meterController(
   meter.observe("kontiki_controller_partitions", "Partitions of the cluster.", () => newest().partitionCount);
   meter.observe(
     "kontiki_controller_unclean_elections_total",
-    "Leaders elected outside ISR and ELR.",
+    "Unclean leader elections in the cluster: the leader was neither in sync nor an eligible leader replica.",
     () => newest().uncleanElections,
   );
 
@@ -53,7 +53,7 @@ export function meterController(
   );
   meter.observe(
     "kafka_controller_controllerstats_uncleanleaderelections_total",
-    "Leaders elected outside ISR and ELR, by this controller: records may have been lost.",
+    "Unclean leader elections by this controller: acknowledged records may have been lost.",
     () => stats.uncleanElections,
   );
 }

@@ -74,7 +74,7 @@ export function observeDisks({ clock, meter }: World, replicas: ReplicaManager):
   for (const of of ["segments", "bytes"] as const)
     meter.observe(
       `kontiki_deleted_under_pressure_${of}_total`,
-      `Deleted before their time because the disk was near its reserve: ${of}.`,
+      `Number of ${of} that were deleted early because the disk was near its reserve.`,
       () => samples(Array.from(replicas.pressure.deleted, ([path, counts]) => [{ logdirectory: path }, counts[of]])),
     );
 }

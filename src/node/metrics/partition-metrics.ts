@@ -8,13 +8,20 @@ import { labelText, SampleList, type Meter, type Samples, type Scrape } from "..
 
 /** Of a partition led here; in this order. `one`: means nothing as a sum over a topic. */
 const OF_LEADERS: readonly { readonly name: string; readonly help: string; readonly one?: true }[] = [
-  { name: "kafka_topic_partition_current_offset", help: "End of what is committed in this partition." },
+  {
+    name: "kafka_topic_partition_current_offset",
+    help: "High watermark of this partition: the offset after its last committed record.",
+  },
   { name: "kafka_topic_partition_oldest_offset", help: "First offset of this partition." },
   { name: "kafka_topic_partition_in_sync_replica", help: "Replicas that are in sync." },
   { name: "kafka_topic_partition_replicas", help: "Replicas of this partition." },
   { name: "kafka_topic_partition_under_replicated_partition", help: "1 while a replica is not in sync." },
   { name: "kafka_topic_partition_leader", help: "Id of the broker that leads.", one: true },
-  { name: "kafka_topic_partition_leader_is_preferred", help: "1 while the first of the replicas leads.", one: true },
+  {
+    name: "kafka_topic_partition_leader_is_preferred",
+    help: "1 while the preferred replica, the first of the list, is the leader.",
+    one: true,
+  },
   { name: "kafka_cluster_partition_replicascount", help: "Replicas of this partition." },
   {
     name: "kafka_cluster_partition_atminisr",

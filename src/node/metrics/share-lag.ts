@@ -24,7 +24,7 @@ export function observeShareLag(meter: Meter, observed: ObservedShareStates): vo
   );
   meter.observe(
     "kafka_sharegroup_start_offset",
-    "Everything below is done for this share group.",
+    "Offset below which this share group has acknowledged or given up on every record.",
     async (scrape) => (await scrape.share(read)).start,
   );
 }

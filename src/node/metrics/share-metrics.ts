@@ -43,9 +43,9 @@ const OF_PARTITIONS: readonly PartitionMetric[] = [
 
 const REQUESTS: readonly (readonly [name: string, help: string, of: keyof RequestCounts])[] = [
   ["totalsharefetchrequests", "Partitions that ShareFetch requests asked for.", "fetches"],
-  ["failedsharefetchrequests", "Of those, failed.", "failedFetches"],
+  ["failedsharefetchrequests", "Partitions of ShareFetch requests that failed.", "failedFetches"],
   ["totalshareacknowledgementrequests", "Partitions that requests had acknowledgements for.", "acknowledges"],
-  ["failedshareacknowledgementrequests", "Of those, failed.", "failedAcknowledges"],
+  ["failedshareacknowledgementrequests", "Partitions whose acknowledgements failed.", "failedAcknowledges"],
 ];
 
 const ACK_TYPES = { Accept: "accept", Release: "release", Reject: "reject", Renew: "renew" } as const;
@@ -61,15 +61,24 @@ export function observeShare(meter: Meter, observed: ObservedShare): void {
   const { counts, sessions } = share;
   const single = (name: string, help: string, read: () => number, type?: MetricType) =>
     meter.observe(`kafka_server_${name}`, help, () => samples([[{}, read()]]), {}, type);
-  single("sharesessioncache_sharesessionscount", "Share sessions.", () => sessions.count);
+  single("sharesessioncache_sharesessionscount", "Open share sessions on this broker.", () => sessions.count);
   single("sharesessioncache_sharepartitionscount", "Partitions in share sessions.", () => sessions.partitionCount);
   single("sharegroupmetrics_partitionloadtimems_count", "Share partitions loaded.", () => counts.loads, "counter");
-  single("sharegroupmetrics_partitionloadtimems_sum", "Milliseconds that this took.", () => counts.loadMs, "counter");
+  single(
+    "sharegroupmetrics_partitionloadtimems_sum",
+    "Milliseconds spent loading share partitions.",
+    () => counts.loadMs,
+    "counter",
+  );
   for (const [name, help, of] of REQUESTS) single(`brokertopicmetrics_${name}_total`, help, () => counts.requests[of]);
   meter.observe("kafka_server_sharegroupmetrics_recordacknowledgements_total", "Records acknowledged.", () =>
     samples(Object.entries(ACK_TYPES).map(([acktype, type]) => [{ acktype }, counts.acknowledged[type]])),
   );
-  meter.observe("kontiki_share_fetches_waiting", "ShareFetch requests that wait.", () => share.waitingFetches);
+  meter.observe(
+    "kontiki_share_fetches_waiting",
+    "ShareFetch requests that wait for records.",
+    () => share.waitingFetches,
+  );
   meter.observe(
     "kontiki_share_state_write_failures_total",
     "Writes of share state that the share coordinator has not confirmed in time. They are repeated.",

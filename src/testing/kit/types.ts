@@ -3,12 +3,13 @@
 /** Milliseconds, or a number with a unit: `"250ms"`, `"30s"`, `"5m"`, `"1h30m"`, `"7d"`. */
 export type Duration = number | string;
 
+/** Settings by Kafka's names: `{ "auto.create.topics.enable": false }`. */
 export interface Settings {
   readonly [name: string]: string | number | boolean;
 }
 
 export interface TestClusterOptions {
-  /** From 1 to 9; each is a broker and a voter. Default: 1. */
+  /** Number of nodes, from 1 to 9. Each is a broker and a voter. Default: 1. */
   readonly nodes?: number;
   /** Path of a file for `kontiki apply`: what it names exists from the start, and after `reset()`. The other options take precedence. */
   readonly from?: string;
@@ -33,11 +34,11 @@ export interface TestClusterOptions {
 }
 
 export interface TopicOptions {
-  /** Default: 1. */
+  /** Number of partitions, at most 10,000. Default: 1. */
   readonly partitions?: number;
-  /** Default: 3, or 1 in a cluster of one node. */
+  /** Replicas of each partition, at most one for each node. Default: 3, or the number of nodes if that is smaller. */
   readonly replicas?: number;
-  /** By Kafka's names: `{ "cleanup.policy": "compact" }`. */
+  /** Settings of the topic, by Kafka's names: `{ "cleanup.policy": "compact" }`. */
   readonly config?: Settings;
 }
 
@@ -47,18 +48,23 @@ export interface Fault {
   readonly api?: string;
   /** One version of that API, or the first and the last. */
   readonly version?: number | readonly [first: number, last: number];
+  /** Strikes only requests for this topic. */
   readonly topic?: string;
+  /** Strikes only requests for the partition with this number. */
   readonly partition?: number;
+  /** Strikes only requests for this group. */
   readonly group?: string;
+  /** Strikes only requests with this `client.id`. */
   readonly clientId?: string;
+  /** Strikes only requests to the broker with this id. */
   readonly broker?: number;
 
-  /** It ends after so many requests. */
+  /** The fault ends after it has struck so many requests. */
   readonly times?: number;
-  /** It ends so long after the first request that it strikes, by the clients' real time. */
+  /** The fault ends so long after the first request that it strikes, by the clients' real time. */
   readonly for?: Duration;
 
-  /** Kafka's name of an error that this API can answer. */
+  /** The response has this error, by Kafka's name. It must be one that the API can answer. */
   readonly error?: string;
   /** The response comes so much later. */
   readonly delay?: Duration;
@@ -105,11 +111,11 @@ export interface TestCluster {
 
   /** Strikes requests of clients from now on. A fault that never strikes fails `close()`. */
   fail(fault: Fault): ActiveFault;
-  /** Brokers are numbered from 1. */
+  /** Gives a broker to kill, freeze or cut off. Brokers are numbered from 1. */
   broker(id: number): TestBroker;
-  /** @param to default: another broker that runs */
+  /** Makes broker `to` the leader of a partition; by default another broker that runs. */
   moveLeader(topic: string, partition: number, to?: number): Promise<void>;
-  /** Of a group, or of a transactional producer. @param to default: another broker that runs */
+  /** Makes broker `to` the coordinator of a group or a transactional id; by default another broker that runs. */
   moveCoordinator(of: string | { readonly transactionalId: string }, to?: number): Promise<void>;
   /** Ends every fault: of requests, brokers and links. */
   heal(): Promise<void>;
@@ -119,23 +125,24 @@ export interface TestCluster {
   /** Moves the brokers' clock, and resolves when all that is due by then has happened. The timers of clients stay real. */
   advance(duration: Duration): Promise<void>;
 
-  /** Of topics, records, groups, transactions, users, ACLs, quotas, settings and the clock. */
+  /** Saves topics, records, groups, transactions, users, ACLs, quotas, settings and the clock. */
   snapshot(): Promise<Snapshot>;
-  /** Puts all that back, and ends every fault. To connected clients the brokers have restarted. */
+  /** Puts back what a snapshot has saved, and ends every fault. To connected clients the brokers have restarted. */
   restore(snapshot: Snapshot): Promise<void>;
   /** Restores the state in which the cluster started. */
   reset(): Promise<void>;
-  /** `reset()` removes them again. */
+  /** Creates topics, which `reset()` removes again. */
   createTopics(topics: { readonly [name: string]: TopicOptions }): Promise<void>;
 
-  /** By partition, then by offset. */
+  /** Reads the records of a topic without a client, sorted by partition and offset. */
   records(topic: string, options?: RecordsOptions): Promise<TestRecord[]>;
-  /** Their names, sorted, without the internal ones. */
+  /** Lists the names of the topics, sorted, without the internal ones. */
   topics(): Promise<string[]>;
+  /** Lists the partitions of a topic, with their leaders and replicas. */
   partitions(topic: string): Promise<TestPartition[]>;
-  /** Sorted by id. */
+  /** Lists the groups with their members, offsets and lag, sorted by id. */
   groups(): Promise<TestGroup[]>;
-  /** All that are in force for a topic, or without one for the brokers. */
+  /** Gives all settings that are in force for a topic, or without one for the brokers. */
   settings(topic?: string): Promise<{ [name: string]: string }>;
 
   /** What clients did and saw, since the start or the last restore. */
@@ -157,26 +164,29 @@ export interface TestBroker {
   kill(): Promise<void>;
   /** A controlled shutdown, as by SIGTERM. */
   stop(): Promise<void>;
+  /** Starts it again after `kill` or `stop`. */
   start(): Promise<void>;
   /** As by SIGSTOP: it accepts connections, and answers nothing. The others notice by their timeouts, in real time or in `advance`. */
   freeze(): Promise<void>;
+  /** Ends a `freeze`. */
   resume(): Promise<void>;
   /** Nothing passes between it and these brokers, or all others if none is named. Clients still reach it. */
   cutOffFrom(...brokers: number[]): Promise<void>;
+  /** Ends a `cutOffFrom`. */
   reconnect(): Promise<void>;
 }
 
 export interface Snapshot {
-  /** Of the disks of all nodes. */
+  /** Size of the saved disks of all nodes. */
   readonly bytes: number;
 }
 
 export interface RecordsOptions {
-  /** Default: all. */
+  /** Reads only this partition. Default: all. */
   readonly partition?: number;
-  /** Default: `"read_committed"`. */
+  /** `"read_uncommitted"` also gives records of open and aborted transactions. Default: `"read_committed"`. */
   readonly isolation?: "read_committed" | "read_uncommitted";
-  /** Of keys, values and headers' values. Default: `"utf8"`. */
+  /** How keys, values and the values of headers become text. Default: `"utf8"`. */
   readonly encoding?: "utf8" | "base64" | "hex";
 }
 
@@ -201,12 +211,12 @@ export interface TestGroup {
   id: string;
   /** Kafka's name: `"Stable"`, `"Empty"`, `"PreparingRebalance"`, … */
   state: string;
-  /** The broker. */
+  /** Id of the broker that coordinates the group. */
   coordinator: number;
   members: GroupMember[];
-  /** Of each partition that has a committed offset, or is assigned. */
+  /** Has an entry for each partition that has a committed offset, or is assigned. */
   offsets: GroupOffset[];
-  /** Of all these together. */
+  /** Sum of the lags in `offsets`. */
   lag: number;
 }
 
@@ -222,6 +232,6 @@ export interface GroupOffset {
   partition: number;
   /** Null: none is committed. */
   offset: number | null;
-  /** Offsets from there, or from the start of the log, to its end. Null without a leader. */
+  /** Offsets from the committed one, or from the start of the log, to its end. Null without a leader. */
   lag: number | null;
 }

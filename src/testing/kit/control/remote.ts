@@ -4,14 +4,14 @@ import type { Fault, Snapshot, TestBroker, TestCluster } from "../types.js";
 /** Resolves with the JSON of the answer, or rejects with the API's message. */
 export type Ask = (method: string, path: string, body?: object) => Promise<unknown>;
 
-/** As `TestCluster`, where what has to ask the cluster returns a promise. */
+/** Has the calls of `TestCluster`. Those that are synchronous there return a promise here. */
 export interface RemoteCluster extends Omit<TestCluster, "fail" | "broker" | "now" | "snapshot" | "restore"> {
   fail(fault: Fault): Promise<RemoteFault>;
   broker(id: number): RemoteBroker;
   now(): Promise<number>;
   snapshot(): Promise<RemoteSnapshot>;
   restore(snapshot: RemoteSnapshot): Promise<void>;
-  /** The cluster keeps 100 at most. */
+  /** Frees a snapshot: the cluster keeps 100 at most. */
   deleteSnapshot(snapshot: RemoteSnapshot): Promise<void>;
 }
 
