@@ -1,0 +1,124 @@
+/** The sections of docs/reference/metrics.md, and the labels of their metrics. A new metric needs a rule here. */
+
+interface MetricSection {
+  readonly title: string;
+  readonly note?: string;
+  readonly rules: readonly (readonly [name: RegExp, ...labels: string[]])[];
+}
+
+export const SECTIONS: readonly MetricSection[] = [
+  {
+    title: "Brokers and replication",
+    rules: [
+      [/^kafka_(brokers|exporter_build_info)$|^kafka_server_replicamanager_/],
+      [/^kafka_broker_info$/, "id", "address"],
+      [/^kontiki_(broker_leased|metadata_position|replicas_.*|partitions_under_replicated|acks_durable)$/, "role"],
+    ],
+  },
+  {
+    title: "Requests and traffic",
+    note: `A series of \`kafka_server_brokertopicmetrics_*\` without \`topic\` is the total of the broker: do not add it to the others.
+\`request\` is Kafka's name of the API; a Fetch is \`FetchConsumer\` or \`FetchFollower\`.`,
+    rules: [
+      [/^kafka_server_brokertopicmetrics_(messages|bytes|(total|failed)(produce|fetch))/, "topic"],
+      [/^kafka_network_requestmetrics_totaltimems$/, "request", "quantile"],
+      [/^kafka_network_requestmetrics_/, "request"],
+      [/^kafka_server_socket_server_metrics_connection_count$/, "listener"],
+      [/^kontiki_requests_waiting$/, "role"],
+    ],
+  },
+  {
+    title: "Topics and partitions",
+    note: `A partition's leader reports these, so a partition without a leader has none. Only \`kafka_log_log_size\` comes from every
+replica. \`kafka_topic_partition_leader*\` are absent with \`kontiki.metrics.partitions=false\`.`,
+    rules: [
+      [/^kafka_topic_partitions$/, "topic"],
+      [/^kafka_(topic|cluster)_partition_|^kafka_log_log_size$/, "topic", "partition"],
+    ],
+  },
+  {
+    title: "Consumer groups",
+    note: "A group's coordinator reports these.",
+    rules: [
+      [/^kafka_consumergroup_members$/, "consumergroup"],
+      [/^kafka_consumergroup_.*_sum$|^kontiki_consumergroup_deleted_unread$/, "consumergroup", "topic"],
+      [/^kafka_consumergroup_(current_offset|lag)$/, "consumergroup", "topic", "partition"],
+    ],
+  },
+  {
+    title: "Share groups",
+    note: `A partition's leader reports what is in flight, while the group reads from it. The share coordinator reports lag and start
+offset, also while the group has no members. \`acktype\` is \`Accept\`, \`Release\`, \`Reject\` or \`Renew\`; \`state\` is \`loading\` or \`active\`.`,
+    rules: [
+      [/^kafka_(sharegroup|server_sharepartitionmetrics)_|^kontiki_share_records_held$/, "group", "topic", "partition"],
+      [/^kafka_server_(sharesessioncache_|sharegroupmetrics_partitionload|brokertopicmetrics_(total|failed)share)/],
+      [/^kafka_server_sharegroupmetrics_recordacknowledgements_total$/, "acktype"],
+      [/^kafka_server_share_coordinator_metrics_num_partitions$/, "state"],
+      [/^kafka_server_share_coordinator_metrics_write_total$|^kontiki_share_(fetches|state)_/, "role"],
+    ],
+  },
+  {
+    title: "Dead letters",
+    rules: [[/^kafka_server_sharegroupmetrics_deadletterqueue|^kontiki_dead_letters_/, "group"]],
+  },
+  {
+    title: "Disks",
+    note: "`logdirectory` is a folder of `log.dirs`. A disk that does not answer within half a second reports no sizes.",
+    rules: [
+      [/^kontiki_(log_dir|deleted_under_pressure)_|^kafka_log_logmanager_logdirectoryoffline$/, "logdirectory"],
+      [/^kontiki_disk_(free|log)_bytes$|^kafka_log_logmanager_offlinelogdirectorycount$/],
+      [/^kontiki_disk_(silent_seconds|syncs_total)$/, "role"],
+    ],
+  },
+  {
+    title: "Compaction",
+    note: `\`by\` says what holds back the oldest of those bytes: \`active\`, \`transaction or replica\`, \`damage\` or
+\`min.compaction.lag.ms\`. It is absent together with \`partition\`.`,
+    rules: [
+      [/^kafka_log_logcleanermanager_uncleanable_/, "logdirectory"],
+      [/^kafka_log_logcleaner(manager)?_/],
+      [/^kontiki_compaction_dirty_bytes$/, "topic", "partition"],
+      [/^kontiki_compaction_held_bytes$/, "topic", "partition", "by"],
+    ],
+  },
+  {
+    title: "Controller",
+    note: `Nodes with the controller role report these. Of \`kafka_controller_kafkacontroller_*\` only the active controller reports values,
+and the others 0. Every controller reports the counts of \`kontiki_controller_*\` for the whole cluster: do not sum them.`,
+    rules: [[/^(kafka|kontiki)_controller_/, "role"]],
+  },
+  {
+    title: "Metadata quorum",
+    note: `Each node with the controller role reports its own view: do not sum terms, indexes or ids. Rates and averages cover the last
+minute. \`current_state\` is \`leader\`, \`follower\`, \`candidate\` or \`observer\`.`,
+    rules: [
+      [/^kafka_server_raftmetrics_current_state$/, "role", "current_state"],
+      [/^kontiki_raft_|^kafka_server_raft(channel)?metrics_/, "role"],
+    ],
+  },
+  {
+    title: "Logins and certificates",
+    note: `Logins are counted for listeners with SASL. \`dial\` is \`ours\` for a connection that this node opened, otherwise \`theirs\`.`,
+    rules: [
+      [/^kafka_server_socket_server_metrics_.*(authentication|expired)/, "listener"],
+      [/^kontiki_tls_certificate_/, "role", "listener"],
+      [/^kontiki_nodes_untrusted_total$/, "role", "dial"],
+    ],
+  },
+  {
+    title: "Quotas",
+    note: "Only clients that have a quota are reported, and of those the 500 most recent.",
+    rules: [[/^kafka_server_(produce|fetch|request|controllermutation)_/, "user", "client_id"]],
+  },
+  {
+    title: "Metrics of clients",
+    note: `What clients push appears as \`kafka_client_*\`: see [Client metrics](../operate/monitoring.md#client-metrics). These metrics count the pushes.`,
+    rules: [[/^kontiki_telemetry_/, "role"]],
+  },
+  {
+    title: "Process",
+    note: `\`thread\` is \`main\`, which serves clients, or \`controller\`. Delays and shares of time cover the time since the last scrape.
+Open files and disk traffic are reported on Linux only.`,
+    rules: [[/^nodejs_/, "thread"], [/^process_|^kafka_server_kafkaserver_linux_|avgidle_percent$/]],
+  },
+];
