@@ -47,6 +47,7 @@ test("declaredMetrics reaches every source file that adds metrics", () => {
     .map((file) => read(join("src", file)))
     .filter((source) => /\bmeter\.observe\(/.test(source))
     .flatMap((source) => source.match(/(?<=["`])(kafka|kontiki|nodejs|process)_\w*/g) ?? [])
+    .filter((beginning) => !beginning.startsWith("kafka_client_")) // clients choose these names
     .filter((beginning) => !names.some((name) => name.startsWith(beginning)));
   expect(missed).toEqual([]);
 });
