@@ -1,5 +1,4 @@
 /** The offsets that groups have committed, at their coordinators. Share groups have start offsets instead. */
-import { groupBy } from "../../platform/base/group-by.js";
 import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import { OffsetCommitKey, OffsetCommitValue } from "../../protocol/wire/internal/offset-commit.js";
 import { decodeKey, decodeVersioned, OFFSET_COMMIT_KEY, prefixOf } from "../../protocol/wire/internal/prefix.js";
@@ -11,6 +10,7 @@ import { Retriable, UserError } from "../cluster/errors.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
 import { errorOf, rightTo } from "../cluster/refusals.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
+import { byTopic } from "./results.js";
 
 const REQUIRE_STABLE_SINCE = 7;
 const SEVERAL_GROUPS_SINCE = 8;
@@ -110,10 +110,6 @@ export async function deleteOffsets(
   const response = await coordinator.ask(OffsetDeleteRequest, OffsetDeleteResponse, { groupId: group, topics });
   if (isRefused(response)) throw errorOf(what(group), response, rightTo(coordinator, "OffsetDelete", group));
   checkPartitions(coordinator, "OffsetDelete", group, response.topics, what);
-}
-
-function byTopic<Item extends TopicPartition, Sent>(items: readonly Item[], toSent: (item: Item) => Sent) {
-  return [...groupBy(items, ({ topic }) => topic)].map(([name, some]) => ({ name, partitions: some.map(toSent) }));
 }
 
 function checkPartitions(

@@ -2,6 +2,7 @@
 import { groupBy } from "../../platform/base/group-by.js";
 import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../protocol/wire/messages/02-list-offsets.js";
+import type { ClusterClient, LedPartition } from "../cluster/cluster-client.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
 import { errorOf } from "../cluster/refusals.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
@@ -62,6 +63,19 @@ const timestampOf = (spec: OffsetSpec): bigint =>
 export async function listKnownOffsets(...request: Parameters<typeof listOffsets>): Promise<Map<string, number>> {
   const known = (await listOffsets(...request)).filter(({ error }) => error === "NONE");
   return new Map(known.map((listed) => [partitionKey(listed), listed.offset]));
+}
+
+/** The same from each leader in turn, without the partitions whose leader does not answer. */
+export async function listOffsetsAtLeaders(
+  cluster: ClusterClient,
+  partitions: readonly LedPartition[],
+  spec: OffsetSpec | ((topic: string) => OffsetSpec),
+): Promise<ReadonlyMap<string, number>> {
+  const offsets = new Map<string, number>();
+  for (const [id, led] of groupBy(partitions, ({ leader }) => leader))
+    for (const [key, offset] of (await cluster.tryBroker(id, (leader) => listKnownOffsets(leader, led, spec))) ?? [])
+      offsets.set(key, offset);
+  return offsets;
 }
 
 /** @returns offsets by partition. @throws UserError for any partition; Retriable if the broker no longer leads it */

@@ -1,5 +1,4 @@
 /** Producers: their ids, and their state in partitions, which the leaders keep. */
-import { groupBy } from "../../platform/base/group-by.js";
 import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
 import { InitProducerIdRequest, InitProducerIdResponse } from "../../protocol/wire/messages/22-init-producer-id.js";
 import {
@@ -9,6 +8,7 @@ import {
 import type { KafkaClient } from "../cluster/kafka-client.js";
 import { errorOf } from "../cluster/refusals.js";
 import type { TopicPartition } from "../cluster/topic-partition.js";
+import { byTopic } from "./results.js";
 
 /** The response has all producers of each. */
 const PARTITIONS_PER_REQUEST = 1_000;
@@ -62,9 +62,9 @@ export async function describeProducers(
   const found: PartitionProducers[] = [];
   if (!leader.speaks(DescribeProducersRequest)) return found;
   for (let i = 0; i < partitions.length; i += PARTITIONS_PER_REQUEST) {
-    const asked = groupBy(partitions.slice(i, i + PARTITIONS_PER_REQUEST), ({ topic }) => topic);
+    const asked = byTopic(partitions.slice(i, i + PARTITIONS_PER_REQUEST), ({ partition }) => partition);
     const { topics } = await leader.ask(DescribeProducersRequest, DescribeProducersResponse, {
-      topics: [...asked].map(([name, some]) => ({ name, partitionIndexes: some.map(({ partition }) => partition) })),
+      topics: asked.map(({ name, partitions: partitionIndexes }) => ({ name, partitionIndexes })),
     });
     for (const { name: topic, partitions: described } of topics)
       for (const { partitionIndex: partition, errorCode, activeProducers } of described) {
