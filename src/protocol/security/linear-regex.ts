@@ -1,6 +1,9 @@
 /**
- * Java's regular expressions in linear time: each step of the pattern is tried at most once at each position of the text, since a step that has failed there
- * fails again. This requires patterns without back references and lookaround, which are refused. Groups capture the same text as in Java.
+ * Java's regular expressions in linear time. Each step of the pattern is tried at most once at each position of the
+ * text, since a step that has failed there fails again. So back references and lookaround are refused.
+ *
+ * The package re2js (2.10) cannot replace this file. It refuses parts of Java's syntax, and where a repeated group can
+ * match nothing it captures other text, which would give a certificate another principal.
  */
 
 type Test = (character: string) => boolean;

@@ -46,6 +46,18 @@ describe("ssl.principal.mapping.rules", () => {
     expect(() => readPrincipalRules(rules)).toThrow(told);
   });
 
+  test.each([
+    [String.raw`RULE:^CN=(\p{IsAlphabetic}+)\Z/$1/`, "CN=Zoë", "Zoë"],
+    [String.raw`RULE:^CN=(Zo\u00eb)$/$1/`, "CN=Zoë", "Zoë"],
+    ["RULE:^CN=([^,]{1,1024})$/$1/", "CN=a", "a"],
+    ["RULE:^C(.*?)+[^,]*?$/$1/", "CN=a", "N"], // Java captures nothing here, but ACLs may be stored for this name
+  ])(
+    "%s, which RE2 refuses or reads in another way, makes of %s what released builds made: %s",
+    (rules, subject, name) => {
+      expect(readPrincipalRules(rules).nameOf(subject)).toBe(name);
+    },
+  );
+
   test("a name that is made to take long takes no longer than another", () => {
     // By trying every way one after the other, this would take longer than the universe has lasted.
     const { nameOf } = readPrincipalRules("RULE:^CN=((a+)+)+,(.*,)*(.*,)*(.*,)*x$/$1/");

@@ -32,6 +32,7 @@ describe("a pattern matches whole names", () => {
     ["(a*)*b", ["aaab", "b"], ["aaa"]],
     ["(a?b?){3}", ["ababab", "", "ba"], ["bbbb"]],
     ["é|a", ["a"], ["e"]],
+    ["([a-z]{1,63}\\.){1,20}log", ["eu.orders.log"], ["log"]], // more than 1,000 repetitions in all
   ])("%s", (pattern, matching, others) => {
     const matcher = new Matcher(pattern);
     for (const name of matching) expect(matcher.matches(name), name).toBe(true);

@@ -1,6 +1,9 @@
 /**
- * Matches whole names against a regular expression, by simulating an NFA: all paths through the pattern are followed at once, a character at a time. So the work is at most the
- * name's length times the pattern's size, and no pattern takes longer than some milliseconds.
+ * Matches whole names against a regular expression by simulating an NFA: all paths through the pattern are followed
+ * at once, a character at a time. So the work is at most the name's length times the pattern's size.
+ *
+ * The package re2js (2.10) cannot replace this folder. It refuses patterns that groups may have stored, such as
+ * `([a-z]{1,63}\.){1,20}`, and it takes seconds to compile some that any client can send.
  */
 import { ASCII, type AsciiSet } from "./ascii-set.js";
 import { parsePattern, PatternError, type Edge, type Node } from "./parse.js";
