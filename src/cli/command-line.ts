@@ -4,7 +4,7 @@ import { assert } from "../platform/base/assert.js";
 import { isError } from "../platform/base/realm.js";
 import { exit, printError } from "../platform/host/process/process.js";
 import type { KafkaClient } from "../client/cluster/kafka-client.js";
-import { traceOf, UsageError } from "../client/cluster/errors.js";
+import { isDenied, refusalIn, traceOf, UsageError } from "../client/cluster/errors.js";
 import { duration } from "./options.js";
 import {
   addresses,
@@ -59,18 +59,18 @@ export const repeatable = repeated((text) => text);
  */
 export function fail(error: unknown, usage = USAGE): never {
   const isKnown = isError(error) && KNOWN.test(error.name);
-  printError(`kontiki: ${isKnown ? withAdvice(error.message) : traceOf(error)}\n`);
+  printError(`kontiki: ${isKnown ? error.message + generalAdvice(error) : traceOf(error)}\n`);
   return exit(error instanceof UsageError ? usage : 1);
 }
 
 /** Names of errors that a user can solve. */
 const KNOWN = /^(UserError|UsageError|SettingsError|IdentityError|LogDirectoryRefused|NetworkFault|DiskFault)$/;
 
-/** Error codes for missing rights do not say what to do. */
-function withAdvice(message: string): string {
-  return /_AUTHORIZATION_FAILED\b/.test(message) && !message.includes('"kontiki acls add ')
-    ? `${message}; an administrator can allow it with "kontiki acls add"`
-    : message;
+/** An error code does not say what to do. This is for a missing right that the error does not name. */
+function generalAdvice(error: Error): string {
+  const isUnnamed =
+    isDenied(error) && refusalIn(error)?.right === null && !error.message.includes('"kontiki acls add ');
+  return isUnnamed ? '; an administrator can allow it with "kontiki acls add"' : "";
 }
 
 /** All nodes of `npm start`, so that any of them may be down. */

@@ -1,15 +1,6 @@
-/** Files and standard input that a command line names. */
-import { readInputFile } from "../platform/host/disk/input-file.js";
-import { absolutePath } from "../platform/host/process/process.js";
+/** The standard input of a command. */
 import { standardInput } from "../platform/host/terminal/standard-input.js";
 import { UsageError } from "../client/cluster/errors.js";
-
-/** @param option that names the file, for the error. @throws UsageError */
-export function readFileOf(option: string, path: string, mostBytes?: number): Uint8Array {
-  const found = readInputFile(absolutePath(path), mostBytes);
-  if ("wrong" in found) throw new UsageError(`${option}: ${found.wrong}`);
-  return found;
-}
 
 /** @throws UsageError where it is a folder, which Node would read as empty */
 export function openInput(): ReturnType<typeof standardInput> {

@@ -2,7 +2,8 @@
 import { decodeText } from "../platform/base/text-file.js";
 import { typedSecret } from "../platform/host/terminal/secret-input.js";
 import { UserError, UsageError } from "../client/cluster/errors.js";
-import { openInput, readFileOf, readInput } from "./input.js";
+import { openInput, readInput } from "./input.js";
+import { readFileOf } from "../tools/common/input-file.js";
 
 export interface PasswordSource {
   readonly passwordFile?: string;

@@ -121,7 +121,13 @@ test("a listener that speaks TLS, and a command that does not", async () => {
     connection.onDrain(() => undefined);
     connection.onData(() => connection.write([Buffer.from("15030100020246", "hex")])); // the alert "protocol version"
   });
-  await expect(KafkaClient.connect(world, [{ host: "127.0.0.1", port: listener.port }], 5_000)).rejects.toThrow(
+  await expect(
+    KafkaClient.connect(
+      { ...world, wording: commandWording(undefined) },
+      [{ host: "127.0.0.1", port: listener.port }],
+      5_000,
+    ),
+  ).rejects.toThrow(
     /^127\.0\.0\.1:\d+ speaks TLS: give a file with security\.protocol=SSL or SASL_SSL by --command-config$/,
   );
   await listener.close();

@@ -17,6 +17,7 @@ import {
 } from "../../src/protocol/wire/messages/60-describe-cluster.js";
 import { LiveSimulation } from "../testing/sim-host/live-simulation.js";
 import { NetworkFault, type Network } from "../../src/platform/world/network.js";
+import { commandWording } from "../../src/cli/connect/wording.js";
 import { answering, fakeBroker, type FakeBroker } from "./fake-broker.js";
 
 const MOST_MS = 2_700; // and the start of a process
@@ -266,7 +267,7 @@ test("frozen and missing brokers are noted within 3 s, and the error lists what 
   const notes: string[] = [];
   const begun = sim.nowMs;
   const connecting = KafkaClient.connect(
-    { network, clock: world.clock, random: world.random },
+    { wording: commandWording(undefined), network, clock: world.clock, random: world.random },
     [at, gone],
     30_000,
     (text) => notes.push(`${text}, ${sim.nowMs - begun < MOST_MS ? "soon" : "late"}`),

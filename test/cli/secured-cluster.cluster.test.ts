@@ -16,6 +16,7 @@ import { createTopic, listTopics } from "../../src/tools/cluster/topics.js";
 import { errorCode } from "../../src/protocol/wire/errors.js";
 import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "../../src/protocol/wire/internal/give-up-partition.js";
 import { clientWorld } from "../broker/server/client.js";
+import { commandWording } from "../../src/cli/connect/wording.js";
 
 const folder = mkdtempSync(join(tmpdir(), "kontiki-secured-"));
 const world = clientWorld();
@@ -49,7 +50,11 @@ async function withFile<T>(lines: readonly string[] | null, run: (client: KafkaC
   const file = join(folder, "client.properties");
   writeFileSync(file, (lines ?? []).join("\n"));
   const security = lines === null ? {} : { security: readClientConfig(file, {}, [address()]) };
-  const client = await KafkaClient.connect({ network, clock, random, ...security }, [address()], 10_000);
+  const client = await KafkaClient.connect(
+    { network, clock, random, ...security, wording: commandWording(security.security) },
+    [address()],
+    10_000,
+  );
   try {
     return await run(client);
   } finally {

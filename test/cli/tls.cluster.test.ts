@@ -11,6 +11,7 @@ import { check } from "../../src/tools/cluster/check.js";
 import { listTopics } from "../../src/tools/cluster/topics.js";
 import { clientWorld, portOf } from "../broker/server/client.js";
 import { Authority, type Identity } from "../protocol/security/certificates.js";
+import { commandWording } from "../../src/cli/connect/wording.js";
 
 const folder = mkdtempSync(join(tmpdir(), "kontiki-cli-tls-"));
 const world = clientWorld();
@@ -34,7 +35,11 @@ async function connect(port: number, lines: readonly string[] | null, host = "12
   const at = [{ host, port }];
   const security =
     lines === null ? {} : { security: readClientConfig(file("client.properties", lines.join("\n")), {}, at) };
-  return KafkaClient.connect({ network, clock, random, ...security }, at, 10_000);
+  return KafkaClient.connect(
+    { network, clock, random, ...security, wording: commandWording(security.security) },
+    at,
+    10_000,
+  );
 }
 
 /** One line for people, which trying again does not change. */

@@ -2,7 +2,7 @@
 import { commaList } from "../../platform/format/lists.js";
 import { type Part, PARTS } from "../../tools/backup/parts.js";
 import type * as Run from "../runs/backup.js";
-import { addStoreOptions } from "../../tools/backup/store/options.js";
+import { addStoreOptions } from "./store-options.js";
 import { type Command, count, offering, Option, parsed, repeatable } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { longDuration } from "../options.js";

@@ -5,7 +5,7 @@ import { type Command, offering, Option, parsed, repeatable, repeated } from "..
 import { UsageError } from "../../client/cluster/errors.js";
 import type { AlterGroupOptions } from "../../tools/groups/alter.js";
 import { readPlan, type TopicChoice, topicChoice } from "../../tools/groups/reset-plan.js";
-import { readFileOf } from "../input.js";
+import { readFileOf } from "../../tools/common/input-file.js";
 import { javaDuration } from "../options.js";
 import { startAt, type StartAt } from "../../tools/common/input-values.js";
 import { typedYes } from "../output/confirm.js";

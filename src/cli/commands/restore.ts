@@ -1,7 +1,7 @@
 /** `kontiki restore`. */
 import { PARTS } from "../../tools/backup/parts.js";
 import type { runRestore } from "../runs/restore.js";
-import { addStoreOptions } from "../../tools/backup/store/options.js";
+import { addStoreOptions } from "./store-options.js";
 import { type Command, parsed, repeatable, replicaCount } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { moment } from "../options.js";

@@ -14,8 +14,8 @@ export const USUAL_OPTIONS: OptionNames = { bootstrap: "--bootstrap", config: "-
 
 export function commandWording(security: ClientSecurity | undefined, options = USUAL_OPTIONS): Wording {
   const advised = (fault: BrokerFault) => withAdvice(fault, security, options.config);
-  return (fault) => {
-    if (fault.code === "advertised") return faultText(fault);
+  return (fault, aim) => {
+    if (fault.code === "advertised") return faultText(fault, aim);
     if (fault.code !== "no-broker") return advised(fault);
     const question = `no broker answers; is the cluster running, and is ${options.bootstrap} right?`;
     return [question, ...fault.attempts.map(advised)].join("\n  ");

@@ -9,6 +9,7 @@ import { note, printLine } from "../output/note.js";
 import { inWorld } from "../run-command.js";
 import { applyFile } from "../../tools/apply/apply.js";
 import { summaryOf } from "../runs/apply.js";
+import { commandWording } from "../connect/wording.js";
 
 const TIMEOUT_MS = 30_000;
 
@@ -43,8 +44,12 @@ export function fileAtStart(path: string, count: number): FileAtStart {
 
 async function applyAt(bootstrap: string, loaded: LoadedFile): Promise<void> {
   const { path } = loaded;
-  const report = await inWorld(async (world) => {
-    const client = await KafkaClient.connect(world, addresses(bootstrap), TIMEOUT_MS);
+  const report = await inWorld(async ({ network, clock, random }) => {
+    const client = await KafkaClient.connect(
+      { network, clock, random, wording: commandWording(undefined) },
+      addresses(bootstrap),
+      TIMEOUT_MS,
+    );
     return applyFile(client, loaded, {}).finally(() => client.close());
   });
   const summary = summaryOf(path, report);

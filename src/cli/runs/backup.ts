@@ -17,12 +17,13 @@ import { openStore } from "../../tools/backup/store/open.js";
 import type { StoreOptions } from "../../tools/backup/store/options.js";
 import type { Store } from "../../tools/backup/store/store.js";
 import { backupsToVerify, verify } from "../../tools/backup/verify.js";
+import { note } from "../output/note.js";
 
 type Given = StoreOptions & Pick<ClusterOptions, "json">;
 export type From = Given & { readonly from: string };
 
 async function withStore(location: string, given: Given, run: (store: Store, line: Line) => Promise<CommandResult>) {
-  const store = await openStore(location, given);
+  const store = await openStore(location, given, note);
   await show(given, await withProgress((line) => run(store, line)).finally(() => store.close()));
 }
 

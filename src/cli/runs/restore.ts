@@ -6,8 +6,8 @@ import { timeText, type Moment } from "../../platform/format/times.js";
 import { confirmationOnTerminal } from "../output/confirm.js";
 import { type From, online } from "./backup.js";
 import type { Store } from "../../tools/backup/store/store.js";
-import { optionWords, type Places, storeWords } from "../../tools/backup/restore/advice.js";
-import type { RestoreOptions } from "../../tools/backup/restore/plan.js";
+import { optionWords, storeWords } from "../../tools/backup/restore/advice.js";
+import type { Places, RestoreOptions } from "../../tools/backup/restore/types.js";
 import { restore } from "../../tools/backup/restore/restore.js";
 
 type Given = From & ClusterOptions & RestoreOptions & { readonly until?: Moment; readonly yes?: boolean };

@@ -30,7 +30,7 @@ import { Workload } from "../../testing/simulator/workload/workload.js";
 import { counted } from "../../platform/base/counted.js";
 import { errorMessage } from "../../platform/base/realm.js";
 import { UserError, UsageError } from "../../client/cluster/errors.js";
-import { readFileOf } from "../input.js";
+import { readFileOf } from "../../tools/common/input-file.js";
 import { LiveLine } from "../output/live-line.js";
 import { quoted } from "../../platform/format/shell.js";
 import { clock, describeViolation, progressText, seedsProgress, seedsTable } from "./view.js";

@@ -24,6 +24,7 @@ import { type ClusterDescription, coordinatorOf, describeCluster } from "./looku
 import { errorOf, rightTo } from "./refusals.js";
 import { LONG, type Patience, retryFor, SHORT } from "./retry.js";
 import { partitionKey, type TopicPartition } from "./topic-partition.js";
+import { type Aim, asItIs } from "./fault-text.js";
 
 /** Longer than a failover takes: after that a request is retried, at this leader or the next. */
 export const LEADER_REQUEST_MS = 15_000;
@@ -86,6 +87,10 @@ export class ClusterClient {
 
   get user(): string | null {
     return userOf(this.reach);
+  }
+
+  get aim(): Aim {
+    return this.reach.aim ?? asItIs;
   }
 
   // ---- What it knows

@@ -3,26 +3,31 @@ import type { LoginRefusal } from "../connection/sasl-login.js";
 import { named } from "../../platform/format/lists.js";
 import type { BrokerFault, ConnectionFault } from "./faults.js";
 
-export type Wording = (fault: ConnectionFault) => string;
+/** Completes a command that is given as advice, such as with --bootstrap. */
+export type Aim = (command: string) => string;
+export const asItIs: Aim = (command) => command;
+
+export type Wording = (fault: ConnectionFault, aim: Aim) => string;
 
 /** Advice where a broker does not answer. */
-export const CHECK_ADVICE = '"kontiki check" shows whether it is down or clients get a wrong address';
+const checkAdvice = (aim: Aim) => `"${aim("kontiki check")}" shows whether it is down or clients get a wrong address`;
+export const CHECK_ADVICE = checkAdvice(asItIs);
 /** The same, short. */
 export const SEE_CHECK = 'see "kontiki check"';
 
-export const faultText: Wording = (fault) => {
+export function faultText(fault: ConnectionFault, aim = asItIs): string {
   switch (fault.code) {
     case "no-broker":
-      return `no broker answers: ${fault.attempts.map(faultText).join("; ")}`;
+      return `no broker answers: ${fault.attempts.map((attempt) => faultText(attempt)).join("; ")}`;
     case "advertised": {
       const { from, attempt } = fault;
       const where = attempt.where === from ? from : `${from} sends clients to ${attempt.where}`;
-      return `${where}: ${predicateOf(attempt)}; ${CHECK_ADVICE}`;
+      return `${where}: ${predicateOf(attempt)}; ${checkAdvice(aim)}`;
     }
     default:
       return `${fault.where}${fault.code === "unreachable" ? ":" : ""} ${predicateOf(fault)}`;
   }
-};
+}
 
 function predicateOf(fault: BrokerFault): string {
   switch (fault.code) {

@@ -9,8 +9,8 @@ export interface Right {
   /** Empty for the cluster. */
   readonly name: string;
   readonly operations: readonly AclOperation[];
-  /** Null where the client does not know its user's name. */
-  readonly user: string | null;
+  /** The command by which an administrator grants it to this user. */
+  readonly command: string;
 }
 
 /** A broker has answered with an error code. */

@@ -14,7 +14,7 @@ import { VERSION } from "../connection/version.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import type { TlsClientOptions, TlsIdentity } from "../../platform/world/tls.js";
 import type { ConnectionFault } from "./faults.js";
-import { faultText, type Wording } from "./fault-text.js";
+import { type Aim, asItIs, faultText, type Wording } from "./fault-text.js";
 import { classOf, faultOf } from "./connection-faults.js";
 
 export type { Address, ReportedState };
@@ -64,6 +64,8 @@ export interface Reach extends ClientReach {
   readonly lease?: ConnectionLease;
   /** Puts failures into words. Left out: words without advice. */
   readonly wording?: Wording;
+  /** Adds to a command that is given as advice what it needs to reach this cluster. */
+  readonly aim?: Aim;
   /** Connects and logs in, for a program that has its own options and errors for that. */
   readonly open?: (address: Address, timeoutMs: number) => Promise<BrokerClient>;
   /** Sees each response before the caller does. */
@@ -105,6 +107,15 @@ export class KafkaClient {
 
   get user(): string | null {
     return userOf(this.reach);
+  }
+
+  get aim(): Aim {
+    return this.reach.aim ?? asItIs;
+  }
+
+  /** The same connection, whose errors aim their advice, as do those of connections that are made from it. */
+  aiming(aim: Aim): KafkaClient {
+    return new KafkaClient({ ...this.reach, aim }, this.address, this.broker);
   }
 
   get ended(): boolean {
@@ -312,8 +323,12 @@ export class KafkaClient {
   }
 }
 
-export function errorFor({ wording = faultText }: Reach, fault: ConnectionFault, cause?: unknown): UserError {
-  return new (classOf(fault))(wording(fault), fault, { cause });
+export function errorFor(
+  { wording = faultText, aim = asItIs }: Reach,
+  fault: ConnectionFault,
+  cause?: unknown,
+): UserError {
+  return new (classOf(fault))(wording(fault, aim), fault, { cause });
 }
 
 function unreachable(reach: Reach, address: Address, cause: unknown): UserError {

@@ -6,6 +6,7 @@ import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
 import { isRetriable } from "../connection/retriable.js";
 import { Retriable, UserError } from "./errors.js";
 import type { RefusalFault, Right } from "./faults.js";
+import { type Aim, asItIs } from "./fault-text.js";
 
 /** The first right that each request of our commands needs. A test compares it with the brokers' own table. */
 export const FIRST_RIGHTS = {
@@ -43,34 +44,38 @@ export const RIGHTS = {
 
 /** A KafkaClient or a ClusterClient. */
 interface Login {
+  /** Null where it does not know its user's name. */
   readonly user: string | null;
+  readonly aim?: Aim;
 }
 
 /** The right that a request needs. @param name of the topic or group */
 export function rightTo(client: Login, api: keyof typeof RIGHTS, name = ""): Right {
   const [operation, resource] = RIGHTS[api].split(" ") as [AclOperation, Right["resource"]]; // as the table's type says
-  return { resource, name, operations: [operation], user: client.user };
+  return granted(client, { resource, name, operations: [operation] });
 }
 
 export function rightOn(
-  { user }: Login,
+  client: Login,
   on: "cluster" | { readonly topic: string } | { readonly group: string },
   ...operations: readonly AclOperation[]
 ): Right {
   const [resource, name] =
     on === "cluster" ? [on, ""] : "topic" in on ? (["topic", on.topic] as const) : (["group", on.group] as const);
-  return { resource, name, operations, user };
+  return granted(client, { resource, name, operations });
 }
 
-/** The command that grants a right. */
-export function grantCommand({ resource, name, operations, user }: Right): string {
-  const on = resource === "cluster" ? "--cluster" : `--${resource} ${quoted(name)}`;
-  const allowed = operations.map((operation) => `--operation ${operation}`).join(" ");
-  return `kontiki acls add --allow ${user === null ? "USER" : quoted(user)} ${on} ${allowed}`;
+function granted({ user, aim = asItIs }: Login, right: Omit<Right, "command">): Right {
+  const on = right.resource === "cluster" ? "--cluster" : `--${right.resource} ${quoted(right.name)}`;
+  const allowed = right.operations.map((operation) => `--operation ${operation}`).join(" ");
+  return {
+    ...right,
+    command: aim(`kontiki acls add --allow ${user === null ? "USER" : quoted(user)} ${on} ${allowed}`),
+  };
 }
 
 /** Follows the sentence that says what the user may not do. */
-export const grantAdvice = (right: Right): string => `; an administrator can allow it with "${grantCommand(right)}"`;
+export const grantAdvice = (right: Right): string => `; an administrator can allow it with "${right.command}"`;
 
 /** The part of a response that says why a request was refused. */
 export interface Refusal {

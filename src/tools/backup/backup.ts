@@ -10,7 +10,7 @@ import { toHex } from "../../platform/base/bytes.js";
 import { counted } from "../../platform/base/counted.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { ClusterClient, LEADER_REQUEST_MS, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import { someNames } from "../../platform/format/lists.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { VERSION } from "../../client/connection/version.js";
@@ -19,7 +19,7 @@ import { isReadable, readCatalog, readManifest, unreadableFiles } from "./catalo
 import { groupSettings, readCluster, topicSettings } from "./cluster-state.js";
 import { positionOf, positions } from "./leaders.js";
 import { LONG, retryFor } from "../../client/cluster/retry.js";
-import { TopicGone, UserError } from "../../client/cluster/errors.js";
+import { refusalIn, TopicGone, UserError } from "../../client/cluster/errors.js";
 import { clusterState } from "../reassign/cluster-state.js";
 import { type Job, LogBackup } from "./log-backup.js";
 import {
@@ -41,10 +41,9 @@ import {
   type StoredTopic,
   sum,
 } from "./manifest.js";
-import { CLUSTER_PARTS, type Part, PARTS } from "./parts.js";
 import { partitionsOf, type Point, type Scope, survey, type Survey, takePoint, within } from "./point.js";
 import { predecessors } from "./predecessors.js";
-import { isRefusal } from "./refusals.js";
+import { CLUSTER_PARTS, isRefusal, type Part, PARTS } from "./parts.js";
 import { backupResult } from "./report.js";
 import { type Running, whileRunning } from "./running.js";
 import { seriesIn } from "./series.js";
@@ -116,9 +115,8 @@ async function readAll(job: Job, options: BackupOptions) {
   try {
     return await new Backup(job, options, []).run();
   } catch (error) {
-    if (!isRefusal(error) || !error.message.includes(OFFSETS_TOPIC)) throw error;
-    if (options.ifAllowed?.includes("groups") !== true)
-      throw new UserError(`${error.message}; --without groups leaves the groups out`);
+    if (!isRefusal(error) || refusalIn(error)?.right?.name !== OFFSETS_TOPIC) throw error;
+    if (options.ifAllowed?.includes("groups") !== true) throw error.append("; --without groups leaves the groups out");
     return new Backup(job, options, [{ part: "groups", text: `without groups: ${error.message}` }]).run();
   }
 }
@@ -302,9 +300,7 @@ class Backup {
     const slack = SLACK_CHUNKS * chunkBytes;
     const large = topics.flatMap((one) => this.#logsOf(one)).filter((log) => bytesOf(log.stored) > slack);
     if (large.length === 0) return;
-    const { partitions } = await side.anyBroker((client) =>
-      withClusterClient(client, (cluster) => clusterState(cluster)),
-    );
+    const { partitions } = await clusterState(side);
     const sizes = new Map(partitions.map((one) => [partitionKey(one), one.bytes]));
     for (const log of large) {
       const size = sizes.get(partitionKey(log.place)) ?? 0;

@@ -1,17 +1,15 @@
 /** What a backup has beside records and offsets: settings of topics, groups and the cluster, users, ACLs and quotas. */
-import { errorName } from "../../protocol/wire/errors.js";
-import { ExportCredentialsRequest, ExportCredentialsResponse } from "../../protocol/wire/internal/backup.js";
-import { allowedBy, errorOf } from "../../client/cluster/missing-right.js";
 import { observe } from "../apply/observe.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError, Retriable } from "../../client/cluster/errors.js";
+import { Retriable } from "../../client/cluster/errors.js";
 import { ABOUT_RECORDS, type SourceSetting } from "../copy/settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { configuredGroups, ownSettings } from "../groups/settings.js";
 import { someNames } from "../../platform/format/lists.js";
+import { errorOf, rightOn } from "../../client/cluster/refusals.js";
+import { exportCredentials } from "../../client/admin/users.js";
 import type { Refused, StoredCluster, StoredGroup, StoredGroupSettings } from "./manifest.js";
-import type { ClusterPart, Part } from "./parts.js";
-import { isRefusal, LoginNeeded } from "./refusals.js";
+import { type ClusterPart, isRefusal, LoginNeeded, type Part } from "./parts.js";
 
 const NO_PARTS = { users: false, acls: false, quotas: false, settings: false };
 
@@ -61,9 +59,7 @@ export async function readCluster(side: ClusterClient, parts: readonly ClusterPa
     } catch (error) {
       if (!isRefusal(error)) throw error;
       if (!optional.includes(part))
-        throw new UserError(
-          `${error.message}; --without ${part} leaves them out, and --if-allowed ${part} only while they are refused`,
-        );
+        throw error.append(`; --without ${part} leaves them out, and --if-allowed ${part} only while they are refused`);
       refused.push({ part, text: `without ${part}: ${error.message}` });
       return null;
     }
@@ -84,14 +80,12 @@ export async function readCluster(side: ClusterClient, parts: readonly ClusterPa
 }
 
 async function credentialsOf(client: KafkaClient): Promise<NonNullable<StoredCluster["users"]>> {
-  const answer = await client.askOwn(ExportCredentialsRequest, ExportCredentialsResponse, {});
-  if (answer === null) throw new Retriable("a broker has closed the connection");
-  if (answer.errorCode === 0) return answer.credentials;
-  const isDenied = errorName(answer.errorCode) === "CLUSTER_AUTHORIZATION_FAILED";
-  if (isDenied && answer.errorMessage?.includes("logged in") === true)
+  const exported = await exportCredentials(client);
+  if (exported === null) throw new Retriable("a broker has closed the connection");
+  if (exported.error === "NONE") return exported.credentials;
+  if (exported.error === "CLUSTER_AUTHORIZATION_FAILED" && exported.message?.includes("logged in") === true)
     throw new LoginNeeded(
-      `cannot read the users: ${answer.errorMessage}; log in with --command-config, at a listener with SASL or client certificates`,
+      `cannot read the users: ${exported.message}; log in with --command-config, at a listener with SASL or client certificates`,
     );
-  const advice = isDenied ? allowedBy("--cluster --operation alter --operation describe-configs") : "";
-  throw errorOf("cannot read the users", answer, advice);
+  throw errorOf("cannot read the users", exported, rightOn(client, "cluster", "alter", "describe-configs"));
 }

@@ -1,42 +1,30 @@
-/** Requests to leaders that outlast a failover. */
-import { groupBy } from "../../platform/base/group-by.js";
-import { ListOffsetsRequest, ListOffsetsResponse } from "../../protocol/wire/messages/02-list-offsets.js";
-import { errorOf } from "../../client/cluster/missing-right.js";
+/** Where partitions begin and end, from their leaders. */
 import { Retriable } from "../../client/cluster/errors.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { errorOf, rightTo } from "../../client/cluster/refusals.js";
+import { listOffsets } from "../../client/admin/offsets.js";
 
 export interface Position {
   readonly offset: number;
   readonly epoch: number;
 }
 
-const TIMESTAMPS = { start: -2n, end: -1n } as const;
-
 /** With one request to each leader; the end is the high watermark. @returns by `partitionKey`. @throws Retriable */
 export async function positions(
   side: ClusterClient,
   partitions: readonly TopicPartition[],
-  which: keyof typeof TIMESTAMPS,
+  which: "start" | "end",
 ): Promise<ReadonlyMap<string, Position>> {
-  const found = new Map<string, Position>();
-  const asked = [...groupBy(partitions, (one) => side.leaderOf(one)).values()].map((ones) =>
-    side.atLeader(ones[0] as TopicPartition, async (leader) => {
-      const topics = [...groupBy(ones, (one) => one.topic)].map(([name, some]) => ({
-        name,
-        partitions: some.map(({ partition }) => ({ partitionIndex: partition, timestamp: TIMESTAMPS[which] })),
-      }));
-      const request = { replicaId: -1, isolationLevel: 0, topics, timeoutMs: leader.timeoutMs };
-      for (const { name, partitions } of (await leader.ask(ListOffsetsRequest, ListOffsetsResponse, request)).topics)
-        for (const one of partitions) {
-          const key = partitionKey({ topic: name, partition: one.partitionIndex });
-          if (one.errorCode !== 0) throw errorOf(key, one);
-          found.set(key, { offset: Number(one.offset), epoch: one.leaderEpoch });
-        }
+  const spec = which === "start" ? "earliest" : "latest";
+  const listed = await side.atLeaders(partitions, async (leader, led) =>
+    (await listOffsets(leader, led, spec)).map((partition) => {
+      const key = partitionKey(partition);
+      if (partition.error !== "NONE") throw errorOf(key, partition, rightTo(leader, "Metadata", partition.topic));
+      return [key, { offset: partition.offset, epoch: partition.leaderEpoch }] as const;
     }),
   );
-  await Promise.all(asked);
-  return found;
+  return new Map(listed.flat());
 }
 
 export function positionOf(found: ReadonlyMap<string, Position>, where: TopicPartition): Position {

@@ -224,7 +224,7 @@ export class LogBackup {
   async #fetchAt(leader: KafkaClient, wanted: Parameters<typeof fetchStored>[2]) {
     const fetched = await fetchStored(leader, this.place, wanted);
     if (errorName(fetched.errorCode) === "OFFSET_OUT_OF_RANGE") return null;
-    const error = fetchError(this.place, fetched);
+    const error = fetchError(this.job.side, this.place, fetched);
     if (error !== null) throw error;
     const diverges = fetched.divergingEpoch.epoch >= 0;
     if (!diverges && fetched.highWatermark < wanted.offset) throw new Retriable("the leader is still catching up");

@@ -8,7 +8,7 @@ import { createHash } from "node:crypto";
 import type { Uuid } from "../../platform/base/ids.js";
 import type { ClusterState } from "../cluster-file/cluster-file.js";
 import type { Acl } from "../../protocol/security/acl/acl.js";
-import type { Committed } from "../copy/groups.js";
+import type { CommittedOffset } from "../../client/admin/committed-offsets.js";
 import type { SourceSetting } from "../copy/settings.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { sizeText } from "../../platform/format/sizes.js";
@@ -95,7 +95,7 @@ export interface StoredGroup {
   readonly group: string;
   /** Then the offsets are its start offsets. */
   readonly type?: "share";
-  readonly offsets: readonly Committed[];
+  readonly offsets: readonly CommittedOffset[];
 }
 
 export interface StoredGroupSettings {

@@ -1,4 +1,5 @@
 /** What a backup has, by the names of --with and --without. */
+import { isDenied, UserError } from "../../client/cluster/errors.js";
 export const CLUSTER_PARTS = ["users", "acls", "quotas", "settings"] as const;
 export const PARTS = ["topics", "groups", ...CLUSTER_PARTS] as const;
 export type Part = (typeof PARTS)[number];
@@ -21,3 +22,9 @@ export function isWanted(part: Part, options: WantedParts): boolean {
   if (part === "topics" || options.with?.includes(part) === true) return true;
   return part === "groups" ? options.as === undefined : options.topics === null && options.replace !== true;
 }
+
+/** No ACL helps, so it has no fault, to which the command line would add that advice. */
+export class LoginNeeded extends UserError {}
+
+/** Whether the cluster refuses a part to the backup's user. */
+export const isRefusal = (error: unknown): error is UserError => error instanceof LoginNeeded || isDenied(error);

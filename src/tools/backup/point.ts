@@ -8,28 +8,27 @@
  */
 import type { Uuid } from "../../platform/base/ids.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import { HoldCommitsRequest, HoldCommitsResponse } from "../../protocol/wire/internal/backup.js";
-import { OffsetFetchRequest, OffsetFetchResponse } from "../../protocol/wire/messages/09-offset-fetch.js";
-import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/wire/messages/16-list-groups.js";
-import { allowedBy, errorOf, missingRight } from "../../client/cluster/missing-right.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { startOffsets } from "../groups/share-offsets.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type Position, positionOf, positions } from "./leaders.js";
 import { LONG, retryFor } from "../../client/cluster/retry.js";
+import { errorOf, rightOn, rightTo } from "../../client/cluster/refusals.js";
+import { holdCommits } from "../../client/admin/transactions.js";
+import { hasFailed } from "../../client/admin/results.js";
+import { listGroups } from "../../client/admin/groups.js";
+import { fetchStartOffsets } from "../../client/admin/share-groups.js";
+import { fetchOffsetsOfGroups } from "../../client/admin/committed-offsets.js";
 import { OFFSETS_TOPIC, type StoredGroup } from "./manifest.js";
-import { isRefusal } from "./refusals.js";
+import { isRefusal } from "./parts.js";
 
 const HOLD_MS = 5_000;
 /** Between attempts, for the commits that have waited. */
 const RETRY_MS = 2_000;
 /** A hold belongs to its connection. */
 const HOLD_LANE = -1;
-const GROUPS_PER_REQUEST = 500;
-const TOPICS_BY_NAME = 9;
 
 export interface Scope {
   /** Null: all. */
@@ -64,12 +63,12 @@ export async function survey(side: ClusterClient, scope: Scope): Promise<Survey>
 }
 
 export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
-  const { clock } = side.first.reach;
+  const { clock } = side;
   return retryFor(clock, { ...LONG, everyMs: RETRY_MS }, async () => {
     const before = await survey(side, scope); // commits are not held for a partition that does not answer
     const { brokers } = side;
     await Promise.all(brokers.map((broker) => checkBuild(side, broker)));
-    const holders = await Promise.all(brokers.map((id) => side.atBroker(id, (one) => Promise.resolve(one), HOLD_LANE)));
+    const holders = await Promise.all(brokers.map((id) => side.connection(id, HOLD_LANE)));
     try {
       await hold(holders, -HOLD_MS); // nor for a transaction that is stuck, at any broker
       const beganMs = clock.nowMs();
@@ -97,7 +96,7 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
 
 /** A broker that closes the connection at our request, twice in a row, does not know it. */
 async function checkBuild(side: ClusterClient, broker: number): Promise<void> {
-  const ask = () => side.atBroker(broker, (one) => one.askOwn(HoldCommitsRequest, HoldCommitsResponse, { forMs: 0 }));
+  const ask = () => side.atBroker(broker, (client) => holdCommits(client, 0));
   if ((await ask()) === null && (await ask()) === null)
     throw new UserError(`broker ${broker} is not Kontiki, or runs a build that cannot be backed up: upgrade it first`);
 }
@@ -106,11 +105,10 @@ async function checkBuild(side: ClusterClient, broker: number): Promise<void> {
 async function hold(brokers: readonly KafkaClient[], forMs: number): Promise<string> {
   const answers = await Promise.all(
     brokers.map(async (broker) => {
-      const answer = await broker.askOwn(HoldCommitsRequest, HoldCommitsResponse, { forMs });
+      const answer = await holdCommits(broker, forMs);
       if (answer === null) throw new Retriable("a broker has closed the connection");
-      const isDenied = errorName(answer.errorCode) === "CLUSTER_AUTHORIZATION_FAILED";
-      const advice = isDenied ? allowedBy("--cluster --operation alter") : "";
-      if (answer.errorCode !== 0) throw errorOf("cannot find a consistent point", answer, advice);
+      if (hasFailed(answer))
+        throw errorOf("cannot find a consistent point", answer, rightOn(broker, "cluster", "alter"));
       return answer;
     }),
   );
@@ -134,7 +132,7 @@ async function topicsOf(side: ClusterClient, scope: Scope): Promise<Survey["topi
         `topic ${name} does not exist${await side.anyBroker((client) => didYouMeanTopic(client, name))}`,
       );
     }
-    if (errorCode !== 0) throw errorOf(`topic ${name}`, one, missingRight("Fetch", errorCode, name));
+    if (errorCode !== 0) throw errorOf(`topic ${name}`, one, rightTo(side, "Fetch", name));
     const replicas = partitions.reduce((least, { replicaNodes }) => Math.min(least, replicaNodes.length), Infinity);
     found.push({ name, id, partitions: partitions.length, replicas });
   }
@@ -146,42 +144,23 @@ async function groupsAt(coordinator: KafkaClient, { skipsRefusedGroups }: Scope)
   const refused: string[] = [];
   const skip = (group: string, error: unknown): [] => {
     if (!isRefusal(error)) throw error;
-    if (!skipsRefusedGroups) throw new UserError(`${error.message}; --if-allowed groups leaves such groups out`);
+    if (!skipsRefusedGroups) throw error.append("; --if-allowed groups leaves such groups out");
     refused.push(group);
     return [];
   };
-  const listed = await coordinator.ask(ListGroupsRequest, ListGroupsResponse, {});
-  if (listed.errorCode !== 0) throw errorOf("cannot list the groups", listed);
-  const isShare = ({ groupType }: { readonly groupType: string }) => groupType.toLowerCase() === "share";
+  const listed = await listGroups(coordinator);
+  const namesOf = (isShare: boolean) =>
+    listed.flatMap(({ group, type }) => ((type === "share") === isShare ? [group] : []));
   const found: StoredGroup[] = await Promise.all(
-    listed.groups.filter(isShare).map(async ({ groupId: group }) => {
-      return {
-        group,
-        type: "share" as const,
-        offsets: await startOffsets(coordinator, group).catch((error: unknown) => skip(group, error)),
-      };
-    }),
+    namesOf(true).map(async (group) => ({
+      group,
+      type: "share" as const,
+      offsets: await fetchStartOffsets(coordinator, group).catch((error: unknown) => skip(group, error)),
+    })),
   );
-  const committing = listed.groups.filter((one) => !isShare(one));
-  for (let i = 0; i < committing.length; i += GROUPS_PER_REQUEST) {
-    const groups = committing.slice(i, i + GROUPS_PER_REQUEST).map(({ groupId }) => ({ groupId, topics: null }));
-    const answer = await coordinator.ask(OffsetFetchRequest, OffsetFetchResponse, { groups }, TOPICS_BY_NAME);
-    for (const { groupId: group, errorCode, topics } of answer.groups) {
-      const refusal = (code: number) =>
-        errorOf(`offsets of ${group}`, { errorCode: code }, missingRight("OffsetFetch", code, group));
-      if (errorCode !== 0) {
-        skip(group, refusal(errorCode));
-        continue;
-      }
-      const offsets = topics.flatMap(({ name: topic, partitions }) =>
-        partitions.map(({ partitionIndex: partition, committedOffset, metadata, errorCode }) => {
-          if (errorCode !== 0) throw refusal(errorCode);
-          return { topic, partition, offset: Number(committedOffset), metadata };
-        }),
-      );
-      found.push({ group, offsets });
-    }
-  }
+  for (const [group, offsets] of await fetchOffsetsOfGroups(coordinator, namesOf(false)))
+    if (offsets instanceof UserError) skip(group, offsets);
+    else found.push({ group, offsets });
   return { groups: found, refused };
 }
 

@@ -1,10 +1,10 @@
 /** A cluster with too few brokers cannot create its offsets topic. Brokers that have yet to register look the same, so the cause is named at once, and waited out all the same. */
-import { Retriable } from "../../client/cluster/errors.js";
+import { refusalIn } from "../../client/cluster/errors.js";
 import { coordinatorOf } from "../../client/cluster/lookups.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 
-/** In the broker's message, which an error of `coordinatorOf` ends with. */
-const UNCREATABLE = /\(The topic of committed offsets cannot be created: (.*)\.\)$/;
+/** The broker's message, which has no error code of its own. */
+const UNCREATABLE = /^The topic of committed offsets cannot be created: (.*)\.$/;
 
 interface Advice {
   readonly warn: (text: string) => void;
@@ -19,7 +19,7 @@ export async function awaitCoordinator(
   { warn, wayOut }: Advice,
 ): Promise<string | null> {
   const textOf = (error: unknown) => {
-    const cause = error instanceof Retriable ? UNCREATABLE.exec(error.message)?.[1] : undefined;
+    const cause = UNCREATABLE.exec(refusalIn(error)?.detail ?? "")?.[1];
     return cause === undefined ? null : `groups have no coordinator: ${cause}; or else ${wayOut}`;
   };
   let isSaid = false;

@@ -5,15 +5,13 @@
  */
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { addressText } from "../../platform/world/address.js";
-import { adviceFor, allowedBy } from "../../client/cluster/missing-right.js";
-import { allAimedAt } from "../common/advice.js";
+import { aimedAt } from "../common/advice.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { RoomVerdict } from "../disks/room.js";
 import { noteDuring, type ProgressLine } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 import { someNames } from "../../platform/format/lists.js";
-import { quoted } from "../../platform/format/shell.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { pressedTopics } from "./disk-survey.js";
 import { copyGroups } from "./groups.js";
@@ -21,6 +19,7 @@ import { PartitionCopy } from "./partition.js";
 import { RecordsCopy } from "./records.js";
 import { arrivedText, planResult, progressText, resultOf } from "./report.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
+import { rightTo } from "../../client/cluster/refusals.js";
 import { needsOf, roomForCopy } from "./sizes.js";
 import { newTopics, planTopics, prepareTopics, type TopicPlan } from "./topics.js";
 
@@ -58,11 +57,8 @@ export async function copy(
 ): Promise<CommandResult> {
   const { follow = false, final = false, skipMissing = false, throttle = null, isStopped } = options;
   const { clock } = clients.target.reach;
-  const [source, target] = [
-    new ClusterClient(clients.source, { name: "source", requestMs: LEADER_REQUEST_MS }),
-    new ClusterClient(clients.target, { name: "target", requestMs: LEADER_REQUEST_MS }),
-  ];
-  const warn = (text: string) => line.warn(advised(clients, text));
+  const [source, target] = [clusterOf(clients.source, "source"), clusterOf(clients.target, "target")];
+  const { warn } = line;
   const sides = { source, target, skipMissing, warn };
   const beganMs = clock.nowMs();
   const spentMs = () => clock.nowMs() - beganMs;
@@ -74,7 +70,7 @@ export async function copy(
     const isChecked = options.sizeCheck !== false;
     const needs =
       isChecked || options.dryRun === true ? await during(needsOf(sides, plans), () => "looking for room") : null;
-    const room = needs !== null && isChecked ? withWayOut(await roomForCopy(target, needs)) : UNCHECKED;
+    const room = needs !== null && isChecked ? withWayOut(await roomForCopy(sides, needs)) : UNCHECKED;
     if (room.is === "short" && options.dryRun !== true) throw new UserError(`nothing was copied: ${room.text}`);
     if (room.is !== "enough" && isChecked) warn(room.text);
     const wanted = { names: options.groups, rewind: options.rewind === true };
@@ -92,13 +88,13 @@ export async function copy(
     await during(records.run(), () => progressText(partitions, spentMs(), follow));
     const ends = new Map(partitions.map(({ key, end }) => [key, end]));
     const copying = copyGroups(sides, { ...wanted, ends }).catch((error: unknown) => {
-      if (error instanceof UserError) error.message += `\n  ${arrivedText(partitions)}`;
+      if (error instanceof UserError) error.append(`\n  ${arrivedText(partitions)}`);
       throw error;
     });
     const { groups, rewind, hidden } = await during(copying, () => "copying the offsets of groups");
     if (hidden[0] !== undefined)
       warn(
-        `source: this user may not describe group ${someNames(hidden)}, so no offsets of theirs are copied; if ${hidden[0]} reads these topics${allowedBy(`--group ${quoted(hidden[0])} --operation describe`).replace(";", ",")}`,
+        `source: this user may not describe group ${someNames(hidden)}, so no offsets of theirs are copied; if ${hidden[0]} reads these topics, an administrator can allow it with "${rightTo(source, "DescribeGroups", hidden[0]).command}"`,
       );
     const shared = groups.filter(({ type }) => type === "share").map(({ group }) => group);
     if (shared.length > 0)
@@ -115,9 +111,6 @@ export async function copy(
     };
     const outcome = { topics, partitions, groups, rewind, ...found, skipMissing, spentMs: spentMs() };
     return resultOf(outcome, final || (isStopped() && !follow));
-  } catch (error) {
-    if (error instanceof UserError) error.message = advised(clients, error.message);
-    throw error;
   } finally {
     source.close();
     target.close();
@@ -140,10 +133,8 @@ function withWayOut(room: RoomVerdict): RoomVerdict {
   return room.is === "short" ? { ...room, text: `${room.text}. ${wayOut}` } : room;
 }
 
-/** With two clusters, a command that is given as advice has to name its own, and the user there. */
-function advised(clients: Clients, text: string): string {
-  const { address, reach } = text.startsWith("source: ") ? clients.source : clients.target;
-  const login = reach.security?.sasl ?? null;
-  const aimed = allAimedAt(addressText(address), text);
-  return login !== null && "user" in login ? adviceFor(login.user, aimed) : aimed;
+/** With two clusters, errors say which one they are about, and a command that is given as advice names its own. */
+function clusterOf(client: KafkaClient, name: "source" | "target"): ClusterClient {
+  const aim = (command: string) => aimedAt(addressText(client.address), command);
+  return new ClusterClient(client.aiming(aim), { name, requestMs: LEADER_REQUEST_MS });
 }

@@ -1,15 +1,13 @@
 /** Creates a topic in the target, after the target has checked its settings. */
 import { counted } from "../../platform/base/counted.js";
-import { errorName } from "../../protocol/wire/errors.js";
-import { CreateTopicsRequest, CreateTopicsResponse } from "../../protocol/wire/messages/19-create-topics.js";
-import { allowedBy, errorOf, missingRight } from "../../client/cluster/missing-right.js";
 import { commandOn } from "../common/advice.js";
-import { UserError, Retriable } from "../../client/cluster/errors.js";
+import { isRefusedWith } from "../../client/cluster/errors.js";
 import type { Settings } from "../cluster/settings.js";
 import { ABOUT_RECORDS, settingsFor, type SourceSetting } from "./settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-
-const CREATE_MS = 25_000;
+import { errorOf, rightTo } from "../../client/cluster/refusals.js";
+import { createTopics } from "../../client/admin/topics.js";
+import { hasFailed } from "../../client/admin/results.js";
 
 export interface NewTopic {
   readonly name: string;
@@ -17,8 +15,6 @@ export interface NewTopic {
   readonly replicas: number;
   readonly settings: readonly SourceSetting[];
 }
-
-class SettingRefused extends UserError {}
 
 /**
  * Changes nothing.
@@ -34,9 +30,9 @@ export async function shapeTopic(
   const { name } = topic;
   const usual = await ask(target, { ...topic, replicas: given ?? -1, settings: [] }, "validate");
   if (usual === null) return null;
-  const defaults = new Map(usual.configs?.map((one) => [one.name, one.value]));
+  const defaults = usual.configs;
   const { kept, leftOut, raised } = settingsFor(topic.settings, defaults);
-  const replicas = given ?? Math.max(usual.replicationFactor, Math.min(topic.replicas, target.brokers.length));
+  const replicas = given ?? Math.max(usual.replicas, Math.min(topic.replicas, target.brokers.length));
   const { settings, refused } = await accepted(target, { ...topic, replicas, settings: kept });
   if (leftOut.length > 0) warn(`${name} is created without ${leftOut.map((one) => one.name).join(", ")}`);
   for (const one of raised)
@@ -55,20 +51,18 @@ export async function createTopic(target: ClusterClient, topic: NewTopic): Promi
 
 /** @throws UserError for a refused setting that decides which records are kept, since the default might delete some */
 async function accepted(target: ClusterClient, topic: NewTopic) {
-  const refusalOf = (settings: readonly SourceSetting[]) =>
+  const tryWith = (settings: readonly SourceSetting[]) =>
     ask(target, { ...topic, settings }, "validate").then(
       () => null,
-      (error: unknown) => (error instanceof SettingRefused ? error : Promise.reject(error as Error)),
+      (error: unknown) => (isRefusedWith(error, "INVALID_CONFIG") ? error : Promise.reject(error as Error)),
     );
-  if ((await refusalOf(topic.settings)) === null) return { settings: topic.settings, refused: [] };
+  if ((await tryWith(topic.settings)) === null) return { settings: topic.settings, refused: [] };
   const [settings, refused]: [SourceSetting[], SourceSetting[]] = [[], []];
   for (const one of topic.settings) {
-    const refusal = await refusalOf([...settings, one]);
+    const refusal = await tryWith([...settings, one]);
     if (refusal !== null && ABOUT_RECORDS.includes(one.name)) {
-      const command = commandOn("topics create", topic.name, `--partitions ${topic.partitions}`);
-      throw new UserError(
-        `${refusal.message}; create it with "${command}" and the settings that you want, and run this again`,
-      );
+      const command = target.aim(commandOn("topics create", topic.name, `--partitions ${topic.partitions}`));
+      throw refusal.append(`; create it with "${command}" and the settings that you want, and run this again`);
     }
     (refusal === null ? settings : refused).push(one);
   }
@@ -78,26 +72,12 @@ async function accepted(target: ClusterClient, topic: NewTopic) {
 /** @returns null if it exists, perhaps by an attempt whose response was lost */
 function ask(target: ClusterClient, { name, partitions, replicas, settings }: NewTopic, mode: "validate" | "create") {
   return target.anyBroker(async (client) => {
-    const configs = settings.map((one) => ({ name: one.name, value: one.value }));
-    const { topics } = await client.ask(CreateTopicsRequest, CreateTopicsResponse, {
-      topics: [{ name, numPartitions: partitions, replicationFactor: replicas, configs }],
-      timeoutMs: CREATE_MS,
-      validateOnly: mode === "validate",
-    });
-    const [result] = topics;
-    if (result === undefined) throw new Retriable(`no response for ${name}`);
-    const { errorCode, topicConfigErrorCode } = result;
-    if (errorName(errorCode) === "TOPIC_ALREADY_EXISTS") return null;
-    if (errorCode !== 0) {
-      const error = errorOf(`cannot create ${name}`, result, missingRight("CreateTopics", errorCode, name));
-      throw errorName(errorCode) === "INVALID_CONFIG" ? new SettingRefused(error.message) : error;
-    }
-    if (topicConfigErrorCode === 0) return result;
-    throw errorOf(name, { errorCode: topicConfigErrorCode }, describeAdvice(topicConfigErrorCode, name));
+    const configs = settings.map(({ name, value }) => [name, value] as const);
+    const options = { validateOnly: mode === "validate" };
+    const [created] = await createTopics(client, [{ name, partitions, replicas, configs }], options);
+    if (created.error === "TOPIC_ALREADY_EXISTS") return null;
+    if (hasFailed(created)) throw errorOf(`cannot create ${name}`, created, rightTo(client, "CreateTopics", name));
+    if (created.configsError === "NONE") return created;
+    throw errorOf(name, { error: created.configsError }, rightTo(client, "DescribeTopicConfigs", name));
   });
 }
-
-export const describeAdvice = (errorCode: number, topic: string): string =>
-  errorName(errorCode) === "TOPIC_AUTHORIZATION_FAILED"
-    ? allowedBy(`--topic ${topic} --operation describe-configs`)
-    : "";

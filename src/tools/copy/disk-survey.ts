@@ -1,9 +1,7 @@
 /** Looks at the disks of the cluster that a copy or a restore writes to, for disks/room.ts. */
-import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
-import { allowedBy, errorOf } from "../../client/cluster/missing-right.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { answered, Retriable } from "../../client/cluster/errors.js";
-import { describeSettings, TOPIC, UNDER_PRESSURE } from "../cluster/settings.js";
+import { UNDER_PRESSURE } from "../cluster/settings.js";
 import {
   type Incoming,
   isDeletedEarly,
@@ -15,6 +13,10 @@ import {
 } from "../disks/room.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { errorOf, grantAdvice, rightTo } from "../../client/cluster/refusals.js";
+import { describeLogDirs, isStray, mayDescribeLogDirs } from "../../client/admin/log-dirs.js";
+import { configValues } from "../../client/admin/configs.js";
+import { hasFailed } from "../../client/admin/results.js";
 
 /** A connection of its own, since a broker answers in order and appends wait for their replicas. */
 const LANE = -1;
@@ -28,12 +30,13 @@ export async function checkRoom(
   side: ClusterClient,
   incoming: readonly Incoming[],
   replaced: readonly string[] = [],
+  aim = side.aim,
 ): Promise<RoomVerdict> {
   const bytes = incoming.reduce((sum, one) => sum + one.bytes, 0);
   if (bytes === 0) return { is: "enough" };
   await side.lookUp([]);
   const { survey, silent } = await surveyDisks(side, bytes);
-  const verdict = roomFor(survey, incoming, replaced);
+  const verdict = roomFor(survey, incoming, replaced, aim);
   if (silent.length === 0 || "unknown" in survey) return verdict;
   const text = `free disk space was not checked: broker ${silent.join(", ")} does not answer`;
   return { is: "unknown", text: verdict.is === "short" ? `${text}; without it, ${verdict.text}` : text };
@@ -70,24 +73,18 @@ export async function pressedTopics(side: ClusterClient, names: readonly string[
 
 async function disksAt(client: KafkaClient, broker: number, bytes: number): Promise<Survey> {
   const unreported = { unknown: `broker ${broker} does not report the room on its disks` };
-  if (!client.speaks(DescribeLogDirsRequest)) return unreported;
   if (!(await client.may("describe")))
-    return { unknown: `this user may not describe the cluster${allowedBy("--cluster --operation describe")}` };
-  const answer = await client.ask(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics: null });
-  if (answer.errorCode !== 0) return { unknown: errorOf(`the disks of broker ${broker}`, answer).message };
+    return { unknown: `this user may not describe the cluster${grantAdvice(rightTo(client, "DescribeLogDirs"))}` };
+  if (!(await mayDescribeLogDirs(client))) return unreported;
+  const described = await describeLogDirs(client);
+  if (hasFailed(described)) return { unknown: errorOf(`the disks of broker ${broker}`, described).message };
   const disks: TargetDisk[] = [];
-  for (const { errorCode, logDir: folder, usableBytes, isCordoned, topics, ...rest } of answer.results) {
-    if (errorCode !== 0) continue; // a failed disk takes nothing
-    const [freeBytes, reserveBytes] = [Number(usableBytes), Number(rest.reserveBytes)];
+  for (const { error, path: folder, freeBytes, reserveBytes, isCordoned, replicas: logs } of described.dirs) {
+    if (error !== "NONE") continue; // a failed disk takes nothing
     if (freeBytes < 0 || reserveBytes < 0) return unreported;
-    const own = topics.filter(({ name }) => !/\.[0-9a-f]{32}-stray$/.test(name));
-    const replicas = own.flatMap(({ name: topic, partitions }) =>
-      partitions.map(
-        ({ partitionIndex: partition, partitionSize }) =>
-          [partitionKey({ topic, partition }), { topic, bytes: Number(partitionSize) }] as const,
-      ),
-    );
-    const names = own.map(({ name }) => name).filter((name) => !isOfCoordinator(name));
+    const own = logs.filter((log) => !isStray(log));
+    const replicas = own.map((log) => [partitionKey(log), { topic: log.topic, bytes: log.bytes }] as const);
+    const names = [...new Set(own.map(({ topic }) => topic))].filter((name) => !isOfCoordinator(name));
     const atRisk = freeBytes - bytes >= nearBytesOf(reserveBytes) ? null : await atRiskOf(client, names);
     disks.push({ broker, folder, freeBytes, reserveBytes, isCordoned, replicas: new Map(replicas), atRisk });
   }
@@ -96,7 +93,7 @@ async function disksAt(client: KafkaClient, broker: number, bytes: number): Prom
 
 /** Asked at the disk's own broker, whose default may differ from the cluster's. A topic whose settings are hidden counts as at risk. */
 async function atRiskOf(client: KafkaClient, names: readonly string[]): Promise<readonly string[]> {
-  const settings = await describeSettings(client, TOPIC, names, ABOUT_PRESSURE);
+  const settings = await configValues(client, "topic", names, ABOUT_PRESSURE);
   return names.filter((name) => {
     const own = settings.get(name);
     return own === undefined || own.size === 0 || isDeletedEarly(own);

@@ -8,8 +8,8 @@
  */
 import { errorName } from "../../protocol/wire/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { describeConfigs, TOPIC } from "../cluster/settings.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { describeConfigs } from "../../client/admin/configs.js";
 import { fetchStored, type Place, SLOW_READ_MS } from "./requests.js";
 
 /** Of Apache Kafka, Confluent and Redpanda. Apache Kafka does not compact such topics. */
@@ -18,7 +18,7 @@ const AT_ONCE_MS = SLOW_READ_MS / 5;
 
 /** @returns the high watermark, if no batch lies between the offset and it; else null. @throws UserError, Retriable */
 export async function emptyTailEnd(leader: KafkaClient, place: Place, offset: number): Promise<number | null> {
-  const settings = await describeConfigs(leader, TOPIC, place.topic, null);
+  const [{ configs: settings }] = await describeConfigs(leader, "topic", [place.topic]);
   if (settings.length === 0 || settings.some(({ name, value }) => TIERED.includes(name) && value === "true"))
     return null;
   const { clock } = leader.reach;

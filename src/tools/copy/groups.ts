@@ -1,31 +1,17 @@
 /** Copies the offsets that groups have committed in the copied partitions, and the start offsets of share groups. They need no translation. */
-import { groupBy } from "../../platform/base/group-by.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
-import { errorName } from "../../protocol/wire/errors.js";
-import { OffsetCommitRequest, OffsetCommitResponse } from "../../protocol/wire/messages/08-offset-commit.js";
-import { OffsetFetchRequest, OffsetFetchResponse } from "../../protocol/wire/messages/09-offset-fetch.js";
-import { DescribeGroupsRequest, DescribeGroupsResponse } from "../../protocol/wire/messages/15-describe-groups.js";
-import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/wire/messages/16-list-groups.js";
-import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError, Retriable } from "../../client/cluster/errors.js";
-import { isAbsent, type Membership, membershipOf } from "../groups/members.js";
-import { setStartOffsets, startOffsets } from "../groups/share-offsets.js";
+import { isRefusedWith, Retriable, UserError } from "../../client/cluster/errors.js";
 import { quoted } from "../../platform/format/shell.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { awaitCoordinator } from "./await-coordinator.js";
 import type { Sides } from "./partition.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { describeGroup, type GroupDescription, isAbsent, listGroups } from "../../client/admin/groups.js";
+import { alterShareGroupOffsets, fetchStartOffsets } from "../../client/admin/share-groups.js";
+import { commitOffsets, type CommittedOffset, fetchOffsets } from "../../client/admin/committed-offsets.js";
 
 const GROUPS_AT_ONCE = 8;
-const STABLE_SINCE = 7;
-const SEVERAL_GROUPS = 8;
-const TOPICS_BY_NAME = 9; // the last version that has names
-
-export interface Committed extends TopicPartition {
-  readonly offset: number;
-  readonly metadata: string | null;
-}
 
 export interface GroupOffset extends TopicPartition {
   readonly source: number;
@@ -82,14 +68,13 @@ interface Wanted {
 type Both = Pick<Sides, "source" | "target" | "warn">;
 
 /** With DESCRIBE on the cluster, ListGroups also names the groups of others. */
-const isHidden = (error: unknown) =>
-  error instanceof UserError && /^source: .*GROUP_AUTHORIZATION_FAILED/s.test(error.message);
+const isHidden = (error: unknown) => isRefusedWith(error, "GROUP_AUTHORIZATION_FAILED") && error.cluster === "source";
 
 export async function copyGroups(sides: Both, wanted: Wanted): Promise<CopiedGroups> {
   const { names, rewind, dryRun = false } = wanted;
   if (rewind && !dryRun) await copyGroups(sides, { ...wanted, dryRun: true }); // a refusal comes before any group is set back
   const turns = new Semaphore(GROUPS_AT_ONCE);
-  const all = [...new Set(names ?? (await listGroups(sides.source)))].sort();
+  const all = [...new Set(names ?? (await allGroups(sides.source)))].sort();
   const orHidden = (error: unknown) => (names === null && isHidden(error) ? null : Promise.reject(error as Error));
   let ready: Promise<void> | undefined; // one wait and one warning for all groups
   const whenReady = (group: string) => (ready ??= requireCoordinator(sides, group));
@@ -113,17 +98,13 @@ async function requireCoordinator({ target, warn }: Both, group: string): Promis
   if (cause !== null) throw new UserError(cause).inCluster("target");
 }
 
-function listGroups(source: ClusterClient): Promise<readonly string[]> {
+function allGroups(source: ClusterClient): Promise<readonly string[]> {
   return source.anyBroker(async () => {
     await source.lookUp([], 0);
     const lists = source.brokers.map((broker) =>
-      source.atBroker(broker, async (client) => {
-        const answer = await client.ask(ListGroupsRequest, ListGroupsResponse, {});
-        if (answer.errorCode !== 0) throw errorOf(`groups of broker ${broker}`, answer);
-        return answer.groups.map((one) => one.groupId);
-      }),
+      source.atBroker(broker, (client) => listGroups(client, `groups of broker ${broker}`)),
     );
-    return (await Promise.all(lists)).flat();
+    return (await Promise.all(lists)).flat().map(({ group }) => group);
   });
 }
 
@@ -133,10 +114,8 @@ async function copyGroup(
   { ends, rewind, dryRun = false }: Wanted,
   whenReady: (group: string) => Promise<void>,
 ): Promise<{ readonly copied: CopiedGroup; readonly changes: readonly OffsetChange[] }> {
-  const atCoordinator = <T>(side: ClusterClient, run: (coordinator: KafkaClient) => Promise<T>) =>
-    side.atCoordinator(group, run);
-  const { membership, committed } = await atCoordinator(source, async (coordinator) => {
-    const membership = await membershipOf(coordinator, group); // first: a member commits as it leaves
+  const { membership, committed } = await source.atCoordinator(group, async (coordinator) => {
+    const membership = await describeGroup(coordinator, group); // first: a member commits as it leaves
     const all = await offsetsOf(membership).read(coordinator, group);
     return { membership, committed: all.filter((one) => ends.has(partitionKey(one))) };
   });
@@ -144,8 +123,8 @@ async function copyGroup(
   await whenReady(group);
   const { read, write } = offsetsOf(membership);
   let before: ReadonlyMap<string, number> | undefined; // of the first attempt, whose commit a retry may find
-  return atCoordinator(target, async (coordinator) => {
-    const there = await membershipOf(coordinator, group);
+  return target.atCoordinator(group, async (coordinator) => {
+    const there = await describeGroup(coordinator, group);
     if (isOtherType(membership, there))
       throw new UserError(
         `group ${group} is a share group in only one of the clusters: delete it here, or name others with --group`,
@@ -176,8 +155,7 @@ async function copyGroup(
     const isBehind = offsets.some((one) => one.source > (one.target ?? -1));
     const further = offsets.filter((one) => one.source < (one.target ?? -1));
     const isBeyondCopy = further.some((one) => (one.target ?? -1) > (ends.get(partitionKey(one)) ?? 0));
-    const mayHaveRead =
-      isMoved || (further.length > 0 && (isBeyondCopy || (await hadMembers(coordinator, group, there))));
+    const mayHaveRead = isMoved || (further.length > 0 && (isBeyondCopy || hadMembers(there)));
     const [first] = further;
     const advice = mayHaveRead
       ? "It may have read in the target, and keeps its offsets"
@@ -192,55 +170,30 @@ async function copyGroup(
 }
 
 /** A commit from outside makes a classic group without a protocol. A share group does not show it, so its own consumers are assumed. */
-async function hadMembers(coordinator: KafkaClient, group: string, { type }: Membership): Promise<boolean> {
-  if (type !== "classic") return true;
-  const { groups } = await coordinator.ask(DescribeGroupsRequest, DescribeGroupsResponse, { groups: [group] });
-  return groups.some(({ protocolType }) => protocolType !== "");
-}
+const hadMembers = ({ type, protocolType }: GroupDescription): boolean => type !== "classic" || Boolean(protocolType);
 
 /** How a group of this type has its offsets read and written. */
 export function offsetsOf({ type }: { readonly type?: string }) {
-  return type === "share" ? { read: startOffsets, write: setStartOffsets } : { read: committedOf, write: commit };
+  return type === "share"
+    ? { read: fetchStartOffsets, write: alterShareGroupOffsets }
+    : { read: committedOf, write: commit };
 }
 
 /** Whether the group that is there cannot take the offsets of this one. */
-export function isOtherType({ type }: { readonly type?: string }, there: Membership): boolean {
+export function isOtherType({ type }: { readonly type?: string }, there: GroupDescription): boolean {
   return !isAbsent(there) && (type === "share") !== (there.type === "share");
 }
 
 /** Waits for transactions that are about to change them. */
-async function committedOf(coordinator: KafkaClient, groupId: string): Promise<readonly Committed[]> {
-  const question = (version: number) => ({
-    ...(version >= SEVERAL_GROUPS ? { groups: [{ groupId, topics: null }] } : { groupId, topics: null }),
-    requireStable: version >= STABLE_SINCE,
-  });
-  const answer = await coordinator.ask(OffsetFetchRequest, OffsetFetchResponse, question, TOPICS_BY_NAME);
-  const found = answer.groups[0] ?? answer;
-  const refusal = (errorCode: number) =>
-    errorOf(`offsets of ${groupId}`, { errorCode }, missingRight("OffsetFetch", errorCode, groupId));
-  if (found.errorCode !== 0) throw refusal(found.errorCode);
-  return found.topics.flatMap(({ name: topic, partitions }) =>
-    partitions.flatMap(({ partitionIndex: partition, committedOffset, metadata, errorCode }) => {
-      if (errorCode !== 0) throw refusal(errorCode);
-      return committedOffset < 0n ? [] : [{ topic, partition, offset: Number(committedOffset), metadata }];
-    }),
-  );
+async function committedOf(coordinator: KafkaClient, group: string): Promise<readonly CommittedOffset[]> {
+  return (await fetchOffsets(coordinator, group, { requireStable: true })).filter(({ offset }) => offset >= 0);
 }
 
-/** Without the source's leader epochs, by which a consumer would take the target's log for truncated. */
-export async function commit(coordinator: KafkaClient, groupId: string, changes: readonly Committed[]): Promise<void> {
-  const topics = [...groupBy(changes, (one) => one.topic)].map(([name, some]) => ({
-    name,
-    partitions: some.map((one) => ({
-      partitionIndex: one.partition,
-      committedOffset: BigInt(one.offset),
-      committedMetadata: one.metadata,
-    })),
-  }));
-  const request = { groupId, generationIdOrMemberEpoch: -1, memberId: "", topics };
-  const answer = await coordinator.ask(OffsetCommitRequest, OffsetCommitResponse, request, TOPICS_BY_NAME);
-  const refused = answer.topics.flatMap(({ partitions }) => partitions).find(({ errorCode }) => errorCode !== 0);
-  if (refused === undefined) return;
-  if (errorName(refused.errorCode) === "UNKNOWN_MEMBER_ID") throw new Retriable(`a member has joined ${groupId}`);
-  throw errorOf(`offsets of ${groupId}`, refused, missingRight("OffsetCommit", refused.errorCode, groupId));
+/** It sends none of the source's leader epochs, by which a consumer would take the target's log for truncated. */
+export function commit(coordinator: KafkaClient, group: string, changes: readonly CommittedOffset[]): Promise<void> {
+  return commitOffsets(coordinator, group, changes).catch((error: unknown) => {
+    throw isRefusedWith(error, "UNKNOWN_MEMBER_ID")
+      ? new Retriable(`a member has joined ${group}`, error.fault)
+      : error;
+  });
 }

@@ -1,10 +1,10 @@
 /** The copy of one partition: how far it is, and how that is found out at the start and after any error. */
 import { UserError, Retriable } from "../../client/cluster/errors.js";
-import { listOffsets } from "../../client/cluster/list-offsets.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { Extent, Place } from "./requests.js";
 import { resumeAt } from "./resume.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { listTopicOffsets } from "../../client/admin/offsets.js";
 import { sizesAt } from "./sizes.js";
 import { TargetLog } from "./target-log.js";
 import type { CopiedTopic } from "./topics.js";
@@ -119,7 +119,7 @@ export class PartitionCopy {
     if (sourceRetention.ms === Infinity) return false;
     return source.atLeader(this, async (leader) => {
       const firstSince = async (ms: number) =>
-        (await listOffsets(leader, this.topic, [this.partition], ms)).get(this.partition);
+        (await listTopicOffsets(leader, this.topic, [this.partition], ms)).get(this.partition);
       const [dated = -1, kept = 0] = [
         await firstSince(0),
         await firstSince(leader.reach.clock.wallMs() - sourceRetention.ms),
@@ -130,12 +130,14 @@ export class PartitionCopy {
 
   #sourceOffsets({ source }: Sides): Promise<Extent & { readonly stable: number }> {
     return source.atLeader(this, async (leader) => {
-      const offset = async (which: "earliest" | "latest" | "latest-stable") => {
-        const found = (await listOffsets(leader, this.topic, [this.partition], which)).get(this.partition);
+      const offset = async (which: "earliest" | "latest", committed = false) => {
+        const found = (await listTopicOffsets(leader, this.topic, [this.partition], which, { committed })).get(
+          this.partition,
+        );
         if (found === undefined || found < 0) throw new Retriable(`${this.key} has no ${which} offset`);
         return found;
       };
-      const [start, stable, end] = await Promise.all([offset("earliest"), offset("latest-stable"), offset("latest")]);
+      const [start, stable, end] = await Promise.all([offset("earliest"), offset("latest", true), offset("latest")]);
       return { start, stable, end };
     });
   }

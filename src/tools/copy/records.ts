@@ -10,6 +10,7 @@ import { Semaphore } from "../../platform/base/semaphore.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { durationText } from "../../platform/format/durations.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { pieceOf, type Piece, skip } from "./batches.js";
 import { emptyTailEnd, noRecordsText } from "./empty-tail.js";
 import type { PartitionCopy, Sides } from "./partition.js";
@@ -165,7 +166,7 @@ export class RecordsCopy {
     return [...next].flatMap(([one, from]) => {
       const found = fetched?.get(one.key);
       try {
-        const piece = found === undefined ? null : take(one, found, from);
+        const piece = found === undefined ? null : take(this.sides.source, one, found, from);
         return piece === null ? [] : [{ one, piece }];
       } catch (error) {
         if (error instanceof UserError) error.inCluster("source");
@@ -245,15 +246,19 @@ export class RecordsCopy {
     for (const one of ones) one.isLocated = false;
     if (error instanceof NoRoom) this.#gate.announce(error);
     this.#isWaiting ||= error instanceof NoRoom;
-    if (error instanceof Retriable) this.#fault ??= error.message.replaceAll(/\s*\n\s*/g, " ");
+    if (error instanceof Retriable)
+      this.#fault ??= error.message
+        .split("\n")
+        .map((line) => line.trim())
+        .join(" ");
     else this.#failure ??= { error };
     this.#untilMs = Math.min(this.#untilMs, this.#clock.nowMs() + RETRY_MS);
   }
 }
 
 /** @throws UserError, Retriable */
-function take(one: PartitionCopy, fetched: Fetched, from: number): Piece | null {
-  const error = fetchError(one, fetched);
+function take(source: ClusterClient, one: PartitionCopy, fetched: Fetched, from: number): Piece | null {
+  const error = fetchError(source, one, fetched);
   if (error !== null) throw error;
   one.sourceStable = Math.max(one.sourceStable, Number(fetched.lastStableOffset));
   one.sourceEnd = Math.max(one.sourceEnd, Number(fetched.highWatermark));
@@ -261,6 +266,6 @@ function take(one: PartitionCopy, fetched: Fetched, from: number): Piece | null 
   try {
     return pieceOf(fetched.records, fetched.abortedTransactions ?? [], { from, origin: one.of.origin });
   } catch (fault) {
-    throw fault instanceof UserError ? new UserError(`${one.key}: ${fault.message}`) : fault;
+    throw fault instanceof UserError ? new UserError(`${one.key}: ${fault.message}`, fault.fault) : fault;
   }
 }

@@ -5,12 +5,12 @@ import { errorName } from "../../protocol/wire/errors.js";
 import { AppendCopiedRequest, AppendCopiedResponse } from "../../protocol/wire/internal/append-copied.js";
 import { FetchRequest, FetchResponse } from "../../protocol/wire/messages/01-fetch.js";
 import { baseOffsetAt, splitBatches } from "../../protocol/records/batch.js";
-import { allowedBy, errorOf, missingRight, refusalOf } from "../../client/cluster/missing-right.js";
 import { commandOn } from "../common/advice.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
+import { type ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
+import { errorOf, refusalOf, rightOn, rightTo } from "../../client/cluster/refusals.js";
 
 /** A response may be larger by one batch. */
 const RESPONSE_MAX_BYTES = 8 * 1024 * 1024;
@@ -79,10 +79,14 @@ const waitOf = (maxWaitMs: number) =>
   maxWaitMs > 0 ? { maxWaitMs, minBytes: 1 } : { maxWaitMs: SLOW_READ_MS, minBytes: 0 };
 
 /** Null without an error. Retention may have moved the log's start, so an offset out of range is worth another look. */
-export function fetchError(where: TopicPartition, { errorCode }: Fetched): UserError | null {
+export function fetchError(
+  client: KafkaClient | ClusterClient,
+  where: TopicPartition,
+  { errorCode }: Fetched,
+): UserError | null {
   if (errorCode === 0) return null;
-  const error = errorOf(partitionKey(where), { errorCode }, missingRight("Fetch", errorCode, where.topic));
-  return errorName(errorCode) === "OFFSET_OUT_OF_RANGE" ? new Retriable(error.message) : error;
+  const error = errorOf(partitionKey(where), { errorCode }, rightTo(client, "Fetch", where.topic));
+  return errorName(errorCode) === "OFFSET_OUT_OF_RANGE" ? new Retriable(error.message, error.fault) : error;
 }
 
 export interface Extent {
@@ -138,16 +142,19 @@ async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<r
     if (one === undefined) return new UserError(`the response lacks ${partitionKey(where)}`).inCluster("target");
     if (one.errorCode === 0) return { start: Number(one.logStartOffset), end: Number(one.logEndOffset) };
     const name = errorName(one.errorCode);
-    const error = errorOf(partitionKey(where), one, adviceFor(name, where)).inCluster("target");
-    if (name === "KAFKA_STORAGE_ERROR" && one.errorMessage) return new NoRoom(one.errorMessage, error.message); // a failed disk has no message
-    return name === "OFFSET_OUT_OF_RANGE" ? new Retriable(error.message) : error;
+    const error = errorOf(partitionKey(where), one, rightOn(client, where, "write", "alter")).append(
+      sizeAdvice(client, name, where),
+    );
+    // A failed disk has no message.
+    if (name === "KAFKA_STORAGE_ERROR" && one.errorMessage)
+      return new NoRoom(one.errorMessage, error.message).inCluster("target");
+    return (name === "OFFSET_OUT_OF_RANGE" ? new Retriable(error.message, error.fault) : error).inCluster("target");
   });
 }
 
-function adviceFor(error: string, { topic, records }: Sent): string {
-  if (error === "TOPIC_AUTHORIZATION_FAILED") return allowedBy(`--topic ${topic} --operation write --operation alter`);
+function sizeAdvice({ aim }: KafkaClient, error: string, { topic, records }: Sent): string {
   if ((error !== "MESSAGE_TOO_LARGE" && error !== "RECORD_LIST_TOO_LARGE") || records === null) return "";
   const largest = splitBatches(records).spans.reduce((most, { bytes }) => Math.max(most, bytes), 0);
   const setting = error === "MESSAGE_TOO_LARGE" ? "max.message.bytes" : "segment.bytes";
-  return `; raise it with "${commandOn("topics alter", topic, `--config ${setting}=${largest}`)}", and run this again`;
+  return `; raise it with "${aim(commandOn("topics alter", topic, `--config ${setting}=${largest}`))}", and run this again`;
 }

@@ -41,6 +41,7 @@ export class RoomGate {
   constructor(
     readonly side: ClusterClient,
     readonly user: { readonly warn: (text: string) => void; readonly isStopped: () => boolean },
+    readonly aim = side.aim,
   ) {
     this.#clock = side.clock;
   }
@@ -96,7 +97,7 @@ export class RoomGate {
     if (short === undefined) return null;
     const { disk, roomBytes } = short;
     const now = { ...disk, freeBytes: disk.freeBytes - (roomOf(disk) - roomBytes) };
-    return new NoRoom(`${disk.broker} ${disk.folder}`, shortText(now, bytes));
+    return new NoRoom(`${disk.broker} ${disk.folder}`, shortText(now, bytes, this.aim));
   }
 
   async #refresh(key: string, bytes: number): Promise<void> {

@@ -1,8 +1,5 @@
 /** How many bytes a copy has yet to bring, and whether they fit into the target. */
-import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
-import { allowedBy } from "../../client/cluster/missing-right.js";
 import { positionOf, positions } from "../backup/leaders.js";
-import { partitionSizes } from "../reassign/cluster-state.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import type { Incoming, RoomVerdict } from "../disks/room.js";
@@ -10,6 +7,8 @@ import { partitionKey, type TopicPartition } from "../../client/cluster/topic-pa
 import { checkRoom } from "./disk-survey.js";
 import type { Extent } from "./requests.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { grantAdvice, rightTo } from "../../client/cluster/refusals.js";
+import { describeLogDirs, mayDescribeLogDirs, partitionSizes } from "../../client/admin/log-dirs.js";
 import type { TopicPlan } from "./topics.js";
 
 interface Both {
@@ -72,11 +71,11 @@ async function lookUp({ source, target }: Both, topics: readonly TopicPlan[]): P
   });
 }
 
-export async function roomForCopy(target: ClusterClient, { incoming, behind, fault }: Needs): Promise<RoomVerdict> {
+export async function roomForCopy({ source, target }: Both, { incoming, behind, fault }: Needs): Promise<RoomVerdict> {
   if (incoming !== null) return checkRoom(target, incoming);
   if (fault !== undefined) return { is: "unknown", text: `${fault}; the target's room is not checked in advance` };
   if ([...behind.values()].every((offsets) => offsets === 0)) return { is: "enough" };
-  const advice = allowedBy("--cluster --operation describe");
+  const advice = grantAdvice(rightTo(source, "DescribeLogDirs"));
   return {
     is: "unknown",
     text: `source: it does not show the sizes of its topics, so the target's room is not checked in advance${advice}`,
@@ -88,8 +87,7 @@ export async function sizesAt(
   broker: KafkaClient,
   only: TopicPartition | null,
 ): Promise<ReadonlyMap<string, number> | null> {
-  if (!broker.speaks(DescribeLogDirsRequest) || !(await broker.may("describe"))) return null;
-  const topics = only && [{ topic: only.topic, partitions: [only.partition] }];
-  const { errorCode, results } = await broker.ask(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics });
-  return errorCode === 0 && results.length > 0 ? partitionSizes(results) : null;
+  if (!(await mayDescribeLogDirs(broker))) return null;
+  const { dirs } = await describeLogDirs(broker, only && [only]);
+  return dirs.length > 0 ? partitionSizes(dirs) : null;
 }

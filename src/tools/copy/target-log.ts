@@ -1,8 +1,5 @@
 /** A partition that copied or restored batches are appended to. Each request is sent once. */
-import { errorName } from "../../protocol/wire/errors.js";
-import { DeleteRecordsRequest, DeleteRecordsResponse } from "../../protocol/wire/messages/21-delete-records.js";
 import { readBatchHeader, splitBatches, type BatchHeader } from "../../protocol/records/batch.js";
-import { allowedBy, errorOf } from "../../client/cluster/missing-right.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
@@ -10,6 +7,8 @@ import { isCopied, skip, SPAN_MAX } from "./batches.js";
 import { appendCopied, fetchCommitted, fetchError, type Extent, NoRoom, type Place } from "./requests.js";
 import type { RoomGate } from "./room-gate.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { errorOf, grantAdvice, rightOn } from "../../client/cluster/refusals.js";
+import { deleteRecords } from "../../client/admin/topics.js";
 
 /** Each batch of so many offsets costs the target a segment. */
 const SKIP_MAX = 16 * SPAN_MAX;
@@ -65,7 +64,7 @@ export class TargetLog {
     return this.#atLeader(async (leader) => {
       const limits = { maxWaitMs: 0, maxBytes: LOOK_BYTES };
       const fetched = (await fetchCommitted(leader, [{ ...this.place, offset }], limits)).get(this.key);
-      const error = fetched === undefined ? null : fetchError(this.place, fetched);
+      const error = fetched === undefined ? null : fetchError(leader, this.place, fetched);
       if (error !== null) throw error;
       if (fetched === undefined || fetched.highWatermark <= offset)
         throw new Retriable(`${this.key} does not serve offset ${offset} yet`);
@@ -93,14 +92,10 @@ export class TargetLog {
   /** Deletes no record, since there is none. Where it is refused the log begins with offsets that have none, which readers pass. */
   raiseStart(to: number, warn: (text: string) => void): Promise<void> {
     return this.#atLeader(async (leader) => {
-      const partitions = [{ partitionIndex: this.place.partition, offset: BigInt(to) }];
-      const request = { topics: [{ name: this.place.topic, partitions }], timeoutMs: DELETE_MS };
-      const { topics } = await leader.ask(DeleteRecordsRequest, DeleteRecordsResponse, request);
-      const { errorCode = 0 } = topics[0]?.partitions[0] ?? {};
-      const error = errorName(errorCode);
+      const [{ error }] = await deleteRecords(leader, [{ ...this.place, offset: to }], { timeoutMs: DELETE_MS });
       if (error === "NONE" || error === "POLICY_VIOLATION") return; // a topic that is only compacted
-      if (error !== "TOPIC_AUTHORIZATION_FAILED") throw errorOf(`the start of ${this.key}`, { errorCode });
-      const advice = allowedBy(`--topic ${this.place.topic} --operation delete`);
+      if (error !== "TOPIC_AUTHORIZATION_FAILED") throw errorOf(`the start of ${this.key}`, { error });
+      const advice = grantAdvice(rightOn(leader, { topic: this.place.topic }, "delete"));
       warn(`${this.key}: the target's earliest offset cannot be raised to ${to}${advice}`);
     });
   }

@@ -1,23 +1,21 @@
 /** Before any record: checks that the target can take a copy, chooses the topics, and creates those that the target lacks. */
 import { counted } from "../../platform/base/counted.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import { DescribeConfigsRequest, DescribeConfigsResponse } from "../../protocol/wire/messages/32-describe-configs.js";
-import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
 import { commandOn } from "../common/advice.js";
 import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
-import { UserError, Retriable } from "../../client/cluster/errors.js";
+import { UserError } from "../../client/cluster/errors.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
-import { type Settings, TOPIC } from "../cluster/settings.js";
+import type { Settings } from "../cluster/settings.js";
 import { isDeletedEarly } from "../disks/room.js";
 import { originOf } from "./batches.js";
-import { createTopic, describeAdvice, shapeTopic } from "./create.js";
+import { createTopic, shapeTopic } from "./create.js";
 import { isOfCoordinator } from "./disk-survey.js";
 import { appendCopied, AppendUnanswered } from "./requests.js";
 import { differences, type Retention, retentionOf, shorterRetention, type SourceSetting } from "./settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-
-/** The source of a setting that the topic has of its own. */
-const OWN = 1;
+import { errorOf, rightTo } from "../../client/cluster/refusals.js";
+import { describeConfigs } from "../../client/admin/configs.js";
+import { hasFailed } from "../../client/admin/results.js";
 
 export interface TopicPlan {
   readonly name: string;
@@ -110,14 +108,15 @@ export function checkUnchanged({ source, target }: Both, topics: readonly Copied
       throw new UserError(`topic ${name} was deleted during the copy`).inCluster("source");
     if (target.topicId(name) !== targetId)
       throw new UserError(`topic ${name} was deleted during the copy`).inCluster("target");
-    if (source.partitionCount(name) > partitions) throw otherCount(name, source.partitionCount(name), partitions);
+    if (source.partitionCount(name) > partitions)
+      throw otherCount(target, name, source.partitionCount(name), partitions);
   }
 }
 
-function otherCount(name: string, source: number, target: number): UserError {
+function otherCount({ aim }: ClusterClient, name: string, source: number, target: number): UserError {
   const advice =
     target < source
-      ? `run "${commandOn("topics alter", name, `--partitions ${source}`)}", and this again`
+      ? `run "${aim(commandOn("topics alter", name, `--partitions ${source}`))}", and this again`
       : "keys would go to other partitions";
   return new UserError(`${name} has ${counted(source, "partition")} in the source, ${target} in the target: ${advice}`);
 }
@@ -140,8 +139,7 @@ async function chooseTopics(source: ClusterClient, names: readonly string[] | nu
       throw new UserError(
         `topic ${name} does not exist${await source.anyBroker((one) => didYouMeanTopic(one, name))}`,
       ).inCluster("source");
-    if (errorCode !== 0)
-      throw errorOf(name, { errorCode }, missingRight("Metadata", errorCode, name)).inCluster("source");
+    if (errorCode !== 0) throw errorOf(name, { errorCode }, rightTo(source, "Metadata", name)).inCluster("source");
     chosen.push({ name, partitions: partitions.length, replicas: partitions[0]?.replicaNodes.length ?? 1 });
   }
   if (chosen.length === 0) throw new UserError("there are no topics that this user may describe").inCluster("source");
@@ -172,13 +170,9 @@ export async function checkTarget(target: ClusterClient): Promise<void> {
 
 function settingsOf(side: ClusterClient, name: string): Promise<readonly SourceSetting[]> {
   return side.anyBroker(async (client) => {
-    const { results } = await client.ask(DescribeConfigsRequest, DescribeConfigsResponse, {
-      resources: [{ resourceType: TOPIC, resourceName: name, configurationKeys: null }],
-    });
-    const [result] = results;
-    if (result === undefined) throw new Retriable(`no settings of ${name}`);
-    if (result.errorCode !== 0) throw errorOf(`settings of ${name}`, result, describeAdvice(result.errorCode, name));
-    return result.configs.map(({ name, value, configSource }) => ({ name, value, isOwn: configSource === OWN }));
+    const [topic] = await describeConfigs(client, "topic", [name]);
+    if (hasFailed(topic)) throw errorOf(`settings of ${name}`, topic, rightTo(client, "DescribeTopicConfigs", name));
+    return topic.configs.map(({ name, value, source }) => ({ name, value, isOwn: source === "topic" }));
   });
 }
 
@@ -187,7 +181,8 @@ async function planExisting(
   { name, partitions, replicas }: Chosen,
   source: readonly SourceSetting[],
 ): Promise<TopicPlan> {
-  if (target.partitionCount(name) !== partitions) throw otherCount(name, partitions, target.partitionCount(name));
+  if (target.partitionCount(name) !== partitions)
+    throw otherCount(target, name, partitions, target.partitionCount(name));
   const own = new Map((await settingsOf(target, name)).map((one) => [one.name, one.value]));
   for (const one of differences(source, own))
     warn(`${name} keeps its ${one.name}=${own.get(one.name)} in the target; the source has ${one.value}`);

@@ -9,6 +9,7 @@ import { type Settings, UNDER_PRESSURE } from "../cluster/settings.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { type Aim, asItIs } from "../../client/cluster/fault-text.js";
 
 /** Brokers take a retention of ten years to mean for ever. */
 const FOR_EVER_MS = 3_650 * 86_400_000;
@@ -71,7 +72,12 @@ export function roomOf({ freeBytes, reserveBytes, atRisk }: TargetDisk): number 
  *
  * @param replaced topics that are deleted first, which frees their bytes
  */
-export function roomFor(survey: Survey, incoming: readonly Incoming[], replaced: readonly string[] = []): RoomVerdict {
+export function roomFor(
+  survey: Survey,
+  incoming: readonly Incoming[],
+  replaced: readonly string[] = [],
+  aim = asItIs,
+): RoomVerdict {
   const wanted = incoming.filter(({ bytes }) => bytes > 0);
   if (wanted.length === 0) return { is: "enough" };
   if ("unknown" in survey) return { is: "unknown", text: `free disk space was not checked: ${survey.unknown}` };
@@ -82,14 +88,14 @@ export function roomFor(survey: Survey, incoming: readonly Incoming[], replaced:
   for (const found of disks) {
     const own = [...found.replicas.keys()].flatMap((key) => byKey.get(key) ?? []);
     const [disk, bytes] = [withRisksOf(own, found), sum(own, (one) => one.bytes)];
-    if (bytes > 0 && bytes > roomOf(disk)) return { is: "short", text: shortText(disk, bytes) };
+    if (bytes > 0 && bytes > roomOf(disk)) return { is: "short", text: shortText(disk, bytes, aim) };
     if (!disk.isCordoned) left.push({ ...disk, freeBytes: disk.freeBytes - bytes });
   }
   const unplaced = wanted.filter((one) => !placed.has(partitionKey(one)));
-  return unplaced.length === 0 ? { is: "enough" } : roomForUnplaced(left, unplaced);
+  return unplaced.length === 0 ? { is: "enough" } : roomForUnplaced(left, unplaced, aim);
 }
 
-function roomForUnplaced(found: readonly TargetDisk[], unplaced: readonly Incoming[]): RoomVerdict {
+function roomForUnplaced(found: readonly TargetDisk[], unplaced: readonly Incoming[], aim: Aim): RoomVerdict {
   // Which disks get the topics that are deleted under pressure is only known if all are such, or there is one disk.
   const disks =
     unplaced.every((one) => one.isAtRisk) || found.length === 1
@@ -102,12 +108,12 @@ function roomForUnplaced(found: readonly TargetDisk[], unplaced: readonly Incomi
   const [once, all] = [sum(unplaced, (one) => one.bytes), sum(unplaced, (one) => one.bytes * replicasOf(one))];
   const usable = sum(brokers, (rooms) => Math.min(once, sum(rooms, Number))); // a broker has one replica of a partition at most
   const [only] = disks;
-  if (all > usable && only !== undefined && disks.length === 1) return { is: "short", text: shortText(only, all) };
+  if (all > usable && only !== undefined && disks.length === 1) return { is: "short", text: shortText(only, all, aim) };
   const names = someNames(disks.map((one) => `${one.folder} of broker ${one.broker} has ${roomText(one)}`));
   const short = (what: string) =>
     ({
       is: "short",
-      text: `not enough room for ${what}: ${names || "no disk takes new partitions"}${remedy(disks)}`,
+      text: `not enough room for ${what}: ${names || "no disk takes new partitions"}${remedy(disks, aim)}`,
     }) as const;
   if (all > usable) return short(`${sizeText(once)}, which is ${sizeText(all)} with all replicas`);
   const fits = (one: Incoming) =>
@@ -118,8 +124,8 @@ function roomForUnplaced(found: readonly TargetDisk[], unplaced: readonly Incomi
 }
 
 /** Names the disk, what limits it, and what makes room. */
-export function shortText(disk: TargetDisk, bytes: number): string {
-  return `not enough room for ${sizeText(bytes)}: disk ${disk.folder} of broker ${disk.broker} has ${roomText(disk)}${remedy([disk])}`;
+export function shortText(disk: TargetDisk, bytes: number, aim = asItIs): string {
+  return `not enough room for ${sizeText(bytes)}: disk ${disk.folder} of broker ${disk.broker} has ${roomText(disk)}${remedy([disk], aim)}`;
 }
 
 function roomText(disk: TargetDisk): string {
@@ -127,10 +133,10 @@ function roomText(disk: TargetDisk): string {
   return `${sizeText(Math.max(0, roomOf(disk)))} left before ${limit}`;
 }
 
-function remedy(disks: readonly TargetDisk[]): string {
+function remedy(disks: readonly TargetDisk[], aim: Aim): string {
   const atRisk = [...new Set(disks.flatMap((disk) => disk.atRisk ?? []))].sort();
   const risk = atRisk.length === 0 ? "" : ` (${someNames(atRisk)} may lose records, by ${UNDER_PRESSURE}=delete)`;
-  return `${risk}; enlarge the disk, or make room: "kontiki topics list --size" shows what takes it`;
+  return `${risk}; enlarge the disk, or make room: "${aim("kontiki topics list --size")}" shows what takes it`;
 }
 
 function without(disk: TargetDisk, topics: ReadonlySet<string>): TargetDisk {

@@ -3,10 +3,10 @@ import { groupBy } from "../../platform/base/group-by.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
 import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
-import { listOffsets } from "../../client/cluster/list-offsets.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { errorOf, rightTo } from "../../client/cluster/refusals.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { listTopicOffsets } from "../../client/admin/offsets.js";
 
 /** A frozen broker must not delay the news of its own replacement. */
 const METADATA_MS = 1_000;
@@ -93,8 +93,8 @@ export class Leaders {
         `partition ${led[0]} of ${this.topic} has no leader: "kontiki explain partition ${this.topic} ${led[0]}" says why`,
       );
     return this.cluster.atAddress(address, async (client) => {
-      const starts = await listOffsets(client, this.topic, led, "earliest");
-      const ends = await listOffsets(client, this.topic, led, "latest");
+      const starts = await listTopicOffsets(client, this.topic, led, "earliest");
+      const ends = await listTopicOffsets(client, this.topic, led, "latest");
       return [...ends].map(([partition, end]) => [partition, { start: starts.get(partition) ?? 0, end }]);
     });
   }

@@ -67,7 +67,7 @@ export async function perf(client: KafkaClient, options: PerfOptions, around: Su
   const left =
     leftBecause === null ? null : `${leftBecause}; "kontiki topics delete ${topic.name}" removes the temporary topic`;
   if (failure !== null && run.results.every((one) => one.records === 0))
-    throw new UserError(left === null ? failure.message : `${failure.message}\n  ${left}`);
+    throw new UserError(left === null ? failure.message : `${failure.message}\n  ${left}`, failure.fault);
   return perfReport({
     topic: { ...topic, isRemoved: isToRemove && left === null },
     options,

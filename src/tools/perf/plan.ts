@@ -87,8 +87,8 @@ export function planOf(options: PerfOptions, freeBytes: number | null, produces:
 }
 
 /** What may be written to a disk without harm to other topics. Negative if the broker does not say. */
-export function spareBytes(disk: { readonly usableBytes: bigint; readonly reserveBytes: bigint }): number {
-  const [usable, reserve] = [Number(disk.usableBytes), Number(disk.reserveBytes)];
+export function spareBytes(disk: { readonly freeBytes: number; readonly reserveBytes: number }): number {
+  const { freeBytes: usable, reserveBytes: reserve } = disk;
   return usable < 0 || reserve < 0 ? usable : Math.max(0, usable - KEPT_RESERVES * reserve);
 }
 

@@ -1,11 +1,14 @@
 /** The topic that `kontiki perf` measures on: its own, which it removes again, or one that exists, which it only reads unless told otherwise. */
 import { toHex } from "../../platform/base/bytes.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
-import { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { answered, UserError, Retriable, UsageError } from "../../client/cluster/errors.js";
-import { accepted, createTopic, deleteTopic } from "../cluster/topics.js";
-import { ClusterClient } from "../../client/cluster/cluster-client.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { answered, isDenied, UsageError, UserError } from "../../client/cluster/errors.js";
+import { accepted, createTopic } from "../cluster/topics.js";
+import { ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { deleteTopics } from "../../client/admin/topics.js";
+import { hasFailed } from "../../client/admin/results.js";
+import { describeLogDirs, mayDescribeLogDirs } from "../../client/admin/log-dirs.js";
+import { errorOf, rightTo } from "../../client/cluster/refusals.js";
 import type { Leaders } from "./leaders.js";
 import type { PerfOptions } from "./options.js";
 import { spareBytes } from "./plan.js";
@@ -15,7 +18,7 @@ const REPLICAS = 3;
 /** If this process is killed, the records outlive its tests by this much. */
 const RETENTION_MS = 3_600_000;
 const ASK_MS = 3_000;
-const REMOVE = { forMs: 15_000, everyMs: 200 };
+const REMOVE_MS = 15_000;
 
 export interface Topic {
   readonly name: string;
@@ -61,24 +64,23 @@ export async function create(client: KafkaClient, topic: Topic, options: PerfOpt
   try {
     await createTopic(client, topic.name, { ...topic, configs: [...configs] });
   } catch (error) {
-    const isDenied = error instanceof UserError && error.message.includes("_AUTHORIZATION_FAILED");
-    if (!isDenied || options.topic !== undefined) throw error;
-    throw new UserError(`${error.message}\n  --topic gives the temporary topic a name that this user may create`);
+    if (!(error instanceof UserError) || !isDenied(error) || options.topic !== undefined) throw error;
+    throw error.append("\n  --topic gives the temporary topic a name that this user may create");
   }
 }
 
 /** @returns why it is still there; null if it is gone */
 export async function remove(leaders: Leaders): Promise<string | null> {
-  const deleteOnce = (broker: KafkaClient) =>
-    deleteTopic(broker, leaders.topic).catch((error: unknown) => {
-      if (!(error instanceof UserError)) throw error;
-      if (error.message.includes("it does not exist")) return; // an earlier attempt has worked
-      throw /NOT_CONTROLLER|REQUEST_TIMED_OUT/.test(error.message) ? new Retriable(error.message) : error;
-    });
-  const bootstrap = { reach: leaders.reach, addresses: [leaders.first.address], timeoutMs: REMOVE.forMs };
+  const { topic } = leaders;
+  const deleteOnce = async (broker: KafkaClient) => {
+    const [result] = await deleteTopics(broker, [topic]);
+    if (!hasFailed(result) || result.error === "UNKNOWN_TOPIC_OR_PARTITION") return; // an earlier attempt has worked
+    throw errorOf(`cannot delete topic ${topic}`, result, rightTo(broker, "DeleteTopics", topic));
+  };
+  const bootstrap = { reach: leaders.reach, addresses: [leaders.first.address], timeoutMs: REMOVE_MS };
   const cluster = new ClusterClient(bootstrap, { known: [...leaders.cluster.metadata.brokers.values()] });
   try {
-    await cluster.anyBroker(deleteOnce, REMOVE.forMs).finally(() => cluster.close());
+    await cluster.anyBroker(deleteOnce, REMOVE_MS).finally(() => cluster.close());
     return null;
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
@@ -88,15 +90,16 @@ export async function remove(leaders: Leaders): Promise<string | null> {
 
 /** On the fullest disk that takes writes; null if no broker says. */
 export async function freeBytes(client: KafkaClient): Promise<number | null> {
-  if (!client.speaks(DescribeLogDirsRequest) || !(await client.may("describe"))) return null;
-  const at = async (address: KafkaClient["address"]) => {
-    const broker = await KafkaClient.connect(client.reach, [address], ASK_MS);
-    const { results } = await broker
-      .ask(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics: [] })
-      .finally(() => broker.close());
-    return Math.min(...results.filter((one) => one.errorCode === 0).map(spareBytes));
+  if (!(await mayDescribeLogDirs(client))) return null;
+  const leastAt = async (broker: KafkaClient) => {
+    const { dirs } = await describeLogDirs(broker, []);
+    return Math.min(...dirs.filter(({ error }) => error === "NONE").map(spareBytes));
   };
-  const found = await Promise.all((await client.metadata([])).brokers.map((one) => answered(at(one))));
+  const look = async (cluster: ClusterClient) => {
+    await cluster.lookUp([], 0);
+    return Promise.all(cluster.brokers.map((id) => answered(cluster.atBroker(id, leastAt))));
+  };
+  const found = await withClusterClient(client, look, { requestMs: ASK_MS });
   const known = found.filter((one) => one !== null && one >= 0 && one < Infinity).map(Number);
   return known.length === 0 ? null : Math.min(...known);
 }

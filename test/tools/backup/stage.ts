@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import { backup, type BackupOptions } from "../../../src/tools/backup/backup.js";
-import type { RestoreOptions } from "../../../src/tools/backup/restore/plan.js";
+import type { RestoreOptions } from "../../../src/tools/backup/restore/types.js";
 import { restore } from "../../../src/tools/backup/restore/restore.js";
 import { openStore } from "../../../src/tools/backup/store/open.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";

@@ -124,7 +124,8 @@ test("the report says when the client or the distance was the limit", () => {
 });
 
 test("a disk near its reserve has nothing to spare, and nothing is written to it", () => {
-  const spare = (usableBytes: bigint, reserveBytes: bigint) => spareBytes({ usableBytes, reserveBytes });
+  const spare = (usableBytes: bigint, reserveBytes: bigint) =>
+    spareBytes({ freeBytes: Number(usableBytes), reserveBytes: Number(reserveBytes) });
   expect([spare(1_000n, 100n), spare(250n, 100n), spare(250n, -1n), spare(-1n, -1n)]).toEqual([700, 0, 250, -1]);
   expect(() => planOf(USUAL, 0, true)).toThrow("that would fill the disk");
 });

@@ -3,15 +3,8 @@ import { commandOn } from "../../common/advice.js";
 import { quoted } from "../../../platform/format/shell.js";
 import { timeText } from "../../../platform/format/times.js";
 import type { Store } from "../store/store.js";
-import type { RestoreOptions } from "./plan.js";
-
-/** The options, as words, that name the store and the cluster. */
-export interface Places {
-  readonly store: readonly string[];
-  readonly cluster: readonly string[];
-}
-
-export type Placed = RestoreOptions & { readonly places: Places };
+import type { Aim } from "../../../client/cluster/fault-text.js";
+import type { Placed, Places, RestoreOptions } from "./types.js";
 
 /** @returns the option with its value, or nothing without one */
 export const optionWords = (flag: string, value: string | number | undefined): readonly string[] =>
@@ -57,6 +50,7 @@ export function beside(topic: string, taken: ReadonlySet<string | null>): Partia
 export const alterTopic = ({ cluster }: Places, topic: string, ...options: readonly string[]): string =>
   `"${commandOn("topics alter", topic, ...options, ...cluster)}"`;
 
-/** For the texts about room, which a copy shares. */
-export const listingAt = ({ cluster }: Places, text: string): string =>
-  text.replaceAll(/"(kontiki topics list [^"]*)"/g, (_, command: string) => `"${[command, ...cluster].join(" ")}"`);
+export const aimAt =
+  ({ cluster }: Places): Aim =>
+  (command) =>
+    [command, ...cluster].join(" ");

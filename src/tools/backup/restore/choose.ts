@@ -11,7 +11,8 @@ import type { Header, Measured } from "../manifest.js";
 import { isWanted, PARTS, type WantedParts } from "../parts.js";
 import { byCluster, clusterOf, hasRecords, lastBeforeLoss, ofCluster, unwantedIn } from "../series.js";
 import type { Store } from "../store/store.js";
-import { type Placed, restoreAgain } from "./advice.js";
+import { restoreAgain } from "./advice.js";
+import type { Placed } from "./types.js";
 
 export interface Wanted extends WantedParts {
   readonly untilMs?: number | undefined;

@@ -1,16 +1,16 @@
 /** Adds the users, ACLs, quotas and settings of a backup that the target lacks. Nothing that it has is changed. */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { entityText } from "../../cluster-file/cluster-file.js";
-import { ImportCredentialsRequest, ImportCredentialsResponse } from "../../../protocol/wire/internal/backup.js";
 import type { Acl } from "../../../protocol/security/acl/acl.js";
 import { addAcls } from "../../access/acls.js";
-import { errorOf } from "../../../client/cluster/missing-right.js";
 import { alterQuotas } from "../../access/quotas.js";
 import { observe } from "../../apply/observe.js";
 import { UserError, Retriable } from "../../../client/cluster/errors.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import type { StoredCluster } from "../manifest.js";
 import type { ClusterPart } from "../parts.js";
+import { errorOf } from "../../../client/cluster/refusals.js";
+import { importCredentials } from "../../../client/admin/users.js";
 import { configure } from "./topics.js";
 
 const PER_REQUEST = 2_000;
@@ -87,8 +87,8 @@ export async function planCluster(side: ClusterClient, stored: StoredCluster, pa
 
 function importUsers(side: ClusterClient, credentials: NonNullable<StoredCluster["users"]>): Promise<void> {
   return side.anyBroker(async (client) => {
-    const answer = await client.askOwn(ImportCredentialsRequest, ImportCredentialsResponse, { credentials });
+    const answer = await importCredentials(client, credentials);
     if (answer === null) throw new Retriable("a broker has closed the connection: does it run an older build?");
-    if (answer.errorCode !== 0) throw errorOf("cannot add the users", answer);
+    if (answer.error !== "NONE") throw errorOf("cannot add the users", answer);
   });
 }

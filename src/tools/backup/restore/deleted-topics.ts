@@ -3,7 +3,7 @@ import { answered } from "../../../client/cluster/errors.js";
 import { readCatalog } from "../catalog.js";
 import type { Header } from "../manifest.js";
 import type { Store } from "../store/store.js";
-import type { RestoreOptions } from "./plan.js";
+import type { RestoreOptions } from "./types.js";
 
 export interface DeletedTopic {
   readonly name: string;

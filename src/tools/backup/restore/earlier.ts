@@ -6,7 +6,7 @@ import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { readCatalog, readManifest } from "../catalog.js";
 import { Damaged, type Manifest } from "../manifest.js";
 import type { Store } from "../store/store.js";
-import type { TopicPlan } from "./plan.js";
+import type { TopicPlan } from "./types.js";
 import { isThinned } from "./shortfall.js";
 
 /**

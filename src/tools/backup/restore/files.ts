@@ -7,7 +7,7 @@ import { chunkKey, type StoredLog } from "../manifest.js";
 import { getWhole, type Store, StoreError } from "../store/store.js";
 import { damageIn } from "../verify.js";
 import { chunksOf } from "./committed.js";
-import type { TopicPlan } from "./plan.js";
+import type { TopicPlan } from "./types.js";
 
 const logsOf = (topics: readonly TopicPlan[]): readonly StoredLog[] =>
   topics.flatMap(({ cuts }) =>

@@ -1,34 +1,33 @@
 /** The offsets and settings of groups in a restore. */
 import { groupBy } from "../../../platform/base/group-by.js";
-import { NO_UUID } from "../../../platform/base/ids.js";
-import { OffsetCommitKey, OffsetCommitValue } from "../../../protocol/wire/internal/offset-commit.js";
-import { decodeKey, decodeVersioned, OFFSET_COMMIT_KEY, prefixOf } from "../../../protocol/wire/internal/prefix.js";
 import { ProtocolError } from "../../../protocol/wire/schema.js";
 import { eachRecord, type RecordView } from "../../../protocol/records/record.js";
 import { awaitCoordinator } from "../../copy/await-coordinator.js";
-import { type Committed, isOtherType, offsetsOf } from "../../copy/groups.js";
-import { type ClusterClient, withCoordinator } from "../../../client/cluster/cluster-client.js";
+import { isOtherType, offsetsOf } from "../../copy/groups.js";
+import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UserError } from "../../../client/cluster/errors.js";
-import { membershipOf } from "../../groups/members.js";
 import { addSettings } from "../../groups/settings.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { eachAtOnce } from "../at-once.js";
 import { type Manifest, OFFSETS_TOPIC, type StoredGroup, type StoredGroupSettings } from "../manifest.js";
 import type { Store } from "../store/store.js";
-import { type Placed, restoreAgain } from "./advice.js";
+import { describeGroup } from "../../../client/admin/groups.js";
+import { type CommittedOffset, decodeOffsetRecord } from "../../../client/admin/committed-offsets.js";
+import { restoreAgain } from "./advice.js";
+import type { Placed } from "./types.js";
 import { committedBatches, cutOf, mayLackKeys } from "./committed.js";
 
 /** Replays the commits up to that time, so those of a transaction count if its records do. `isExact` false: compaction has removed some, and offsets may be older. */
 export async function groupsAt(store: Store, manifest: Manifest, untilMs: number) {
   const ids = new Map(manifest.topics.map(({ name, id }) => [name, id]));
-  const offsets = new Map<string, Committed & { readonly group: string }>();
+  const offsets = new Map<string, CommittedOffset & { readonly group: string }>();
   const replay = ({ key, value }: RecordView) => {
-    if (key === null || prefixOf(key) > OFFSET_COMMIT_KEY) return;
-    const { group, topic, partition } = decodeKey(OffsetCommitKey, key);
+    const record = decodeOffsetRecord(key, value);
+    if (record === null) return;
+    const { group, topic, partition, commit } = record;
     const name = `${partition} ${topic} ${group}`;
-    const found = value && decodeVersioned(OffsetCommitValue, value, "read-last");
-    if (found === null || (found.topicId !== NO_UUID && found.topicId !== ids.get(topic))) offsets.delete(name);
-    else offsets.set(name, { group, topic, partition, offset: Number(found.offset), metadata: found.metadata });
+    if (commit === null || (commit.topicId !== null && commit.topicId !== ids.get(topic))) offsets.delete(name);
+    else offsets.set(name, { group, topic, partition, offset: commit.offset, metadata: commit.metadata });
   };
   let isExact = true;
   await eachAtOnce(
@@ -76,7 +75,7 @@ export async function activeGroups(side: ClusterClient, groups: readonly StoredG
   const active: string[] = [];
   await eachAtOnce(groups, async (stored) => {
     const { group } = stored;
-    const there = await side.atCoordinator(group, (at) => membershipOf(at, group));
+    const there = await side.atCoordinator(group, (at) => describeGroup(at, group));
     if (isOtherType(stored, there))
       throw new UserError(
         `nothing was restored: group ${group} is a share group in only one of backup and cluster; delete it, or use --without groups`,
@@ -95,17 +94,15 @@ export async function restoreGroups(side: ClusterClient, groups: readonly Stored
   await eachAtOnce(groups, async (stored) => {
     const { group, offsets } = stored;
     const { read, write } = offsetsOf(stored);
-    const state = await side.anyBroker((client) =>
-      withCoordinator(client, group, async (at): Promise<GroupState> => {
-        if ((await membershipOf(at, group)).members.length > 0) return "active";
-        const own = new Map((await read(at, group)).map((one) => [partitionKey(one), one.offset]));
-        const changes = offsets.filter(
-          (one) => !resumed.has(one.topic) || (own.get(partitionKey(one)) ?? -1) <= one.offset,
-        );
-        if (changes.length > 0) await write(at, group, changes);
-        return changes.length < offsets.length ? "kept" : "restored";
-      }),
-    );
+    const state = await side.atCoordinator(group, async (at): Promise<GroupState> => {
+      if ((await describeGroup(at, group)).members.length > 0) return "active";
+      const own = new Map((await read(at, group)).map((one) => [partitionKey(one), one.offset]));
+      const changes = offsets.filter(
+        (one) => !resumed.has(one.topic) || (own.get(partitionKey(one)) ?? -1) <= one.offset,
+      );
+      if (changes.length > 0) await write(at, group, changes);
+      return changes.length < offsets.length ? "kept" : "restored";
+    });
     states.set(group, state);
   });
   return groups.map(({ group, offsets }) => ({ group, offsets: offsets.length, state: states.get(group) }));

@@ -1,18 +1,17 @@
 /** Topics of the cluster that have other records than the backup: the ways around them, and what --replace checks before it deletes them. */
 import { counted } from "../../../platform/base/counted.js";
-import { allowedBy, errorOf } from "../../../client/cluster/missing-right.js";
 import { isAuthorized } from "../../../client/cluster/authorized-operations.js";
-import { type ClusterClient, withClusterClient } from "../../../client/cluster/cluster-client.js";
+import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { timeText } from "../../../platform/format/times.js";
 import { countRecords, lossTable, lossText, type TopicLoss } from "../../common/loss.js";
 import { someNames } from "../../../platform/format/lists.js";
-import { quoted } from "../../../platform/format/shell.js";
 import type { Header } from "../manifest.js";
 import type { Store } from "../store/store.js";
-import { beside, type Placed, restoreAgain } from "./advice.js";
+import { errorOf, grantAdvice, rightOn } from "../../../client/cluster/refusals.js";
+import { beside, restoreAgain } from "./advice.js";
+import type { Placed, TopicPlan } from "./types.js";
 import { deletedBefore, type DeletedTopic } from "./deleted-topics.js";
-import type { TopicPlan } from "./plan.js";
 
 /** What a restore does to each topic. The right to create it is checked with its settings. */
 const RIGHTS = ["write", "alter", "alter-configs"] as const;
@@ -93,7 +92,7 @@ export async function checkRights(side: ClusterClient, topics: readonly TopicPla
     const needed = replaced.has(name) ? (["delete", ...RIGHTS] as const) : RIGHTS;
     const lacking = needed.filter((right) => !isAuthorized(one.topicAuthorizedOperations, right));
     if (lacking.length === 0) continue;
-    const advice = allowedBy(`--topic ${quoted(name)} ${lacking.map((right) => `--operation ${right}`).join(" ")}`);
+    const advice = grantAdvice(rightOn(side, { topic: name }, ...lacking));
     throw new UserError(`nothing was deleted: this user may not restore ${name}${advice}`);
   }
 }
@@ -101,7 +100,7 @@ export async function checkRights(side: ClusterClient, topics: readonly TopicPla
 export function countReplaced(side: ClusterClient, topics: readonly TopicPlan[]): Promise<readonly TopicLoss[]> {
   const names = replacedIn(topics).map(({ name }) => name);
   if (names.length === 0) return Promise.resolve([]);
-  return side.anyBroker((client) => withClusterClient(client, (cluster) => countRecords(cluster, names)));
+  return countRecords(side, names);
 }
 
 /** `payments with 1,200 records`. */

@@ -1,13 +1,11 @@
 /** Finds out all that a restore is going to do, and refuses it before anything has changed. */
 import { groupBy } from "../../../platform/base/group-by.js";
-import type { Uuid } from "../../../platform/base/ids.js";
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { originOf } from "../../copy/batches.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { TargetLog } from "../../copy/target-log.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { timeText } from "../../../platform/format/times.js";
-import type { Ask } from "../../common/operator.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { eachAtOnce } from "../at-once.js";
@@ -19,54 +17,17 @@ import {
   type StoredGroupSettings,
   type StoredTopic,
 } from "../manifest.js";
-import { CLUSTER_PARTS, isWanted, type WantedParts } from "../parts.js";
+import { CLUSTER_PARTS, isWanted } from "../parts.js";
 import { within } from "../point.js";
 import type { Store } from "../store/store.js";
-import type { Placed, Places } from "./advice.js";
 import { type ClusterPlan, planCluster } from "./cluster.js";
 import { type Cut, cutOf } from "./committed.js";
 import { compareWithEarlier } from "./earlier.js";
 import { activeGroups, groupsAt, requireCoordinator } from "./groups.js";
 import { refuseInTheWay } from "./in-the-way.js";
 import { resumeAt } from "./log-restore.js";
-import { isEmptiedBy, type LeftOut, leftOutBy, refuseShortfall, shortfallNotes } from "./shortfall.js";
-
-export interface RestoreOptions extends WantedParts {
-  readonly backup?: string | undefined;
-  /** The id of the cluster whose backups count. Unlike `backup`, it accepts no shortfall. */
-  readonly cluster?: string | undefined;
-  readonly untilMs?: number | undefined;
-  readonly replicas?: number | undefined;
-  readonly sameRetention?: boolean | undefined;
-  readonly throttle?: number | undefined;
-  readonly dryRun?: boolean | undefined;
-  /** False: it begins although the size of the files does not fit. */
-  readonly sizeCheck?: boolean | undefined;
-  readonly places?: Places;
-  /** Before --replace deletes anything. */
-  readonly ask?: Ask;
-  readonly isStopped?: () => boolean;
-}
-
-export interface PlannedCut extends Cut {
-  /** All below it is restored already, or not in the backup. */
-  readonly from: number;
-  readonly leftOut: LeftOut;
-}
-
-export interface TopicPlan {
-  readonly stored: StoredTopic;
-  /** In the target. */
-  readonly name: string;
-  readonly cuts: readonly PlannedCut[];
-  /** By --until it gets no record, though the backup has some. */
-  readonly isEmptied: boolean;
-  /** What its batches are marked with: the same for the same records. */
-  readonly origin: number;
-  /** fill: it exists without records. resume: an earlier run has begun it. */
-  readonly action: "create" | "fill" | "resume" | "replace";
-  readonly existing: Uuid | null;
-}
+import { isEmptiedBy, leftOutBy, refuseShortfall, shortfallNotes } from "./shortfall.js";
+import type { Placed, PlannedCut, RestoreOptions, TopicPlan } from "./types.js";
 
 export interface Plan {
   readonly manifest: Manifest;

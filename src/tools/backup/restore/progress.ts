@@ -2,7 +2,8 @@
 import type { Clock, Timer } from "../../../platform/world/clock.js";
 import { Stopped } from "../../copy/room-gate.js";
 import { someNames } from "../../../platform/format/lists.js";
-import { type Placed, restoreAgain } from "./advice.js";
+import { restoreAgain } from "./advice.js";
+import type { Placed } from "./types.js";
 import type { Plan } from "./plan.js";
 
 const STOP_CHECK_MS = 100;

@@ -18,7 +18,8 @@ import { eachAtOnce, type Line, Pace } from "../at-once.js";
 import { readManifest } from "../catalog.js";
 import { sum } from "../manifest.js";
 import type { Store } from "../store/store.js";
-import { listingAt, type Placed, storeWords } from "./advice.js";
+import { aimAt, storeWords } from "./advice.js";
+import type { Placed, PlannedCut, RestoreOptions } from "./types.js";
 import { chooseFrom, refusalsIn, requireCluster } from "./choose.js";
 import { chunksOf } from "./committed.js";
 import { type Compared, differences, extentOf } from "./compare.js";
@@ -26,7 +27,7 @@ import { checkFiles, verifyFiles } from "./files.js";
 import { restoreGroups, restoreGroupSettings } from "./groups.js";
 import { checkRights, countReplaced, deletedText, replacedIn, replaceQuestion } from "./in-the-way.js";
 import { restoreLog } from "./log-restore.js";
-import { type Plan, type PlannedCut, planRestore, type RestoreOptions } from "./plan.js";
+import { type Plan, planRestore } from "./plan.js";
 import { Progress, throwIfStopped, untilStopped } from "./progress.js";
 import { restoreResult, stateText } from "./report.js";
 import { pressedTopics, pressureNote, requireRoom } from "./room.js";
@@ -178,8 +179,11 @@ const targetOf = (side: ClusterClient, { topic, cut, topicId }: Work, lane: numb
 
 /** @returns how many, by topic */
 async function appendRecords({ side, store, pace, options }: Job, work: readonly Work[]) {
-  const warn = (text: string) => pace.line.warn(listingAt(options.places, text));
-  const gate = new RoomGate(side, { warn, isStopped: options.isStopped ?? (() => false) });
+  const gate = new RoomGate(
+    side,
+    { warn: pace.line.warn, isStopped: options.isStopped ?? (() => false) },
+    aimAt(options.places),
+  );
   const total = sum(work, ({ cut }) => sum(chunksOf(cut), (one) => one.bytes));
   const records = new Map<string, number>();
   const appending = eachAtOnce(work, async (one, lane) => {

@@ -9,9 +9,9 @@ import { type Incoming, nearBytesOf } from "../../disks/room.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { sum } from "../manifest.js";
-import { alterTopic, listingAt, type Placed } from "./advice.js";
+import { alterTopic, aimAt } from "./advice.js";
+import type { Placed, PlannedCut } from "./types.js";
 import { replacedIn } from "./in-the-way.js";
-import type { PlannedCut } from "./plan.js";
 import type { Shaped } from "./shape.js";
 
 /** Of a file that is needed in part, the share of its offsets. */
@@ -37,12 +37,12 @@ export async function requireRoom(
         return { ...where, bytes: bytesToRestore(cut), replicas: topic.replicas, isAtRisk: isAtRisk(topic) };
       }),
     );
-    return checkRoom(side, incoming, replaced);
+    return checkRoom(side, incoming, replaced, aimAt(options.places));
   };
   const verdict = await check(() => false);
   if (verdict.is === "short")
     throw new UserError(
-      `nothing was restored: ${listingAt(options.places, verdict.text)}\n  the size includes aborted records: with --no-size-check the restore begins, and waits when it reaches that limit`,
+      `nothing was restored: ${verdict.text}\n  the size includes aborted records: with --no-size-check the restore begins, and waits when it reaches that limit`,
     );
   if (verdict.is === "unknown") return [verdict.text];
   const atRisk = topics.filter(({ settings }) => settings.isDeletedEarly);

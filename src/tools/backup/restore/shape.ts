@@ -4,8 +4,9 @@ import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { topicSettings } from "../cluster-state.js";
-import { alterTopic, type Placed } from "./advice.js";
-import type { Plan, TopicPlan } from "./plan.js";
+import { alterTopic } from "./advice.js";
+import type { Placed, TopicPlan } from "./types.js";
+import type { Plan } from "./plan.js";
 import { settingsOf, type TopicSettings } from "./settings.js";
 import { checkTopic, defaultsOf } from "./topics.js";
 

@@ -8,19 +8,12 @@ import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { loadChunk } from "../chunk.js";
 import { Damaged, isCompacted } from "../manifest.js";
 import { type Store, StoreError } from "../store/store.js";
-import { beside, type Placed, restoreAgain } from "./advice.js";
+import { beside, restoreAgain } from "./advice.js";
+import type { LeftOut, Placed, TopicPlan } from "./types.js";
 import { committedBatches, type Cut, mayLackKeys } from "./committed.js";
-import type { TopicPlan } from "./plan.js";
 
 /** Producers' clocks and batching put records out of order by less than this. */
 const JITTER_MS = 60_000;
-
-/** Records beyond a cut that are dated before its time. */
-export interface LeftOut {
-  /** At least: beyond the first two, a file is only read if the one before it had some, or a whole batch of it is that old. */
-  readonly records: number;
-  readonly oldestMs: number;
-}
 
 export async function leftOutBy(store: Store, { log, untilMs, end }: Cut): Promise<LeftOut> {
   let [records, oldestMs] = [0, Infinity];

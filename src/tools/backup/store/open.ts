@@ -9,12 +9,17 @@ import type { Store } from "./store.js";
  * Creates nothing, and connects to nothing: the first call does.
  *
  * @param location a folder, or `s3://bucket/prefix`
+ * @param note is told of requests that are repeated
  * @throws UsageError
  */
-export async function openStore(location: string, options: StoreOptions = {}): Promise<Store> {
+export async function openStore(
+  location: string,
+  options: StoreOptions = {},
+  note: (text: string) => void = () => undefined,
+): Promise<Store> {
   if (/^\s*s3:\/\//i.test(location)) {
     const { openBucket } = await import("./s3/bucket.js");
-    return openBucket(location, options, environment());
+    return openBucket(location, options, environment(), { note });
   }
   // A mistyped URL must not become a folder named `s3:` in a container that is about to end. One letter is a drive.
   if (location.trim() === "" || /^\s*([a-z][a-z\d+.-]+:[/\\]|s3(:|\/\/))/i.test(location))

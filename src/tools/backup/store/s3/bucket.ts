@@ -8,7 +8,6 @@ import { HttpClient } from "../../../../platform/host/http/client.js";
 import { wallMs } from "../../../../platform/host/machine-clock.js";
 import { pause } from "../../../../platform/host/process/process.js";
 import { answered } from "../../../../client/cluster/errors.js";
-import { note } from "../../../../cli/output/note.js";
 import { type StoreOptions, wordsOf } from "../options.js";
 import {
   byKey,
@@ -49,7 +48,7 @@ export function openBucket(
   const target = targetOf(location, options, environment, profile);
   const source = credentialSource(environment, profile, options.s3Profile !== undefined);
   const http = new HttpClient(tuning.stallMs ?? STALL_MS, authoritiesOf(options, environment, profile));
-  const client = new S3Client(target, source, { http, wallMs, sleep: pause, note, ...tuning });
+  const client = new S3Client(target, source, { http, wallMs, sleep: pause, note: () => undefined, ...tuning });
   return new BucketStore(
     client,
     new Archive(client, tuning.wallMs ?? wallMs),

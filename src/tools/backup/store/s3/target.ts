@@ -2,7 +2,7 @@
 import { decodeText } from "../../../../platform/base/text-file.js";
 import { homePath } from "../../../../platform/host/process/process.js";
 import { UsageError } from "../../../../client/cluster/errors.js";
-import { readFileOf } from "../../../../cli/input.js";
+import { readFileOf } from "../../../common/input-file.js";
 import type { StoreOptions } from "../options.js";
 import { isKey } from "../store.js";
 import { type Environment, FILE_MAX_BYTES, type Profile, variable } from "./profile.js";

@@ -1,6 +1,6 @@
 /** Temporary keys for a token that Kubernetes mounts into a pod. STS, AssumeRoleWithWebIdentity. */
 import { decodeText } from "../../../../platform/base/text-file.js";
-import { readFileOf } from "../../../../cli/input.js";
+import { readFileOf } from "../../../common/input-file.js";
 import type { WebIdentity } from "./credentials.js";
 import { notS3, responseFault, S3Fault } from "./errors.js";
 import { FILE_MAX_BYTES } from "./profile.js";
