@@ -1,32 +1,51 @@
-import { defineConfig } from "vitest/config";
+/**
+ * A file's suffix says what it starts, and so when it runs. `npm test` runs the projects whose names begin with
+ * "quick", and `npm run test:all` runs all. test/architecture/suffixes.ts has the rule.
+ */
+import { readdirSync, readFileSync } from "node:fs";
+import { join, sep } from "node:path";
+import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 
-// Two cores: unit tests two files at a time. Files under e2e and kubernetes start real processes, and wait for them most of the time: they come after the others.
+const files = readdirSync(import.meta.dirname, { recursive: true, encoding: "utf8" })
+  .filter((name) => name.endsWith(".test.ts") && !name.includes("node_modules"))
+  .map((name) => `test/${name.replaceAll(sep, "/")}`);
+
+const ofKind = (kind: string) =>
+  files.filter((file) => (/\.(smoke|slow|cluster|e2e)\.test\.ts$/.exec(file)?.[1] ?? "quick") === kind);
+
+/** Mocked modules, fake timers and the simulation's guard change a whole process, and so do parts of the host. */
+const needsOwnProcess = (file: string) =>
+  file.startsWith("test/platform/host/") ||
+  /\bvi\.(mock|doMock|useFakeTimers)\(|\braiseGuard\b/.test(
+    readFileSync(join(import.meta.dirname, "..", file), "utf8"),
+  );
+
+function project(name: string, include: string[], testTimeout: number, isolate = true): TestProjectInlineConfiguration {
+  const hookTimeout = Math.min(testTimeout, 120_000);
+  return { extends: true, test: { name, include, isolate, testTimeout, hookTimeout } };
+}
+
+/** These files share a process, so that modules are loaded and optimised once. Only the host has module state. */
+function sharing(kind: string, testTimeout: number): TestProjectInlineConfiguration[] {
+  const shared = ofKind(kind).filter((file) => !needsOwnProcess(file));
+  return [
+    project(kind, shared, testTimeout, false),
+    project(`${kind}-isolated`, ofKind(kind).filter(needsOwnProcess), testTimeout),
+  ];
+}
+
 export default defineConfig({
   test: {
+    pool: "forks",
+    maxWorkers: 2,
+    setupFiles: ["test/claim-ports.mts"],
+    experimental: { fsModuleCache: true }, // or each project would transform the sources again
     projects: [
-      {
-        test: {
-          name: "unit",
-          include: ["test/**/*.test.ts"],
-          exclude: ["test/e2e/**", "test/kubernetes/**"],
-          testTimeout: 60_000,
-          hookTimeout: 60_000,
-          pool: "forks",
-          maxWorkers: 2,
-          sequence: { groupOrder: 0 },
-        },
-      },
-      {
-        test: {
-          name: "e2e",
-          include: ["test/e2e/**/*.test.ts", "test/kubernetes/**/*.test.ts"],
-          testTimeout: 180_000,
-          hookTimeout: 120_000,
-          pool: "forks",
-          maxWorkers: 2,
-          sequence: { groupOrder: 1 },
-        },
-      },
+      ...sharing("quick", 60_000),
+      project("quick-smoke", ofKind("smoke"), 180_000),
+      ...sharing("slow", 300_000),
+      project("cluster", ofKind("cluster"), 60_000),
+      project("e2e", ofKind("e2e"), 180_000),
     ],
   },
 });

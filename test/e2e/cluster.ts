@@ -212,11 +212,17 @@ export async function until(deadlineMs: number, what: string, holds: () => boole
   }
 }
 
+let rowOffset = 0;
+
 /** The first of so many neighbours that are free, with those a thousand above, as `kontiki dev` wants them. */
 export async function freeRow(count: number): Promise<number> {
-  for (let first = 21_000; first < 60_000; first += 97) {
+  const [start = 0, end = 0] = (process.env["TEST_KONTIKI_ROWS"] ?? "21000-22000").split("-").map(Number);
+  for (let tries = 0; tries < end - start; tries++) {
+    if (start + rowOffset + count > end) rowOffset = 0;
+    const first = start + rowOffset;
+    rowOffset += count;
     const row = Array.from({ length: count }, (_, i) => [first + i, first + 1_000 + i]).flat();
     if ((await Promise.all(row.map((port) => isPortFree("127.0.0.1", port)))).every(Boolean)) return first;
   }
-  throw new Error("no ports are free");
+  throw new Error(`no ${count} ports in a row are free between ${start} and ${end}`);
 }

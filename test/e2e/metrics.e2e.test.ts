@@ -3,10 +3,9 @@ import * as fs from "node:fs";
 import * as path from "node:path";
 import { ConfigResourceTypes, Kafka, logLevel, Partitioners } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freePorts, isPortFree } from "../../src/platform/host/network/free-ports.js";
 import { KNOWN, LEFT_OUT } from "../node/metrics/known-names.js";
 import { metricsIn, parseScrape, type Sample, type Scrape } from "../node/metrics/prometheus.js";
-import { ProcessCluster, until } from "./cluster.js";
+import { freeRow, ProcessCluster, until } from "./cluster.js";
 
 const RECORDS = 60;
 const PARTITIONS = 6;
@@ -16,7 +15,7 @@ let reader: ReturnType<Kafka["consumer"]>;
 let base = 0;
 
 beforeAll(async () => {
-  base = await threeInARow();
+  base = await freeRow(4);
   cluster = await ProcessCluster.start(3, { "kontiki.http.listener": `127.0.0.1:{id+${base}}` });
   kafka = new Kafka({ brokers: cluster.brokers, logLevel: logLevel.NOTHING });
   const admin = kafka.admin();
@@ -43,14 +42,6 @@ beforeAll(async () => {
   await until(60_000, "the reader has everything", () => seen >= RECORDS);
 });
 afterAll(() => cluster?.close());
-
-async function threeInARow(): Promise<number> {
-  for (;;) {
-    const [first = 0] = await freePorts(1);
-    const free = await Promise.all([1, 2, 3].map((more) => isPortFree("127.0.0.1", first + more)));
-    if (free.every(Boolean)) return first;
-  }
-}
 
 async function scrape(id: number): Promise<Scrape> {
   const response = await fetch(`http://127.0.0.1:${base + id}/metrics`);

@@ -4,8 +4,7 @@ import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { freePorts } from "../../src/platform/host/network/free-ports.js";
-import { until } from "./cluster.js";
+import { freeRow, until } from "./cluster.js";
 
 const MAIN = path.resolve(__dirname, "../../dist/main.js");
 const work = fs.mkdtempSync(path.join(os.tmpdir(), "kontiki-systems-"));
@@ -25,7 +24,7 @@ test.each(["win32", "darwin"])(
   async (platform) => {
     const fake = path.join(work, `${platform}.cjs`);
     fs.writeFileSync(fake, fakeOf(platform));
-    const [port = 0] = await freePorts(1);
+    const port = await freeRow(1);
     const data = path.join(work, `data-${platform}`);
     const dev = spawn(process.execPath, [MAIN, "dev", "--nodes", "1", "--port", String(port), "--data", data], {
       env: { ...process.env, NODE_OPTIONS: `--require=${fake}` },

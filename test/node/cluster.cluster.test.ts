@@ -8,6 +8,7 @@ import { Kafka, logLevel } from "kafkajs";
 import { expect, test } from "vitest";
 import { startCluster } from "../../src/node/cluster.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
+import { freeRow } from "../e2e/cluster.js";
 
 const answers = (host: string, port: number) =>
   new Promise<boolean>((resolve) => {
@@ -65,7 +66,7 @@ test("nor does one that is killed, as test runners do with their workers", async
 });
 
 test("a start that fails half-way leaves no folder, and nothing that keeps the program alive", async () => {
-  const [port = 0] = await freePorts(1);
+  const port = await freeRow(3);
   const program = `const taken = require("net").createServer().listen(${port + 1}, "127.0.0.1", async () => {
     await startCluster({ nodes: 3, port: ${port} }).catch((error) => console.log(error.code));
     await startCluster({ settings: { "num.partitions": "many" } }).catch((error) => console.log(error.name));

@@ -1,3 +1,5 @@
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
 import { createServer } from "node:net";
 import { networkInterfaces } from "node:os";
 import { expect, test } from "vitest";
@@ -22,3 +24,14 @@ test.each(["127.0.0.1", ...(IPV6 ? ["::1"] : [])])(
     }
   },
 );
+
+test("two callers get different ports before either binds them, all from the block that this worker holds", async () => {
+  const [first = 0, end = 0] = String(process.env["TEST_KONTIKI_PORTS"]).split("-").map(Number);
+  const ports = [...(await freePorts(100)), ...(await freePorts(100))];
+  expect(new Set(ports).size).toBe(200);
+  expect(ports.filter((port) => !(port >= first && port < end))).toEqual([]);
+
+  const rival = createSocket("udp4");
+  await expect(once(rival.bind(first, "127.0.0.1"), "listening")).rejects.toMatchObject({ code: "EADDRINUSE" });
+  rival.close();
+});

@@ -2,26 +2,29 @@ import * as net from "node:net";
 import { addressesOf, startListening } from "./listening.js";
 
 /**
- * Below the ephemeral ports, or an outgoing connection could take the port of a node that restarts. The controllers of `kontiki dev` are
- * 10,000 higher, which is still below them.
+ * These lie below the ephemeral ports, or an outgoing connection could take the port of a node that restarts.
+ * TEST_KONTIKI_PORTS ("first-end") narrows them, so that each worker of the project's tests has ports of its own.
  */
-const FIRST = 10_240;
-const LAST = 20_000;
+const RANGE = "10240-20000";
 const TRIES_MAX = 1_000;
+
+/** Ports are tried in turn from a random one, so that no two callers in a process get the same before it is bound. */
+let turn = Math.floor(Math.random() * 1_000_000);
 
 /** Distinct ports that are free now. */
 export async function freePorts(count: number): Promise<number[]> {
+  const [first = 0, end = 0] = (process.env["TEST_KONTIKI_PORTS"] ?? RANGE).split("-").map(Number);
   const held: net.Server[] = [];
   const ports: number[] = [];
   for (let tries = 0; ports.length < count && tries < TRIES_MAX; tries++) {
-    const port = FIRST + Math.floor(Math.random() * (LAST - FIRST));
+    const port = first + (turn++ % (end - first));
     const server = await hold("127.0.0.1", port);
     if (server === null) continue;
     held.push(server);
     ports.push(port);
   }
   await release(held);
-  if (ports.length < count) throw new Error(`fewer than ${count} ports are free between ${FIRST} and ${LAST}`);
+  if (ports.length < count) throw new Error(`fewer than ${count} ports are free between ${first} and ${end}`);
   return ports;
 }
 
