@@ -1,0 +1,56 @@
+// What `.ci/run` may skip. Anything else that is skipped fails the run, also a test whose tool could not be installed.
+//
+//   in     a step of .ci/run, or the end of a test file's path
+//   name   matches a test's full name, or the line in which a step says that it skips
+//   most   so many tests or checks at most
+//   when   the entry holds on this machine; always, if left out
+import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { networkInterfaces } from "node:os";
+import { join } from "node:path";
+import zlib from "node:zlib";
+
+const root = join(import.meta.dirname, "..");
+const output = (line) => spawnSync("sh", ["-c", line], { cwd: root, encoding: "utf8" }).stdout?.trim() ?? "";
+const lacks = (program) => output(`command -v ${program}`) === "";
+const isRoot = process.getuid?.() === 0;
+const lacksHistory = output("git rev-parse --is-shallow-repository") !== "false";
+const lacksIpv6 = !Object.values(networkInterfaces()).some((all) => all.some(({ address }) => address === "::1"));
+
+// prettier-ignore
+const BY_DESIGN = [
+  { in: "access-table.cluster.test.ts", name: /is closed to who has not logged in/, most: 3, why: "these APIs are the login" },
+  { in: "access-table.cluster.test.ts", name: /needs its rights, and no others/, most: 6, why: "these APIs need no right" },
+  { in: "conformance-real.e2e.test.ts", name: /three servers.* after a sync/, most: 1, why: "Apache ZooKeeper does not promise it" },
+  { in: "e2e/clients.e2e.test.ts", name: /zookeeper.* a consumer killed with kill -9/, most: 1, why: "it runs with Raft alone" },
+  { in: "e2e/transactions.e2e.test.ts", name: /zookeeper.* a copy job copies each record once/, most: 1, why: "it runs with Raft alone" },
+  { in: "e2e/full-disk.e2e.test.ts", name: /^by name /, most: 9, why: "they take minutes, and run with KONTIKI_DISKS=all" },
+];
+
+// prettier-ignore
+const BY_MACHINE = [
+  { in: "config-providers.test.ts", name: /a file that this user may not read/, most: 1, when: isRoot, why: "root may read every file" },
+  { in: "compression.e2e.test.ts", name: /platformatic.* with zstd/, most: 2, when: !("zstdCompressSync" in zlib), why: "that client needs Node 22.15 for zstd" },
+  { in: "completion.e2e.test.ts", name: /^zsh completes/, most: 1, when: lacks("zsh"), why: "there is no zsh" },
+  { in: "completion.e2e.test.ts", name: /^fish completes/, most: 1, when: lacks("fish"), why: "there is no fish" },
+  { in: "host/listening.test.ts", name: /localhost is had whole/, most: 1, when: lacksIpv6, why: "there is no IPv6" },
+  { in: "installed.e2e.test.ts", name: /the repository/, most: 1, when: !existsSync(join(root, ".git")), why: "this folder is no repository" },
+  { in: "released-builds", name: /this clone does not hold that commit/, most: 9, when: lacksHistory, why: "the clone is shallow" },
+  { in: "chart", name: /this clone does not hold their commits/, most: 1, when: lacksHistory, why: "the clone is shallow" },
+  { in: "kubernetes", name: /no Kubernetes here, nothing was tried/, most: 3, why: "its lab is not built on this machine" },
+];
+
+/** These need root, and a kernel that lets it mount file systems and make namespaces. */
+// prettier-ignore
+const PRIVILEGED = [
+  { in: "real-full-disk.e2e.test.ts", name: /./, most: 4, needs: "mounts" },
+  { in: "store/folder.e2e.test.ts", name: /a full disk is named/, most: 1, needs: "mounts" },
+  { in: "e2e/full-disk.e2e.test.ts", name: /^a disk filled by a producer/, most: 1, needs: "mounts" },
+  { in: "start-and-stop.e2e.test.ts", name: /a node that is process 1/, most: 3, needs: "namespaces" },
+  { in: "ipv6.e2e.test.ts", name: /./, most: 4, needs: "namespaces" },
+  { in: "network-policy.e2e.test.ts", name: /./, most: 2, needs: "namespaces" },
+  { in: "silent-names.e2e.test.ts", name: /./, most: 2, needs: "namespaces" },
+  { in: "foreign-clients", name: /image: it needs root, and namespaces/, most: 1, needs: "namespaces" },
+].map((entry) => ({ ...entry, why: `this machine does not allow the ${entry.needs} that they need` }));
+
+export const SKIPS = [...BY_DESIGN, ...BY_MACHINE, ...PRIVILEGED].filter(({ when = true }) => when);
