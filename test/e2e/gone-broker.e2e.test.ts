@@ -46,7 +46,7 @@ test("it is forgotten, its partitions move, its vote goes", async () => {
 });
 
 test("without a quorum whatever has to be decided ends with that, and what need not be is shown", async () => {
-  await cluster.kill(2);
+  await Promise.all([2, 3].map((id) => cluster.kill(id))); // node 3 is still there if this test runs alone
   await until(30_000, "its leader knows that it leads nobody", async () =>
     (await cluster.command("status")).stdout.includes("quorum: no leader is known"),
   );

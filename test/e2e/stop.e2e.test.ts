@@ -1,4 +1,7 @@
-/** Real nodes that are stopped by `kontiki stop`, as Kubernetes does it before its signal and as people do, and by signals alone. */
+/**
+ * Real nodes that are stopped by `kontiki stop`, as Kubernetes does it before its signal and as people do, and by
+ * signals alone. test/node/deadlines.slow.test.ts measures how long that takes, in virtual time.
+ */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { freeRow, ProcessCluster, until } from "./cluster.js";
 
@@ -41,9 +44,9 @@ test("a node is prepared and then ends at once; the next one waits until it is b
     async () => (await get(2, "/ready")) === "503 not ready: this broker is stopping",
   );
   expect(await led(2)).toBe(0);
-  const begun = Date.now();
+  const second = cluster.nodes.get(2)?.process;
   await cluster.stop(2);
-  expect(Date.now() - begun).toBeLessThan(5_000);
+  expect(second?.exitCode).toBe(0);
 
   expect(await get(3, "/can-stop")).toMatch(/^503 .*(replicas in sync|voters in step|is stopping)/s);
   const forced = await cluster.command("stop", "--at", at(3), "--wait", "2s");
@@ -87,11 +90,11 @@ test("only this machine may say so, and nobody who speaks for others", async () 
   expect(lives(1)).toBe(true);
 });
 
-test("all that are told at once stop within seconds", async () => {
-  const begun = Date.now();
+test("all that are told at once stop in good order", async () => {
+  const processes = [...cluster.nodes.values()].map((node) => node.process);
   for (const id of [1, 2, 3]) cluster.signal(id, "SIGTERM");
   await until(20_000, "all have ended", () => ![1, 2, 3].some(lives));
-  expect(Date.now() - begun).toBeLessThan(10_000);
+  expect(processes.map((node) => node?.exitCode)).toEqual([0, 0, 0]);
   for (const { lines } of cluster.nodes.values())
     expect(lines.some((line) => line.includes('"event":"node-failed"'))).toBe(false);
 });

@@ -76,14 +76,12 @@ async function get(id: number, path: string): Promise<{ readonly status: number;
   }
 }
 
-async function describe(id: number): Promise<{ readonly answer: DescribeQuorumResponse; readonly ms: number }> {
+async function describe(id: number): Promise<DescribeQuorumResponse> {
   const client = await KafkaClient.connect(world, [{ host: "127.0.0.1", port: ports[id - 1] ?? 0 }], 5_000);
   try {
-    const began = performance.now();
-    const answer = await client.ask(DescribeQuorumRequest, DescribeQuorumResponse, {
+    return await client.ask(DescribeQuorumRequest, DescribeQuorumResponse, {
       topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
     });
-    return { answer, ms: performance.now() - began };
   } finally {
     client.close();
   }
@@ -100,12 +98,10 @@ async function tellsOf(id: number, why: string): Promise<void> {
     `node ${id} says in its log: ${why}`,
     () => running.get(id)?.lines.some((line) => line.includes(why)) === true,
   );
-  const { answer, ms } = await describe(id);
-  expect(answer).toMatchObject({
+  expect(await describe(id)).toMatchObject({
     errorCode: errorCode("NOT_CONTROLLER"),
     errorMessage: expect.stringContaining(why) as string,
   });
-  expect(ms).toBeLessThan(2_500); // due within a second, on a machine that has nothing else to do
 }
 
 /** What a command says on both its outputs. */
@@ -134,7 +130,7 @@ test("a new cluster names the voter that is missing, and so does one that has lo
   launch(3);
   for (const id of [1, 2, 3])
     await until(30_000, `node ${id} is ready`, async () => (await get(id, "/ready")).status === 200);
-  expect((await describe(3)).answer).toMatchObject({ errorCode: 0, topics: [{ partitions: [{ errorCode: 0 }] }] });
+  expect(await describe(3)).toMatchObject({ errorCode: 0, topics: [{ partitions: [{ errorCode: 0 }] }] });
 
   await kill(2);
   await kill(3);

@@ -46,10 +46,8 @@ test("it waits for the ensemble, whose path it has made, and serves once that is
 test("it is stopped in good time while ZooKeeper is away", async () => {
   await cluster.killZooKeeper();
   const node = cluster.nodes.get(1)?.process;
-  const began = Date.now();
   await cluster.stop(1);
-  expect(node?.exitCode).toBe(0);
-  expect(Date.now() - began).toBeLessThan(12_000);
+  expect(node?.exitCode).toBe(0); // a stop that overruns the node's own deadline ends with 1
 });
 
 test("an ensemble without its cluster is not taken for its own", async () => {

@@ -6,7 +6,7 @@ import { lacksMachines, Machines } from "./machines.js";
 const why = lacksMachines();
 if (why !== null) console.warn(`a silent name server is not tried: ${why}`);
 
-/** Re-dials seven nodes by name for a while in two threads, as a broker and a controller do, holds as many data syncs as may run at once, and times syncs of the quorum's log. */
+/** Re-dials seven nodes by name for a while in two threads, as a broker and a controller do, holds as many data syncs as may run at once, and meanwhile syncs the quorum's log. */
 const SCRIPT = `
 require("./host/process/launch.js");
 const { Worker, isMainThread, workerData } = require("node:worker_threads");
@@ -17,6 +17,11 @@ const { dataGate } = require("./host/threads/thread-pool.js");
 const { execFileSync } = require("node:child_process");
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const until = performance.now() + 4000;
+// Lookups of the silent names hang for minutes, and hold their threads. What passes before one has ended did not wait for it.
+let ended = 0;
+const dns = require("node:dns").promises;
+const lookup = dns.lookup;
+dns.lookup = (name, options) => lookup(name, options).finally(() => name.startsWith("gone-") && ended++);
 const redial = async (name) => {
   for (; performance.now() < until; await sleep(50)) await nameResolver.resolve(name, 500).catch(() => undefined);
 };
@@ -33,18 +38,15 @@ else void (async () => {
   execFileSync("mkfifo", [fifo]);
   let held = 0;
   for (let i = 0; i < 40; i++) dataGate.enter("sync", () => { held++; void fs.promises.open(fifo, "r"); }); // a disk that takes its time
-  const syncsMs = [], namesMs = [];
-  while (performance.now() < until) {
-    let beganMs = performance.now();
+  let rounds = 0;
+  do {
     fs.writeSync(log, "x");
-    await Promise.race([new Promise((resolve) => fs.fdatasync(log, resolve)), sleep(3000)]);
-    syncsMs.push(performance.now() - beganMs);
-    beganMs = performance.now();
-    await nameResolver.resolve("here").catch(() => namesMs.push(Infinity));
-    namesMs.push(performance.now() - beganMs);
+    await new Promise((resolve) => fs.fdatasync(log, resolve));
+    await nameResolver.resolve("here", 3_600_000);
+    rounds++;
     await sleep(20);
-  }
-  fs.writeSync(1, JSON.stringify({ asked, held, syncMs: Math.max(...syncsMs), nameMs: Math.max(...namesMs) }));
+  } while (performance.now() < until);
+  fs.writeSync(1, JSON.stringify({ asked, held, rounds, ended }));
   process.kill(process.pid, "SIGKILL");
 })();
 `;
@@ -58,18 +60,17 @@ test.runIf(why === null)(
   async () => {
     const machines = await Machines.start(["here"]);
     try {
+      await machines.file("/etc/resolv.conf", "nameserver ::1\noptions timeout:30 attempts:5\n");
       const script = built.script("silent-names.js", SCRIPT);
       const { stdout, stderr } = await machines.run("here", process.execPath, script, machines.folder);
       const seen = JSON.parse(stdout === "" ? JSON.stringify({ stderr }) : stdout) as {
         readonly asked: number;
         readonly held: number;
-        readonly syncMs: number;
-        readonly nameMs: number;
+        readonly rounds: number;
       };
-      expect(seen).toMatchObject({ held: 12 });
+      expect(seen).toMatchObject({ held: 12, ended: 0 });
       expect(seen.asked).toBeGreaterThanOrEqual(7);
-      expect(seen.syncMs).toBeLessThan(1_500);
-      expect(seen.nameMs).toBeLessThan(1_500);
+      expect(seen.rounds).toBeGreaterThan(0);
     } finally {
       await machines.end();
     }

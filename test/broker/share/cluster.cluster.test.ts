@@ -82,9 +82,8 @@ test("a process that ends while its fetch waits gives its records back at once, 
 
 test("a request does not wait behind a fetch of its connection", async () => {
   const { a } = await started(1);
-  const beganMs = performance.now();
-  expect(await Promise.all([a.fetch(LONG_MS), a.fetch(0, 0n)])).toEqual(["", ""]);
-  expect(performance.now() - beganMs).toBeLessThan(LONG_MS);
+  const anHourMs = 3_600_000; // so only the second request can end the first
+  expect(await Promise.all([a.fetch(anHourMs), a.fetch(0, 0n)])).toEqual(["", ""]);
 });
 
 test("locks outlast a killed share coordinator, and counts and acknowledgements a killed leader", async () => {

@@ -17,8 +17,9 @@ test("a disk is silent while it owes answers and gives none: one answer ends tha
     execFileSync("mkfifo", [pipe]);
     const owed = disk.readFile("pipe"); // hangs until somebody writes
     while (disk.silentMs < 50) await new Promise((resolve) => setTimeout(resolve, 5));
+    const askedMs = performance.now();
     await disk.exists(".");
-    expect(disk.silentMs).toBeLessThan(50);
+    expect(disk.silentMs).toBeLessThanOrEqual(performance.now() - askedMs + 1); // it counts from that answer
     fs.writeFileSync(pipe, "");
     await owed;
     expect(disk.silentMs).toBe(0);

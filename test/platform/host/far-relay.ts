@@ -20,16 +20,19 @@ export class FarRelay {
   readonly #server: net.Server;
   /** Since it was made. */
   bytes = 0;
+  readonly there: Direction;
+  readonly back: Direction;
 
   private constructor(
     readonly link: Link,
     target: () => number,
   ) {
-    const [there, back] = [new Direction(link), new Direction(link)];
+    this.there = new Direction(link);
+    this.back = new Direction(link);
     this.#server = net.createServer({ noDelay: true, allowHalfOpen: true }, (near) => {
       const far = net.connect({ host: "127.0.0.1", port: target(), noDelay: true, allowHalfOpen: true });
-      this.#carry(near, far, there);
-      this.#carry(far, near, back);
+      this.#carry(near, far, this.there);
+      this.#carry(far, near, this.back);
     });
   }
 
@@ -90,8 +93,20 @@ export class FarRelay {
 class Direction {
   /** When the link has carried all that it was given. */
   #freeAtMs = 0;
+  #held: (() => void)[] | null = null;
 
   constructor(readonly link: Link) {}
+
+  /** Nothing arrives until `release`. */
+  hold(): void {
+    this.#held ??= [];
+  }
+
+  release(): void {
+    const held = this.#held ?? [];
+    this.#held = null;
+    for (const arrived of held) arrived();
+  }
 
   /** @param sent the link has room again; @param arrived later than that */
   pass(bytes: number, sent: () => void, arrived: () => void): void {
@@ -100,6 +115,6 @@ class Direction {
     const waitMs = this.#freeAtMs - performance.now();
     if (waitMs < 1) sent();
     else setTimeout(sent, waitMs);
-    setTimeout(arrived, waitMs + roundTripMs / 2);
+    setTimeout(() => (this.#held === null ? arrived() : this.#held.push(arrived)), waitMs + roundTripMs / 2);
   }
 }

@@ -90,8 +90,9 @@ test("the process tells of itself in a scrape", async () => {
   const text = await scrape();
   expect(text).toMatch(/^process_resident_memory_bytes \d{7,}$/m);
   expect(text).toMatch(/^# TYPE process_cpu_seconds_total counter\nprocess_cpu_seconds_total \d/m);
-  const late = Number(/^nodejs_eventloop_lag_max_seconds\{thread="main"\} (.*)$/m.exec(text)?.[1]);
+  const longestLag = (scraped: string) =>
+    Number(/^nodejs_eventloop_lag_max_seconds\{thread="main"\} (.*)$/m.exec(scraped)?.[1]);
+  const late = longestLag(text);
   expect(late).toBeGreaterThan((blockedMs - 25) / 1000);
-  const again = await scrape();
-  expect(Number(/^nodejs_eventloop_lag_max_seconds\{thread="main"\} (.*)$/m.exec(again)?.[1])).toBeLessThan(late);
+  await expect.poll(async () => longestLag(await scrape()), { timeout: 30_000 }).toBeLessThan(late); // a scrape resets it
 });

@@ -1,7 +1,7 @@
 /** Where a name led last is dialled while it is asked for anew, by sockets and by streams. Loopback addresses stand for pods, and the look-up is a mock that can fall silent. */
 import type { LookupAddress } from "node:dns";
 import * as net from "node:net";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { connectKnownFirst } from "../../../src/platform/host/network/dial-known-address.js";
 import { NameResolver } from "../../../src/platform/host/network/name-resolver.js";
 import { RpcHub } from "../../../src/platform/host/rpc/hub.js";
@@ -10,6 +10,23 @@ import { NetworkFault } from "../../../src/platform/world/network.js";
 import { NO_HANDLERS } from "../../../src/platform/world/rpc-carrier.js";
 import { faultOf } from "../conformance/making.js";
 import { hostMaking, type HostMaking } from "./making.js";
+
+vi.mock("../../../src/platform/host/real-timers.js", async (original) => ({
+  ...(await original<object>()),
+  ...(await import("./fakeable-timers.js")),
+  sleep: (delayMs: number) => new Promise((resolve) => setTimeout(resolve, delayMs)),
+}));
+
+/** From here on no timer of a second or more fires, ours or gRPC's: whatever waits for one waits for ever. */
+function stopLongTimers(): void {
+  const start = globalThis.setTimeout;
+  const spy = vi
+    .spyOn(globalThis, "setTimeout")
+    .mockImplementation((callback, delayMs = 0, ...rest) =>
+      start(delayMs < 1_000 ? callback : () => undefined, delayMs, ...rest),
+    );
+  onTestFinished(() => spy.mockRestore());
+}
 
 const at = (address: string): LookupAddress => ({ address, family: 4 });
 const [OLD, NEW] = [at("127.0.0.2"), at("127.0.0.3")];
@@ -76,10 +93,9 @@ test("a node that was found once is dialled within moments while no name server 
   };
   expect([await dial(), await who(port)]).toEqual([OLD.address, OLD.address]);
   says = null;
-  const beganMs = performance.now();
+  stopLongTimers();
   const another = await dialler(); // a new channel, as after a connection that broke
   expect([await dial(), await who(port), await another(port)]).toEqual([OLD.address, OLD.address, OLD.address]);
-  expect(performance.now() - beganMs).toBeLessThan(1_000);
   const anew = await faultOf(network.connect({ host: "pod", port, timeoutMs: 100, anew: true }));
   expect(anew).toMatchObject({ code: "timed-out" });
 });
@@ -153,9 +169,8 @@ test("streams do not wait for an address that is silent once the name leads else
   await names.resolve("pod");
   [says, delayMs] = [[NEW], 200];
   const who = await dialler();
-  const beganMs = performance.now();
+  stopLongTimers();
   expect(await who(port)).toBe(NEW.address);
-  expect(performance.now() - beganMs).toBeLessThan(1_500);
 });
 
 /** Dials by a table: what is not in it is silent for ever. */
@@ -197,9 +212,8 @@ test("an address that refuses is told soon while no name server answers", async 
   await names.resolve("pod");
   says = null;
   const { network } = await making.world();
-  const beganMs = performance.now();
+  stopLongTimers();
   expect(await faultOf(network.connect({ host: "pod", port: 1, timeoutMs: 2_000 }))).toMatchObject({ code: "refused" });
-  expect(performance.now() - beganMs).toBeLessThan(1_500);
 });
 
 test("a name that does not exist any more leads nowhere, and the oldest answers make room", () => {

@@ -31,12 +31,11 @@ function tlsOfNodes(): RpcSecurity {
 test.each([
   ["in plain text", null],
   ["over TLS", tlsOfNodes()],
-])("two MiB take a few round trips in either direction, %s", async (_, security) => {
-  const roundTripMs = 100;
+])("two MiB pass in either direction without waiting for a round trip, %s", async (_, security) => {
   const host = await hostMaking();
   const serving = await RpcHub.start({ listen: { host: HOST, port: 0 }, security });
   const dialling = await RpcHub.start({ listen: null, security });
-  const relay = await FarRelay.start({ roundTripMs }, () => serving.port);
+  const relay = await FarRelay.start({ roundTripMs: 100 }, () => serving.port);
   ends.push(
     () => host.end(),
     () => serving.close(),
@@ -46,24 +45,29 @@ test.each([
   const big = new Uint8Array(2 << 20);
   const small = new Uint8Array(1);
   const server = await host.world({ rpc: serving });
+  let beforeAnswer = (): void => undefined;
   server.rpc.serve(METHOD, (stream) => {
-    stream.onMessage((message) => void stream.send(message.length === big.length ? small : big));
+    stream.onMessage((message) => {
+      beforeAnswer();
+      stream.send(message.length === big.length ? small : big);
+    });
     stream.onDrain(() => undefined);
     stream.onEnd(() => undefined);
   });
   const stream = (await host.world({ rpc: dialling })).rpc.open({ host: HOST, port: relay.port }, METHOD);
   stream.onDrain(() => undefined);
   stream.onEnd(() => undefined);
-  const roundTrips = async (question: Uint8Array) => {
-    const answered = new Promise((resolve) => stream.onMessage(resolve));
-    const startMs = performance.now();
+  const ask = async (question: Uint8Array) => {
+    const answer = new Promise<Uint8Array>((resolve) => stream.onMessage(resolve));
     stream.send(question);
-    await answered;
-    return (performance.now() - startMs) / roundTripMs;
+    return (await answer).length;
   };
-  await roundTrips(small); // connected, and both windows are known
+  await ask(big); // connected, and both windows are known
 
-  // With HTTP/2's own window of 64 KiB it would be 32.
-  expect(await roundTrips(big)).toBeLessThan(8);
-  expect(await roundTrips(small)).toBeLessThan(8);
+  // The receiver cannot widen a window meanwhile. With HTTP/2's own of 64 KiB, neither message would arrive.
+  relay.back.hold();
+  beforeAnswer = () => relay.back.release();
+  expect(await ask(big)).toBe(small.length);
+  beforeAnswer = () => relay.there.hold();
+  expect(await ask(small)).toBe(big.length);
 });

@@ -153,9 +153,7 @@ describe("a peer that leaves before the connection stands is let go at once", ()
       if (share > 0) client.write(sent.subarray(0, sent.length * share));
       if (share > 0 && leave === "resetAndDestroy") await new Promise((next) => setTimeout(next, 20));
       client.on("error", () => undefined)[leave]();
-      const beganMs = performance.now();
-      expect(await outcome).toMatchObject({ code: "reset" });
-      expect(performance.now() - beganMs).toBeLessThan(5_000); // the deadline is ten seconds
+      expect(await outcome).toMatchObject({ code: "reset" }); // its deadline would say "timed-out"
       expect(socket.destroyed).toBe(true);
       client.destroy();
       server.close();

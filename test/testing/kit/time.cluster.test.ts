@@ -149,7 +149,9 @@ test("the real clock goes on after advance, and things expire by it", async () =
   const settings = { "log.retention.check.interval.ms": 10 };
   const kafka = await cluster({ settings, topics: { orders: { config: { "retention.ms": 100 } } } });
   await kafka.advance("1d");
-  expect(Math.abs(kafka.now() - Date.now() - DAY_MS)).toBeLessThan(1_000);
+  const [beforeMs, nowMs, afterMs] = [Date.now(), kafka.now() - DAY_MS, Date.now()];
+  expect(nowMs).toBeGreaterThan(beforeMs - 1_000);
+  expect(nowMs).toBeLessThan(afterMs + 1_000);
   await (await producerOf(client(kafka))).send(["a"]);
   await until(async () => expect(await valuesOf(kafka)).toEqual([]));
 });

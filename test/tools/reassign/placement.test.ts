@@ -168,9 +168,9 @@ test("a plan for thousands of partitions takes no longer than a person waits", (
     bytes: i,
   }));
   const rooms = [0, 1, 2, 3, 4, 5].map((id) => ({ id, rack: `r${id % 3}`, disk: null }));
-  const began = performance.now();
+  const before = process.cpuUsage();
   const moves = planBalance(held, rooms);
-  expect(performance.now() - began).toBeLessThan(20_000); // much less where nothing else runs
+  expect(process.cpuUsage(before).user / 1_000, "milliseconds of a processor").toBeLessThan(20_000);
   const after = new Map(moves.map((one) => [`${one.topic} ${one.partition}`, one.replicas]));
   const counts = rooms.map(
     ({ id }) => held.filter((one) => (after.get(`${one.topic} ${one.partition}`) ?? one.replicas).includes(id)).length,
