@@ -76,7 +76,7 @@ describe("a test cluster", () => {
     const kafka = await cluster();
     const fault = kafka.fail({ api: "Produce", topic: "order", error: "NOT_LEADER_FOR_PARTITION" });
     await (await producerOf(client(kafka))).send(["a"]);
-    const why = /start\.test\.ts:\d+.*none for topic order \(only for orders\)/;
+    const why = /start\.cluster\.test\.ts:\d+.*none for topic order \(only for orders\)/;
     await expect(fault.whenStruck(1, "10ms")).rejects.toThrow(why);
     await expect(kafka.close()).rejects.toThrow(why);
   });
