@@ -1,4 +1,7 @@
-/** The environment beyond plain settings: variables that container images translate to settings, options for Java, and unknown names. */
+/**
+ * The environment beyond plain settings: variables that container images translate to settings, options for Java, and
+ * unknown names.
+ */
 import { readTextFile } from "../platform/host/process/process.js";
 import { META_PROPERTIES, metaValues } from "../broker/log/directory/meta-properties.js";
 import type { EnvironmentSetting } from "./properties.js";
@@ -27,7 +30,7 @@ export function withEnvironment(
   };
 }
 
-/** Used by Kafka's start scripts, and here. */
+/** Kafka's start scripts use these variables, and so does this node. */
 const KNOWN = /^KAFKA_SSL_(KEY|KEYSTORE|TRUSTSTORE)_(FILENAME|CREDENTIALS)$/;
 
 function judge(settings: Settings, others: readonly EnvironmentSetting[]): readonly string[] {
@@ -38,15 +41,20 @@ function judge(settings: Settings, others: readonly EnvironmentSetting[]): reado
       : `${asking.variable}=${asking.value}: unknown setting, so clients can connect without a certificate: use KAFKA_SSL_CLIENT_AUTH=required instead`;
   if (unmet !== null && !hasRun(settings)) throw new SettingsError(unmet);
   const ignored = others.filter(
-    (one) => isAboutSafety(one.name) && !KNOWN.test(one.variable) && (unmet === null || one !== asking),
+    (setting) => isAboutSafety(setting.name) && !KNOWN.test(setting.variable) && (unmet === null || setting !== asking),
   );
   return [
     ...(unmet === null ? [] : [unmet]),
-    ...(ignored.length === 0 ? [] : [`${ignored.map((one) => one.variable).join(", ")}: not a setting, ignored`]),
+    ...(ignored.length === 0
+      ? []
+      : [`${ignored.map((setting) => setting.variable).join(", ")}: not a setting, ignored`]),
   ];
 }
 
-/** Does this node belong to a cluster already? Earlier builds allowed this configuration, and an upgrade must not stop the node. */
+/**
+ * Does this node belong to a cluster already? Earlier builds allowed this configuration, and an upgrade must not stop
+ * the node.
+ */
 function hasRun(settings: Settings): boolean {
   const folders = settings.list(settings.has("log.dirs") ? "log.dirs" : "log.dir");
   const clusterOf = (folder: string) => {
@@ -68,7 +76,7 @@ function letsAllIn(settings: Settings): boolean {
   );
 }
 
-// Options for Java in `KAFKA_OPTS`, as Apache Kafka's start scripts use it: `-Dname=value`, which may be quoted.
+// Apache Kafka's start scripts take options for Java from `KAFKA_OPTS`: `-Dname=value`, which may be quoted.
 
 const OPTION = /(?:[^\s"']|"[^"]*"|'[^']*'|["'])+/g;
 

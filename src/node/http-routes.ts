@@ -1,6 +1,6 @@
 /**
- * Health checks and metrics over plain HTTP. They are served from the start, also while logs are recovered: otherwise a failing liveness probe would restart the node, and the
- * recovery with it.
+ * Health checks and metrics over plain HTTP. They are served from the start, also while logs are recovered: otherwise
+ * a failing liveness probe would restart the node, and the recovery with it.
  */
 import { Coalesced } from "../platform/base/coalesced.js";
 import { serveHttp, type HttpServer } from "../platform/host/http/http.js";
@@ -105,7 +105,8 @@ interface Readiness {
 
 async function readinessOf({ broker, thread, catchingUp, shutdown }: NodeView): Promise<Readiness> {
   if (broker === null && shutdown !== null && ["moves", "safe"].includes((await shutdown.standing()).phase))
-    return { missing: "this controller is stopping", inVain: false }; // a stopping broker is not ready, since it has lost its lease
+    // A stopping broker is not ready, since it has lost its lease.
+    return { missing: "this controller is stopping", inVain: false };
   if (broker?.isReady() === true) return { missing: catchingUp?.awaits(uptimeMs()) ?? null, inVain: false };
   const quorum = thread === null ? null : ((await thread.ask("status")) as ControllerStatus);
   return { missing: whatIsMissing(broker, quorum), inVain: quorum?.waitsInVain === true };
@@ -117,7 +118,10 @@ export function recoveryText(recovery: Recovery | null): string {
     : `the node starts: ${recovery.open} of ${recovery.found} logs are open`;
 }
 
-/** A broker is ready while it holds its lease. A controller without a broker is ready if there is a leader and it keeps up with it. */
+/**
+ * A broker is ready while it holds its lease. A controller without a broker is ready if there is a leader and it keeps
+ * up with it.
+ */
 export function whatIsMissing(broker: Serving | null, quorum: ControllerStatus | null): string | null {
   if (broker === null) {
     if (quorum !== null && quorum.leader === null) return quorum.awaits ?? "the metadata quorum has no leader";
@@ -127,7 +131,7 @@ export function whatIsMissing(broker: Serving | null, quorum: ControllerStatus |
   return quorum?.awaits ?? broker.awaits() ?? "this broker has not been unfenced by the active controller yet";
 }
 
-/** Shorter than the default timeout of probes, a second. */
+/** This is shorter than the default timeout of probes, a second. */
 const PATIENCE_MS = 500;
 export const STUCK_MS = 60_000;
 

@@ -1,6 +1,7 @@
 /**
- * Parses the records of committed offsets by hand, since a coordinator loads millions of them before it serves. Names and topic ids are decoded once and cached.
- * Tests compare it with the layouts in protocol/internal/ on records that Kafka wrote.
+ * Parses the records of committed offsets by hand, since a coordinator loads millions of them before it serves. Names
+ * and topic ids are decoded once and cached. Tests compare it with the layouts in protocol/wire/internal/ on records
+ * that Kafka wrote.
  */
 import { NO_UUID, uuidFromBytes, type Uuid } from "../../platform/base/ids.js";
 import { OffsetCommitValue } from "../../protocol/wire/internal/offset-commit.js";
@@ -12,14 +13,14 @@ import type { Committed } from "./offsets.js";
 const SLOTS = 1 << 12;
 const KEPT_MAX_BYTES = 256;
 
-interface Kept {
+interface CachedName {
   readonly bytes: Uint8Array;
   readonly text: string;
 }
 
 /** A cache of decoded strings: each record of the offsets topic has the names of its group and topic. */
 export class Names {
-  readonly #slots: (Kept | undefined)[] = new Array<Kept | undefined>(SLOTS).fill(undefined);
+  readonly #slots: (CachedName | undefined)[] = new Array<CachedName | undefined>(SLOTS).fill(undefined);
 
   /** @param make decodes bytes that are not in the cache */
   constructor(readonly make: (bytes: Buffer) => string) {}
@@ -27,7 +28,8 @@ export class Names {
   at(from: Uint8Array, start: number, count: number): string {
     const end = start + count;
     let hash = count;
-    for (let i = start; i < end; i++) hash = (Math.imul(hash, 31) + (from[i] as number)) | 0; // the caller has checked the bounds
+    // The caller has checked the bounds.
+    for (let i = start; i < end; i++) hash = (Math.imul(hash, 31) + (from[i] as number)) | 0;
     const slot = (hash ^ (hash >>> 15)) & (SLOTS - 1);
     const kept = this.#slots[slot];
     if (kept !== undefined && isSame(kept.bytes, from, start, count)) return kept.text;

@@ -1,6 +1,7 @@
 /**
- * Applies the metadata image to this broker's replicas: opens and removes them, and makes each a leader or a follower. The changes of one partition run in the
- * order of the feed. No replica leads in an epoch from before this incarnation's registration.
+ * Applies the metadata image to this broker's replicas: opens and removes them, and makes each a leader or a follower.
+ * The changes of one partition run in the order of the feed. No replica leads in an epoch from before this
+ * incarnation's registration.
  */
 import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
 import { firstNewOffset } from "../../controller/metadata/given-up.js";
@@ -79,11 +80,14 @@ export class ReplicaAssignments {
     for (const replica of this.replicas.all) this.#endLeadership(replica);
   }
 
-  /** Reports missing logs to the controller before any log is opened: a new, empty log would look like an intact one. */
+  /**
+   * Reports missing logs to the controller before any log is opened: a new, empty log would look like an intact one.
+   */
   #begin(image: MetadataImage): void {
     const { nodeId, incarnation, coordination } = this.parts;
     const own = image.broker(nodeId);
-    if (own === null || own.incarnation !== incarnation) return; // metadata from before this incarnation registered: none of its leader epochs is ours
+    // In metadata from before this incarnation registered, no leader epoch is ours.
+    if (own === null || own.incarnation !== incarnation) return;
     if (own.epoch === this.#reportedMissingIn) return; // the registration that reports the loss is on its way
     const missing = missingLogs(
       image,
@@ -113,7 +117,8 @@ export class ReplicaAssignments {
       if (before !== null && now !== null && before.epoch !== now.epoch) this.fetchers.reconnect(id, this.replicas.all);
     }
     this.fetchers.onBrokers();
-    for (const replica of this.replicas.all) this.proposals.consider(replica); // which replicas may join an ISR has changed
+    // The set of replicas that may join an ISR has changed.
+    for (const replica of this.replicas.all) this.proposals.consider(replica);
   }
 
   #onSettings(names: ReadonlySet<string>): void {
@@ -258,8 +263,8 @@ export class ReplicaAssignments {
 /**
  * Finds replicas of this broker whose logs are not on its disk: the folder is missing, or its topic id cannot be read.
  *
- * Only those in the ISR or the ELR: they could be elected, and would lead with an empty log. Others fetch everything
- * first, as for a topic that was created while this broker was down. `has` is asked for each replica.
+ * Only those in the ISR or the ELR are returned: they could be elected, and would lead with an empty log. Others fetch
+ * everything first, as for a topic that was created while this broker was down. `has` is asked for each replica.
  */
 export function missingLogs(
   image: MetadataImage,

@@ -18,7 +18,7 @@ function noCounts() {
     messagesIn: 0,
     bytesIn: 0,
     bytesOut: 0,
-    /** Counted by partition, as in Kafka: a request for three partitions of a topic counts three times. */
+    /** Requests are counted by partition, as in Kafka: one for three partitions of a topic counts three times. */
     produceRequests: 0,
     failedProduceRequests: 0,
     fetchRequests: 0,
@@ -29,7 +29,7 @@ function noCounts() {
 }
 
 export class Traffic {
-  /** Of all topics, deleted ones too. */
+  /** The history of all topics, deleted ones too. */
   readonly history = new TrafficHistory();
   readonly #topics = new Map<string, TopicTraffic>();
   /** Totals of deleted topics, so that the broker's totals never fall. */
@@ -38,7 +38,7 @@ export class Traffic {
   /** @param sinceMs wall time from which it counts */
   constructor(readonly sinceMs = 0) {}
 
-  /** The same object until the topic is deleted: replicas hold on to it. */
+  /** Returns the same object until the topic is deleted: replicas hold on to it. */
   of(topic: string): TopicTraffic {
     let found = this.#topics.get(topic);
     if (found === undefined) this.#topics.set(topic, (found = noTraffic(this.history)));
@@ -57,7 +57,7 @@ export class Traffic {
 
   total(): Readonly<TrafficCounts> {
     const total = { ...this.#gone };
-    for (const one of this.#topics.values()) add(total, one);
+    for (const counts of this.#topics.values()) add(total, counts);
     return total;
   }
 }

@@ -24,11 +24,7 @@ export async function alterSecurity(
 
 const CONFIRM_MS = 5_000;
 
-/**
- * Adds or removes access rules in the metadata.
- *
- * The rules of one resource change together. @returns the result for each resource
- */
+/** Adds or removes access rules. The rules of one resource change together. @returns the result for each resource */
 export async function alterRules(
   coordination: Pick<Coordination, "admin" | "confirmLease">,
   change: "add" | "remove",

@@ -4,7 +4,7 @@ import { CLUSTER } from "./authorizer.js";
 import type { RequestContext } from "./request-context.js";
 import type { BrokerServices } from "./services.js";
 
-/** Longer than a healthy disk takes. */
+/** This is longer than a healthy disk takes. */
 const SILENT_DISK_MS = 3_000;
 
 /**
@@ -32,10 +32,9 @@ export function brokerStateOf(
   };
 }
 
-// Kafka's features (KIP-584) and their versions in this cluster. They follow from our own feature level and cannot be
-// changed. Tools take `metadata.version` for the release
-// whose behaviour they may expect; producers and consumers choose their protocols by the others. A feature that is not
-// listed is off.
+// The versions of Kafka's features (KIP-584) in this cluster follow from our own feature level, and cannot be changed.
+// Tools take `metadata.version` for the release whose behaviour they may expect; producers and consumers choose their
+// protocols by the others. A feature that is not listed is off.
 
 interface Feature {
   readonly name: string;
@@ -51,14 +50,15 @@ const FEATURES: readonly Feature[] = [
   { name: "group.version", min: 0, max: 1, since: 2 }, // groups of the consumer protocol (KIP-848)
   { name: "kraft.version", min: 1, max: 1, since: 1 }, // dynamic voters (KIP-853)
   { name: "metadata.version", min: 30, max: 30, since: 1 }, // 4.3-IV0
-  { name: "share.version", min: 0, max: 2, since: SHARE_GROUPS_LEVEL }, // 1: share groups (KIP-932); 2: dead letters (KIP-1191)
+  // Version 1 has share groups (KIP-932), and 2 dead letters (KIP-1191).
+  { name: "share.version", min: 0, max: 2, since: SHARE_GROUPS_LEVEL },
   { name: "streams.version", min: 0, max: 1, since: SHARE_GROUPS_LEVEL }, // KIP-1071
   { name: "transaction.version", min: 0, max: 2, since: 2 }, // an epoch for each transaction (KIP-890)
 ];
 
 /** @param version of ApiVersions: clients that use a version below 4 do not accept a minimum of 0 (KAFKA-17011) */
 export function supportedFeatures(version: number) {
-  return FEATURES.filter((one) => one.min > 0 || version >= 4).map(({ name, min, max }) => ({
+  return FEATURES.filter((feature) => feature.min > 0 || version >= 4).map(({ name, min, max }) => ({
     name,
     minVersion: min,
     maxVersion: max,
@@ -67,7 +67,7 @@ export function supportedFeatures(version: number) {
 
 /** The finalized features at this feature level of the cluster. */
 export function finalizedFeatures(featureLevel: number) {
-  return FEATURES.filter((one) => featureLevel >= one.since).map(({ name, max }) => ({
+  return FEATURES.filter((feature) => featureLevel >= feature.since).map(({ name, max }) => ({
     name,
     minVersionLevel: max,
     maxVersionLevel: max,

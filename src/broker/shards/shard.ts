@@ -23,13 +23,13 @@ export interface CoordinatorLog {
   write(write: CoordinatorWrite): void;
   /** Appends what is queued, now: for a decision that depends on it. */
   flush(): void;
-  /** For a reply that rests on the records below offset `end`. */
+  /** Waits for the records below offset `end`, for a reply that rests on them. */
   whenCommitted(end: number, on: Pick<CoordinatorWrite, "late" | "committed">): void;
 }
 
 /** The same for a shard that deletes old records itself, since its topic is not compacted. */
 export interface PrunedLog extends CoordinatorLog {
-  /** Without what is queued. */
+  /** The end of the log, without what is queued. */
   readonly end: Offset;
   /** Resolves true once everything written so far is committed; false if this broker stops leading first. */
   allCommitted(): Promise<boolean>;
@@ -45,11 +45,14 @@ export interface CoordinatorRecord {
 export interface WritingTransaction {
   readonly producerId: bigint;
   readonly producerEpoch: number;
-  /** From `CoordinatorContext.verify`. If the transaction has ended meanwhile, the write is refused. */
+  /** The guard from `CoordinatorContext.verify`. If the transaction has ended meanwhile, the write is refused. */
   readonly guard: VerificationGuard | null;
 }
 
-/** An atomic set of records. It is refused; or appended, then committed unless the broker stops leading first (onClosed). */
+/**
+ * An atomic set of records. It is refused; or appended, then committed unless the broker stops leading first
+ * (onClosed).
+ */
 export interface CoordinatorWrite {
   readonly records: readonly CoordinatorRecord[];
   /** Null, or left out, for records outside a transaction. */
@@ -63,8 +66,8 @@ export interface CoordinatorWrite {
 }
 
 /**
- * A record in the buffer that it was read into, valid only while it is replayed. Coordinators load millions of them before they serve, so the frequent
- * kinds are parsed in place; the others use `key` and `value`, which are views.
+ * A record in the buffer that it was read into, valid only while it is replayed. Coordinators load millions of them
+ * before they serve, so the frequent kinds are parsed in place; the others use `key` and `value`, which are views.
  */
 export class StoredRecord {
   /** @param valueBytes -1 for null */

@@ -6,7 +6,7 @@ import { sizeOf } from "./in-flight/ranges.js";
 
 const FAILURE_LOG_INTERVAL_MS = 10_000;
 
-/** Partitions in requests,. */
+/** These count the partitions in requests. */
 export interface RequestCounts {
   fetches: number;
   failedFetches: number;
@@ -23,7 +23,7 @@ export class ShareCounts {
   #failureLoggedMs = -Infinity;
 
   onAcknowledged(acknowledgements: readonly Acknowledgement[]): void {
-    for (const one of acknowledgements) this.acknowledged[one.type] += sizeOf(one);
+    for (const acknowledgement of acknowledgements) this.acknowledged[acknowledgement.type] += sizeOf(acknowledgement);
   }
 
   onLoaded(ms: number): void {
@@ -40,16 +40,13 @@ export class ShareCounts {
   }
 }
 
-/**
- * Counts the records that a share partition gives up on. Pure.
- * @param records ascending
- */
+/** Counts the records that a share partition gives up on. @param records ascending */
 export function withGivenUp(
   before: GivenUp = NONE_GIVEN_UP,
   records: readonly DeadRecords[],
   { kind, wallMs }: { readonly kind: "lettered" | "dropped"; readonly wallMs: number },
 ): GivenUp {
-  const count = records.reduce((sum, one) => sum + one.lastOffset - one.firstOffset + 1, 0);
+  const count = records.reduce((sum, range) => sum + range.lastOffset - range.firstOffset + 1, 0);
   const droppedOffset = Math.max(before.droppedOffset, kind === "dropped" ? (records.at(-1)?.lastOffset ?? -1) : -1);
   return { ...before, [kind]: before[kind] + count, droppedOffset, lastMs: Math.floor(wallMs) };
 }

@@ -5,13 +5,14 @@ import type { World } from "../../platform/world/world.js";
 import type { Delay, InFlight } from "./in-flight/ranges.js";
 
 /**
- * The fetches that wait at one share partition, by their wake-up calls. Only the first may acquire: so members take turns, and do not read the same records. A fetch for
- * which there are too few bytes passes its turn, and has another once the partition has changed.
+ * The fetches that wait at one share partition, by their wake-up calls. Only the first may acquire: so members take
+ * turns, and do not read the same records. A fetch for which there are too few bytes passes its turn, and has another
+ * once the partition has changed.
  */
 type Wake = () => void;
 
 export class FetchQueue {
-  /** Oldest first. */
+  /** The fetches, oldest first. */
   readonly #waiting = new Set<Wake>();
   readonly #passed = new Set<Wake>();
 
@@ -36,7 +37,9 @@ export class FetchQueue {
     this.#passed.delete(wake);
   }
 
-  /** What all have passed over is for any of them: its time may be over, or its other partitions may make up the bytes. */
+  /**
+   * What all have passed over is for any of them: its time may be over, or its other partitions may make up the bytes.
+   */
   hasTurn(wake: Wake): boolean {
     return this.#waiting.size === 0 ? this.#passed.has(wake) : this.first === wake;
   }
@@ -65,7 +68,10 @@ export class Delays {
     return this.#timers.size === 0;
   }
 
-  /** Starts those that are new. In a test a delay ends by either clock: one that stands still holds no job back, and `advance` skips the wait. */
+  /**
+   * Starts those that are new. In a test a delay ends by either clock: one that stands still holds no job back, and
+   * `advance` skips the wait.
+   */
   start({ ranges }: InFlight): void {
     const clocks = [...new Set([this.world.clock, expiryOf(this.world).sessions])];
     for (const { delay } of ranges) {

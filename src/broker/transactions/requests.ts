@@ -28,7 +28,9 @@ export type ProducerOutcome<Error extends ErrorName> =
   | { readonly ok: false; readonly error: Error };
 
 export interface TransactionDescription {
-  /** Kafka's name: Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit, CompleteAbort, PrepareEpochFence, Dead. */
+  /**
+   * Kafka's name: Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit, CompleteAbort, PrepareEpochFence, Dead.
+   */
   readonly state: string;
   readonly timeoutMs: number;
   readonly startedMs: number; // wall time, -1 without one
@@ -40,7 +42,7 @@ export interface TransactionDescription {
 export interface TransactionFilter {
   readonly states: readonly string[];
   readonly producerIds: readonly bigint[];
-  /** Only those that run for longer; -1 for all. */
+  /** Matches only transactions that have run for longer; -1 matches all. */
   readonly longerThanMs: number;
 }
 

@@ -1,6 +1,7 @@
 /**
- * The active controller: brokers' requests are decided on the newest image, committed, and replayed. Whatever keeps the metadata is behind the decision log: our own quorum
- * (controller/), or the nodes of ZooKeeper (zookeeper/coordination/).
+ * The active controller: brokers' requests are decided on the newest image, committed, and replayed. Whatever keeps
+ * the metadata is behind the decision log: our own quorum (quorum/), or the nodes of ZooKeeper
+ * (zookeeper/coordination/).
  *
  *   broker ──session──▶ decide(newest image) ──records──▶ decision log ──commit──▶ replay ──▶ feed ──▶ brokers
  */
@@ -25,7 +26,10 @@ export interface ActiveControllerParts {
   readonly blockPartitions?: number;
 }
 
-/** A block takes some ten milliseconds, with its record, its replay and its commit, and fits into one transaction of ZooKeeper. */
+/**
+ * A block takes some ten milliseconds, with its record, its replay and its commit, and fits into one transaction of
+ * ZooKeeper.
+ */
 const BLOCK_PARTITIONS = 1_500;
 
 export class ActiveController {
@@ -40,7 +44,8 @@ export class ActiveController {
     const { log, context, host } = parts;
     const lifecycle = new BrokerLifecycle(world, log, context, parts.blockPartitions ?? BLOCK_PARTITIONS, {
       onFenced: (id, epoch, position) => this.sessions.onFenced(id, epoch, position),
-      onUnfenced: (id, epoch) => host.onAlive(id, epoch, null), // it may have waited for its turn, and had no lease to lose until now
+      // The broker may have waited for its turn, and had no lease to lose until now.
+      onUnfenced: (id, epoch) => host.onAlive(id, epoch, null),
     });
     this.lifecycle = lifecycle;
     this.stops = new ShutdownQueue(world, context, {
@@ -62,7 +67,7 @@ export class ActiveController {
     this.#upgrade.begin();
   }
 
-  /** Another one takes over. */
+  /** Another controller takes over. */
   end(): void {
     this.lifecycle.end();
     this.stops.end();

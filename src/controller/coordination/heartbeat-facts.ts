@@ -4,7 +4,9 @@ import type { MetadataImage } from "../metadata/image.js";
 import type { LogEnd } from "./coordination.js";
 import { waitsForEnds } from "./decide/elections.js";
 
-/** A disk that hung counts as healthy again after so long without another stall, or leaders would go back and forth. */
+/**
+ * A disk that hung counts as healthy again after so long without another stall, or leaders would go back and forth.
+ */
 const PROBATION_MS = 5_000;
 
 /**
@@ -20,7 +22,7 @@ export class DiskHealth {
     readonly patienceMs: number,
   ) {}
 
-  /** Asked with each heartbeat. */
+  /** This is asked with each heartbeat. */
   hangs(): boolean {
     const { clock, disk, events, logger } = this.world;
     const now = clock.nowMs();
@@ -47,9 +49,9 @@ export class LogEnds {
     return this.#ends.size;
   }
 
-  /** A later one of a partition replaces the earlier one. */
+  /** A later end of a partition replaces the earlier one. */
   note(ends: readonly LogEnd[]): void {
-    for (const one of ends) this.#ends.set(`${one.topicId}/${one.partition}`, one);
+    for (const end of ends) this.#ends.set(`${end.topicId}/${end.partition}`, end);
   }
 
   awaited(image: MetadataImage): readonly LogEnd[] {

@@ -1,4 +1,7 @@
-/** Older builds cannot read the records of some features. So the first client that uses one raises the cluster's feature level, if all nodes are new enough. */
+/**
+ * Older builds cannot read the records of some features. So the first client that uses one raises the cluster's
+ * feature level, if all nodes are new enough.
+ */
 import { SHARE_GROUPS_LEVEL } from "../metadata/records.js";
 import type { World } from "../../platform/world/world.js";
 import type { Refusal } from "./admin.js";
@@ -23,7 +26,10 @@ export class NeededFeatures {
     readonly feature: keyof typeof LEVELS,
   ) {}
 
-  /** Null if the feature can be used; else the message for the client, with an error that it retries, while the feature level is being raised. */
+  /**
+   * Null if the feature can be used; else the message for the client, with an error that it retries, while the feature
+   * level is being raised.
+   */
   missing(): string | null {
     if (this.coordination.image.featureLevel >= LEVELS[this.feature]) return null;
     if (!this.#asking) {
@@ -46,9 +52,7 @@ export class NeededFeatures {
 }
 
 /**
- * For what an older build cannot read: the cluster goes to the feature level that brings it before its time, because a
- * client needs it now.
- *
+ * Raises the cluster's feature level ahead of time, because a client needs a feature that older builds cannot read.
  * Resolves once the level is in force here too. A refusal names the nodes that are too old, and what to do.
  */
 export async function needFeatureLevel(
@@ -62,7 +66,7 @@ export async function needFeatureLevel(
   const refuse = (why: string): Refusal => ({ ok: false, error: "UNSUPPORTED_VERSION", message: why });
   if (results.length === 0)
     return refuse("the active controller runs an older build that cannot do this: upgrade all nodes first");
-  const older = results.filter((one) => one.error !== "NONE").map((one) => one.name);
+  const older = results.filter((result) => result.error !== "NONE").map((result) => result.name);
   if (older.length === 0) return { ok: true };
   return refuse(
     `not every node can read this yet: upgrade ${older.length === 1 ? "node" : "nodes"} ${older.join(", ")}; a broker that is gone for good is forgotten by "kontiki brokers unregister ID"`,

@@ -1,11 +1,13 @@
 /**
- * The replication factor of a topic that is created without one, in a cluster that grows and shrinks (`kontiki.brokers.expected`): the setting's, or the number of brokers
- * where that is less. So a cluster that has grown does not go on with single copies, and one that has shrunk does not refuse its topics.
+ * The replication factor of a topic that is created without one, in a cluster that grows and shrinks
+ * (`kontiki.brokers.expected`): the setting's, or the number of brokers where that is less. So a cluster that has
+ * grown does not go on with single copies, and one that has shrunk does not refuse its topics.
  */
 import type { BrokerImage } from "./image.js";
 
 /**
- * @param expected the number of brokers that the cluster starts with: until they have registered, a topic waits for them, or the first broker would get all of it alone. 0: Kafka's
+ * @param expected the number of brokers that the cluster starts with: until they have registered, a topic waits for
+ * them, or the first broker would get all of it alone. 0: Kafka's
  *   rule, only the setting counts
  */
 export function defaultReplicationFactor(
@@ -16,11 +18,14 @@ export function defaultReplicationFactor(
   const isComplete = brokers.length >= expected; // brokers that have gone for good count: they had come
   return Math.min(
     factor,
-    isComplete ? Math.max(1, brokers.filter((one) => one.unregistered !== true).length) : expected,
+    isComplete ? Math.max(1, brokers.filter((broker) => broker.unregistered !== true).length) : expected,
   );
 }
 
-/** The message for a topic that brokers create by themselves, and that default settings ask more replicas for than there are brokers: it would be refused for ever. */
+/**
+ * The message for a topic that brokers create by themselves, and that default settings ask more replicas for than
+ * there are brokers: it would be refused for ever.
+ */
 export interface DefaultFactor {
   readonly setting:
     | "default.replication.factor"

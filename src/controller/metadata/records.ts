@@ -1,7 +1,8 @@
 /**
  * What the metadata log holds. One entry of the log is one batch of records, applied whole or not at all. A record is
- * self-contained: `[kind, version, fields]` in msgpack, no structure learned from earlier ones, so that any entry can be read alone. A kind or version
- * that this build does not know stops the node; the feature level keeps a newer controller from writing one.
+ * self-contained: `[kind, version, fields]` in msgpack, no structure learned from earlier ones, so that any entry can
+ * be read alone. A kind or version that this build does not know stops the node; the feature level keeps a newer
+ * controller from writing one.
  */
 import { Packr } from "msgpackr";
 import { assert } from "../../platform/base/assert.js";
@@ -11,11 +12,13 @@ import { type ConfigType, type SecurityType, SECURITY_TYPES, type KeptType } fro
 import type { PartitionState, ReassignedRow, RowChange } from "./partition-columns.js";
 
 /**
- * The newest level that this build reads and writes. It gates what older builds cannot read, in the metadata and on the disks of brokers:
+ * The newest level that this build reads and writes. It gates what older builds cannot read, in the metadata and on
+ * the disks of brokers:
  *
  *   1  the first release
  *   2  transactions, logs with gaps (compaction), groups of the consumer protocol
- *   3  records and commands of their own for unregistered brokers, for rules, users and quotas, and for this level: see `toOlder`
+ *   3  records and commands of their own for unregistered brokers, for rules, users and quotas, and for this level
+ *      (see `toOlder`)
  *   4  share groups and streams groups; the journal of a log directory
  *   5  the tail: a short round of replication; a journal in two halves
  */
@@ -30,7 +33,10 @@ export const JOURNAL_LEVEL = 4;
 /** From this level on, a journal has two files. */
 export const JOURNAL_HALVES_LEVEL = 5;
 
-/** A leader whose build supports this level knows the frames of protocol/wire/internal/tail.ts. Nothing of them is stored, so the cluster need not be at it. */
+/**
+ * A leader whose build supports this level knows the frames of protocol/wire/internal/tail.ts. Nothing of them is
+ * stored, so the cluster need not be at it.
+ */
 export const TAIL_LEVEL = 5;
 
 /** A node that cannot read the cluster's metadata stops before it does harm. */
@@ -44,12 +50,18 @@ export function checkFeatureLevel(level: number): void {
 export type MetadataRecord =
   | { readonly kind: "cluster"; readonly clusterId: string }
   | { readonly kind: "feature-level"; readonly level: number }
-  /** Begins fenced and not stopping. `epoch`: given by a coordinator that has numbers of its own for registrations. Left out, it is the record's position. */
+  /**
+   * The broker begins fenced and not stopping. A coordinator that numbers registrations itself gives `epoch`; without
+   * it, the epoch is the record's position.
+   */
   | ({ readonly kind: "broker-registered"; readonly epoch?: bigint } & Omit<
       BrokerState,
       "epoch" | "fenced" | "stopping" | "unregistered"
     >)
-  /** The broker is fenced already, and gone for good as far as anyone knows. `secret`: no token is made from it. `epoch`: as above. */
+  /**
+   * The broker is fenced already, and gone for good as far as anyone knows. `secret`: no token is made from it.
+   * `epoch`: as above.
+   */
   | { readonly kind: "broker-unregistered"; readonly id: NodeId; readonly secret: string; readonly epoch?: bigint }
   | {
       readonly kind: "broker-changed";
@@ -59,7 +71,7 @@ export type MetadataRecord =
       readonly stopping: boolean;
     }
   | { readonly kind: "topic-made"; readonly topicId: Uuid; readonly name: string }
-  /** With its partitions and settings. */
+  /** The topic is deleted with its partitions and settings. */
   | { readonly kind: "topic-deleted"; readonly topicId: Uuid }
   /** Rows for partitions `first` and on, in order. */
   | {
@@ -69,7 +81,10 @@ export type MetadataRecord =
       readonly rows: readonly PartitionState[];
     }
   | { readonly kind: "partitions-changed"; readonly topicId: Uuid; readonly rows: readonly PartitionChange[] }
-  /** Partitions with other replicas than before, whole rows: where a reassignment begins, is taken back or is done (KIP-455). */
+  /**
+   * Partitions with other replicas than before, whole rows: where a reassignment begins, is taken back or is done
+   * (KIP-455).
+   */
   | { readonly kind: "partitions-reassigned"; readonly topicId: Uuid; readonly rows: readonly ReassignedRow[] }
   /** A null value removes the setting. */
   | {
@@ -95,7 +110,10 @@ const VERSION = 1;
 
 const packr = new Packr({ useRecords: false, variableMapSize: true, copyBuffers: true });
 
-/** @param image that the records were decided on: its feature level says which builds have to read them. Null: this one alone */
+/**
+ * @param image the image that the records were decided on: its feature level says which builds have to read them. With
+ * null, only this build has to.
+ */
 export function encodeBatch(records: readonly MetadataRecord[], image: ClusterImage | null = null): Uint8Array {
   assert(records.length > 0, "a batch holds at least one record");
   if (image === null || image.featureLevel >= OWN_RECORDS_LEVEL) return packr.pack(records.map(toWire));
@@ -133,7 +151,8 @@ function fromWire(wire: unknown): MetadataRecord {
     `metadata record ${String(kind)} has version ${String(version)}, this build reads ${VERSION}: run a newer build`,
   );
   assert(typeof fields === "object" && fields !== null, "a metadata record has fields");
-  // The log was written by this code under the same kind and version, so the fields are as typed; what they mean is asserted in replay.
+  // The log was written by this code under the same kind and version, so the fields are as typed; what they mean is
+  // asserted in replay.
   switch (kind) {
     case "cluster":
     case "feature-level":
@@ -242,9 +261,9 @@ function changeFromWire(wire: WireChange): PartitionChange {
   };
 }
 
-// Records as clusters write them below feature level 3, and as any log may hold them: the end of a registration as a
-// new one without listeners, and rules, users and quotas as
-// settings. Builds of that time carried both along without knowing them; a kind of its own would have stopped them.
+// Below feature level 3, clusters write some records in an older form, which any log may hold: the end of a
+// registration as a new one without listeners, and rules, users and quotas as settings. Builds of that time carried
+// both along without knowing them; a kind of its own would have stopped them.
 
 /** The level from which on each record says what it does. */
 export const OWN_RECORDS_LEVEL = 3;
@@ -256,7 +275,10 @@ type OlderConfigChanged = Omit<Extract<MetadataRecord, { kind: "config-changed" 
 };
 export type OlderRecord = MetadataRecord | OlderRegistered | OlderConfigChanged;
 
-/** What is left of a broker without a registration. Its disk stays known, so that no replica of its leads with another one. */
+/**
+ * What is left of a broker without a registration. Its disk stays known, so that no replica of its leads with another
+ * one.
+ */
 export function endedRegistration(
   { id, incarnation, directories, rack, nodePort, features }: BrokerState,
   secret: string,
@@ -275,7 +297,7 @@ export function endedRegistration(
   };
 }
 
-/** @param image that the record was decided on */
+/** @param image the image that the record was decided on */
 function toOlder(record: MetadataRecord, image: ClusterImage): OlderRecord {
   if (record.kind === "security-changed") return { ...record, kind: "config-changed" };
   if (record.kind !== "broker-unregistered") return record;

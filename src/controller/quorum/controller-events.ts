@@ -6,13 +6,16 @@ import type { World } from "../../platform/world/world.js";
 import type { ClusterImage } from "../metadata/cluster-image.js";
 
 /**
- * What a controller of the quorum notes: leaders that come and go, and the metadata. Followers note that too, so that
- * it outlives the active controller.
+ * Notes leaders that come and go, and changes of the metadata. Followers note that too, so that it outlives the active
+ * controller.
  */
 export class ControllerEvents {
   #known: { readonly leader: NodeId; readonly term: number } | null = null;
   #lostMs: number | null = null;
-  /** Entries up to it are replayed after a start: they would get the wrong time. Null before this controller has caught up. */
+  /**
+   * Entries up to it are replayed after a start: they would get the wrong time. Null before this controller has caught
+   * up.
+   */
   #oldIndex: number | null = null;
 
   constructor(

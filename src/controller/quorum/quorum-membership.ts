@@ -1,4 +1,7 @@
-/** A broker's membership in a cluster of our own quorum: it lives by its heartbeats to the active controller, and follows the metadata of any controller. */
+/**
+ * A broker's membership in a cluster of our own quorum: it lives by its heartbeats to the active controller, and
+ * follows the metadata of any controller.
+ */
 import { backoffMs } from "../../platform/base/backoff.js";
 import type { NodeId } from "../../platform/base/ids.js";
 import { CallStream } from "../coordination/calls/call-stream.js";
@@ -68,7 +71,9 @@ export class QuorumMembership implements Membership {
   #answeredMs = -Infinity;
   #attempt = 0;
   #redial: Timer | null = null;
-  /** Once for each session that is lost: a broker that is refused must not ask with each new image. */
+  /**
+   * The backoff is cut short once for each lost session: a broker that is refused must not ask with each new image.
+   */
   #mayHurry = false;
   #closed = false;
 
@@ -77,12 +82,12 @@ export class QuorumMembership implements Membership {
     readonly config: QuorumMembershipConfig,
   ) {
     const { controllers, nodeId } = config;
-    const isOwn = (one: ControllerAddress): boolean => one.id === nodeId;
+    const isOwn = (controller: ControllerAddress): boolean => controller.id === nodeId;
     this.#search = new ControllerSearch(controllers, nodeId);
     this.#patienceMs = patienceMs(config);
     this.feed = new FeedClient(
       world,
-      () => [...controllers.filter(isOwn), ...this.#search.controllers.filter((one) => !isOwn(one))],
+      () => [...controllers.filter(isOwn), ...this.#search.controllers.filter((controller) => !isOwn(controller))],
       (image, previous, changes) => {
         if (this.#controller === null) this.#hurry();
         this.#session?.advanced({ image, previous, changes });
@@ -124,7 +129,7 @@ export class QuorumMembership implements Membership {
   /** The controller of this node logs that there is no leader. */
   get isReported(): boolean {
     const { controllers, nodeId } = this.config;
-    return this.#search.isLeaderless && controllers.some((one) => one.id === nodeId);
+    return this.#search.isLeaderless && controllers.some((controller) => controller.id === nodeId);
   }
 
   get lag(): string | null {
@@ -162,7 +167,8 @@ export class QuorumMembership implements Membership {
       return this.#abandon(call); // in a failover the other side is busy, and may take long to end the stream
     }
     if (response.kind === "refused" && response.error === "CLUSTER_AUTHORIZATION_FAILED")
-      return this.world.halt(`no cluster begins with these settings: ${response.message}`); // another try would not help
+      // Another try would not help.
+      return this.world.halt(`no cluster begins with these settings: ${response.message}`);
     if (
       response.kind === "refused" &&
       response.error !== "REQUEST_TIMED_OUT" &&
@@ -182,8 +188,8 @@ export class QuorumMembership implements Membership {
   }
 
   /**
-   * A controller that hangs does not end the stream either, so its end is not waited for: the lease is as long as the successor waits for this broker, and everything from the
-   * first silence to a session there has to fit into it.
+   * A controller that hangs does not end the stream either, so its end is not waited for: the lease is as long as the
+   * successor waits for this broker, and everything from the first silence to a session there has to fit into it.
    */
   onSilence(call: CallStream): void {
     if (this.#target !== null) this.#search.shun(this.#target.id, this.world.clock.nowMs() + this.config.leaseMs);
@@ -227,7 +233,10 @@ export class QuorumMembership implements Membership {
     return { answeredMs: this.#answeredMs, feed: this.feed.inspect() };
   }
 
-  /** New metadata shows that a controller is active again. Coordinators on this broker answer nothing until it has a session there, so the backoff ends. */
+  /**
+   * New metadata shows that a controller is active again. Coordinators on this broker answer nothing until it has a
+   * session there, so the backoff ends.
+   */
   #hurry(): void {
     const session = this.#session;
     if (!this.#mayHurry || this.#closed || session === null) return;
@@ -278,7 +287,7 @@ export class QuorumAdministrator implements QuorumAdministration {
     return this.session().admin(command, deadlineMs);
   }
 
-  /** Retried as long as there is time, since it changes nothing. */
+  /** This is retried as long as there is time, since it changes nothing. */
   async describe(deadlineMs: number): Promise<QuorumDescription | Refusal> {
     const { clock } = this.world;
     const session = this.session();

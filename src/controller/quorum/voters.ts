@@ -37,19 +37,21 @@ export function nextStep(
       "INVALID_REQUEST",
       "a voter is named by its node id and by the directory.id of its metadata directory",
     );
-  const votes = voters.some((one) => one.id === id);
-  const learner = learners.find((one) => one.id === id);
+  const votes = voters.some((voter) => voter.id === id);
+  const learner = learners.find((member) => member.id === id);
   if (command.kind === "remove-voter") {
     if (votes && voters.length === 1)
       return refuse("INVALID_REQUEST", `node ${id} is the last voter: add another one first`);
-    // A voter that is removed goes on as a learner. One whose node is gone altogether is forgotten when it is removed once more.
+    // A voter that is removed goes on as a learner. One whose node is gone altogether is forgotten when it is removed
+    // once more.
     const isGone = !votes && learner?.directoryId === directoryId && wallMs - learner.lastContactMs > GONE_MS;
     return { change: { kind: isGone ? "remove-learner" : "remove-voter", id, directoryId } };
   }
   const { host, port } = command.voter;
   if (typeof host !== "string" || !HOST.test(host) || !Number.isInteger(port) || port < 1 || port > 65_535)
     return refuse("INVALID_REQUEST", "that is no address of a controller: a host name or an IP address, and a port");
-  if (votes || learner?.directoryId === directoryId) return { change: { kind: "promote", id, directoryId } }; // for a node that votes already this is refused, once its vote is committed
+  // For a node that votes already this is refused, once its vote is committed.
+  if (votes || learner?.directoryId === directoryId) return { change: { kind: "promote", id, directoryId } };
   // A learner that was added under a wrong directory id has come under its own since.
   if (introduced)
     return refuse(
@@ -90,7 +92,7 @@ export async function changeVoters(
       change.kind === "promote" &&
       command.kind === "add-voter" &&
       !command.whenCommitted &&
-      quorum.status().voters.some((one) => one.id === change.id)
+      quorum.status().voters.some((voter) => voter.id === change.id)
     ) {
       world.own(changing, "adding a voter"); // in our log, which is all that was asked for
       return say("NONE", null);
@@ -116,8 +118,8 @@ export async function changeVoters(
         "leadership moved before this was committed: look at the quorum, and ask again if need be",
       );
     if (result.error === "invalid" && (await quorum.readIndex()).ok) {
-      // We lead still, and no change was under way: so it is.
-      const votes = quorum.status().voters.some((one) => one.id === command.voter.id);
+      // This node still leads, and no change was under way, so the membership is as asked.
+      const votes = quorum.status().voters.some((voter) => voter.id === command.voter.id);
       return say(
         command.kind === "remove-voter" ? "VOTER_NOT_FOUND" : votes ? "DUPLICATE_VOTER" : "INVALID_REQUEST",
         result.message,
@@ -137,8 +139,9 @@ export async function changeVoters(
 const IN_STEP_MS = 1_000;
 
 /**
- * A leader that removes itself goes on leading by the others' majority until that is committed, and then they elect. Handing over takes one round. It does so only
- * where a majority of the others is in step: otherwise the removal would be refused.
+ * A leader that removes itself goes on leading by the others' majority until that is committed, and then they elect.
+ * Handing over takes one round. It does so only where a majority of the others is in step: otherwise the removal would
+ * be refused.
  */
 export function handsOverFirst(
   { nodeId, directoryId, leader, voters }: QuorumStatus,
@@ -149,26 +152,26 @@ export function handsOverFirst(
     leader !== nodeId ||
     voter.id !== nodeId ||
     voter.directoryId !== directoryId ||
-    !voters.some((one) => one.id === nodeId)
+    !voters.some((voter) => voter.id === nodeId)
   )
     return false;
-  const others = voters.filter((one) => one.id !== nodeId);
-  return others.filter((one) => wallMs - one.lastCaughtUpMs < IN_STEP_MS).length * 2 > others.length;
+  const others = voters.filter((voter) => voter.id !== nodeId);
+  return others.filter((voter) => wallMs - voter.lastCaughtUpMs < IN_STEP_MS).length * 2 > others.length;
 }
 
-// The quorum as its members report it: to operators who ask, and to brokers that look for the active controller.
+// The rest describes the quorum, for operators who ask and for brokers that look for the active controller.
 
 export function describeQuorum(quorum: Quorum | null): ControllerResponse {
   const status = quorum?.status();
   if (status === undefined || status.leader === null) return notActive(quorum, null);
-  const member = (one: MemberStatus): QuorumMember => ({
-    id: one.id,
-    directoryId: one.directoryId,
-    logEnd: BigInt(one.reportedIndex + 1),
-    lastFetchMs: one.lastContactMs,
-    lastCaughtUpMs: one.lastCaughtUpMs,
-    host: one.host,
-    port: one.port,
+  const member = (peer: MemberStatus): QuorumMember => ({
+    id: peer.id,
+    directoryId: peer.directoryId,
+    logEnd: BigInt(peer.reportedIndex + 1),
+    lastFetchMs: peer.lastContactMs,
+    lastCaughtUpMs: peer.lastCaughtUpMs,
+    host: peer.host,
+    port: peer.port,
   });
   return {
     kind: "describe-quorum",
@@ -183,10 +186,10 @@ export function describeQuorum(quorum: Quorum | null): ControllerResponse {
   };
 }
 
-/** The response of another than the active controller. @param leader null where none is known */
+/** The response of a controller that is not the active one. @param leader null where none is known */
 export function notActive(quorum: Quorum | null, leader: NodeId | null): ControllerResponse {
   const status = quorum?.status();
-  const found = status?.voters.find((one) => one.id === leader);
+  const found = status?.voters.find((voter) => voter.id === leader);
   const awaits = leader === null ? (status?.awaits ?? null) : null;
   const controllers = (status?.voters ?? []).map(({ id, host, port }): ControllerAddress => ({ id, host, port }));
   return {

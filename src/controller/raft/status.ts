@@ -56,8 +56,8 @@ export function describeQuorum(seen: Seen): QuorumStatus {
     appliedIndex: seen.applied,
     lastIndex: raft.log.last.index,
     logStart: raft.log.base.index + 1,
-    voters: members.voters.map((one) => memberStatus(raft, one, seen)),
-    learners: members.learners.map((one) => memberStatus(raft, one, seen)),
+    voters: members.voters.map((voter) => memberStatus(raft, voter, seen)),
+    learners: members.learners.map((learner) => memberStatus(raft, learner, seen)),
     repairing: raft.repair !== null,
     behindMs: raft.role.name === "leader" ? 0 : seen.nowMs - raft.caughtUpMs,
     ...(raft.leader === null ? { electorate: electorateOf(seen) } : {}),
@@ -96,10 +96,10 @@ function notesOf(
   if (raft.repair !== null)
     notes.push("the log of this node was damaged: it does not vote until it has fetched what it may have lost");
   if (raft.stalled) notes.push("the disk of this node has stalled");
-  for (const one of learners) {
-    if (one.replaces !== undefined)
+  for (const learner of learners) {
+    if (learner.replaces !== undefined)
       notes.push(
-        `node ${one.id} came back on another disk (${one.directoryId}, before ${one.replaces}): it follows as a learner and votes again by itself once it has been in step for a while`,
+        `node ${learner.id} came back on another disk (${learner.directoryId}, before ${learner.replaces}): it follows as a learner and votes again by itself once it has been in step for a while`,
       );
   }
   if (voters.length > 0 && controllerAt === undefined) {
@@ -135,7 +135,8 @@ export function missingLeaderReason({ raft, identity, config, refusal, heard, ab
     if (refusal !== null) return `${NO_CLUSTER_YET}: ${refusal}`;
     const founder = Math.min(...peers.map(({ id }) => id));
     const missing = peers.filter(
-      ({ id }) => id !== identity.nodeId && (!heard.has(id) || (id === founder && absent.some((one) => one.id === id))),
+      ({ id }) =>
+        id !== identity.nodeId && (!heard.has(id) || (id === founder && absent.some((node) => node.id === id))),
     );
     const waiting = missing.map(
       (peer): MissingNode => absent.find(({ id }) => id === peer.id) ?? { id: peer.id, address: peer, end: null },
@@ -157,10 +158,11 @@ export function missingLeaderReason({ raft, identity, config, refusal, heard, ab
 
 function electorateOf({ raft, config: { peers }, absent }: Pick<Seen, "raft" | "config" | "absent">): Electorate {
   const voters = raft?.log.members.voters ?? [];
-  const electing: readonly { readonly id: number }[] = voters.length > 0 ? voters : peers; // before a new node has fetched the log
+  // A new node goes by the expected peers until it has fetched the log.
+  const electing: readonly { readonly id: number }[] = voters.length > 0 ? voters : peers;
   return {
     count: electing.length,
-    missing: absent.filter(({ id }) => electing.some((one) => one.id === id)),
+    missing: absent.filter(({ id }) => electing.some((voter) => voter.id === id)),
     isFounded: raft !== null,
   };
 }

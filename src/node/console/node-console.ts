@@ -97,10 +97,8 @@ function isEverywhere(host: string): boolean {
 }
 
 /**
- * ACLs with a host. Brokers see the console's connections come from its node, so some of these would not hold for a
- * browser.
- *
- * An ACL that allows another address is no way around anything: it does not apply.
+ * Brokers see the console's connections come from its node, so some ACLs with a host would not hold for a browser. An
+ * ACL that allows another address is no way around anything: it does not apply.
  *
  * @param own this machine's addresses
  * @returns principals that are denied something from some address, or allowed something from this machine

@@ -1,6 +1,6 @@
 /**
- * The certificate, key and trusted authorities of one side of TLS, from Kafka's settings: in files, or in the settings themselves. Error messages name the setting and how to fix it,
- * and never contain a part of a key or password.
+ * The certificate, key and trusted authorities of one side of TLS, from Kafka's settings: in files, or in the settings
+ * themselves. Error messages name the setting and how to fix it, and never contain a part of a key or password.
  */
 import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
 import { decodeText } from "../../platform/base/text-file.js";
@@ -12,7 +12,7 @@ import { readPkcs12 } from "./pkcs12.js";
 /** The value or the default; null if there is neither. */
 export type SettingText = (name: string) => string | null;
 
-/** In a folder, as cert-manager and Kubernetes name them. */
+/** The names of the files in a folder, as cert-manager and Kubernetes write them. */
 const KEY_FILES: readonly string[] = ["tls.key", "tls.crt"];
 const AUTHORITY_FILES: readonly string[] = ["ca.crt"];
 
@@ -50,8 +50,8 @@ export function readTlsSource(value: SettingText): TlsSource {
 }
 
 export function sameSource(a: TlsSource, b: TlsSource): boolean {
-  const same = (one: Source | null, other: Source | null) =>
-    one === null || other === null ? one === other : Buffer.compare(one.bytes, other.bytes) === 0;
+  const same = (source: Source | null, other: Source | null) =>
+    source === null || other === null ? source === other : Buffer.compare(source.bytes, other.bytes) === 0;
   return same(a.own, b.own) && same(a.trusted, b.trusted);
 }
 
@@ -81,7 +81,10 @@ function readLocation(
   return { at: `${store}.location: ${path}`, bytes, password: given(value, `${store}.password`) ?? own };
 }
 
-/** Keys and certificates in any format. The format is detected from the content, and not from ssl.keystore.type, which is easily forgotten when the file changes. */
+/**
+ * Keys and certificates in any format. The format is detected from the content, and not from ssl.keystore.type, which
+ * is easily forgotten when the file changes.
+ */
 function blocksIn({ at, bytes, password }: Source): readonly PemBlock[] {
   const magic = Buffer.from(bytes.subarray(0, 4)).toString("hex");
   if (magic === "feedfeed" || magic === "cececece")
@@ -96,8 +99,8 @@ function blocksIn({ at, bytes, password }: Source): readonly PemBlock[] {
   if ("wrong" in found)
     throw new SettingsError(`${at}: ${found.wrong}${password === null ? "; no password is set" : ""}`);
   return [
-    ...found.keys.map((one) => ({ label: "PRIVATE KEY", text: one })),
-    ...found.certificates.map((one) => ({ label: "CERTIFICATE", text: one })),
+    ...found.keys.map((pem) => ({ label: "PRIVATE KEY", text: pem })),
+    ...found.certificates.map((pem) => ({ label: "CERTIFICATE", text: pem })),
   ];
 }
 
@@ -109,7 +112,7 @@ function readOwn(source: Source, nowMs: number): { readonly key: string; readonl
   const certificates = certificatesIn(blocks, at);
   for (const { text } of keys) {
     const key = readKey(text, source);
-    const leaf = certificates.find((one) => one.checkPrivateKey(key));
+    const leaf = certificates.find((certificate) => certificate.checkPrivateKey(key));
     if (leaf === undefined) continue;
     const until = Date.parse(leaf.validTo);
     if (until < nowMs) throw new SettingsError(`${at}: the certificate expired on ${leaf.validTo}: renew it`);
@@ -158,7 +161,9 @@ function readCertificate(from: string | Uint8Array): X509Certificate | null {
 function chainFrom(leaf: X509Certificate, all: readonly X509Certificate[]): readonly X509Certificate[] {
   const chain = [leaf];
   for (let last = leaf; ;) {
-    const next = all.find((one) => !chain.includes(one) && last.checkIssued(one) && !one.checkIssued(one));
+    const next = all.find(
+      (issuer) => !chain.includes(issuer) && last.checkIssued(issuer) && !issuer.checkIssued(issuer),
+    );
     if (next === undefined) return chain;
     chain.push(next);
     last = next;
@@ -168,12 +173,12 @@ function chainFrom(leaf: X509Certificate, all: readonly X509Certificate[]): read
 export interface PemBlock {
   /** For instance CERTIFICATE, or EC PRIVATE KEY. */
   readonly label: string;
-  /** In canonical form. */
+  /** The block in canonical form. */
   readonly text: string;
 }
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----([^]*?)-----END \1-----/g;
-/** Of a key with the old encryption: `Proc-Type: 4,ENCRYPTED`. */
+/** The header of a key with the old encryption: `Proc-Type: 4,ENCRYPTED`. */
 const HEADER = /^[A-Za-z-]+:.*$/;
 
 /**

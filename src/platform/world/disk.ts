@@ -1,16 +1,25 @@
 /**
- * Files. Synchronous calls go to the page cache and take microseconds: positional append, read of the tail, open, truncate.
- * Calls that may wait for a device are awaited: sync, cold read, rename, unlink, directory sync, list, lock, free space.
- * Paths are absolute, or relative to the Disk's root; separators are `/`.
+ * Files. Synchronous calls go to the page cache and take microseconds: positional append, read of the tail, open,
+ * truncate. Calls that may wait for a device are awaited: sync, cold read, rename, unlink, directory sync, list, lock,
+ * free space. Paths are absolute, or relative to the Disk's root; separators are `/`.
  */
 export interface Disk {
-  /** How long awaited calls have been pending without any of them completing; 0 while none is pending. This tells a hung disk from a slow one. */
+  /**
+   * How long awaited calls have been pending without any of them completing; 0 while none is pending. This tells a
+   * hung disk from a slow one.
+   */
   readonly silentMs: number;
   /** Names are case-insensitive, as on most disks of macOS and Windows. Default: false. */
   readonly ignoresCase?: boolean;
-  /** How many files one owner may keep open: the process needs descriptors for other files and connections. Default: no limit. */
+  /**
+   * How many files one owner may keep open: the process needs descriptors for other files and connections. Default: no
+   * limit.
+   */
   readonly openFilesMax?: number;
-  /** Size of the files by which owners keep room for small writes on a full disk (ballast.ts). Default: 0, no such file. */
+  /**
+   * Size of the files by which owners keep room for small writes on a full disk (ballast.ts). Default: 0, no such
+   * file.
+   */
   readonly ballastBytes?: number;
   /** `closeSome` is called when the process is out of file descriptors: the owner closes files that it can reopen. */
   onCrowded?(closeSome: () => void): void;
@@ -22,22 +31,28 @@ export interface Disk {
   /** The whole content, or null if there is no such file. */
   readFile(path: string): Promise<Uint8Array | null>;
   exists(path: string): Promise<boolean>;
-  /** Entries of a folder sorted by name; none if the folder is missing. @param isWanted spares the look at the others */
+  /**
+   * Entries of a folder sorted by name; none if the folder is missing.
+   * @param isWanted spares the look at the others
+   */
   list(path: string, isWanted?: (name: string) => boolean): Promise<readonly DiskEntry[]>;
   /** Makes the folder and those above it. */
   makeDirectory(path: string): Promise<void>;
-  /** Durable only after syncDirectory of both parents. Replaces a file at `to`. On Windows, neither that file nor any file in a renamed folder may be open. */
+  /**
+   * The rename is durable only after syncDirectory of both parents. It replaces a file at `to`. On Windows, neither
+   * that file nor any file in a renamed folder may be open.
+   */
   rename(from: string, to: string): Promise<void>;
-  /** No error if it is missing. */
+  /** A missing file is no error. */
   unlink(path: string): Promise<void>;
-  /** A folder with all below it; no error if it is missing. */
+  /** Removes a folder with all below it. A missing folder is no error. */
   removeTree(path: string): Promise<void>;
   /** Makes names created, renamed and removed in the folder durable. */
   syncDirectory(path: string): Promise<void>;
   /** An exclusive lock, held until release or the end of the process; null if it is taken. */
   lock(path: string): Promise<DiskLock | null>;
   freeBytes(path: string): Promise<number>;
-  /** Of the file system that holds `path`. Read it with `spaceOf`. */
+  /** The space of the file system that holds `path`. Read it with `spaceOf`. */
   space?(path: string): Promise<DiskSpace>;
   /** Changes when the host boots: the page cache survives exactly as long as it stays equal. */
   bootId(): Promise<string>;
@@ -74,15 +89,19 @@ export interface DiskFile {
   size(): number;
   /** One vectored positional write, complete or a throw. The buffers are the caller's again on return. */
   writeAt(position: number, parts: readonly Uint8Array[]): void;
-  /** Changes nothing: these bytes will be written later, and count for the caller from now on. The simulator's judges need to know. */
+  /**
+   * Changes nothing: these bytes will be written later, and count for the caller from now on. The simulator's judges
+   * need to know.
+   */
   announce?(position: number, parts: readonly Uint8Array[]): void;
   /** Fills `into` from the page cache; returns the bytes read, fewer only at the end of the file. */
   readAt(position: number, into: Uint8Array): number;
   /** The same for data that may be cold. `into` is lent until the promise settles. */
   read(position: number, into: Uint8Array): Promise<number>;
   /**
-   * Makes `into` a placeholder for the file's bytes from `position` on, without reading them. Only a connection that `sendsFiles` can send it, and the bytes must not change until
-   * the returned function is called. Null, or left out, where the bytes have to be read.
+   * Makes `into` a placeholder for the file's bytes from `position` on, without reading them. Only a connection that
+   * `sendsFiles` can send it, and the bytes must not change until the returned function is called. Null, or left out,
+   * where the bytes have to be read.
    */
   lend?(position: number, into: Uint8Array): (() => void) | null;
   /** fdatasync. A failure is final: the caller halts the World and does not retry. */
@@ -92,7 +111,10 @@ export interface DiskFile {
   close(): void;
 }
 
-/** "crowded": the process or the system has too many open files. "immovable": it cannot be renamed (move-folder.ts). With both, the disk itself is fine. */
+/**
+ * "crowded": the process or the system has too many open files. "immovable": it cannot be renamed (move-folder.ts).
+ * With both, the disk itself is fine.
+ */
 export type DiskFaultCode = "missing" | "full" | "failed" | "closed" | "crowded" | "immovable";
 
 export class DiskFault extends Error {
@@ -107,7 +129,9 @@ export class DiskFault extends Error {
   }
 }
 
-/** No room, or no quota. It passes, and nothing that was written before is in doubt. */
+/**
+ * Whether the disk has no room, or the user no quota. That passes, and nothing that was written before is in doubt.
+ */
 export function isFull(error: unknown): error is DiskFault {
   return error instanceof DiskFault && error.code === "full";
 }

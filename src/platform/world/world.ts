@@ -1,9 +1,10 @@
 /**
- * All that is not computation. A process gets a real World (`host/`), a test or a simulation one made from a seed (`sim-host/`).
+ * All that is not computation. A process gets a real World (`host/`), a test or a simulation one made from a seed
+ * (`sim-host/`).
  *
- * A World belongs to one incarnation of one role of one node. `halt` is the only way to stop: afterwards the World is dead, its awaited
- * calls never settle, its synchronous ones throw Halted, and nothing reaches disk or network. A World is passed to constructors,
- * never looked up.
+ * A World belongs to one incarnation of one role of one node. `halt` is the only way to stop: afterwards the World is
+ * dead, its awaited calls never settle, its synchronous ones throw Halted, and nothing reaches disk or network. A
+ * World is passed to constructors, never looked up.
  */
 import type { Clock } from "./clock.js";
 import type { Disk } from "./disk.js";
@@ -19,7 +20,7 @@ import type { Rpc } from "./rpc.js";
 export interface World {
   readonly clock: Clock;
   readonly pass: Pass;
-  /** Left out, except where a test moves time: read it with `expiryOf`. */
+  /** This is left out, except where a test moves time: read it with `expiryOf`. */
   readonly expiry?: Expiry;
   readonly random: Random;
   readonly disk: Disk;
@@ -28,15 +29,20 @@ export interface World {
   readonly logger: Logger;
   readonly events: EventRing;
   readonly meter: Meter;
-  /** Runs work in a pool of threads. `job` names a pure function over bytes that app/ has registered. Rejects with the job's error. */
+  /**
+   * Runs work in a pool of threads. `job` names a pure function over bytes that node/jobs.ts has registered. Rejects
+   * with the job's error.
+   */
   offload(job: string, input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array>;
   /** Starts a dedicated thread, which lasts until the caller ends it: for jobs that share memory between them. */
   worker(): OwnWorker;
-  /** Left out where time is simulated, since work takes none there. */
+  /** This is left out where time is simulated, since work takes none there. */
   watchThread?(onPause: (pause: Pause) => void): ThreadWatch;
-  /** For promises that are not awaited: a rejection halts this node. */
+  /** Takes a promise that is not awaited: its rejection halts this node. */
   own(promise: Promise<unknown>, what: string): void;
-  /** Ends this incarnation. `reason` is for the log; `cause` is a fault or a broken invariant, absent for a clean stop. */
+  /**
+   * Ends this incarnation. `reason` is for the log; `cause` is a fault or a broken invariant, absent for a clean stop.
+   */
   halt(reason: string, cause?: unknown): void;
   /** True once halted. */
   readonly halted: boolean;
@@ -60,7 +66,7 @@ export type Job = (
   memory: OffloadMemory,
 ) => Uint8Array | Promise<Uint8Array>;
 
-/** By name. */
+/** The jobs by name. */
 export interface JobTable {
   readonly [job: string]: Job;
 }

@@ -1,6 +1,6 @@
 /**
- * Compresses and decompresses the records section, synchronously. Native packages are used if installed; each has a fallback in JavaScript.
- * Every output has a limit, whatever size a header claims.
+ * Compresses and decompresses the records section, synchronously. Native packages are used if installed; each has a
+ * fallback in JavaScript. Every output has a limit, whatever size a header claims.
  */
 import { gunzipSync, gzipSync } from "node:zlib";
 import { isErrorNamed } from "../../platform/base/realm.js";
@@ -41,7 +41,7 @@ export function compress(codec: CodecName, bytes: Uint8Array): Uint8Array {
   return BY_NAME[codec].compress(bytes);
 }
 
-// gzip by Node's zlib. Concatenated members are one stream, as in RFC 1952.
+// Node's zlib does gzip. Concatenated members are one stream, as in RFC 1952.
 
 function gunzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
   try {

@@ -1,6 +1,6 @@
 /**
- * The LZ4 frame format as Kafka's clients write it. The reader accepts independent blocks of 64 KiB to 4 MiB; like the Java client, it refuses dependent
- * blocks and ignores the content checksum.
+ * The LZ4 frame format as Kafka's clients write it. The reader accepts independent blocks of 64 KiB to 4 MiB; like the
+ * Java client, it refuses dependent blocks and ignores the content checksum.
  */
 import { asBuffer } from "./batch.js";
 import { CodecError, lazy } from "./codec-support.js";
@@ -13,7 +13,7 @@ const SIZE_BYTES = 4;
 const EXPANSION_MOST = 255;
 
 export interface Lz4Blocks {
-  /** Null if it would not be smaller. */
+  /** Returns null if the result would not be smaller. */
   compress(plain: Uint8Array): Uint8Array | null;
   /** @param limit bytes that the block may decompress to, @param over the error for more */
   decompress(block: Buffer, limit: number, over: () => CodecError): Uint8Array;
@@ -22,8 +22,9 @@ export interface Lz4Blocks {
 export const plainLz4: Lz4Blocks = { compress: encodeBlock, decompress: decodeBlock };
 
 /**
- * Null if the package is not installed for this platform. It needs the size of the output in front of a block, and accepts any that is large enough. Blocks that it
- * refuses are decoded again in JavaScript, to find out whether they are corrupt or too large.
+ * Null if the package is not installed for this platform. It needs the size of the output in front of a block, and
+ * accepts any that is large enough. Blocks that it refuses are decoded again in JavaScript, to find out whether they
+ * are corrupt or too large.
  */
 export const nativeLz4 = lazy((): Lz4Blocks | null => {
   try {

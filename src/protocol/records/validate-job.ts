@@ -13,7 +13,7 @@ import {
   type ProduceRules,
   type Refused,
   type Validated,
-  type Verdict,
+  type ProduceCheck,
 } from "./validate.js";
 
 /** The name under which app/ registers `validateJob`. */
@@ -40,12 +40,12 @@ export async function validateJob(input: Uint8Array, parameters: OffloadParamete
 
 type Facts = Refused | Omit<Accepted, "rebuilt">;
 
-export function writeVerdict(verdict: Verdict): Uint8Array {
+export function writeVerdict(verdict: ProduceCheck): Uint8Array {
   const { rebuilt, ...facts } = verdict.ok ? verdict : { ...verdict, rebuilt: null };
   return packOutput(facts satisfies Facts, rebuilt === null ? [] : [rebuilt]);
 }
 
-export function readVerdict(output: Uint8Array): Verdict {
+export function readVerdict(output: Uint8Array): ProduceCheck {
   const { facts, bytes } = unpackOutput<Facts>(output);
   return facts.ok ? { ...facts, rebuilt: bytes.length > 0 ? bytes : null } : facts;
 }

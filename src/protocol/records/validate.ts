@@ -1,6 +1,7 @@
 /**
- * The leader's checks of a produced batch before it is appended. One pass over the records leads to a verdict: refused, accepted unchanged but for
- * two header fields, or re-encoded. The checks change nothing, so they can run in a worker thread (validate-job.ts); the verdict is applied in this one.
+ * The leader's checks of a produced batch before it is appended. One pass over the records leads to a verdict:
+ * refused, accepted unchanged but for two header fields, or re-encoded. The checks change nothing, so they can run in
+ * a worker thread (validate-job.ts); the verdict is applied in this one.
  */
 import type { ErrorName } from "../wire/errors.js";
 import {
@@ -39,7 +40,7 @@ export interface ProduceRules {
 }
 
 export interface RecordError {
-  /** Of the record in the batch. */
+  /** The index of the record in the batch. */
   readonly index: number;
   readonly message: string;
 }
@@ -48,7 +49,7 @@ export interface Refused {
   readonly ok: false;
   readonly error: ErrorName;
   readonly message: string;
-  /** For Produce 8 and later (KIP-467). At most 100 of them. */
+  /** At most 100 of them are sent, with Produce 8 and later (KIP-467). */
   readonly recordErrors: readonly RecordError[];
 }
 
@@ -65,7 +66,7 @@ export interface Accepted {
   readonly rebuilt: Uint8Array | null;
 }
 
-export type Verdict = Accepted | Refused;
+export type ProduceCheck = Accepted | Refused;
 
 /** Decompressed records may take so many times max.message.bytes, within these limits. */
 const EXPANSION_MAX = 64;
@@ -92,7 +93,7 @@ export function validateProduce(bytes: Uint8Array, rules: ProduceRules): Validat
 }
 
 /** Applies a verdict to the checked bytes. */
-export function applyVerdict(bytes: Uint8Array, verdict: Verdict): Validated {
+export function applyVerdict(bytes: Uint8Array, verdict: ProduceCheck): Validated {
   if (!verdict.ok) return verdict;
   const batch = verdict.rebuilt ?? asBuffer(bytes).subarray(0, verdict.bytes);
   if (verdict.stamp !== null) stampAttributes(batch, verdict.stamp);
@@ -100,7 +101,7 @@ export function applyVerdict(bytes: Uint8Array, verdict: Verdict): Validated {
 }
 
 /** Checks one partition's records of a Produce request. Changes nothing. */
-export function checkProduce(bytes: Uint8Array, rules: ProduceRules): Verdict {
+export function checkProduce(bytes: Uint8Array, rules: ProduceRules): ProduceCheck {
   const b = asBuffer(bytes);
   const first = nextSize(b, 0);
   if (typeof first !== "number") return first ?? refuse("INVALID_RECORD", "no complete record batch");
@@ -133,7 +134,10 @@ export function checkProduce(bytes: Uint8Array, rules: ProduceRules): Verdict {
   return checkHeader(header, rules) ?? judgeRecords(batch, header, rules);
 }
 
-/** Size of the batch or message at `at`; null if nothing complete is left. The checks have Kafka's order, which decides the error code. */
+/**
+ * Size of the batch or message at `at`; null if nothing complete is left. The checks have Kafka's order, which decides
+ * the error code.
+ */
 function nextSize(b: Buffer, at: number): number | null | Refused {
   const left = b.length - at;
   if (left < LOG_OVERHEAD_BYTES) return null;
@@ -160,7 +164,7 @@ function checkHeader(header: BatchHeader, rules: ProduceRules): Refused | null {
   return null;
 }
 
-function judgeRecords(batch: Buffer, header: BatchHeader, rules: ProduceRules): Verdict {
+function judgeRecords(batch: Buffer, header: BatchHeader, rules: ProduceRules): ProduceCheck {
   try {
     const section = recordsSection(batch, header, decompressedMaxBytes(rules));
     const walk = walkRecords(section, header, rules);
@@ -188,7 +192,8 @@ function judgeRecords(batch: Buffer, header: BatchHeader, rules: ProduceRules): 
     if (error instanceof RecordFault)
       return refuse("INVALID_RECORD", error.message, [{ index: error.index, message: error.message }]);
     if (!(error instanceof CodecError)) throw error;
-    // Kafka returns error -1 for bytes that do not decompress. It has no limit for decompressed data; here more is a batch that is too large.
+    // Kafka returns error -1 for bytes that do not decompress. It has no limit for decompressed data; here more is a
+    // batch that is too large.
     return refuse(error.code === "too-large" ? "MESSAGE_TOO_LARGE" : "UNKNOWN_SERVER_ERROR", error.message);
   }
 }
@@ -204,7 +209,10 @@ interface Walk {
   readonly gapless: boolean;
 }
 
-/** One pass over the records, without allocations. Timestamps beyond ±2^53 are refused, since they are not exact here. @throws RecordFault */
+/**
+ * One pass over the records, without allocations. Timestamps beyond ±2^53 are refused, since they are not exact here.
+ * @throws RecordFault
+ */
 function walkRecords(section: Uint8Array, header: BatchHeader, rules: ProduceRules): Walk {
   const cursor = new RecordCursor(section, header.recordCount);
   const errors: RecordError[] = [];

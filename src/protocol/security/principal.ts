@@ -12,7 +12,8 @@ export interface Principal {
 export const ANONYMOUS: Principal = { type: "User", name: "ANONYMOUS" };
 
 /**
- * A broker of this cluster that has presented its session token. Clients cannot get this principal, since all mechanisms give them the type "User".
+ * A broker of this cluster that has presented its session token. Clients cannot get this principal, since all
+ * mechanisms give them the type "User".
  */
 export const NODE: Principal = { type: "Node", name: "cluster" };
 
@@ -35,9 +36,9 @@ export function principalTexts({ type, name, formerName }: Principal): readonly 
 export function readSuperUsers(text: string): ReadonlySet<string> | { readonly wrong: string } {
   const users = text
     .split(";")
-    .map((one) => one.trim())
-    .filter((one) => one !== "");
-  const wrong = users.find((one) => !/^[^:]+:./s.test(one));
+    .map((user) => user.trim())
+    .filter((user) => user !== "");
+  const wrong = users.find((user) => !/^[^:]+:./s.test(user));
   if (wrong !== undefined) return { wrong: `${wrong} is not a principal: write User:NAME, separated by semicolons` };
   return new Set(users);
 }

@@ -19,7 +19,9 @@ import type { RecordsOptions, TestRecord, GroupMember, GroupOffset, TestGroup } 
 export function recordsOf(content: PartitionContent, { isolation, encoding = "utf8" }: RecordsOptions): TestRecord[] {
   const { partition, start } = content;
   const isCommitted = isolation !== "read_uncommitted";
-  const aborted = new AbortedRecords(content.aborted.map((one) => ({ ...one, firstOffset: BigInt(one.firstOffset) })));
+  const aborted = new AbortedRecords(
+    content.aborted.map((transaction) => ({ ...transaction, firstOffset: BigInt(transaction.firstOffset) })),
+  );
   const text = (bytes: Uint8Array | null) => (bytes === null ? null : asBuffer(bytes).toString(encoding));
   const found: TestRecord[] = [];
   for (const batch of content.batches) {
@@ -51,9 +53,8 @@ const WHAT = "groups";
 const ANY_OFFSETS = { requireStable: false, member: { memberId: null, epoch: -1 } };
 
 /**
- * Groups with their members, offsets and lag, from their coordinators.
- *
- * Sorted by id. Waits for a failover that is under way.
+ * Reads groups with their members, offsets and lag from their coordinators, sorted by id. It waits for a failover that
+ * is under way.
  */
 export async function readGroups(nodes: Nodes): Promise<TestGroup[]> {
   const leaders = () =>
@@ -65,7 +66,7 @@ export async function readGroups(nodes: Nodes): Promise<TestGroup[]> {
     () =>
       nodes.running.length > 0 &&
       leaders().every(
-        (broker) => broker?.isReady() === true && broker.services.groups.inspect().every((one) => one.loaded),
+        (broker) => broker?.isReady() === true && broker.services.groups.inspect().every((shard) => shard.loaded),
       ),
   );
   const coordinators = [...new Set(leaders())].flatMap((broker) => broker?.services.groups ?? []);
@@ -87,7 +88,8 @@ async function readGroup(nodes: Nodes, coordinator: GroupCoordinator, listed: Li
   const note = (topic: string, partition: number, offset: number | null) =>
     known.set(`${topic}-${partition}`, { topic, partition, offset, lag: lagOf(nodes, topic, partition, offset) });
   for (const { assignment } of members)
-    for (const [topic, partitions] of Object.entries(assignment)) for (const one of partitions) note(topic, one, null);
+    for (const [topic, partitions] of Object.entries(assignment))
+      for (const partition of partitions) note(topic, partition, null);
   for (const { topic, offsets } of valueOf(committed))
     for (const { partition, offset } of offsets) note(topic, partition, Number(offset));
   return groupOf(coordinator, listed, members, [...known.values()]);
@@ -115,7 +117,7 @@ function groupOf(
 ): TestGroup {
   offsets.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
   const { nodeId } = coordinator.find(id, "INTERNAL");
-  const lag = offsets.reduce((sum, one) => sum + (one.lag ?? 0), 0);
+  const lag = offsets.reduce((sum, offset) => sum + (offset.lag ?? 0), 0);
   return { id, state, coordinator: nodeId, members, offsets, lag };
 }
 
@@ -138,11 +140,11 @@ async function membersOf(coordinator: GroupCoordinator, group: ListedGroup): Pro
     clientId,
     assignment: Object.fromEntries(topics.map(([topic, some]) => [topic, [...some].sort((a, b) => a - b)])),
   });
-  const assignedByBroker = (one: AssignedMember) =>
+  const assignedByBroker = (described: AssignedMember) =>
     member(
-      one.memberId,
-      one.clientId,
-      one.assigned.map(({ topicName, partitions }) => [topicName, partitions]),
+      described.memberId,
+      described.clientId,
+      described.assigned.map(({ topicName, partitions }) => [topicName, partitions]),
     );
   if (group.type === "consumer")
     return (valueOf(await coordinator.describeConsumer(group.groupId))?.members ?? []).map(assignedByBroker);
@@ -150,8 +152,12 @@ async function membersOf(coordinator: GroupCoordinator, group: ListedGroup): Pro
     const described = await coordinator.share.describe(group.groupId);
     return described.ok ? described.members.map(assignedByBroker) : [];
   }
-  return (valueOf(await coordinator.describe(group.groupId))?.members ?? []).map((one) =>
-    member(one.memberId, one.clientId, group.protocolType === "consumer" ? assigned(one.assignment) : []),
+  return (valueOf(await coordinator.describe(group.groupId))?.members ?? []).map((described) =>
+    member(
+      described.memberId,
+      described.clientId,
+      group.protocolType === "consumer" ? assigned(described.assignment) : [],
+    ),
   );
 }
 

@@ -1,4 +1,6 @@
-/** The network of a simulation: machines by name, their ports, the links between them, and how connections are opened. */
+/**
+ * The network of a simulation: machines by name, their ports, the links between them, and how connections are opened.
+ */
 import { addressText } from "../../platform/world/address.js";
 import { NetworkFault, type NetworkFaultCode, NoSuchName, type Remote } from "../../platform/world/network.js";
 import type { KnownNames } from "../../platform/world/known-names.js";
@@ -110,7 +112,10 @@ export class Fabric {
     for (const link of this.#links.values()) link.fault(NO_LINK_FAULTS);
   }
 
-  /** Breaks the connections between two machines. "reset": both sides see it; "half-open": only the first one does. @returns how many */
+  /**
+   * Breaks the connections between two machines. "reset": both sides see it; "half-open": only the first one does.
+   * @returns how many
+   */
   breakConnections(between: readonly [string, string], how: "reset" | "half-open"): number {
     const [a, b] = between;
     let count = 0;
@@ -121,7 +126,7 @@ export class Fabric {
       if (!first.isOpen || !second.isOpen) continue;
       count++;
       if (how === "half-open") this.#onThread(first, () => first.halfOpen());
-      else for (const one of [first, second]) this.#onThread(one, () => one.reset());
+      else for (const socket of [first, second]) this.#onThread(socket, () => socket.reset());
     }
     return count;
   }
@@ -257,7 +262,7 @@ export class Fabric {
     const pair = Socket.pair(dial.owner, server, wires);
     this.#pairs.add([...pair, dial.from, target]);
     if (this.#pairs.size > this.#sweepAt) {
-      for (const one of this.#pairs) if (!one[0].isOpen && !one[1].isOpen) this.#pairs.delete(one);
+      for (const pair of this.#pairs) if (!pair[0].isOpen && !pair[1].isOpen) this.#pairs.delete(pair);
       this.#sweepAt = Math.max(64, this.#pairs.size * 2);
     }
     return pair;

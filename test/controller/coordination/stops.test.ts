@@ -32,8 +32,8 @@ const views = fc
 const HARM: Impact = { harmed: 2, harm: "t-0 would have 1 of 3 replicas in sync, and needs 2", unsparing: [] };
 const ask = (id: NodeId, impact: Impact = NO_IMPACT) => ({ id, patient: true, together: false, impact });
 
-describe("a node that asks", () => {
-  test("goes alone unless everybody goes, and never takes what the others need", () => {
+describe("a request to stop", () => {
+  test("is granted to one node at a time unless all stop, and never if partitions or the quorum need the node", () => {
     fc.assert(
       fc.property(views, fc.integer({ min: 0, max: 5 }).map(nodeId), fc.boolean(), (view, id, harms) => {
         const told = judgeStop(view, ask(id, harms ? HARM : NO_IMPACT));
@@ -48,7 +48,7 @@ describe("a node that asks", () => {
     );
   });
 
-  test("waits for nobody where all that run want to stop, except that controllers go last", () => {
+  test("is granted to some node at once if all running nodes want to stop", () => {
     fc.assert(
       fc.property(views, (view) => {
         const running = [
@@ -72,7 +72,7 @@ describe("a node that asks", () => {
     settled: true,
   });
 
-  test("is held while another one is dead, and told for whom it waits", () => {
+  test("is refused while another voter is dead, and the response names that voter", () => {
     expect(judgeStop(three([0, 1]), ask(nodeId(1)))).toMatchObject({
       may: false,
       harms: ["the metadata quorum would have 1 of 3 voters in step, and needs 2: waiting for node 2"],
@@ -81,7 +81,7 @@ describe("a node that asks", () => {
     expect(judgeStop(three([0, 1, 2]), ask(nodeId(1))).may).toBe(true);
   });
 
-  test("of a quorum that can spare nobody is told so, and is not held", () => {
+  test("is granted with a warning if the quorum cannot do without any of its voters", () => {
     const two: StopView = {
       ...three([0, 1]),
       brokers: { all: ids(0, 1), up: ids(0, 1) },
@@ -94,7 +94,7 @@ describe("a node that asks", () => {
   });
 });
 
-describe("what partitions would miss", () => {
+describe("the impact of a stop on partitions", () => {
   function cluster(
     minIsr: number,
     partitions: readonly { readonly replicas: readonly NodeId[]; readonly away: readonly NodeId[] }[],
@@ -141,7 +141,7 @@ describe("what partitions would miss", () => {
     .shuffledSubarray(ids(0, 1, 2, 3), { minLength: 1, maxLength: 4 })
     .chain((replicas) => fc.record({ replicas: fc.constant(replicas), away: fc.subarray(replicas, { maxLength: 1 }) }));
 
-  test("is what a count of each ISR says, in blocks of any size", () => {
+  test("equals a direct count of each ISR, for blocks of any size", () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 4 }),

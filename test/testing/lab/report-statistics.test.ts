@@ -15,33 +15,33 @@ const samples = (...values: readonly number[]): readonly Sample[] =>
 const values = (count: { minLength: number; maxLength: number }) =>
   fc.array(fc.double({ min: 0.001, max: 1e6, noNaN: true }), count);
 
-test("the median of an even number lies between the middle two", () => {
+test("the median of an even number of values lies between the middle two", () => {
   expect([median([3]), median([9, 1]), median([5, 1, 9]), median([4, 1, 2, 100])]).toEqual([3, 5, 5, 3]);
 });
 
-test("the interval is Student's: 4.303 standard errors for three values, without end for one", () => {
+test("the confidence interval is Student's: 4.303 standard errors for three values, infinite for one", () => {
   const { middle, halfWidth } = interval([1, 2, 3]);
   expect(middle).toBe(2);
   expect(halfWidth).toBeCloseTo(4.303 / Math.sqrt(3), 6);
   expect(interval([7])).toEqual({ middle: 7, halfWidth: Infinity });
 });
 
-test("what slows a whole round does not count as a difference, nor as noise", () => {
+test("a slowdown of a whole round counts neither as a difference nor as noise", () => {
   const found = compare(samples(100, 300, 200), samples(150, 450, 300), []);
   expect(found).toMatchObject({ outcome: "more" });
   expect(found.ratio).toBeCloseTo(1.5, 9);
   expect(found.noise).toBeCloseTo(0.02, 9);
 });
 
-test("arms whose rounds do not match are compared all the same, by the scatter of both", () => {
+test("arms with unpaired rounds are compared by the variance of both", () => {
   const late = samples(200, 210, 190).map(({ round, value }) => ({ round: round + 10, value }));
   expect(compare(samples(100, 105, 95), late, []).outcome).toBe("more");
   expect(compare(samples(190, 220, 205), late, []).outcome).toBe("alike");
   expect(difference(samples(1), late).halfWidth).toBe(Infinity);
 });
 
-describe("whatever was measured,", () => {
-  test("an arm is like itself", () => {
+describe("for any measurements,", () => {
+  test("an arm does not differ from itself", () => {
     fc.assert(
       fc.property(values({ minLength: 2, maxLength: 12 }), (all) => {
         expect(compare(samples(...all), samples(...all), [])).toMatchObject({ outcome: "alike" });
@@ -49,7 +49,7 @@ describe("whatever was measured,", () => {
     );
   });
 
-  test("ten times as much is more, unless rounds differ among themselves by nearly as much", () => {
+  test("a tenfold difference is significant if rounds vary by up to a quarter", () => {
     const near = fc.array(fc.double({ min: 0.8, max: 1.25, noNaN: true }), { minLength: 6, maxLength: 24 });
     fc.assert(
       fc.property(near, (factors) => {
@@ -62,7 +62,7 @@ describe("whatever was measured,", () => {
     );
   });
 
-  test("one round decides nothing", () => {
+  test("a single round leaves the comparison open", () => {
     fc.assert(
       fc.property(
         fc.double({ min: 0, max: 1e9, noNaN: true }),
@@ -74,7 +74,7 @@ describe("whatever was measured,", () => {
     );
   });
 
-  test("the order of rounds changes nothing, to the last digit", () => {
+  test("the result is exactly the same for any order of rounds", () => {
     const pairs = fc.array(
       fc.tuple(fc.double({ min: 1, max: 1e4, noNaN: true }), fc.double({ min: 1, max: 1e4, noNaN: true })),
       {
@@ -93,19 +93,19 @@ describe("whatever was measured,", () => {
   });
 });
 
-test("an arm that differs from itself widens the noise", () => {
+test("a difference between two runs of one arm raises the estimate of the noise", () => {
   const [first, second] = [samples(100, 101, 99, 100), samples(120, 121, 119, 120)];
   expect(compare(first, second, []).outcome).toBe("more");
   expect(compare(first, second, [0.3, -0.4, 0.35, -0.2]).outcome).toBe("alike");
 });
 
-test("where one is 0 there is no ratio, but there may be a difference", () => {
+test("a zero baseline gives a difference, not a ratio", () => {
   expect(compare(samples(0, 0, 0), samples(300, 310, 290), [])).toEqual({ ratio: null, noise: null, outcome: "more" });
   expect(compare(samples(0, 0, 0), samples(0, 0, 0), [])).toEqual({ ratio: null, noise: null, outcome: "alike" });
   expect(compare(samples(0, 0, 0), samples(0, 300, 0), []).outcome).toBe("alike");
 });
 
-test("equals are told apart about once in twenty times, not more", () => {
+test("equal arms are reported as different in about 5 % of the trials", () => {
   let wrong = 0;
   const trials = 2_000;
   const random = SeededRandom.from("equals");
@@ -118,7 +118,7 @@ test("equals are told apart about once in twenty times, not more", () => {
   expect(wrong / trials).toBeLessThan(0.065);
 });
 
-test("two rounds that lie apart decide, where the other cases of the metric show how much that means", () => {
+test("two rounds can show a difference if the metric's other cases give the variance", () => {
   const [raft, zookeeper] = [samples(220, 260), samples(2_500, 9_000)];
   expect(compare(raft, zookeeper, []).outcome).toBe("alike");
   const scatter = scatterOf(Array.from({ length: 10 }, (_, i) => [0.1, i % 2 === 0 ? 0.3 : -0.1]));

@@ -1,4 +1,7 @@
-/** Members list the protocols that they support, in order of preference; the group elects one that all have in common. For consumers, protocols are assignors. */
+/**
+ * Members list the protocols that they support, in order of preference; the group elects one that all have in common.
+ * For consumers, protocols are assignors.
+ */
 import { assert } from "../../../platform/base/assert.js";
 import { ProtocolError, Reader } from "../../../protocol/wire/schema.js";
 import { NO_BYTES, type Group, type Profile, type Protocol } from "./group.js";
@@ -40,7 +43,10 @@ export function checkCommon(group: Group): void {
   assert(same, `group ${group.id}: the cached common protocols are right`);
 }
 
-/** Each member votes for the first of its protocols that all have in common; most votes win, at a tie the earlier candidate. */
+/**
+ * Each member votes for the first of its protocols that all have in common; most votes win, at a tie the earlier
+ * candidate.
+ */
 export function electProtocol(group: Members): string {
   const common = commonProtocols(group);
   const votes = new Map<string, number>();
@@ -60,11 +66,13 @@ export function metadataOf({ protocols }: Profile, protocolName: string | null):
 }
 
 export function sameNames(a: readonly Protocol[], b: readonly Protocol[]): boolean {
-  return a.length === b.length && a.every((one, i) => one.name === b[i]?.name);
+  return a.length === b.length && a.every((protocol, i) => protocol.name === b[i]?.name);
 }
 
 export function sameProtocols(a: readonly Protocol[], b: readonly Protocol[]): boolean {
-  return sameNames(a, b) && a.every((one, i) => Buffer.compare(one.metadata, b[i]?.metadata ?? NO_BYTES) === 0);
+  return (
+    sameNames(a, b) && a.every((protocol, i) => Buffer.compare(protocol.metadata, b[i]?.metadata ?? NO_BYTES) === 0)
+  );
 }
 
 /** The topics that the group's consumers subscribe to, by the metadata of the elected protocol; null if unknown. */
@@ -81,9 +89,7 @@ export function topicsOf({ current: { protocolType, protocol }, members }: Group
 
 /**
  * Reads the topics of a ConsumerProtocolSubscription, the only part of a classic consumer's metadata that the broker
- * uses.
- *
- * Null if it is not a subscription. Versions differ only in what follows the topics.
+ * uses. Returns null if it is not a subscription. Versions differ only in what follows the topics.
  */
 export function subscribedTopics(metadata: Uint8Array): readonly string[] | null {
   try {

@@ -24,12 +24,12 @@ export const CONSUMER_KIND: ModernKind<ConsumerGroup, Change> = {
   removalOf,
 };
 
-// Offsets of groups with the consumer protocol: who may commit and fetch them, which may be deleted, and when they
-// expire.
+// The rest decides who may commit and fetch offsets, which of them may be deleted, and when they expire.
 
 /**
- * May this member commit offsets of these partitions? With its current epoch it may commit any. With an older one, those that it was assigned by then and still owns, so that a
- * commit in flight survives a rebalance that does not move its partition (KIP-1251).
+ * May this member commit offsets of these partitions? With its current epoch it may commit any. With an older one,
+ * those that it was assigned by then and still owns, so that a commit in flight survives a rebalance that does not
+ * move its partition (KIP-1251).
  */
 function checkCommit(
   group: ConsumerGroup,
@@ -37,7 +37,8 @@ function checkCommit(
   items: readonly TopicPartition[],
   topics: Pick<MetadataImage, "topic">,
 ): ErrorName {
-  if (caller.generation < 0 && group.members.size === 0) return "NONE"; // from a simple consumer, which assigns its partitions itself
+  // A simple consumer assigns its partitions itself.
+  if (caller.generation < 0 && group.members.size === 0) return "NONE";
   const member = group.members.get(caller.memberId);
   if (member === undefined) return "UNKNOWN_MEMBER_ID";
   const error = checkEpoch(member, caller.generation);
@@ -58,7 +59,8 @@ function checkTransactionalCommit(
   items: readonly TopicPartition[],
   topics: Pick<MetadataImage, "topic">,
 ): ErrorName {
-  if (caller.generation < 0 && caller.memberId === "" && caller.instanceId === null) return "NONE"; // before KIP-447: the producer is fenced by its epoch
+  // Producers from before KIP-447 name no member: they are fenced by their epoch.
+  if (caller.generation < 0 && caller.memberId === "" && caller.instanceId === null) return "NONE";
   const error = checkCommit(group, caller, items, topics);
   return error === "STALE_MEMBER_EPOCH" ? "ILLEGAL_GENERATION" : error;
 }

@@ -18,7 +18,10 @@ export type Change =
   | { readonly of: "current"; readonly id: string; readonly value: CurrentAssignment | null }
   | { readonly of: "state-partitions"; readonly value: StatePartitions | null };
 
-/** The only way in which a group changes, for the coordinator that decides and for the next one that reads the log. @returns the change that undoes it */
+/**
+ * The only way in which a group changes, for the coordinator that decides and for the next one that reads the log.
+ * @returns the change that undoes it
+ */
 export function replay(group: ShareGroup, change: Change): Change {
   if (change.of !== "current") group.checked = null;
   switch (change.of) {
@@ -70,7 +73,7 @@ export function removalOf({ members, targets, assignments }: ShareGroup): readon
   ];
 }
 
-// One event of a share group: what the rules need to handle it, and what they decide on.
+// A turn is one event of a share group: what the rules need to handle it, and what they decide on.
 
 export interface Turn {
   readonly wallMs: number;

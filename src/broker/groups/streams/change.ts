@@ -103,7 +103,9 @@ export function removalOf({ members, targets }: StreamsGroup): readonly Change[]
 function setTopology(group: StreamsGroup, topology: Topology | null): void {
   const subtopologies = topology?.subtopologies ?? [];
   group.topology = topology;
-  group.readers = new Map(subtopologies.flatMap((one) => inputsOf(one).map((topic) => [topic, one.subtopologyId])));
+  group.readers = new Map(
+    subtopologies.flatMap((subtopology) => inputsOf(subtopology).map((topic) => [topic, subtopology.subtopologyId])),
+  );
   group.configured = null;
   group.endpoints = null;
 }
@@ -123,7 +125,7 @@ function keysOf({ assigned, revoking }: CurrentAssignment): readonly string[] {
   return ROLES.flatMap((role) => [...eachTask(assigned[role]), ...eachTask(revoking[role])]).map(keyOf);
 }
 
-// One event of a streams group: what the rules need to handle it, and what they decide on.
+// A turn is one event of a streams group: what the rules need to handle it, and what they decide on.
 
 export interface Turn {
   readonly nowMs: number; // monotonic

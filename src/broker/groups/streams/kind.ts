@@ -8,13 +8,14 @@ import { removalOf, replay, type Change } from "./change.js";
 import { changeOf, recordOf } from "./records.js";
 import { keyOf } from "./tasks.js";
 
-/** Offsets of streams groups: who may commit and fetch them, which may be deleted, and when they expire. */
+/** Who may commit and fetch offsets, which of them may be deleted, and when they expire. */
 const STREAMS_OFFSETS: OffsetRules<StreamsGroup> = {
   checkCommit,
 
   /** Producers know only the errors of generations. */
   checkTransactionalCommit(group, caller, items) {
-    if (caller.generation < 0 && caller.memberId === "" && caller.instanceId === null) return "NONE"; // before KIP-447: the producer is fenced by its epoch
+    // Producers from before KIP-447 name no member: they are fenced by their epoch.
+    if (caller.generation < 0 && caller.memberId === "" && caller.instanceId === null) return "NONE";
     const error = checkCommit(group, caller, items);
     return error === "STALE_MEMBER_EPOCH" ? "ILLEGAL_GENERATION" : error;
   },
@@ -35,7 +36,10 @@ const STREAMS_OFFSETS: OffsetRules<StreamsGroup> = {
   },
 };
 
-/** With its current epoch a member may commit any offset. With an older one, those of the active tasks that it had by then and still has. */
+/**
+ * With its current epoch a member may commit any offset. With an older one, those of the active tasks that it had by
+ * then and still has.
+ */
 function checkCommit(group: StreamsGroup, caller: Caller, items: readonly TopicPartition[]): ErrorName {
   if (caller.generation < 0 && group.members.size === 0) return "NONE"; // from an admin client
   const current = group.members.get(caller.memberId)?.current;

@@ -1,8 +1,9 @@
 /**
  * The assignor of streams groups. A member is a stream thread; the threads of a process share its state directory.
  *
- * Active tasks: the counts of any two members differ by at most one, and as few tasks as possible change their member. One that has to move goes to a process that has its
- * state, if there is room. Standby tasks: never two copies of a task in one process. They stay where they are, unless a member with at least two tasks fewer can take them.
+ * Active tasks: the counts of any two members differ by at most one, and as few tasks as possible change their member.
+ * One that has to move goes to a process that has its state, if there is room. Standby tasks: never two copies of a
+ * task in one process. They stay where they are, unless a member with at least two tasks fewer can take them.
  */
 import { assert } from "../../../platform/base/assert.js";
 import { Heap } from "../../../platform/base/heap.js";
@@ -93,7 +94,8 @@ function assignActive(tasks: readonly Placement[], threads: readonly Thread[], p
     task.processes.add(thread.process);
   };
 
-  // A member with too many gives up those that have a standby where there is room, and then its highest partitions, so that it keeps some of each subtopology.
+  // A member with too many gives up those that have a standby where there is room, and then its highest partitions, so
+  // that it keeps some of each subtopology.
   const isWarm = (task: Placement) => Number(task.standbysBefore.some(({ before }) => before.length < share));
   for (const thread of threads)
     for (const task of thread.before.sort((a, b) => isWarm(a) - isWarm(b) || a.partition - b.partition))
@@ -106,7 +108,7 @@ function assignActive(tasks: readonly Placement[], threads: readonly Thread[], p
     if (thread !== undefined) give(task, thread);
   }
 
-  // In the order of subtopologies, which spreads each of them over the processes.
+  // Tasks are taken in the order of subtopologies, which spreads each subtopology over the processes.
   const loadOf = ({ activeCount, threads }: Process) => activeCount / threads.length;
   const open = new Heap<Process>((a, b) => (loadOf(a) - loadOf(b) || a.order - b.order) < 0);
   for (const process of processes) open.push(process);
@@ -168,7 +170,7 @@ function holdersOf({ activeBefore, standbysBefore }: Placement): readonly Thread
 }
 
 function leastActive({ threads }: Process): Thread {
-  return threads.reduce((least, one) => (one.active.length < least.active.length ? one : least));
+  return threads.reduce((least, thread) => (thread.active.length < least.active.length ? thread : least));
 }
 
 /** Items sorted by a load that changes by one at a time. A change costs a binary search and a swap. */

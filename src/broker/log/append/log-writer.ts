@@ -252,7 +252,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     this.#writing = roll.segment;
     this.#syncedTo = 0;
     this.#folderDirty = true;
-    const left = this.services.journal.outlast(this); // before compaction or retention may touch the sealed one
+    const left = this.services.journal.waitForCheckpoint(this); // before compaction or retention may touch the sealed one
     this.#sealing = Promise.all([this.#sealing, left]).then(() => finishRoll(this, roll));
     this.services.world.own(this.#sealing, "writing the index of a sealed segment");
   }

@@ -6,7 +6,7 @@ import type { LogLane } from "../log-lane.js";
 import type { LogState } from "../log-state.js";
 
 export interface CompactionLimits {
-  /** By the wall clock. */
+  /** The wall-clock time. */
   readonly nowMs: number;
   /** Nothing at or above it is compacted: the last stable offset. */
   readonly upTo: number;
@@ -15,7 +15,7 @@ export interface CompactionLimits {
 }
 
 export interface CompactionTools {
-  /** For the key map. A log with more keys takes several passes. */
+  /** The memory for the key map. A log with more keys takes several passes. */
   readonly keysMaxBytes: number;
   /** Called with the bytes read or written; resolves when the pass may go on, with false to end it. */
   pace(bytes: number): Promise<boolean>;
@@ -26,14 +26,14 @@ export interface CompactionParts {
   readonly state: LogState;
   readonly files: DerivedFiles;
   readonly writer: LogWriter;
-  /** One change of the log's shape at a time. */
+  /** Runs one change of the log's shape at a time. */
   readonly alone: (work: () => Promise<void>) => Promise<void>;
   readonly lane: LogLane;
 }
 
 /**
- * "changed": the log was truncated, emptied or closed, or its oldest segments were deleted. "stopped": by the caller. "full": the disk has no room for a new segment beside the
- * old ones.
+ * "changed": the log was truncated, emptied or closed, or its oldest segments were deleted. "stopped": by the caller.
+ * "full": the disk has no room for a new segment beside the old ones.
  */
 export type EndReason = "damage" | "large batch" | "full" | "changed" | "stopped";
 
@@ -43,7 +43,7 @@ export class PassEnded extends Error {
   constructor(
     readonly reason: EndReason,
     detail: string,
-    /** Offset. */
+    /** The offset at which the pass ended. */
     readonly at: number | null = null,
   ) {
     super(detail);
@@ -58,7 +58,7 @@ export interface PassReport {
   /** The keys of all records below it were indexed. */
   readonly indexedTo: number;
   readonly keys: number;
-  /** Of the rewritten segments, before and after. */
+  /** The size of the rewritten segments, before and after. */
   readonly bytesBefore: number;
   readonly bytesAfter: number;
   readonly segmentsBefore: number;

@@ -1,4 +1,7 @@
-/** Checks before a log directory opens its logs: which node owns it, whether it was closed cleanly, whether its disk failed. */
+/**
+ * Checks before a log directory opens its logs: which node owns it, whether it was closed cleanly, whether its disk
+ * failed.
+ */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { override } from "../../../platform/base/override.js";
 import { makeDirectoryDurably, unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
@@ -47,7 +50,8 @@ export async function startDirectory(world: World, options: DirectoryOwner): Pro
     const room = new RoomWatch(world, path, options.reserve ?? (() => DEFAULT_RESERVE));
     return { lock, room, ...(await readDirectory(override(world, { disk: room.disk }), options, room)) };
   } catch (error) {
-    if (!(error instanceof DiskFault)) await lock.release(); // on a disk fault the process ends, which releases the lock
+    // On a disk fault the process ends, which releases the lock.
+    if (!(error instanceof DiskFault)) await lock.release();
     throw error;
   }
 }
@@ -112,7 +116,9 @@ export function writeCleanShutdown(disk: Disk, path: string, brokerEpoch: bigint
   return writeFileAtomically(disk, `${path}/${CLEAN_SHUTDOWN}`, Buffer.from(text));
 }
 
-/** The broker epoch of a clean stop, or null. The clean-shutdown file is removed, durably, before any log is opened. */
+/**
+ * The broker epoch of a clean stop, or null. The clean-shutdown file is removed, durably, before any log is opened.
+ */
 async function takeCleanShutdown(world: World, path: string): Promise<bigint | null> {
   const bytes = await world.disk.readFile(`${path}/${CLEAN_SHUTDOWN}`);
   if (bytes === null) return null;

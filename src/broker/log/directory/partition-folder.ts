@@ -7,7 +7,7 @@ import { FolderTaken } from "../types.js";
 
 // A partition's folder says in `partition.metadata` to which topic id its log belongs.
 
-/** Null without a readable one. */
+/** Returns null if the folder has no readable topic id. */
 export function readTopicId(disk: Disk, folder: string): string | null {
   const bytes = readSmallFile(disk, `${folder}/${PARTITION_METADATA}`);
   return bytes === null ? null : decodePartitionMetadata(bytes);
@@ -24,13 +24,17 @@ export async function createPartitionFolder(disk: Disk, folder: string, topicId:
   try {
     writeSmallFile(disk, `${folder}/${PARTITION_METADATA}`, encodePartitionMetadata(topicId));
   } catch (error) {
-    if (isFull(error)) await disk.removeTree(folder); // without a topic id it would stay for ever, if the replica is moved away meanwhile
+    // Without a topic id the folder would stay for ever, if the replica is moved away meanwhile.
+    if (isFull(error)) await disk.removeTree(folder);
     throw error;
   }
   await syncFile(disk, `${folder}/${PARTITION_METADATA}`);
 }
 
-/** For a folder whose creation the end of a process may have interrupted: its topic id may be in the page cache alone. It is written again, in case its sync had failed. */
+/**
+ * Makes the topic id durable in a folder whose creation the end of a process may have interrupted: it may be in the
+ * page cache alone. It is written again, in case its sync had failed.
+ */
 export async function confirmTopicId(disk: Disk, folder: string, topicId: Uuid): Promise<void> {
   writeTail(disk, `${folder}/${PARTITION_METADATA}`, 0, encodePartitionMetadata(topicId));
   await syncFile(disk, `${folder}/${PARTITION_METADATA}`);

@@ -145,15 +145,18 @@ export class Journal {
     return this.#heldRoom?.givePiece() ?? false;
   }
 
-  /** Resolves when no frame counts that has bytes of this log now, and it holds none. */
+  /** Ends the laps that this log is in at once. Resolves when recovery needs none of its present frames any more. */
   async leave(log: JournalMember): Promise<void> {
     if (this.#waiting.delete(log)) log.syncAlone();
     if (this.#laps.some(({ members }) => members.has(log))) this.#remove();
-    await this.outlast(log);
+    await this.waitForCheckpoint(log);
   }
 
-  /** The same, without haste. */
-  async outlast(log: JournalMember): Promise<void> {
+  /**
+   * Resolves when the laps that this log is in have ended in their checkpoint: its segments are synced, and the frames
+   * are given up. Unlike `leave`, it lets them go on for up to SEALED_MS.
+   */
+  async waitForCheckpoint(log: JournalMember): Promise<void> {
     const { clock } = this.services.world;
     const laps = this.#laps.filter(({ members }) => members.has(log));
     for (const lap of laps) if (!lap.isOver) lap.deadline ??= clock.after(SEALED_MS, () => this.#endLap(lap));

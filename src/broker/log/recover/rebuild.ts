@@ -20,7 +20,8 @@ import { readMarker, abortedChecksum, decodeAborted, type AbortedTransaction } f
 import type { LogFolder } from "./log-folder.js";
 
 /**
- * Sets a segment to the last indexed batch at or before `from`, or to its first byte if the index disagrees with the batches.
+ * Sets a segment to the last indexed batch at or before `from`, or to its first byte if the index disagrees with the
+ * batches.
  * @param indexes from the files, changed in place; null if they are unusable
  * @param size valid bytes of the segment
  * @returns the position from which batches have to be read
@@ -61,8 +62,8 @@ export function resumeSegment(
 }
 
 /**
- * The newest intact snapshot out of `offsets`; null without one. A snapshot written by Kafka has no `.producers` file, and with the last batch alone, retries of the four
- * before it would be refused: then the log itself is read.
+ * The newest intact snapshot out of `offsets`; null without one. A snapshot written by Kafka has no `.producers` file,
+ * and with the last batch alone, retries of the four before it would be refused: then the log itself is read.
  */
 export function loadSnapshot(
   disk: Disk,
@@ -91,7 +92,7 @@ export interface ProducersAt {
 /** The producers at the offset `upTo`, from the newest snapshot below it and the batches since. */
 export async function rebuildProducers(services: DirectoryServices, at: ProducersAt): Promise<Producers> {
   const first = at.segments[0]?.base ?? 0;
-  const usable = at.snapshots.filter((one) => one >= first && one <= at.upTo);
+  const usable = at.snapshots.filter((snapshot) => snapshot >= first && snapshot <= at.upTo);
   const { offset, producers } = loadSnapshot(services.disk, at.folder, usable, at.nowMs) ?? {
     offset: first,
     producers: new Producers(),
@@ -110,18 +111,22 @@ export async function rebuildProducers(services: DirectoryServices, at: Producer
   return producers;
 }
 
-// Recovery of the index of aborted transactions (`.txnindex`).
+// The rest recovers the index of aborted transactions (`.txnindex`).
 
 /**
- * The offset up to which the files can be trusted after a power failure. Files of segments below the recovery point were synced before it was recorded. In the segment that
- * holds it, the newest entries may be torn, so its batches have to be read.
+ * The offset up to which the files can be trusted after a power failure. Files of segments below the recovery point
+ * were synced before it was recorded. In the segment that holds it, the newest entries may be torn, so its batches
+ * have to be read.
  */
 export function trustedIndex({ files }: LogFolder, segments: readonly Segment[], recoveryPoint: number): number {
   const base = segments.findLast((segment) => segment.base <= recoveryPoint)?.base;
   return base === undefined || (files.get(segmentName(base, "txnindex")) ?? 0) === 0 ? recoveryPoint : base;
 }
 
-/** First offset of the oldest segment whose file has a wrong checksum; Infinity without one. From there on the batches have to be read. */
+/**
+ * First offset of the oldest segment whose file has a wrong checksum; Infinity without one. From there on the batches
+ * have to be read.
+ */
 export function damagedIndex(folder: LogFolder, segments: readonly Segment[]): number {
   for (const { base } of segments) {
     const checksum = folder.read(segmentName(base, "txnsum"));
@@ -139,7 +144,7 @@ export function loadAborted(folder: LogFolder, segments: readonly Segment[], bel
   });
 }
 
-/** Durable when it resolves: below a checkpoint, recovery does not read the batches again. */
+/** The files are durable when this resolves: below a checkpoint, recovery does not read the batches again. */
 export async function saveRecovered(
   { disk, path, files }: LogFolder,
   { base, next }: Segment,

@@ -1,6 +1,7 @@
 /**
- * Rewrites a damaged segment of an only copy, which an operator has given up. Intact batches keep their offsets, and empty ones take the place of the others. A batch whose
- * checksum is right is kept too, if its neighbours say what its other fields must be. The new segment replaces the old one as in compaction, so a crash leaves one or the other.
+ * Rewrites a damaged segment of an only copy, which an operator has given up. Intact batches keep their offsets, and
+ * empty ones take the place of the others. A batch whose checksum is right is kept too, if its neighbours say what its
+ * other fields must be. The new segment replaces the old one as in compaction, so a crash leaves one or the other.
  */
 import {
   FIELD_AT,
@@ -62,18 +63,25 @@ export async function findDamage(state: LogState, segment: Segment): Promise<rea
   return found;
 }
 
-/** Runs while nothing else changes the log's shape. The damaged bytes are kept beside the log. @param segment sealed and synced */
+/**
+ * Runs while nothing else changes the log's shape. The damaged bytes are kept beside the log.
+ * @param segment sealed and synced
+ */
 export async function salvage(parts: CompactionParts, segment: Segment, damage: readonly FoundDamage[]): Promise<void> {
   const { services, state, files } = parts;
   const cleaned = new CleanedSegment(services, files, segment.base, state.indexIntervalBytes);
   try {
     await withoutPlaceholders(state, segment, async (file) => {
       let position = 0;
-      for (const one of damage) {
-        await copyBatches(file, { from: position, to: one.from }, cleaned);
-        await quarantine(services, files.path(segmentName(one.base, "damaged")), { file, from: one.from, to: one.to });
-        await cleaned.write(Buffer.concat(await replacementOf(state, file, one)));
-        position = one.to;
+      for (const range of damage) {
+        await copyBatches(file, { from: position, to: range.from }, cleaned);
+        await quarantine(services, files.path(segmentName(range.base, "damaged")), {
+          file,
+          from: range.from,
+          to: range.to,
+        });
+        await cleaned.write(Buffer.concat(await replacementOf(state, file, range)));
+        position = range.to;
       }
       await copyBatches(file, { from: position, to: segment.written }, cleaned);
     });
@@ -90,18 +98,20 @@ export async function salvage(parts: CompactionParts, segment: Segment, damage: 
   state.damaged = state.damaged.filter(({ base }) => base < segment.base || base >= segment.next);
 }
 
-async function replacementOf({ epochs, start }: LogState, file: DiskFile, one: FoundDamage): Promise<Uint8Array[]> {
+async function replacementOf({ epochs, start }: LogState, file: DiskFile, range: FoundDamage): Promise<Uint8Array[]> {
   const epochAt = (offset: number) => epochs.epochAt(Math.max(offset, start));
-  if (one.keptAt !== null) {
-    const batch = await read(file, one.from, one.to - one.from);
-    stampBase(batch, 0, { offset: one.keptAt, epoch: epochAt(one.keptAt) });
+  if (range.keptAt !== null) {
+    const batch = await read(file, range.from, range.to - range.from);
+    stampBase(batch, 0, { offset: range.keptAt, epoch: epochAt(range.keptAt) });
     batch.writeInt32BE(batch.length - LOG_OVERHEAD_BYTES, FIELD_AT.length);
     batch.writeInt8(MAGIC, FIELD_AT.magic);
     return [batch];
   }
   // Followers learn from the batches where each leader epoch begins.
-  const within = epochs.entries.map((entry) => entry.start).filter((at) => at > one.base && at < one.next);
-  return [one.base, ...within].flatMap((base, i) => emptyBatches({ base, next: within[i] ?? one.next }, epochAt(base)));
+  const within = epochs.entries.map((entry) => entry.start).filter((at) => at > range.base && at < range.next);
+  return [range.base, ...within].flatMap((base, i) =>
+    emptyBatches({ base, next: within[i] ?? range.next }, epochAt(base)),
+  );
 }
 
 async function copyBatches(
@@ -138,10 +148,8 @@ const NOTHING = { attributes: 0, recordCount: 0, baseTimestamp: -1, maxTimestamp
 const NOBODY = { producerId: -1n, producerEpoch: -1, baseSequence: -1 };
 
 /**
- * Batches without records, which stand for offsets whose records are lost. Readers pass them like those that
- * compaction leaves.
- *
- * As few as cover [base, next).
+ * As few batches without records as cover [base, next). They stand for offsets whose records are lost, and readers
+ * pass them like those that compaction leaves.
  */
 export function emptyBatches(
   range: { readonly base: number; readonly next: number },

@@ -13,7 +13,7 @@ export interface SlotOptions {
   readonly journalBytes?: () => number;
   readonly journalHasHalves?: () => boolean;
   readonly cordoned?: () => readonly string[];
-  /** With one, a failure of its disk halts the broker. */
+  /** If there is only one path, a failure of its disk halts the broker. */
   readonly paths: readonly string[];
 }
 
@@ -21,9 +21,9 @@ export interface SlotOptions {
 export class DirectorySlot {
   /** Null if it could not be opened. */
   directory: LogDirectory | null = null;
-  /** For everything that is read or written there. */
+  /** The World for everything that is read or written there. */
   readonly world: World;
-  /** As they were checkpointed before the start, by folder name. */
+  /** The high watermarks as they were checkpointed before the start, by folder name. */
   highWatermarks: ReadonlyMap<string, number> = new Map();
   /** Logs that are being opened. */
   opening = 0;
@@ -63,14 +63,16 @@ export class DirectorySlot {
     this.#guard?.fail(new LogDirectoryRefused(why));
   }
 
-  /** Is this error the failure of the disk, or a consequence of it? The slot is offline then, and the broker goes on. */
+  /**
+   * Is this error the failure of the disk, or a consequence of it? The slot is offline then, and the broker goes on.
+   */
   absorbs(error: unknown): boolean {
     return this.#guard?.absorbs(error) ?? false;
   }
 }
 
 export interface Candidate {
-  /** Open there, or being opened. */
+  /** How many logs are open there, or being opened. */
   readonly logs: number;
   readonly freeBytes: number;
   readonly level: RoomLevel;
@@ -78,11 +80,10 @@ export interface Candidate {
 }
 
 /**
- * Chooses the log directory of a new replica. Pure.
+ * Chooses the log directory of a new replica.
  *
  * Directories get logs in proportion to their free room. The one with most room alone would get all partitions of a
- * new topic, which are empty at first. One that is cordoned or
- * has no room is taken only if all are.
+ * new topic, which are empty at first. One that is cordoned or has no room is taken only if all are.
  */
 export function place<One extends Candidate>(candidates: readonly One[]): One | null {
   const rank = ({ level, isCordoned }: One) =>

@@ -1,4 +1,7 @@
-/** Applies the leader's response to one partition's log, as follower-steps.ts decides: appends, truncates, quarantines corrupt batches, or resets the log. */
+/**
+ * Applies the leader's response to one partition's log, as follower-steps.ts decides: appends, truncates, quarantines
+ * corrupt batches, or resets the log.
+ */
 import { epoch as toEpoch, offset as toOffset, offset, type Epoch } from "../../../platform/base/ids.js";
 import type { World } from "../../../platform/world/world.js";
 import { baseOffsetAt, isIntact, lastOffsetAt, splitBatches } from "../../../protocol/records/batch.js";
@@ -11,21 +14,24 @@ import type { FollowedPartition } from "./followed-partition.js";
 import { onReply, type FollowerLog } from "./follower-steps.js";
 import type { FetchPosition } from "./next-fetch.js";
 
-/** What the next fetch waits for: a sync, a truncation, or nothing. "delay" leaves the partition out of fetches for a while. */
+/**
+ * What the next fetch waits for: a sync, a truncation, or nothing. "delay" leaves the partition out of fetches for a
+ * while.
+ */
 export type Processed = Promise<unknown> | "delay" | null;
 
 /** @param sent the position that the fetch named */
 export function processPartitionReply(
   parts: FetchSessionParts,
-  one: FollowedPartition,
+  followed: FollowedPartition,
   reply: PartitionReply,
   sent: FetchPosition,
 ): Processed {
   const { world } = parts;
-  const { replica } = one;
+  const { replica } = followed;
   const { log } = replica;
   const step = onReply(new OwnLog(parts, replica, sent.lastEpoch), reply);
-  if (step.do === "append") return append(parts, one, reply, sent);
+  if (step.do === "append") return append(parts, followed, reply, sent);
   if (step.do === "delay") return "delay";
   const where = { topic: log.topic, partition: log.partition, from: log.end, highWatermark: replica.highWatermark };
   switch (step.do) {
@@ -53,7 +59,7 @@ export function processPartitionReply(
       );
       return replica.exclusively(() => log.truncateTo(toOffset(step.from)));
     case "start-within-batch":
-      one.delay(world.clock.nowMs()); // if it fails, the retry waits
+      followed.delay(world.clock.nowMs()); // if it fails, the retry waits
       return replica.exclusively(() =>
         startWithinBatch(world, log, reply.records ?? new Uint8Array(0), toEpoch(sent.epoch)),
       );
@@ -62,15 +68,15 @@ export function processPartitionReply(
 
 function append(
   { world, throttle, coordination, nodeId }: FetchSessionParts,
-  one: FollowedPartition,
+  followed: FollowedPartition,
   { records, highWatermark, logStart }: PartitionReply,
   sent: FetchPosition,
 ): Processed {
-  const { replica } = one;
+  const { replica } = followed;
   const { log } = replica;
   let synced: Promise<void> | null = null;
   const hasRecords = records !== null && records.length > 0;
-  if (hasRecords && !takesRecords(coordination, nodeId, log)) one.waitForRoom(world.clock.nowMs());
+  if (hasRecords && !takesRecords(coordination, nodeId, log)) followed.waitForRoom(world.clock.nowMs());
   else if (hasRecords) {
     throttle.recordFetched(replica, records.length);
     try {
@@ -84,8 +90,9 @@ function append(
       );
       return "delay";
     }
-    if (log.end === sent.offset) return "delay"; // nothing was appended: the leader would not send it again before the partition is listed again
-    synced = one.synced(log.end);
+    // If nothing was appended, the leader would not send it again before the partition is listed again.
+    if (log.end === sent.offset) return "delay";
+    synced = followed.synced(log.end);
   }
   replica.onLeaderHighWatermark(highWatermark);
   if (logStart <= log.start) return synced;

@@ -49,7 +49,8 @@ export async function listOffset(
     : options.isolation === "read-committed"
       ? replica.lastStable
       : replica.highWatermark;
-  // While a new leader's high watermark is below the start of its epoch, it may be lower than the offsets that clients have seen (KIP-207).
+  // While a new leader's high watermark is below the start of its epoch, it may be lower than the offsets that clients
+  // have seen (KIP-207).
   const isBehind = !asReplica && view.highWatermark < view.epochStart;
   if (timestamp === LATEST)
     return isBehind ? refuse("OFFSET_NOT_AVAILABLE") : { error: "NONE", timestamp: -1n, offset: BigInt(end), epoch };

@@ -1,7 +1,9 @@
 /**
- * DescribeActivity, version 0, an API of ours: what the console and `kontiki top` show. Nothing is kept for it here: the client keeps what was expensive.
+ * DescribeActivity, version 0, an API of ours: what the console and `kontiki top` show. Nothing is kept for it here:
+ * the client keeps what was expensive.
  *
- * Topics and groups without DESCRIBE are left out, and so are the disks without DESCRIBE on the cluster. With that right, the traffic of all topics is the broker's total.
+ * Topics and groups without DESCRIBE are left out, and so are the disks without DESCRIBE on the cluster. With that
+ * right, the traffic of all topics is the broker's total.
  */
 import type { PartitionImage } from "../../../controller/metadata/image.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
@@ -33,9 +35,9 @@ export const describeActivity = handler("DescribeActivity", async (services, req
   return { body: { ...body, visited: walk.visited } };
 });
 
-// Whether the disks are well, without a list of their replicas.
-
-/** As last measured: this does not wait for a disk. */
+/**
+ * Whether the disks are well, as last measured and without a list of their replicas. This does not wait for a disk.
+ */
 function describeDisks({ replicas }: BrokerServices) {
   return replicas.directories.slots.map(({ online }) =>
     online === null
@@ -98,7 +100,8 @@ function keyOf({ leader, replicas, isr, adding, removing }: PartitionImage): str
 function placementOf({ image, context }: Walk, partition: PartitionImage) {
   const { listener } = context.connection;
   const { leaderId, replicaNodes, isrNodes } = partitionFields(image, partition, 0, listener, "LISTENER_NOT_FOUND");
-  if (!context.could("describe", "cluster")) return { leaderId, replicaNodes, isrNodes }; // as ListPartitionReassignments
+  // The rest needs the same right as ListPartitionReassignments.
+  if (!context.could("describe", "cluster")) return { leaderId, replicaNodes, isrNodes };
   const { adding, removing } = partition;
   const isMoving = adding.length + removing.length > 0;
   return { leaderId, replicaNodes, isrNodes, adding: adding.filter((id) => !removing.includes(id)), isMoving };

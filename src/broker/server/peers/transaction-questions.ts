@@ -17,9 +17,9 @@ import type { PeerLinks } from "./peer-links.js";
 
 const VERSION = 5;
 const DEADLINE_MS = 5_000;
-/** Partitions of one request. */
+/** The most partitions in one request. */
 const QUESTIONS_MAX = 5_000;
-/** Pending verifications for one coordinator. */
+/** The most pending verifications for one coordinator. */
 const WAITING_MAX = 200_000;
 const RETRY_LEAST_MS = 1;
 
@@ -135,12 +135,12 @@ interface OfProducer {
 
 function byProducer(questions: Questions): readonly OfProducer[] {
   const groups = new Map<string, OfProducer>();
-  for (const one of questions) {
-    const { producer, add } = one.item;
+  for (const question of questions) {
+    const { producer, add } = question.item;
     const key = `${producer.producerId} ${producer.producerEpoch} ${add} ${producer.transactionalId}`;
     const group = groups.get(key);
-    if (group === undefined) groups.set(key, { producer, add, items: [one] });
-    else group.items.push(one);
+    if (group === undefined) groups.set(key, { producer, add, items: [question] });
+    else group.items.push(question);
   }
   return [...groups.values()];
 }
@@ -164,10 +164,8 @@ const LOOKUP_DEADLINE_MS = 10_000;
 
 /**
  * Looks up producers' transactions at their coordinator on another broker, with Kafka's ListTransactions and
- * DescribeTransactions (KIP-664).
- *
- * One call at a time for each broker. @returns null unless the broker has responded for all transactions that it
- * coordinates
+ * DescribeTransactions (KIP-664). Each broker gets one call at a time.
+ * @returns null unless the broker has responded for all transactions that it coordinates
  */
 export async function findTransactions(
   links: PeerLinks,

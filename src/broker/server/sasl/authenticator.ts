@@ -1,4 +1,7 @@
-/** SASL authentication of a broker: its users, password checks, token keys, counts and log lines. Each connection has a Gate. */
+/**
+ * SASL authentication of a broker: its users, password checks, token keys, counts and log lines. Each connection has a
+ * Gate.
+ */
 import type { Coordination } from "../../../controller/coordination/coordination.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import type { Principal } from "../../../protocol/security/principal.js";
@@ -31,7 +34,7 @@ export class Authenticator {
   #passwords: PasswordChecks | null = null;
   readonly #log = new AttemptLog();
   readonly #keys = new Map<SaslServerOptions, TokenKeys>();
-  /** By listener. */
+  /** The counts by listener. */
   readonly counts = new Map<string, AuthenticationCounts>();
 
   constructor(
@@ -83,7 +86,7 @@ export class Authenticator {
     for (const keys of this.#keys.values()) keys.close();
   }
 
-  /** Created for the first client. */
+  /** The users are set up for the first client. */
   get #known(): Users {
     const { coordination, world } = this;
     this.#users ??= new Users((name) => coordination.image.config("user", name), world.random.bytes(SECRET_BYTES));
@@ -132,7 +135,8 @@ export class Authenticator {
   /**
    * Checks the listener's own users first. A wrong password takes the same time for every user.
    *
-   * @returns why the password is refused; null: it is correct; "crowded": it was not checked, and the connection is closed without a response
+   * @returns why the password is refused; null: it is correct; "crowded": it was not checked, and the connection is
+   * closed without a response
    */
   async #refusal(
     serving: SaslServerOptions,
@@ -180,15 +184,16 @@ export class Authenticator {
 const WRONG = "wrong user name or password";
 const CROWDED = "too many pending password checks";
 
-// Which users can log in on a listener: those of its JAAS configuration, those of the cluster, and the administrator
-// in the settings.
+// Three kinds of users can log in on a listener: those of its JAAS configuration, those of the cluster, and the
+// administrator in the settings.
 
 export const STORED = "kontiki.plain.stored.users";
 const STORED_ONLY = `the password is correct, but PLAIN accepts users of the JAAS configuration only: use SCRAM, or set ${STORED}=true`;
 
 /**
- * Does PLAIN accept users of the cluster? Not if there is a JAAS configuration, as in Kafka: users who are removed from it must not log in. Clusters of earlier builds still
- * accept them, since their clients may depend on it; a new cluster's first records set this to false.
+ * Does PLAIN accept users of the cluster? Not if there is a JAAS configuration, as in Kafka: users who are removed
+ * from it must not log in. Clusters of earlier builds still accept them, since their clients may depend on it; a new
+ * cluster's first records set this to false.
  *
  * @param given the node's own setting
  */
@@ -208,7 +213,7 @@ export function notesOnUsers(
 ): readonly string[] {
   const hasStored = image.configured("user").some((name) => hasPassword(image.config("user", name)));
   const isTaken = takesStored(plainUsers, given, image);
-  const storedMayLogIn = isTaken || mechanisms.some((one) => one.startsWith("SCRAM"));
+  const storedMayLogIn = isTaken || mechanisms.some((mechanism) => mechanism.startsWith("SCRAM"));
   const isOpen = (hasStored && storedMayLogIn) || (plainUsers?.size ?? 0) > 0 || administrator !== null;
   if (!isOpen && !mechanisms.includes("OAUTHBEARER"))
     return [

@@ -1,4 +1,7 @@
-/** The newest values that each client has pushed, as metrics of this node. What does not fit the limits is dropped; what is there already keeps its place. */
+/**
+ * The newest values that each client has pushed, as metrics of this node. What does not fit the limits is dropped;
+ * what is there already keeps its place.
+ */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { SampleList, type Meter, type Samples, type Scrape, labelText } from "../../../platform/world/meter.js";
 import type { Attributes, PushedMetric } from "./otlp.js";
@@ -6,14 +9,16 @@ import type { Attributes, PushedMetric } from "./otlp.js";
 export interface SeriesLimits {
   readonly names: number;
   readonly series: number;
-  /** Characters of the names and labels of all series: what they take of the page, and about what they take of memory. */
+  /**
+   * Characters of the names and labels of all series: what they take of the page, and about what they take of memory.
+   */
   readonly characters: number;
 }
 
 export const BROKER_LIMITS: SeriesLimits = { names: 2_000, series: 100_000, characters: 16 * 1024 * 1024 };
 export const CLIENT_LIMITS: SeriesLimits = { names: 500, series: 5_000, characters: 1024 * 1024 };
 
-/** By the text of their labels. */
+/** Values by the text of their labels. */
 type Values = Map<string, number>;
 
 interface OfClient {
@@ -129,14 +134,17 @@ export class PushedSeries {
   }
 }
 
-// Names and labels of Prometheus for what a client has pushed. Whatever it sends, they are valid, short, and apart
-// from the node's own.
+// The rest makes Prometheus's names and labels of what a client has pushed. Whatever it sends, they are valid, short,
+// and apart from the node's own.
 
 const NAME_MAX_LENGTH = 200;
 const VALUE_MAX_LENGTH = 255;
 const LABELS_MAX = 16;
 
-/** `org.apache.kafka.producer.record.send.total` is `kafka_client_producer_record_send_total`. Null for a name that is empty or too long. */
+/**
+ * `org.apache.kafka.producer.record.send.total` is `kafka_client_producer_record_send_total`. Null for a name that is
+ * empty or too long.
+ */
 function metricName({ name, isCounter }: PushedMetric): string | null {
   if (name === "" || name.length > NAME_MAX_LENGTH) return null;
   const plain = `kafka_client_${name.replace(/^org\.apache\.kafka\./, "").replace(/\W/g, "_")}`;
@@ -144,7 +152,8 @@ function metricName({ name, isCounter }: PushedMetric): string | null {
 }
 
 /**
- * The same text for the same labels in any order, since Prometheus refuses a series that comes twice; to it an empty value is no label.
+ * The same text for the same labels in any order, since Prometheus refuses a series that comes twice; to it an empty
+ * value is no label.
  *
  * @param own what the broker says of the client, which no attribute replaces
  * @returns null if there are too many, or a name is too long
@@ -154,7 +163,8 @@ function seriesLabels(own: Attributes, attributes: Attributes): string | null {
   const labels = new Map([...attributes.map(([name, value]) => [labelName(name), value] as const), ...own]);
   const pairs = [...labels].filter(([, value]) => value !== "").sort(([a], [b]) => (a < b ? -1 : 1));
   const text = labelText(Object.fromEntries(pairs.map(([name, value]) => [name, value.slice(0, VALUE_MAX_LENGTH)])));
-  return Buffer.from(text).toString(); // as it will be sent, and a copy: a slice would keep the whole of a long value alive
+  // The text is copied as it will be sent: a slice would keep the whole of a long value alive.
+  return Buffer.from(text).toString();
 }
 
 /** Prometheus reserves the names that begin with two underscores. */

@@ -1,4 +1,7 @@
-/** Which metrics a client is to push, and how often: the union of the subscriptions whose patterns all match it (KIP-714). */
+/**
+ * Which metrics a client is to push, and how often: the union of the subscriptions whose patterns all match it
+ * (KIP-714).
+ */
 import { Matcher } from "../../groups/consumer/patterns/matcher.js";
 import { PatternError } from "../../groups/consumer/patterns/parse.js";
 import { DEFAULT_PUSH_INTERVAL_MS } from "../../../controller/metadata/client-metrics-settings.js";
@@ -38,7 +41,10 @@ export interface Requested {
 }
 
 const ALL_METRICS = "*";
-/** Matching takes the text's length times the pattern's size, and clients choose the text. A longer one matches no pattern. */
+/**
+ * Matching takes the text's length times the pattern's size, and clients choose the text. A longer one matches no
+ * pattern.
+ */
 const MATCHED_MAX_LENGTH = 1_000;
 
 /** A subscription with a pattern that cannot be read, which no broker of ours accepts, matches nobody. */
@@ -46,7 +52,7 @@ export function readSubscriptions(image: Pick<MetadataImage, "config" | "configu
   return image.configured("client-metrics").flatMap((name) => {
     const settings = image.config("client-metrics", name);
     const conditions = listOf(settings.get("match") ?? "").map(readCondition);
-    if (!conditions.every((one) => typeof one !== "string")) return [];
+    if (!conditions.every((condition) => typeof condition !== "string")) return [];
     const intervalMs = Number(settings.get("interval.ms") ?? DEFAULT_PUSH_INTERVAL_MS);
     return [{ conditions, metrics: listOf(settings.get("metrics") ?? ""), intervalMs }];
   });
@@ -55,13 +61,13 @@ export function readSubscriptions(image: Pick<MetadataImage, "config" | "configu
 /** What is wrong with a value of the setting `match`; null for a good one. */
 export function wrongMatch(value: string): string | null {
   const readings = listOf(value).map(readCondition);
-  return readings.find((one) => typeof one === "string") ?? null;
+  return readings.find((reading) => typeof reading === "string") ?? null;
 }
 
 function readCondition(text: string): Condition | string {
   const illegal = (why: string) => `Illegal client matching pattern: ${text}: ${why}`;
   const [, name = "", pattern = ""] = /^([^=]*)=(.*)$/s.exec(text) ?? [];
-  const selector = SELECTORS.find((one) => one === name.trim());
+  const selector = SELECTORS.find((known) => known === name.trim());
   if (selector === undefined || pattern.trim() === "")
     return illegal(`write NAME=PATTERN, where NAME is one of ${SELECTORS.join(", ")}`);
   try {
@@ -77,14 +83,17 @@ export function requestedOf(subscriptions: readonly Subscription[], client: Clie
     conditions.every(({ selector, matcher }) => matches(matcher, client[selector])),
   );
   if (matching.length === 0) return { metrics: [], intervalMs: DEFAULT_PUSH_INTERVAL_MS };
-  const metrics = new Set(matching.flatMap((one) => one.metrics));
+  const metrics = new Set(matching.flatMap((subscription) => subscription.metrics));
   return {
     metrics: metrics.has(ALL_METRICS) ? [ALL_METRICS] : [...metrics].sort(),
-    intervalMs: matching.reduce((least, one) => Math.min(least, one.intervalMs), Infinity),
+    intervalMs: matching.reduce((least, subscription) => Math.min(least, subscription.intervalMs), Infinity),
   };
 }
 
-/** The matcher knows ASCII alone. Other characters become a control character, so that `.` and negated classes match them. */
+/**
+ * The matcher knows ASCII alone. Other characters become a control character, so that `.` and negated classes match
+ * them.
+ */
 function matches(matcher: Matcher, text: string): boolean {
   return text.length <= MATCHED_MAX_LENGTH && matcher.matches(text.replace(/\P{ASCII}/gu, "\x1a"));
 }

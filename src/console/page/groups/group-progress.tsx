@@ -64,7 +64,7 @@ const COLUMNS: readonly Column<DeliveryRange>[] = [
   { title: "Lock ends in", number: true, wide: true, cell: (range) => <Amount of={range.lockLeftMs} as={duration} /> },
 ];
 
-/** Of a share group: the records that are held, and those that have failed. */
+/** The records of a share group that are held, and those that have failed. */
 export function Deliveries({ held, failed, ranges }: ShareDeliveries) {
   return (
     <Card title="Records in flight" note={`${count(held)} held by members, ${count(failed)} waiting after a failure`}>

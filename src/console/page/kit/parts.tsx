@@ -94,7 +94,7 @@ export function Notice({ tone = "plain", children }: { tone?: Tone; children: Co
   );
 }
 
-/** Where there is nothing to show: what, and what to do. */
+/** Stands where there is nothing to show, and says what to do. */
 export function Empty({ title, children }: { title: string; children?: ComponentChildren }) {
   return (
     <div class="empty">
@@ -165,7 +165,7 @@ export function Facts({ of }: { of: readonly (readonly [string, ComponentChildre
   );
 }
 
-/** With its day, unless that is today. */
+/** A time with its day, unless that is today. */
 export function Time({ atMs }: { atMs: number }) {
   if (!isDate(atMs)) return <>{dateTime(atMs)}</>;
   const utc = new Date(atMs).toISOString();

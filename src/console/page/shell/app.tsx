@@ -83,7 +83,10 @@ function useReload(version: string | undefined): void {
   }, [version]);
 }
 
-/** As after a real navigation, keyboard and screen reader begin at the top: unless the user is typing, or goes through tabs. */
+/**
+ * As after a real navigation, keyboard and screen reader begin at the top: unless the user is typing, or goes through
+ * tabs.
+ */
 function useFocus(place: string | null): void {
   const before = useRef(place);
   useLayoutEffect(() => {

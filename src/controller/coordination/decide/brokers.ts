@@ -31,7 +31,7 @@ export interface Registering extends BrokerRegistration {
   /** Feature levels that the broker's build can read. */
   readonly features: { readonly min: number; readonly max: number };
   readonly lost: readonly TopicIdPartition[];
-  /** Given where ZooKeeper numbers the registrations. */
+  /** This is given where ZooKeeper numbers the registrations. */
   readonly epoch?: bigint;
   /** How long it may be silent before others lead in its place. */
   readonly patienceMs?: number;
@@ -69,7 +69,8 @@ function refusalOf(image: ClusterImage, ask: Registering): Refusal | null {
       "STALE_BROKER_EPOCH",
       `broker ${ask.nodeId} was unregistered while it ran: restart it, and it registers again`,
     );
-  // The lock on the directory proves the old process gone. Without it a second process with the same id may be the one that asks.
+  // The lock on the directory proves the old process gone. Without it a second process with the same id may be the one
+  // that asks.
   if (old !== null && !old.fenced && !isSameDisk(old, ask) && old.incarnation !== ask.incarnation) {
     return refuse(
       "DUPLICATE_BROKER_REGISTRATION",
@@ -88,14 +89,18 @@ export function keepsRegistration(known: BrokerState | null, ask: Registering): 
   return known !== null && known.incarnation === ask.incarnation && !known.fenced && ask.lost.length === 0;
 }
 
-/** How far a registration has come: first whatever an earlier incarnation led ends, then what was lost leaves ISR and ELR. */
+/**
+ * How far a registration has come: first whatever an earlier incarnation led ends, then what was lost leaves ISR and
+ * ELR.
+ */
 export type RegisterAt = { readonly phase: "fence" | "loss"; readonly cursor: Cursor };
 
 export const REGISTER_START: RegisterAt = { phase: "fence", cursor: START };
 
 /**
- * One turn of a registration, over at most `limit` partitions: `again` is where the next one begins. The position of the record that the last one makes is the
- * broker's epoch, and stands after the end of everything that an earlier incarnation led; where little is to be done all of it is one batch.
+ * One turn of a registration, over at most `limit` partitions: `again` is where the next one begins. The position of
+ * the record that the last one makes is the broker's epoch, and stands after the end of everything that an earlier
+ * incarnation led; where little is to be done all of it is one batch.
  */
 export function decideRegister(
   image: ClusterImage,
@@ -108,7 +113,8 @@ export function decideRegister(
   const refusal = refusalOf(image, ask);
   if (refusal !== null) return { records: [], reply: refusal };
   const old = image.broker(ask.nodeId);
-  if (at.phase === "loss" && old?.fenced === false) return { records: [], reply: { ok: true, again: REGISTER_START } }; // another incarnation came in between
+  // Another incarnation may have come in between.
+  if (at.phase === "loss" && old?.fenced === false) return { records: [], reply: { ok: true, again: REGISTER_START } };
   const records: MetadataRecord[] = [];
   if (at.phase === "fence" && old !== null) {
     const block = fenceBlock(image, ask.nodeId, { from: at.cursor, limit }, context);
@@ -153,13 +159,14 @@ function rowCount(records: readonly MetadataRecord[]): number {
 }
 
 /**
- * A new disk leaves every ISR and ELR, and so does each partition whose recovery lost something. Where no replica is left eligible the partition waits until all replicas
- * have reported their log ends (elections.ts): the first to return may have less than another. What the broker has reported of its disks ends too: it may run
- * an older build now, which would never take that back.
+ * A new disk leaves every ISR and ELR, and so does each partition whose recovery lost something. Where no replica is
+ * left eligible the partition waits until all replicas have reported their log ends (elections.ts): the first to
+ * return may have less than another. What the broker has reported of its disks ends too: it may run an older build
+ * now, which would never take that back.
  */
 function lossBlock(image: ClusterImage, ask: Registering, wiped: boolean, turn: Turn, context: DecideContext): Block {
   const id = ask.nodeId;
-  const lost = new Set(ask.lost.map((one) => `${one.topicId}/${one.partition}`));
+  const lost = new Set(ask.lost.map((replica) => `${replica.topicId}/${replica.partition}`));
   const [directory = NO_UUID] = ask.directories;
   const all = wiped || hasConditions(image);
   return changeBlock(
@@ -174,8 +181,8 @@ function lossBlock(image: ClusterImage, ask: Registering, wiped: boolean, turn: 
       const directories = same(renamed, p.directories) ? {} : { directories: renamed };
       if (!isLost || (!p.isr.includes(id) && !p.elr.includes(id)))
         return changed(p, { isr: p.isr, elr: p.elr, leader: p.leader, ...directories });
-      const isr = p.isr.filter((one) => one !== id);
-      const elr = p.elr.filter((one) => one !== id);
+      const isr = p.isr.filter((member) => member !== id);
+      const elr = p.elr.filter((member) => member !== id);
       const next = elected(p, isr, elr, {
         alive: (other) => isAlive(image, other),
         minIsr: rules.minIsr(p),
@@ -198,8 +205,9 @@ function inState(broker: BrokerState, state: Pick<BrokerState, "fenced" | "stopp
 }
 
 /**
- * Fenced first, so that no other node relies on it; then, block by block, out of every ISR that has others, leaders moved. The last in-sync replica stays,
- * without a leader. A walk from the start over a broker that is fenced already finishes what another controller began.
+ * Fences the broker first, so that no other node relies on it; then, block by block, takes it out of every ISR that
+ * has others, and moves its leaders. The last in-sync replica stays, without a leader. A walk from the start over a
+ * broker that is fenced already finishes what another controller began.
  */
 export function fenceBlock(image: ClusterImage, id: NodeId, turn: Turn, context: DecideContext): Block {
   const broker = image.broker(id);
@@ -213,10 +221,14 @@ export function fenceBlock(image: ClusterImage, id: NodeId, turn: Turn, context:
   return inState(broker, { fenced: true, stopping: false }, block);
 }
 
-/** It has caught up with its own registration, or its disk responds again: unfenced first, then partitions that waited for it get their leader. */
+/**
+ * Unfences a broker that has caught up with its own registration, or whose disk responds again. Then the partitions
+ * that waited for it get their leader.
+ */
 export function unfenceBlock(image: ClusterImage, id: NodeId, turn: Turn, context: DecideContext): Block {
   const broker = image.broker(id);
-  if (broker === null || broker.unregistered === true) return { records: [], next: null }; // unregistered while its partitions got their leaders
+  // The broker may have been unregistered while its partitions got their leaders.
+  if (broker === null || broker.unregistered === true) return { records: [], next: null };
   const alive = (other: NodeId) => other === id || isAlive(image, other);
   const block = changeBlock(
     image,
@@ -228,9 +240,11 @@ export function unfenceBlock(image: ClusterImage, id: NodeId, turn: Turn, contex
 }
 
 /**
- * Controlled shutdown: leaders move to others that have everything. What only this broker can lead stays with it until it goes.
+ * Controlled shutdown: leaders move to others that have everything. What only this broker can lead stays with it until
+ * it goes.
  *
- * @param of "ordinary" leaves it the coordinators too: it reads out what they know for as long as it takes its lease to stand
+ * @param of "ordinary" leaves it the coordinators too: it reads out what they know for as long as it takes its lease
+ * to stand
  */
 export function stopBlock(
   image: ClusterImage,
@@ -253,8 +267,8 @@ export function stopBlock(
 }
 
 /**
- * May others lead in place of this broker, which is silent or whose disk hangs? Only while most brokers that are up go on: where one storage is behind all disks, moving leaders
- * around and shrinking ISRs is worse than waiting.
+ * May others lead in place of this broker, which is silent or whose disk hangs? Only while most brokers that are up go
+ * on: where one storage is behind all disks, moving leaders around and shrinking ISRs is worse than waiting.
  */
 export function majorityRemainsWithout(image: ClusterImage, id: NodeId): boolean {
   const up = image.brokers().filter((broker) => !broker.fenced);
@@ -273,7 +287,10 @@ export function resumeInterrupted(image: ClusterImage, id: NodeId, turn: Turn, c
   return (broker.fenced ? fenceBlock : unfenceBlock)(image, id, turn, context);
 }
 
-/** In sync on a broker that is up: they lose it in one batch with its registration, which must not hold the controller up. */
+/**
+ * The most partitions that may be in sync on a broker that is up and is unregistered. They lose it in one batch with
+ * its registration, which must not hold the controller up.
+ */
 const PARTITIONS_MAX = 10_000;
 
 /**
@@ -293,7 +310,7 @@ export function decideUnregister(image: ClusterImage, id: NodeId, context: Decid
   const broker = image.broker(id);
   if (broker === null || broker.unregistered === true)
     return answer({ error: "BROKER_ID_NOT_REGISTERED", message: `Broker ID ${id} is not currently registered` });
-  // Of one that is fenced already the partitions have gone elsewhere, or are on their way.
+  // The partitions of a broker that is fenced already have gone elsewhere, or are on their way.
   const { records, next } = broker.fenced
     ? { records: [], next: null }
     : fenceBlock(image, id, { from: START, limit: PARTITIONS_MAX }, context);

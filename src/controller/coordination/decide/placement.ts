@@ -13,7 +13,7 @@ export interface Placeable {
 }
 
 /**
- * Where replicas go: spread over racks first, then over brokers, leaders in turn. Pure but for the draw of where to
+ * Spreads replicas over racks first, then over brokers, with leaders in turn. It is pure but for the draw of where to
  * begin.
  * @param brokers those that may hold replicas now; at least `replicas` of them
  * @returns for each partition its replicas, the preferred leader first
@@ -38,13 +38,13 @@ export function place(
           ? first
           : (first + 1 + ((step - 1 + shift + lap) % (ring.length - 1))) % ring.length;
       const candidate = ring[at] as Placeable;
-      const racks = new Set(chosen.map((one) => one.rack));
-      const left = ring.filter((one) => !chosen.includes(one) && !racks.has(one.rack));
+      const racks = new Set(chosen.map((broker) => broker.rack));
+      const left = ring.filter((broker) => !chosen.includes(broker) && !racks.has(broker.rack));
       if (candidate.rack !== null && racks.has(candidate.rack) && left.length > 0) continue;
       if (!chosen.includes(candidate)) chosen.push(candidate);
     }
-    for (const one of ring) if (chosen.length < want.replicas && !chosen.includes(one)) chosen.push(one);
-    return chosen.map((one) => one.id);
+    for (const broker of ring) if (chosen.length < want.replicas && !chosen.includes(broker)) chosen.push(broker);
+    return chosen.map((broker) => broker.id);
   });
 }
 
@@ -58,11 +58,7 @@ function interleaved(brokers: readonly Placeable[]): readonly Placeable[] {
   return out;
 }
 
-/**
- * Checks of replicas that a client assigns by hand.
- *
- * One item of an admin command is refused; the others go on.
- */
+/** One item of an admin command is refused; the others go on. */
 export class Refused extends Error {
   constructor(
     readonly error: ErrorName,
@@ -72,7 +68,7 @@ export class Refused extends Error {
   }
 }
 
-/** @throws Refused */
+/** Checks replicas that a client assigns by hand. @throws Refused */
 export function checkReplicas(image: ClusterImage, brokers: readonly NodeId[]): void {
   if (brokers.length === 0 || brokers.length > REPLICAS_MAX || new Set(brokers).size !== brokers.length)
     throw new Refused("INVALID_REPLICA_ASSIGNMENT", "each partition needs some brokers, each once");
@@ -81,7 +77,7 @@ export function checkReplicas(image: ClusterImage, brokers: readonly NodeId[]): 
       throw new Refused("INVALID_REPLICA_ASSIGNMENT", `there is no broker ${id}`);
 }
 
-/** For a new partition, which needs a leader at once. @throws Refused */
+/** Checks the replicas of a new partition, which needs a leader at once. @throws Refused */
 export function checkAssignment(image: ClusterImage, brokers: readonly NodeId[], width: number): void {
   checkReplicas(image, brokers);
   if (brokers.length !== width)

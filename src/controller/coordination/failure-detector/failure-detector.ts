@@ -8,7 +8,7 @@ import type { Timer } from "../../../platform/world/clock.js";
 import { NetworkFault } from "../../../platform/world/network.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
 import type { World } from "../../../platform/world/world.js";
-import { judge, silentForMs, type Facts, type Signs, type Verdict } from "./verdict.js";
+import { judge, silentForMs, type Facts, type Signs, type Liveness } from "./verdict.js";
 
 /** A verdict counts once it has stood for so long: heartbeats that came while this node was busy are read meanwhile. */
 const CONFIRM_MS = { suspect: 30, fenced: 100 };
@@ -50,7 +50,7 @@ interface Watched extends Signs {
   /** Others have been asked to lead in its place. */
   isSuspect: boolean;
   /** A verdict that is to be confirmed. */
-  doubt: { readonly verdict: Verdict; readonly confirmMs: number } | null;
+  doubt: { readonly verdict: Liveness; readonly confirmMs: number } | null;
 }
 
 export class FailureDetector {

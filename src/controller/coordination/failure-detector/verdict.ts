@@ -1,5 +1,6 @@
 /**
- * Is a broker alive? By its last heartbeat, and by the last response of the voter on the same node, which has a thread of its own and responds while the broker is busy.
+ * Is a broker alive? By its last heartbeat, and by the last response of the voter on the same node, which has a thread
+ * of its own and responds while the broker is busy.
  *
  *              heartbeat   overdue, and so is the voter  lease over, or its port refuses
  *   alive      alive       suspect: others lead          fenced
@@ -10,7 +11,7 @@
  */
 import type { BrokerState } from "../../metadata/cluster-image.js";
 
-export type Verdict = "alive" | "suspect" | "fenced";
+export type Liveness = "alive" | "suspect" | "fenced";
 
 /** What this controller knows of a broker that is not fenced. */
 export interface Signs {
@@ -43,10 +44,11 @@ export function judge(
   broker: Pick<BrokerState, "patienceMs" | "stopping">,
   signs: Signs,
   facts: Facts,
-): { readonly verdict: Verdict; readonly nextMs: number } {
+): { readonly verdict: Liveness; readonly nextMs: number } {
   const expiresMs = signs.heardMs + facts.leaseMs;
   if (facts.nowMs >= expiresMs) return { verdict: "fenced", nextMs: facts.nowMs + facts.leaseMs };
-  if (broker.patienceMs === undefined || broker.stopping) return { verdict: "alive", nextMs: expiresMs }; // others lead already, or it is of a build that relies on its whole lease
+  // Only the lease counts if others lead already, or if the broker's build relies on its whole lease.
+  if (broker.patienceMs === undefined || broker.stopping) return { verdict: "alive", nextMs: expiresMs };
   const suspectMs = Math.max(facts.nowMs + silentForMs(broker.patienceMs, signs, facts), signs.slowUntilMs);
   if (suspectMs > facts.nowMs) return { verdict: "alive", nextMs: Math.min(suspectMs, expiresMs) };
   return { verdict: "suspect", nextMs: Math.min(facts.nowMs + broker.patienceMs, expiresMs) };
@@ -64,15 +66,13 @@ export function silentForMs(patienceMs: number, signs: Signs, facts: Facts): num
   return voteSilentMs === null ? patienceMs * NO_VOTER_FACTOR - silentMs : voteMs - Math.min(voteSilentMs, silentMs);
 }
 
-// How long a broker may be silent before others lead in its place. Its lease would keep its leaders for seconds; an
-// overdue heartbeat shows sooner that its
-// process is frozen or cut off. The broker goes by less than that, by its own clock: once it cannot be sure any more
-// that it leads, it asks before it reads out
-// what another leader may know better.
+// A broker may be silent for a while before others lead in its place. Its lease would keep its leaders for seconds; an
+// overdue heartbeat shows sooner that its process is frozen or cut off. The broker assumes a shorter time, by its own
+// clock: once it cannot be sure that it leads, it asks before it returns what another leader may know better.
 
 /** A heartbeat is overdue by so much of the time between two, and by so many ms at least. */
 const OVERDUE = { share: 0.4, leastMs: 200 };
-/** Of that patience: what is left is for clocks that do not run alike. */
+/** The share of that time on which the broker relies. The rest is for clocks that drift apart. */
 const SURE = 0.85;
 
 /** What a broker registers with; null where its lease ends before it would count. */

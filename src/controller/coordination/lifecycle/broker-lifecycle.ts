@@ -1,6 +1,7 @@
 /**
- * Brokers that come and go, and all their partitions with them: block by block, so that a hundred thousand delay no other request, and one thing at a time for each
- * broker, so that it is not registered while its old incarnation's leaders still move. What one controller leaves half done the next one finishes first.
+ * Brokers that come and go, and all their partitions with them: block by block, so that a hundred thousand delay no
+ * other request, and one thing at a time for each broker, so that it is not registered while its old incarnation's
+ * leaders still move. What one controller leaves half done the next one finishes first.
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { DrainCause, FenceCause } from "../../../platform/base/events.js";
@@ -23,14 +24,18 @@ import type { Absence } from "../events/metadata-events.js";
 import { walkPartitions, type WalkParts } from "./partition-walk.js";
 
 export interface BrokerLifecycleHooks {
-  /** After each block of a fence, or of a silent broker's leaders, is committed, the first one too: what it has to know before it is let in again. */
+  /**
+   * Called after each committed block of a fence, or of a silent broker's leaders, the first one too, with what the
+   * broker has to know before it is let in again.
+   */
   onFenced(id: NodeId, epoch: bigint, position: bigint): void;
   onUnfenced(id: NodeId, epoch: bigint): void;
 }
 
 /**
- * Why others lead in place of a broker that is not fenced: its process is to end, its disk hangs, or it misses its heartbeats. "unheard": it has sent none to
- * this controller yet, so that it may still rely on a response of the last one.
+ * Why others lead in place of a broker that is not fenced: its process is to end, its disk hangs, or it misses its
+ * heartbeats. "unheard": it has sent none to this controller yet, so that it may still rely on a response of the last
+ * one.
  */
 type StopReason = "ends" | "hangs" | "silent" | "unheard";
 
@@ -110,7 +115,8 @@ export class BrokerLifecycle implements WalkParts {
   }
 
   /**
-   * Lets a broker lead that was fenced, or had given up its leaders. True once it is unfenced; its partitions get their leaders meanwhile.
+   * Lets a broker lead that was fenced, or had given up its leaders. True once it is unfenced; its partitions get
+   * their leaders meanwhile.
    *
    * @param isDue asked when its turn comes: it may have been fenced again while this waited
    */
@@ -228,10 +234,7 @@ function silence(ms: number | undefined): { readonly silentMs?: number } {
   return ms === undefined ? {} : { silentMs: Math.round(ms) };
 }
 
-/**
- * Runs the work for each broker one piece at a time: a broker is not registered while the leaders of its old
- * incarnation still move.
- */
+/** Runs the work for each broker one piece at a time. */
 export class Lanes {
   readonly #last = new Map<NodeId, Promise<unknown>>();
 

@@ -14,9 +14,9 @@ import { UNDECIDED, type StopVerdict } from "./verdict.js";
 export type ControlledShutdown = Pick<ShutdownRequest, "standing" | "leave" | "stay" | "ask">;
 
 export type StopPhase =
-  /** Serves, and wants to go on. */
+  /** The node serves, and wants to go on. */
   | "stays"
-  /** Serves, and waits until it may go. */
+  /** The node serves, and waits until it may go. */
   | "asks"
   /** Others take over what it leads. */
   | "moves"
@@ -40,14 +40,17 @@ export interface Patience {
   readonly moveMs: number;
 }
 
-/** What a node says of its stop, with each heartbeat. `asks`: whether it could stop, without wanting to. `node`: a controller alone, which has no registration. */
+/**
+ * What a node says of its stop, with each heartbeat. `asks`: whether it could stop, without wanting to. `node`: a
+ * controller alone, which has no registration.
+ */
 export interface ShutdownWish {
   readonly kind: "asks" | "wants";
   readonly together: boolean;
   readonly node?: NodeId;
 }
 
-/** Enough for others to take over even under load; a stopping node does not wait for them any longer. */
+/** This is enough for others to take over even under load; a stopping node does not wait for them any longer. */
 export const MOVE_MS = 5_000;
 
 export const STAYS: StopStanding = { phase: "stays", waits: [], broke: [], costs: [] };
@@ -82,7 +85,7 @@ export class ShutdownRequest {
       : { phase: this.#phase, waits: [], broke: this.#forced ? harms : [], costs };
   }
 
-  /** It leaves in any case. */
+  /** Whether the node leaves in any case. */
   get isGoing(): boolean {
     return this.#phase === "moves" || this.#phase === "safe";
   }
@@ -92,14 +95,14 @@ export class ShutdownRequest {
     return this.#phase === "asks" || this.#phase === "moves" || this.#asked.length > 0;
   }
 
-  /** For a heartbeat. */
+  /** What the next heartbeat carries. */
   says(): { readonly stopping: boolean; readonly wish?: ShutdownWish } {
     if (this.isGoing) return { stopping: true };
     if (this.#phase === "stays" && this.#asked.length === 0) return { stopping: false };
     return { stopping: false, wish: { kind: this.#phase === "asks" ? "wants" : "asks", together: this.#together } };
   }
 
-  /** Resolves once it is safe to end. Asked again it waits no longer than the less patient of the two. */
+  /** Resolves once it is safe to end. After a second call, the earlier of the two deadlines counts. */
   leave({ waitMs, moveMs }: Patience): Promise<StopStanding> {
     this.#untilMs = Math.min(this.#untilMs, this.world.clock.nowMs() + waitMs);
     this.#moveMs = moveMs;
@@ -125,13 +128,13 @@ export class ShutdownRequest {
     this.onSay();
   }
 
-  /** Could it stop now? Null: the controller is of a build that cannot say. */
+  /** Asks whether the node could stop now. Resolves with null if the controller's build cannot say. */
   ask(deadlineMs: number): Promise<StopVerdict | null> {
     return new Promise((resolve) => {
       const timer = this.world.clock.after(deadlineMs, () => answered(NO_ANSWER));
       const answered = (verdict: StopVerdict | null): void => {
         timer.cancel();
-        this.#asked = this.#asked.filter((one) => one !== answered);
+        this.#asked = this.#asked.filter((callback) => callback !== answered);
         resolve(verdict);
       };
       this.#asked.push(answered);
@@ -139,7 +142,7 @@ export class ShutdownRequest {
     });
   }
 
-  /** The answer to a heartbeat that carried `said`. */
+  /** Takes the response to a heartbeat that carried `said`. */
   hear(
     said: ReturnType<ShutdownRequest["says"]>,
     reply: { readonly safeToStop: boolean; readonly stop?: StopVerdict },
@@ -163,7 +166,7 @@ export class ShutdownRequest {
     this.#settle();
   }
 
-  /** No controller is active. Where all stop that is as it should be; else one may come back while there is time. */
+  /** No controller is active. That is expected if all nodes stop; otherwise one may come back while there is time. */
   orphaned(): void {
     if (this.#phase === "asks" && !this.#together) this.#verdict = NO_ANSWER;
     else this.safe();
@@ -182,6 +185,6 @@ export class ShutdownRequest {
   }
 
   #settle(): void {
-    for (const one of this.#waiting.splice(0)) one();
+    for (const resolve of this.#waiting.splice(0)) resolve();
   }
 }

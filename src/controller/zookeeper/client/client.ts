@@ -1,5 +1,6 @@
 /**
- * A small ZooKeeper client: only what a coordinator needs of the protocol. Paths are relative to the chroot of the connect string.
+ * A small ZooKeeper client: only what a coordinator needs of the protocol. Paths are relative to the chroot of the
+ * connect string.
  *
  *     client.ts      operations, the chroot
  *     session.ts     one session over many connections: request-queue.ts, watches.ts, servers.ts
@@ -35,7 +36,7 @@ export type MultiAnswer =
   /** `at`: the operation that failed; -1 for an error of the whole request. */
   | { readonly ok: false; readonly error: ZkError; readonly at: number };
 
-/** Without its private fields, so that tests can have another one. */
+/** The client without its private fields, so that tests can have another one. */
 export type ZooKeeper = Pick<ZooKeeperClient, keyof ZooKeeperClient>;
 
 const ANY_VERSION = -1;
@@ -48,9 +49,10 @@ export function connectZooKeeper(world: World, config: ZooKeeperConfig): ZooKeep
 }
 
 /**
- * Replies come in order. When the connection is lost, all pending requests fail with `connection-loss`, so that none is executed after an earlier one was lost. Requests made
- * without a connection wait for one, without a limit; once the session has expired they fail with `session-expired`.
- * Refused without being sent: `bad-arguments` for an invalid path or more than 1 MiB, `throttled` for too many queued requests.
+ * Replies come in order. When the connection is lost, all pending requests fail with `connection-loss`, so that none
+ * is executed after an earlier one was lost. Requests made without a connection wait for one, without a limit; once
+ * the session has expired they fail with `session-expired`. Refused without being sent: `bad-arguments` for an invalid
+ * path or more than 1 MiB, `throttled` for too many queued requests.
  */
 class ZooKeeperClient {
   readonly #chroot: string;
@@ -84,7 +86,10 @@ class ZooKeeperClient {
     return this.#session.negotiatedMs;
   }
 
-  /** When the newest request with a response was sent; -Infinity before the first. The session lives for at least `negotiatedMs` from then on. */
+  /**
+   * When the newest request with a response was sent; -Infinity before the first. The session lives for at least
+   * `negotiatedMs` from then on.
+   */
   get lastContactMs(): number {
     return this.#session.answeredMs;
   }
@@ -138,7 +143,7 @@ class ZooKeeperClient {
     return this.#change(OPCODES.delete, { kind: "delete", path, version }, nothing);
   }
 
-  /** All or nothing. */
+  /** Executes all operations, or none. */
   multi(changes: readonly Change[]): Promise<MultiAnswer> {
     const invalid = changes.findIndex(isInvalid);
     if (invalid >= 0) return Promise.resolve({ ok: false, error: "bad-arguments", at: invalid });
@@ -152,7 +157,7 @@ class ZooKeeperClient {
       const answer = parseReply(reply, readMultiOutcome);
       if (!answer.ok) return { ...answer, at: -1 };
       if (!answer.value.ok) return multiError(answer.value.errors);
-      return { ok: true, value: answer.value.results.map((one) => this.#withoutChroot(one)), zxid: answer.zxid };
+      return { ok: true, value: answer.value.results.map((result) => this.#withoutChroot(result)), zxid: answer.zxid };
     });
   }
 
@@ -162,8 +167,9 @@ class ZooKeeperClient {
   }
 
   /**
-   * Persists until the client is closed, across connections. Changes between two connections raise no event, so read again on each `connected`. Events come in the order of
-   * transactions: before the reply to a read that shows the change, and after the replies to older ones. `unimplemented`: the server is older than 3.6, and closes the
+   * Persists until the client is closed, across connections. Changes between two connections raise no event, so read
+   * again on each `connected`. Events come in the order of transactions: before the reply to a read that shows the
+   * change, and after the replies to older ones. `unimplemented`: the server is older than 3.6, and closes the
    * connection after that reply.
    */
   watch(path: string, mode: WatchMode): Promise<Answer<null>> {
@@ -182,7 +188,10 @@ class ZooKeeperClient {
     this.#stateListeners.push(listener);
   }
 
-  /** Ends the session: its ephemeral nodes are deleted at once, if a server responds within a second. Pending requests are answered first. */
+  /**
+   * Ends the session: its ephemeral nodes are deleted at once, if a server responds within a second. Pending requests
+   * are answered first.
+   */
   close(): Promise<void> {
     return this.#session.close();
   }
@@ -198,7 +207,8 @@ class ZooKeeperClient {
     read: (from: JuteReader) => T,
     errorResults?: ErrorResults<T>,
   ): Promise<Answer<T>> {
-    return this.#ask(opcode, path, (out, fullPath) => out.text(fullPath).bool(false), read, errorResults); // without a one-shot watch
+    // The request sets no one-shot watch.
+    return this.#ask(opcode, path, (out, fullPath) => out.text(fullPath).bool(false), read, errorResults);
   }
 
   #change<T>(opcode: number, change: Change, read: (from: JuteReader) => T): Promise<Answer<T>> {
@@ -271,7 +281,10 @@ function multiError(errors: readonly (ZkError | null)[]): MultiAnswer {
   return { ok: false, error: errors[at] ?? "system-error", at };
 }
 
-/** Creates the missing nodes of the chroot, in a separate session: nothing can be created below a chroot that does not exist. Kafka's brokers do so at startup. */
+/**
+ * Creates the missing nodes of the chroot, in a separate session: nothing can be created below a chroot that does not
+ * exist. Kafka's brokers do so at startup.
+ */
 export async function createChroot(world: World, config: ZooKeeperConfig): Promise<Answer<null>> {
   const names = config.chroot.split("/").slice(1);
   if (names.length === 0) return { ok: true, value: null, zxid: 0n };

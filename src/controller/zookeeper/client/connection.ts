@@ -1,7 +1,10 @@
 /**
- * One connection to one server, with its handshake, frames, pings and timeout. A frozen server keeps its connections open, so silence is what counts.
+ * One connection to one server, with its handshake, frames, pings and timeout. A frozen server keeps its connections
+ * open, so silence is what counts.
  *
- *     last response ──── 1/3 of the session: a ping ──── 2/3: timeout, another server has the last third ──── the session expires
+ *     last response ──── 1/3 of the session: a ping ──── 2/3: timeout ──── the session expires
+ *
+ * After the timeout, another server has the last third.
  */
 import { FrameSplitter, ProtocolError } from "../../../protocol/wire/frame.js";
 import type { Timer } from "../../../platform/world/clock.js";
@@ -22,7 +25,7 @@ import {
 } from "../wire/messages.js";
 import { dialFaultText } from "./servers.js";
 
-/** Enough for a list of 100,000 children with names of 36 characters. */
+/** This is enough for a list of 100,000 children with names of 36 characters. */
 const FRAME_IN_MAX_BYTES = 4 * 1024 * 1024;
 
 const NOT_ZOOKEEPER = "it does not speak ZooKeeper's protocol";
@@ -34,7 +37,10 @@ export interface ReplyHeader {
   readonly error: ZkError | null;
 }
 
-/** Called in the server's order. A reply settles a promise, and its caller continues before the next event is delivered. */
+/**
+ * Called in the server's order. A reply settles a promise, and its caller continues before the next event is
+ * delivered.
+ */
 export interface ConnectionUser {
   onSession(response: ConnectResponse): void;
   onReply(header: ReplyHeader, body: JuteReader): void;
@@ -48,7 +54,7 @@ export interface ConnectionUser {
 export interface ConnectionOptions {
   readonly server: Remote;
   readonly handshake: ConnectRequest;
-  /** For the handshake. */
+  /** The timeout of the handshake. */
   readonly timeoutMs: number;
   readonly counters: Counters;
 }
@@ -138,8 +144,9 @@ export class ServerConnection {
   }
 
   /**
-   * A caller that awaits a reply continues after this turn. An event that arrived after the reply waits for that ("in order"): a caller that learned of a change first, and then
-   * got an older state, would take that for the current one.
+   * A caller that awaits a reply continues after this turn. An event that arrived after the reply waits for that ("in
+   * order"): a caller that learned of a change first, and then got an older state, would take that for the current
+   * one.
    */
   #deliver(how: "in order" | "at once"): void {
     let hasReplied = false;
@@ -184,8 +191,8 @@ export class ServerConnection {
   }
 
   /**
-   * Checks again after a turn of the event loop: if this process was suspended, pending responses are read first. A server that got no request in that time has the usual time for
-   * a response from then on.
+   * Checks again after a turn of the event loop: if this process was suspended, pending responses are read first. A
+   * server that got no request in that time has the usual time for a response from then on.
    */
   #watchSilence(silenceMaxMs: number): void {
     const leftMs = (): number =>
@@ -226,10 +233,10 @@ export class ServerConnection {
   }
 }
 
-/** Of a client, over all of its connections. */
+/** The counters of a client, over all of its connections. */
 export class Counters {
   requests = 0;
-  /** Of those requests. */
+  /** How many of those requests were writes. */
   writes = 0;
   pings = 0;
   sentBytes = 0;

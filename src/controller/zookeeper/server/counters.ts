@@ -11,7 +11,7 @@ export class Counters {
   batches = 0;
   batched = 0;
   readonly fsyncs = new Durations();
-  /** From the arrival of a change to its response. */
+  /** The time from the arrival of a change to its response. */
   readonly latency = new Durations();
 }
 

@@ -1,4 +1,6 @@
-/** What a server does for its clients: as the ensemble's leader (leader-role.ts), or as a follower (follower-role.ts). */
+/**
+ * What a server does for its clients: as the ensemble's leader (leader-role.ts), or as a follower (follower-role.ts).
+ */
 import type { World } from "../../../platform/world/world.js";
 import type { Session } from "./sessions.js";
 
@@ -40,7 +42,10 @@ export class TurnBatch {
   }
 }
 
-/** Of a message or an entry, exceeded by one request at most: transport and quorum accept several times as much. */
+/**
+ * The size of a message or an entry, exceeded by one request at most: transport and quorum accept several times as
+ * much.
+ */
 const BATCH_BYTES = 1 << 20;
 
 /** How many items, from the first one on, form the next batch. */

@@ -8,7 +8,9 @@ export interface Session {
   readonly timeoutMs: number;
   /** A client that knows it may resume the session. */
   readonly password: Uint8Array;
-  /** The current connection. Requests of earlier ones are refused, so that none of them takes effect after a reconnect. */
+  /**
+   * The current connection. Requests of earlier ones are refused, so that none of them takes effect after a reconnect.
+   */
   readonly connection: ConnectionKey;
 }
 

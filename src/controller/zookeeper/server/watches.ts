@@ -1,4 +1,7 @@
-/** Sends changes to the connections that watch them. A watch ends with its connection: the client sets it again on the next one. */
+/**
+ * Sends changes to the connections that watch them. A watch ends with its connection: the client sets it again on the
+ * next one.
+ */
 import type { WatchEvent } from "../wire/messages.js";
 import { parentOf, ROOT } from "../wire/paths.js";
 
@@ -15,7 +18,7 @@ export class Watches<Watcher> {
 
   constructor(readonly send: (watchers: ReadonlySet<Watcher>, event: WatchEvent) => void) {}
 
-  /** As ZooKeeper counts them: persistent ones are in both of its tables. */
+  /** The number of watches as ZooKeeper counts them: persistent ones are in both of its tables. */
   get size(): number {
     const { data, children, persistent, recursive } = this.#tables;
     return data.size + children.size + 2 * (persistent.size + recursive.size);
@@ -89,7 +92,7 @@ class WatchTable<Watcher> {
   }
 }
 
-// Sets by a key, none of them empty.
+// These two functions keep a map of sets, none of which is empty.
 
 export function addTo<K, T>(sets: Map<K, Set<T>>, key: K, item: T): void {
   const set = sets.get(key);

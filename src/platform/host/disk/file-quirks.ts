@@ -6,7 +6,10 @@ import { sleep } from "../real-timers.js";
 export interface FileQuirks {
   /** Windows cannot sync a folder: NTFS writes metadata in order, with the next file that is synced. */
   readonly syncsFolders: boolean;
-  /** Windows cannot move or remove a file that is open elsewhere for a moment: by one of our reads, a virus scanner or an indexer. */
+  /**
+   * Windows cannot move or remove a file that is open elsewhere for a moment: by one of our reads, a virus scanner or
+   * an indexer.
+   */
   readonly refusesOpenFiles: boolean;
   /** The default where case sensitivity cannot be detected. */
   readonly ignoresCase: boolean;
@@ -50,7 +53,8 @@ export async function makeFolder(path: string, mode: number): Promise<string | u
     return await fs.promises.mkdir(path, { recursive: true, mode });
   } catch (error) {
     if (errorCode(error) !== "ENOENT") throw error;
-    // Node looks for the folder after a failure, and reports that it is missing. Only the synchronous call tells of a full or broken disk.
+    // Node looks for the folder after a failure, and reports that it is missing. Only the synchronous call tells of a
+    // full or broken disk.
     return fs.mkdirSync(path, { recursive: true, mode });
   }
 }

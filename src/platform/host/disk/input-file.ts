@@ -40,11 +40,11 @@ function readUpTo(path: string, mostBytes: number): ReturnType<typeof readInputF
   }
 }
 
-// Files with keys and certificates. They are replaced while a node runs, so that all must be read from one version.
+// Files with keys and certificates are replaced while a node runs, so all of them must be read from one version.
 
 /**
- * Reads a file; or several files of a folder, as Kubernetes mounts a Secret. It updates such a folder by one symbolic link, so all files are read from where that
- * points now: a new key is never combined with an old certificate.
+ * Reads a file; or several files of a folder, as Kubernetes mounts a Secret. It updates such a folder by one symbolic
+ * link, so all files are read from where that points now: a new key is never combined with an old certificate.
  *
  * @returns the content, or what is wrong
  */

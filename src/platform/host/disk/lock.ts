@@ -1,13 +1,14 @@
 /**
- * An exclusive lock without native code. The kernel releases it when the holder dies, even by kill -9, and keeps it while the holder
- * is only frozen. (Node has no flock, and a process id in a file means nothing in another container.)
+ * An exclusive lock without native code. The kernel releases it when the holder dies, even by kill -9, and keeps it
+ * while the holder is only frozen. (Node has no flock, and a process id in a file means nothing in another container.)
  *
- *   1. a listening Unix socket in Linux's abstract namespace, named after the lock file's device and folder inode: bind is atomic, so
- *      exactly one process of a network namespace succeeds;
- *   2. a listening Unix socket at the lock's path. A connection to it succeeds while the holder lives, from any container on the
- *      host that mounts the folder (a pod that was force deleted may still run beside its successor).
+ *   1. a listening Unix socket in Linux's abstract namespace, named after the lock file's device and folder inode:
+ *      bind is atomic, so exactly one process of a network namespace succeeds;
+ *   2. a listening Unix socket at the lock's path. A connection to it succeeds while the holder lives, from any
+ *      container on the host that mounts the folder (a pod that was force deleted may still run beside its successor).
  *
- * On file systems without sockets, or without room for one, only step 1 is used. On macOS and Windows an opened file is the lock (lock.ts); other systems use only step 2.
+ * On file systems without sockets, or without room for one, only step 1 is used. On macOS and Windows an opened file
+ * is the lock; other systems use only step 2.
  */
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
@@ -16,7 +17,7 @@ import * as path from "node:path";
 import { errorCode } from "../../base/realm.js";
 
 export interface HeldLock {
-  /** Synchronous: after a halt, the lock must be free. */
+  /** It is synchronous, since the lock must be free after a halt. */
   release(): void;
 }
 
@@ -34,7 +35,8 @@ export async function lockFile(file: string): Promise<HeldLock | null> {
     const { dev, ino } = fs.fstatSync(folder);
     const first = await listen(`\0kontiki-lock:${dev}:${ino}:${path.basename(file)}`);
     if (first === null) return null;
-    // A socket's path may have 107 characters; through the open folder it is short whatever the data directory is called.
+    // A socket's path may have 107 characters; through the open folder it is short whatever the data directory is
+    // called.
     const short = `/proc/self/fd/${folder}/${path.basename(file)}`;
     const second = await lockByPath(file, short).catch(async (error: unknown) => {
       if (NO_SOCKETS_HERE.has(errorCode(error))) return "unsupported" as const;
@@ -79,7 +81,8 @@ async function lockByPath(file: string, short: string): Promise<HeldLock | null>
             try {
               fs.rmSync(file, { force: true });
             } catch {
-              // The disk has failed. The next holder removes the file, and the open socket would keep the disk from being unmounted.
+              // The disk has failed. The next holder removes the file, and the open socket would keep the disk from
+              // being unmounted.
             }
             server.close();
           },
@@ -143,11 +146,14 @@ function listen(address: string): Promise<net.Server | null> {
   });
 }
 
-// A lock by opening a file exclusively, on macOS and Windows. The kernel releases it when the holder dies, even by
-// kill -9. A socket does not work there:
-// its path is limited to 104 characters on macOS, and it is not a file on Windows.
+// On macOS and Windows the lock is a file that is opened exclusively. The kernel releases it when the holder dies,
+// even by kill -9. A socket does not work there: its path is limited to 104 characters on macOS, and it is not a file
+// on Windows.
 
-/** UV_FS_O_EXLOCK: on macOS an flock (O_EXLOCK), with O_NONBLOCK so that open fails at once; on Windows a file without sharing. Null: not supported. */
+/**
+ * UV_FS_O_EXLOCK: on macOS an flock (O_EXLOCK), with O_NONBLOCK so that open fails at once; on Windows a file without
+ * sharing. Null: not supported.
+ */
 export function exclusiveFlags(platform: NodeJS.Platform): number | null {
   if (platform === "darwin") return 0x20 | 0x4;
   return platform === "win32" ? 0x1000_0000 : null;

@@ -1,7 +1,8 @@
 /**
- * Resolves names by the system's lookup, since only that knows the hosts file and the search domains. While a name server is silent, each lookup blocks one of the few threads that all
- * lookups of a process share. So concurrent calls for a name share one lookup, and names that
- * were slow before are limited among themselves. The last answer is kept for connections that cannot wait (dial-known-address.ts); each connection asks again.
+ * Resolves names by the system's lookup, since only that knows the hosts file and the search domains. While a name
+ * server is silent, each lookup blocks one of the few threads that all lookups of a process share. So concurrent calls
+ * for a name share one lookup, and names that were slow before are limited among themselves. The last answer is kept
+ * for connections that cannot wait (dial-known-address.ts); each connection asks again.
  */
 import * as dns from "node:dns";
 import type { LookupAddress } from "node:dns";
@@ -16,10 +17,13 @@ import { clearTimeout, realNowMs, setTimeout } from "../real-timers.js";
 
 export type LookUp = (name: string) => Promise<readonly dns.LookupAddress[]>;
 
-/** Shorter than any connection timeout, so that the error names the lookup. */
+/** This is shorter than any connection timeout, so that the error names the lookup. */
 export const NAME_MAX_MS = 2_500;
 const SLOW_MS = 1_000;
-/** Per thread. A process has two that connect, and libuv gives lookups half of its 32 threads: ten are left for names that answer, and none is taken from disks. */
+/**
+ * This limit is per thread. A process has two that connect, and libuv gives lookups half of its 32 threads: ten are
+ * left for names that answer, and none is taken from disks.
+ */
 const SLOW_AT_ONCE = 3;
 
 export class NameResolver {
@@ -58,7 +62,7 @@ export class NameResolver {
     });
   }
 
-  /** In the form that Node's sockets take. */
+  /** The lookup in the form that Node's sockets take. */
   readonly forSockets: net.LookupFunction = (name, options, callback) => {
     this.resolve(name).then(
       (addresses) => lookupFor(addresses)(name, options, callback),

@@ -32,8 +32,7 @@ function descriptorsOf(pid: number): readonly string[] {
   }
 }
 
-// How much processes have sent over their open TCP connections, counted by the kernel, so that different programs are
-// comparable.
+// The kernel counts what processes have sent over their open TCP connections, so different programs are comparable.
 
 export interface SocketTraffic {
   /** A connection between two of the processes counts at both ends. */
@@ -45,7 +44,7 @@ export interface SocketTraffic {
 
 const OUTPUT_MAX_BYTES = 64 << 20;
 
-/** Null if the program `ss` is missing. */
+/** Returns null if the program `ss` is missing. */
 export function socketTraffic(pids: ReadonlySet<number>): Promise<SocketTraffic | null> {
   return new Promise((resolve) => {
     execFile("ss", ["-tinpH", "state", "established"], { maxBuffer: OUTPUT_MAX_BYTES }, (error, output) =>

@@ -18,7 +18,10 @@ export function onParentGone(callback: () => void): void {
   process.channel?.unref();
 }
 
-/** Called when npm, which runs this process in the foreground, has ended. Never called for background processes, or for one that outlives its terminal. */
+/**
+ * Called when npm, which runs this process in the foreground, has ended. Never called for background processes, or for
+ * one that outlives its terminal.
+ */
 export function onNpmGone(callback: () => void): void {
   if (process.connected !== undefined) return; // the parent is one of our processes, and watches npm itself
   if (!isAwaitedByNpm(process.env["npm_lifecycle_script"])) return;
@@ -48,13 +51,13 @@ function parents(): readonly number[] {
   return above === undefined ? [process.ppid] : [process.ppid, Number(above)];
 }
 
-// The channel of a child process to its parent (child.ts): plain data in both directions.
+// A child process and its parent (child.ts) exchange plain data over their channel, in both directions.
 
 export function onParentMessage(callback: (fact: unknown) => void): void {
   process.on("message", callback);
 }
 
-/** No effect without a parent. */
+/** This has no effect without a parent. */
 export function sendToParent(fact: { readonly [name: string]: unknown }): void {
   if (process.connected) process.send?.(fact);
 }

@@ -35,7 +35,9 @@ function makeContext({ own, authorities }: TlsMaterial, { versions, ciphers }: T
   });
 }
 
-/** Ignored: they need parameters that are not configured here, and lists for Java often include them. */
+/**
+ * These suites are ignored: they need parameters that are not configured here, and lists for Java often include them.
+ */
 const PLAIN_DIFFIE_HELLMAN = /^(TLS_|SSL_)?(DHE|DH|ECDH)[_-]/i;
 
 /**

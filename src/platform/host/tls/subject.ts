@@ -62,7 +62,10 @@ function escaped(text: string): string {
   return inner.replace(/[ \r]/g, (blank, at: number) => (at < first || at >= last ? `\\${blank}` : blank));
 }
 
-/** Parses DER. @throws RangeError for non-canonical lengths, which OpenSSL accepts, so that a name cannot be read in two ways */
+/**
+ * Parses DER.
+ * @throws RangeError for non-canonical lengths, which OpenSSL accepts, so that a name cannot be read in two ways
+ */
 function itemsOf(bytes: Buffer | undefined): Item[] {
   const found: Item[] = [];
   for (let rest = bytes ?? Buffer.alloc(0); rest.length >= 2;) {

@@ -1,6 +1,7 @@
 /**
- * A Kafka ACL: whether a principal may perform an operation from a host, on one resource or on all with a prefix. The metadata keeps the ACLs of
- * a resource as its settings (metadata/kept-names.ts), one for each, with everything in the name:
+ * A Kafka ACL: whether a principal may perform an operation from a host, on one resource or on all with a prefix. The
+ * metadata keeps the ACLs of a resource as its settings (metadata/kept-names.ts), one for each, with everything in the
+ * name:
  *
  *   topic/prefixed/orders.  →  allow read * User:alice
  */

@@ -21,7 +21,7 @@ export const THROTTLE_MAX_MS = 2 ** 31 - 1;
  * until the rate over these samples has come down to it (KIP-13, KIP-219).
  */
 export class Rate {
-  /** Oldest first; at most those of the window, and one that is partly outside. */
+  /** The samples of the window, oldest first, and at most one that is partly outside. */
   #kept: Sample[] = [];
   /** Sum of all samples but the last, so that recording takes constant time. */
   #before = 0;
@@ -43,16 +43,16 @@ export class Rate {
     last.events++;
   }
 
-  /** Over the samples in the window. */
+  /** The rate over the samples in the window. */
   perSecond(nowMs: number): number {
     this.#forget(nowMs);
     return (this.#total() / this.#spanMs(nowMs)) * 1_000;
   }
 
-  /** Per event in the window; 0 if there was none. */
+  /** The amount per event in the window; 0 if there was none. */
   average(nowMs: number): number {
     this.#forget(nowMs);
-    const events = this.#kept.reduce((sum, one) => sum + one.events, 0);
+    const events = this.#kept.reduce((sum, sample) => sum + sample.events, 0);
     return events === 0 ? 0 : this.#total() / events;
   }
 
@@ -79,7 +79,7 @@ export class Rate {
     const ageMs = this.window.samples * this.window.sampleMs;
     const [oldest] = this.#kept;
     if (oldest === undefined || nowMs - oldest.lastMs < ageMs) return;
-    this.#kept = this.#kept.filter((one) => nowMs - one.lastMs < ageMs);
+    this.#kept = this.#kept.filter((sample) => nowMs - sample.lastMs < ageMs);
     this.#before = sumOf(this.#kept.slice(0, -1));
   }
 }
@@ -95,13 +95,13 @@ function sumOf(samples: readonly Sample[]): number {
  * is then throttled until the bucket is positive again (KIP-599).
  */
 export class TokenBucket {
-  /** Null: full. */
+  /** Null means that the bucket is full. */
   #tokens: number | null = null;
   #seenMs = 0;
 
   constructor(readonly window: SampleWindow) {}
 
-  /** Negative if more was taken than there was. */
+  /** The tokens left, negative if more was taken than there was. */
   left(perSecond: number, nowMs: number): number {
     const full = (this.window.samples * this.window.sampleMs * perSecond) / 1_000;
     const filled = (this.#tokens ?? full) + ((nowMs - this.#seenMs) / 1_000) * perSecond;

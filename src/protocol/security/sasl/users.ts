@@ -1,4 +1,7 @@
-/** Credentials of users: from the metadata, then the administrator from the settings. Unknown users get one that looks the same to clients. */
+/**
+ * Credentials of users: from the metadata, then the administrator from the settings. Unknown users get one that looks
+ * the same to clients.
+ */
 import { createHmac } from "node:crypto";
 import {
   credentialOf,
@@ -17,7 +20,10 @@ import type { SaslServerOptions } from "./server-options.js";
 /** A user's settings in the metadata, by Kafka's names: `SCRAM-SHA-256` and `-512` beside quotas. */
 export type StoredUser = (name: string) => ReadonlyMap<string, string>;
 
-/** A setting of the user with the empty name: the secret for the salts of unknown users, so that all nodes derive the same. Drawn when the first user is created. */
+/**
+ * A setting of the user with the empty name: the secret for the salts of unknown users, so that all nodes derive the
+ * same. Drawn when the first user is created.
+ */
 export const SALT_SECRET = "salt-secret";
 
 export class Users {
@@ -36,7 +42,8 @@ export class Users {
     administrator: SaslServerOptions["administrator"],
   ): KnownCredential {
     const kept = this.kept(name);
-    const decoy = decoyCredential(this.#saltSecret(), mechanism, name); // always computed, or the response time would reveal which users exist
+    // The decoy is always computed, or the response time would reveal which users exist.
+    const decoy = decoyCredential(this.#saltSecret(), mechanism, name);
     const found = readCredential(kept.get(mechanism) ?? "");
     if (found !== null) return { ...found, isReal: true };
     return administrator?.name === name && !hasPassword(kept)
@@ -44,13 +51,13 @@ export class Users {
       : decoy;
   }
 
-  /** For PLAIN, which can be checked with the credential of any mechanism. */
+  /** The credential for PLAIN, which can be checked with that of any mechanism. */
   anyCredential(
     name: string,
     administrator: SaslServerOptions["administrator"],
   ): { readonly mechanism: ScramMechanism; readonly credential: KnownCredential } {
     const kept = this.kept(name);
-    const mechanism = SCRAM_MECHANISMS.find((one) => kept.has(one)) ?? "SCRAM-SHA-256";
+    const mechanism = SCRAM_MECHANISMS.find((name) => kept.has(name)) ?? "SCRAM-SHA-256";
     return { mechanism, credential: this.credential(mechanism, name, administrator) };
   }
 

@@ -3,7 +3,7 @@ import { messagesOf, type ApiName, type Messages } from "../../../protocol/wire/
 import { errorName } from "../../../protocol/wire/errors.js";
 import { decodeRequestHeader, decodeResponse } from "../../../protocol/wire/frame.js";
 import type { Infer } from "../../../protocol/wire/schema.js";
-import type { Outcome } from "../../simulator/oracle/operation.js";
+import type { Completion } from "../../simulator/oracle/operation.js";
 import { outcomeOf, type Subject } from "../../simulator/oracle/outcomes.js";
 import type { Evidence } from "../exchange.js";
 
@@ -25,7 +25,7 @@ export interface CallOf<Name extends ApiName> extends Call {
 }
 
 export interface Result {
-  readonly outcome: Outcome;
+  readonly outcome: Completion;
   readonly why: string;
 }
 

@@ -1,6 +1,6 @@
 /** Entries are made API by API, and with hindsight. The rules need them by time, and each operation in the state that it had then. */
 import type { Entry } from "../../simulator/oracle/history.js";
-import type { Operation, Outcome } from "../../simulator/oracle/operation.js";
+import type { Operation, Completion } from "../../simulator/oracle/operation.js";
 
 export interface Step {
   readonly entry: Entry;
@@ -27,7 +27,7 @@ export class Timeline {
   }
 
   /** Adds the outcome of an operation. */
-  end(operation: Operation, why: string, entry: Entry & { readonly type: Outcome }, only?: Step["only"]): void {
+  end(operation: Operation, why: string, entry: Entry & { readonly type: Completion }, only?: Step["only"]): void {
     this.change(entry.atMs, () => Object.assign(operation, { outcome: entry.type, endedMs: entry.atMs, why }));
     this.add(entry, only);
   }

@@ -1,4 +1,7 @@
-/** Makes the oracle's writes of the sent batches. A writer is one producer in one partition; its records are numbered as if they carried a counter. */
+/**
+ * Makes the oracle's writes of the sent batches. A writer is one producer in one partition; its records are numbered
+ * as if they carried a counter.
+ */
 import { getOrInsert } from "../../simulator/maps.js";
 import type { Write, Writer } from "../../simulator/oracle/history.js";
 import type { Partition } from "../../simulator/oracle/operation.js";
@@ -22,29 +25,29 @@ export function addWrites(source: Source, sent: readonly Sent[], courses: Course
     const sequence = idempotent ? sequenceOf(batches.sort((a, b) => firstSequence(a) - firstSequence(b))) : NO_SEQUENCE;
     const perBatch = batches.reduce((most, { batch }) => Math.max(most, batch.count), 1);
     let writer: Writer | null = null;
-    for (const one of batches) {
+    for (const sentBatch of batches) {
       if (writer === null || (writer.writes.length + 1) * perBatch > COUNTERS)
         writer = { number: ++writers, client, idempotent, perBatch, writes: [] };
-      const [first] = one.attempts;
-      const ack = acknowledgement(one);
-      const previous = sequence.previous.get(one);
-      const transaction = courses.certain.has(one) ? courses.ofBatch.get(one)?.transaction : undefined;
-      const known = keys(one);
+      const [first] = sentBatch.attempts;
+      const ack = acknowledgement(sentBatch);
+      const previous = sequence.previous.get(sentBatch);
+      const transaction = courses.certain.has(sentBatch) ? courses.ofBatch.get(sentBatch)?.transaction : undefined;
+      const known = keys(sentBatch);
       const write: Write = {
         outcome: "open",
         endedMs: Infinity,
         why: "",
         writer,
         index: writer.writes.length,
-        partition: one.partition,
-        count: one.batch.count,
+        partition: sentBatch.partition,
+        count: sentBatch.batch.count,
         acks: (ack ?? first).acks,
         invokedMs: first.call.sentMs,
         before: (previous && writes.get(previous)) ?? null,
         attempts: 0,
         unknowns: 0,
-        epoch: ack === undefined ? -1 : epochOf(one.partition, ack.call),
-        sentMs: one.isEarlier ? -Infinity : first.call.sentMs,
+        epoch: ack === undefined ? -1 : epochOf(sentBatch.partition, ack.call),
+        sentMs: sentBatch.isEarlier ? -Infinity : first.call.sentMs,
         offset: -1,
         places: [],
         seenMs: [],
@@ -53,8 +56,8 @@ export function addWrites(source: Source, sent: readonly Sent[], courses: Course
       };
       writer.writes.push(write);
       transaction?.writes.push(write);
-      writes.set(one, write);
-      addEntries(source, one, write, sequence);
+      writes.set(sentBatch, write);
+      addEntries(source, sentBatch, write, sequence);
     }
   }
   return writes;
@@ -62,12 +65,12 @@ export function addWrites(source: Source, sent: readonly Sent[], courses: Course
 
 function byProducer(sent: readonly Sent[]): Iterable<[Sent, ...Sent[]]> {
   const producers = new Map<string, [Sent, ...Sent[]]>();
-  for (const one of sent) {
-    const { producerId, producerEpoch } = one.batch.header;
-    const key = `${one.partition.number} ${producerId < 0n ? "" : `${producerId}/${producerEpoch}`} ${producerId < 0n || one.isEarlier ? one.client : ""}`;
+  for (const sentBatch of sent) {
+    const { producerId, producerEpoch } = sentBatch.batch.header;
+    const key = `${sentBatch.partition.number} ${producerId < 0n ? "" : `${producerId}/${producerEpoch}`} ${producerId < 0n || sentBatch.isEarlier ? sentBatch.client : ""}`;
     const batches = producers.get(key);
-    if (batches === undefined) producers.set(key, [one]);
-    else batches.push(one);
+    if (batches === undefined) producers.set(key, [sentBatch]);
+    else batches.push(sentBatch);
   }
   return producers.values();
 }
@@ -99,11 +102,11 @@ function addEntries({ timeline }: Source, sent: Sent, write: Write, sequence: Se
  */
 export function keysOf(source: Source, sent: readonly Sent[], courses: Courses): (sent: Sent) => Write["keys"] {
   const doubtful = new Map<Partition, Set<string | null>>();
-  for (const one of sent) {
-    if (!source.topics.isCompacted(one.partition.topicId)) continue;
-    const keys = getOrInsert(doubtful, one.partition, () => new Set([null]));
-    const doubt = doubtAbout(one, source, courses);
-    for (const { key, isTombstone } of one.batch.records)
+  for (const sentBatch of sent) {
+    if (!source.topics.isCompacted(sentBatch.partition.topicId)) continue;
+    const keys = getOrInsert(doubtful, sentBatch.partition, () => new Set([null]));
+    const doubt = doubtAbout(sentBatch, source, courses);
+    for (const { key, isTombstone } of sentBatch.batch.records)
       if (doubt === "all" || (doubt === "tombstones" && isTombstone)) keys.add(key);
   }
 
@@ -119,7 +122,10 @@ export function keysOf(source: Source, sent: readonly Sent[], courses: Courses):
   };
 }
 
-/** `all`: it may be gone, or aborted, although it was acknowledged or read. `tombstones`: it may have deleted keys and left no trace. */
+/**
+ * `all`: it may be gone, or aborted, although it was acknowledged or read. `tombstones`: it may have deleted keys and
+ * left no trace.
+ */
 function doubtAbout(sent: Sent, { after }: Source, courses: Courses): "all" | "tombstones" | "none" {
   if (isRefused(sent)) return "none";
   const ack = acknowledgement(sent);

@@ -1,5 +1,6 @@
 /**
- * The door of `wire/`: what sits between clients' connections and the brokers. It records exchanges, and injects faults.
+ * The door of `wire/`: what sits between clients' connections and the brokers. It records exchanges, and injects
+ * faults.
  *
  *   client ◀─▶ Link ◀─▶ broker         bytes, their order, back-pressure
  *               │
@@ -26,7 +27,7 @@ import { ruleOf } from "./rule.js";
 import { judge } from "./verdict.js";
 
 export interface WireParts {
-  /** Real time. */
+  /** The clock of real time. */
   readonly clock: Clock;
   /** Their ids begin with 1. */
   readonly brokers: number;
@@ -69,7 +70,10 @@ export class Wire {
     return this.#shared.faults.clear();
   }
 
-  /** Since the last `forget`, without logins. Those of idle clients are removed from time to time. @throws RangeError if they were too many */
+  /**
+   * The exchanges since the last `forget`, without logins. Those of idle clients are removed from time to time.
+   * @throws RangeError if they were too many
+   */
   exchanges(): readonly Exchange[] {
     return this.#shared.recording.exchanges();
   }
@@ -80,8 +84,9 @@ export class Wire {
   }
 
   /**
-   * Would this member's client have sent heartbeats while time was skipped? A fault that would have kept them from the broker has struck. One with `times` is left for
-   * real requests: the client is to see it, and would have sent another heartbeat.
+   * Would this member's client have sent heartbeats while time was skipped? A fault that would have kept them from the
+   * broker has struck. One with `times` is left for real requests: the client is to see it, and would have sent
+   * another heartbeat.
    */
   isAlive(group: string, memberId: string, sessionMs: number): boolean {
     const { members, faults, clock } = this.#shared;

@@ -2,7 +2,7 @@
 import type { Arm, Conditions } from "./results.js";
 import { NOTHING } from "./summary/groups.js";
 
-// What is measured: an arm, as shipped or with one property turned off, which shows the causes of a gap.
+// A contender is an arm, as shipped or with one property turned off, which shows the causes of a gap.
 
 export interface Contender {
   readonly arm: Arm;
@@ -41,20 +41,20 @@ export function nameOf({ arm, without }: Contender): string {
   return without === null ? arm : `${arm} without ${without}`;
 }
 
-// Timeouts for silent processes. `equal` gives all arms the same lease, and their coordination services the same
-// timeout for their own leader, so that designs are compared and not
-// defaults. `shipped` are the defaults.
+// A profile sets the timeouts for silent processes. `equal` gives all arms the same lease, and their coordination
+// services the same timeout for their own leader, so that designs are compared and not defaults. `shipped` are the
+// defaults.
 
 export type ProfileName = Conditions["profile"];
 
 export interface Profile {
-  /** Of a broker; with ZooKeeper of its session, which is also the controller's. */
+  /** The lease of a broker; with ZooKeeper the timeout of its session, which is also the controller's. */
   readonly leaseMs: (arm: Arm) => number;
-  /** After which the members of a quorum or an ensemble elect a new leader. */
+  /** The silence after which the members of a quorum or an ensemble elect a new leader. */
   readonly leaderMs: (arm: Arm) => number;
   /** ZooKeeper limits sessions to 2 to 20 ticks. */
   readonly tickMs: number;
-  /** Of requests to ZooKeeper. */
+  /** The most requests in flight to ZooKeeper. */
   readonly inFlightMax: number;
 }
 
@@ -68,10 +68,11 @@ export const PROFILES: { readonly [name in ProfileName]: Profile } = {
   },
 };
 
-/** For every node, on top of the settings of `kontiki dev`. */
+/** The settings of every node, on top of those of `kontiki dev`. */
 export function leaseSettings(arm: Arm, profile: Profile): ReadonlyMap<string, string> {
   const leaseMs = profile.leaseMs(arm);
-  const always: [string, string][] = [["auto.leader.rebalance.enable", "false"]]; // it would move leaders during a measurement
+  // A rebalance would move leaders during a measurement.
+  const always: [string, string][] = [["auto.leader.rebalance.enable", "false"]];
   if (arm === "raft")
     return new Map([
       ...always,

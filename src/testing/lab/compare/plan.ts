@@ -12,7 +12,7 @@ export interface Wanted {
   /** Without it the quick comparison repeats only its main experiments. */
   readonly isRepeated?: boolean;
   readonly isFull: boolean;
-  /** Null: all. */
+  /** Null means all metrics. */
   readonly metrics: readonly MetricId[] | null;
 }
 
@@ -21,28 +21,35 @@ export interface PlannedTurn extends Turn<Contender> {
   readonly experiments: readonly Experiment[];
 }
 
-/** A full comparison repeats some experiments with an arm as shipped, which shows the noise, and with one property turned off, which shows causes. */
+/**
+ * A full comparison repeats some experiments with an arm as shipped, which shows the noise, and with one property
+ * turned off, which shows causes.
+ */
 export function planned(
   { arms, rounds, isRepeated = false, isFull, metrics }: Wanted,
   profile: Profile,
 ): readonly PlannedTurn[] {
   const all = experiments(isFull, profile, isRepeated).filter(
-    (one) => metrics === null || one.metrics.some((metric) => metrics.includes(metric)),
+    (experiment) => metrics === null || experiment.metrics.some((metric) => metrics.includes(metric)),
   );
   const shares: readonly (readonly [readonly Contender[], readonly Experiment[]])[] = [
     [contenders(arms), all],
-    [isFull ? withoutOneThing(arms) : [], all.flatMap((one) => one.forCauses ?? [])],
-    [isFull ? onceMore(arms) : [], all.flatMap((one) => one.forNoise ?? [])], // last
+    [isFull ? withoutOneThing(arms) : [], all.flatMap((experiment) => experiment.forCauses ?? [])],
+    [isFull ? onceMore(arms) : [], all.flatMap((experiment) => experiment.forNoise ?? [])], // last
   ];
   return shares
     .flatMap(([some, share]) => turns(some, rounds).map((turn) => ({ ...turn, experiments: share })))
-    .map((turn) => ({ ...turn, experiments: turn.experiments.filter((one) => turn.round <= (one.rounds ?? rounds)) }))
+    .map((turn) => ({
+      ...turn,
+      experiments: turn.experiments.filter((experiment) => turn.round <= (experiment.rounds ?? rounds)),
+    }))
     .filter((turn) => turn.experiments.length > 0)
     .sort((a, b) => a.round - b.round); // within a round the arms as shipped come first
 }
 
 /**
- * The order of measurements. Arms take turns, and each round begins with the next one, so that a machine that slows down affects all alike.
+ * The order of measurements. Arms take turns, and each round begins with the next one, so that a machine that slows
+ * down affects all alike.
  *
  *     round 1  A B C     round 2  B C A     round 3  C A B
  */
@@ -60,22 +67,21 @@ export function turns<Contender>(arms: readonly Contender[], rounds: number): re
 
 /** Estimates the remaining time from the pace so far. @param plannedMs of each step, in order */
 export function timeLeftMs(plannedMs: readonly number[], done: number, elapsedMs: number): number {
-  const sum = (some: readonly number[]) => some.reduce((all, one) => all + one, 0);
+  const sum = (some: readonly number[]) => some.reduce((all, value) => all + value, 0);
   const [past, coming] = [sum(plannedMs.slice(0, done)), sum(plannedMs.slice(done))];
   const pace = past === 0 ? 1 : elapsedMs / past;
   return Math.round(coming * pace);
 }
 
-// When an experiment has been repeated enough: once no median of it moves any more. Where single rounds lie 20 %
-// apart, that takes about seven rounds, and leaves a median within 8 %
-// of the true one.
+// An experiment has been repeated enough once no median of it moves any more. Where single rounds lie 20 % apart, that
+// takes about seven rounds, and leaves a median within 8 % of the true one.
 
 /** The share by which a median may still have moved over the last rounds. */
 export const STEADY = { share: 0.1, rounds: 2 };
 
 /**
- * The experiments of a turn that have to be repeated. Earlier rounds decide, so that all arms have the same ones, and only the arms as shipped: runs with a property turned off end
- * with them.
+ * The experiments of a turn that have to be repeated. Earlier rounds decide, so that all arms have the same ones, and
+ * only the arms as shipped: runs with a property turned off end with them.
  */
 export function unsteady(
   { round, experiments }: Pick<PlannedTurn, "round" | "experiments">,
@@ -84,15 +90,21 @@ export function unsteady(
 ): readonly Experiment[] {
   if (round <= leastRounds) return experiments;
   return experiments.filter(({ title }) => {
-    const measurements = found.filter(({ experiment }) => experiment === title).flatMap((one) => one.measurements);
-    return !isSteady(measurements.filter((one) => one.without === null && one.round < round));
+    const measurements = found.filter(({ experiment }) => experiment === title).flatMap((run) => run.measurements);
+    return !isSteady(measurements.filter((measurement) => measurement.without === null && measurement.round < round));
   });
 }
 
 /** @param measurements of one experiment, all arms */
 export function isSteady(measurements: readonly Measurement[]): boolean {
-  const groups = groupBy(measurements, (one) =>
-    JSON.stringify([one.metric, one.arm, one.without, one.case, one.partitions]),
+  const groups = groupBy(measurements, (measurement) =>
+    JSON.stringify([
+      measurement.metric,
+      measurement.arm,
+      measurement.without,
+      measurement.case,
+      measurement.partitions,
+    ]),
   );
   return groups.size > 0 && [...groups.values()].every(hasSteadyMedian);
 }
@@ -100,7 +112,7 @@ export function isSteady(measurements: readonly Measurement[]): boolean {
 function hasSteadyMedian(measurements: readonly Measurement[]): boolean {
   const last = Math.max(...measurements.map(({ round }) => round));
   const medianUntil = (round: number): number | null => {
-    const values = measurements.filter((one) => one.round <= round).map(({ value }) => value);
+    const values = measurements.filter((measurement) => measurement.round <= round).map(({ value }) => value);
     return values.length === 0 ? null : median(values);
   };
   const now = medianUntil(last) ?? 0;

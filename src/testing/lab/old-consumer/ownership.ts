@@ -36,21 +36,27 @@ export class Ownerships {
   positions(member: string): Positions {
     const nowMs = this.clock.nowMs();
     return new Map(
-      this.current(member).map((one) => [one.partition, one.startOffset + Math.floor(nowMs - one.sinceMs)]),
+      this.current(member).map((ownership) => [
+        ownership.partition,
+        ownership.startOffset + Math.floor(nowMs - ownership.sinceMs),
+      ]),
     );
   }
 
   /** @returns its last positions */
   end(member: string): Positions {
     const positions = this.positions(member);
-    for (const one of this.current(member)) one.untilMs = this.clock.nowMs();
+    for (const ownership of this.current(member)) ownership.untilMs = this.clock.nowMs();
     this.#current.delete(member);
     return positions;
   }
 }
 
 export interface Coverage {
-  /** From the start of the span until each partition has exactly one reader for the rest of it; null if that was not reached. */
+  /**
+   * From the start of the span until each partition has exactly one reader for the rest of it; null if that was not
+   * reached.
+   */
   readonly wholeAfterMs: number | null;
   /** The longest time that one partition had no reader. */
   readonly longestUnreadMs: number;
@@ -66,7 +72,7 @@ export function coverage(
 ): Coverage {
   let [wholeSinceMs, longestUnreadMs, unreadMs, doubledMs] = [fromMs, 0, 0, 0];
   const byPartition = Array.from({ length: partitions }, (): Ownership[] => []);
-  for (const one of ownerships) if (one.untilMs > fromMs) byPartition[one.partition]?.push(one);
+  for (const ownership of ownerships) if (ownership.untilMs > fromMs) byPartition[ownership.partition]?.push(ownership);
   for (const own of byPartition) {
     const changes = own.flatMap(({ sinceMs, untilMs }) => [sinceMs, untilMs]).filter((ms) => ms > fromMs && ms < toMs);
     let [atMs, gapMs] = [fromMs, 0];
@@ -84,7 +90,10 @@ export function coverage(
   return { wholeAfterMs, longestUnreadMs, unreadMs, doubledMs };
 }
 
-/** Kafka's range assignment: contiguous ranges as even as possible, the first ones longer by one. The items are sorted first, so that every member computes the same. */
+/**
+ * Kafka's range assignment: contiguous ranges as even as possible, the first ones longer by one. The items are sorted
+ * first, so that every member computes the same.
+ */
 export function rangesOf(partitions: readonly number[], members: number): readonly (readonly number[])[] {
   const sorted = [...partitions].sort((a, b) => a - b);
   const [each, rest] = [Math.floor(sorted.length / members), sorted.length % members];

@@ -91,7 +91,10 @@ export const bridge = partition(shuffled, nothing, ({ here }) => {
   return bothWays(here.slice(1, 1 + half), here.slice(1 + half));
 });
 
-/** Each node reaches its two neighbours only: with five, every node reaches a majority, each a different one. With three, the first two are separated from their successors. */
+/**
+ * Each node reaches its two neighbours only: with five, every node reaches a majority, each a different one. With
+ * three, the first two are separated from their successors.
+ */
 export const ring = partition(shuffled, nothing, ({ here }) => {
   const size = here.length;
   return here.flatMap((a, i) =>
@@ -176,8 +179,8 @@ export const resets = ending("reset");
 export const halfOpen = ending("half-open");
 
 /**
- * DNS lookups of these nodes hang. Running nodes must not need them, and starting nodes must find the others afterwards. In plans with this fault, the healthy core has
- * no DNS in the second phase (permanent-faults.ts).
+ * DNS lookups of these nodes hang. Running nodes must not need them, and starting nodes must find the others
+ * afterwards. In plans with this fault, the healthy core has no DNS in the second phase (permanent-faults.ts).
  */
 export const namesSilent: FaultInjector = {
   effects: ["name-unanswered"],
@@ -201,7 +204,8 @@ export const refusedDials: FaultInjector = {
     ];
     const ways = from.flatMap((a) => stage.here.map((b): Direction => [a, b]));
     stage.onEnd(stage.activeFaults.links(ways, { refuses: true }));
-    if (stage.flag("reset")) for (const way of ways) stage.sim.network.breakConnections(way, "reset"); // so that they have to reconnect
+    // The reset makes them reconnect.
+    if (stage.flag("reset")) for (const way of ways) stage.sim.network.breakConnections(way, "reset");
   },
 };
 

@@ -102,16 +102,21 @@ const UNREAD_MS = 100;
 const APART_MS = 50;
 const ENTRIES_MAX = 2_000;
 
-/** An entry may be committed many seconds after it was written, when a disk that hung responds again, or another has begun to hang. */
+/**
+ * An entry may be committed many seconds after it was written, when a disk that hung responds again, or another has
+ * begun to hang.
+ */
 interface Written {
   readonly atMs: number;
-  /** Brokers that were giving up leadership of their own accord at that time, or whose registered process had ended. */
+  /**
+   * Brokers that were giving up leadership of their own accord at that time, or whose registered process had ended.
+   */
   readonly yielding: readonly number[];
 }
 
 /**
- * Determined from the messages that the deciding controller had received when it wrote its decision: while a busy broker's heartbeats are late, the voter on the same node,
- * which has its own thread, still answers.
+ * This is determined from the messages that the deciding controller had received when it wrote its decision: while a
+ * busy broker's heartbeats are late, the voter on the same node, which has its own thread, still answers.
  */
 export const slowKeepsLeaders: Invariant = {
   name: "slow-keeps-leaders",
@@ -215,11 +220,12 @@ export const brokerEpoch: Invariant = {
     controllers.onRegistered.on(({ to, epoch }) => assigned.push({ to, epoch: Number(epoch) }));
     const settle = () => {
       for (let i = assigned.length - 1; i >= 0; i--) {
-        const one = assigned[i];
-        if (one === undefined || one.epoch > Number(metadata.image.position)) continue; // the controller applies it before others do
+        const assignment = assigned[i];
+        // The controller applies it before others do.
+        if (assignment === undefined || assignment.epoch > Number(metadata.image.position)) continue;
         assigned.splice(i, 1);
-        if (places.get(one.epoch) !== one.to)
-          violate(`broker ${one.to} was assigned epoch ${one.epoch}, but has no such registration`);
+        if (places.get(assignment.epoch) !== assignment.to)
+          violate(`broker ${assignment.to} was assigned epoch ${assignment.epoch}, but has no such registration`);
       }
     };
     return { scan: settle };

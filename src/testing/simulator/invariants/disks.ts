@@ -18,22 +18,22 @@ export const fsyncFailureIsFinal: Invariant = {
   watch(run, probes, violate) {
     const failed: (FailedSync & { readonly atCount: number })[] = [];
     const processOf = (name: string) => name.slice(0, name.lastIndexOf("/"));
-    /** Of brokers that may go on. */
+    /** The failed folders of brokers that may go on. */
     const offline: (FailedSync & {
       readonly atCount: number;
       readonly folder: object | null;
       readonly root: string;
     })[] = [];
-    probes.onSyncFailed.on((one) => {
-      const { folders, machine } = run.cluster.node(one.node);
-      const isOfLogs = folders.length > 1 && one.life.thread.name.endsWith("/broker");
-      const root = isOfLogs ? folders.find((path) => `${one.path}/`.startsWith(`${path}/`)) : undefined;
+    probes.onSyncFailed.on((failure) => {
+      const { folders, machine } = run.cluster.node(failure.node);
+      const isOfLogs = folders.length > 1 && failure.life.thread.name.endsWith("/broker");
+      const root = isOfLogs ? folders.find((path) => `${failure.path}/`.startsWith(`${path}/`)) : undefined;
       const atCount = run.sim.scheduler.count;
-      if (root === undefined) failed.push({ ...one, atCount });
-      else offline.push({ ...one, atCount, root, folder: machine.disk.tree.find(root) });
+      if (root === undefined) failed.push({ ...failure, atCount });
+      else offline.push({ ...failure, atCount, root, folder: machine.disk.tree.find(root) });
     });
     probes.logs.onAdded.on(({ replica }) => {
-      const one = offline.find(
+      const failure = offline.find(
         ({ node, life, root, folder, atCount }) =>
           node === replica.node &&
           !life.halted &&
@@ -41,27 +41,27 @@ export const fsyncFailureIsFinal: Invariant = {
           replica.folder.startsWith(`${root}/`) &&
           run.cluster.node(node).machine.disk.tree.find(root) === folder, // or an empty volume is in its place
       );
-      if (one !== undefined)
-        violate(`node ${one.node} appends to ${replica.folder} after a failed sync of ${one.path}`);
+      if (failure !== undefined)
+        violate(`node ${failure.node} appends to ${replica.folder} after a failed sync of ${failure.path}`);
     });
     probes.onSent.on(({ node, life }) => {
       if (failed.length === 0) return;
-      const one = failed.find(
+      const failure = failed.find(
         (other) =>
           processOf(other.life.thread.name) === processOf(life.thread.name) && run.sim.scheduler.count > other.atCount,
       );
-      if (one !== undefined) violate(`node ${node} sends messages after a failed sync of ${one.path}`);
+      if (failure !== undefined) violate(`node ${node} sends messages after a failed sync of ${failure.path}`);
     });
     return {
       onEvent() {
         if (failed.length === 0) return;
         for (let i = failed.length - 1; i >= 0; i--) {
-          const one = failed[i];
-          if (one === undefined) continue;
-          if (one.life.halted) failed.splice(i, 1);
-          else if (run.sim.scheduler.count > one.atCount) {
+          const failure = failed[i];
+          if (failure === undefined) continue;
+          if (failure.life.halted) failed.splice(i, 1);
+          else if (run.sim.scheduler.count > failure.atCount) {
             failed.splice(i, 1);
-            violate(`node ${one.node} continues after a failed sync of ${one.path}`);
+            violate(`node ${failure.node} continues after a failed sync of ${failure.path}`);
           }
         }
       },
@@ -71,7 +71,7 @@ export const fsyncFailureIsFinal: Invariant = {
 
 const RETURN_MS = 1_000;
 
-/** Counted from the arrival of the request: its response may have waited behind another one. */
+/** Time is counted from the arrival of the request: its response may have waited behind another one. */
 export const writesReturn: Invariant = {
   name: "writes-return",
   source: "the reserve of a disk, `kontiki.disk.reserve.percent`",
@@ -94,7 +94,7 @@ export const writesReturn: Invariant = {
   },
 };
 
-/** Besides the time that a controller without room takes to step down. */
+/** This comes on top of the time that a controller without room takes to step down. */
 const SLACK_MS = 2_000;
 
 interface Watch {
@@ -168,7 +168,10 @@ export const servedElsewhere: Invariant = {
   },
 };
 
-/** Each replica may find out only as the leader that it has no room, and the preferred one may get its turn back. A reassignment starts the count again. */
+/**
+ * Each replica may find out only as the leader that it has no room, and the preferred one may get its turn back. A
+ * reassignment starts the count again.
+ */
 export const leadersSettle: Invariant = {
   name: "leaders-settle",
   source: "Kafka's preferred leaders, which are elected only when they can serve",
@@ -198,7 +201,10 @@ const BROKER_RETENTION = ["log.retention.ms", "log.retention.bytes", "log.retent
 /** A deletion may end so long after it was decided. */
 const DECIDED_MS = 5_000;
 
-/** Checked on each replica, also on followers, whose deletions no client sees. Topics that clients or share coordinators delete records of, or that have a retention of their own, are left out. */
+/**
+ * This is checked on each replica, also on followers, whose deletions no client sees. Topics that clients or share
+ * coordinators delete records of, or that have a retention of their own, are left out.
+ */
 export const pressureSpares: Invariant = {
   name: "pressure-spares",
   source: "`kontiki.retention.under.pressure`",

@@ -19,7 +19,7 @@ export const isrByCompareAndSet: Invariant = {
       const report = (text: string) => violate(`${topic}-${before.index} at ${position}: ${text}`);
       const leave = members.removing.length < before.removing.length; // the join completes a reassignment
       if (change.leader !== before.leader && !leave) {
-        // Elected from the ELR, or uncleanly: no other replica may join.
+        // The leader was elected from the ELR, or uncleanly: no other replica may join.
         const others = joined.filter((id) => id !== change.leader);
         if (others.length > 0)
           report(`${others.join(", ")} join the ISR with the election of ${change.leader ?? "no leader"}`);
@@ -41,7 +41,7 @@ export const isrByCompareAndSet: Invariant = {
         );
       for (const id of joined) {
         const broker = image.broker(id);
-        const seen = asked.isr.find((one) => one.id === id)?.brokerEpoch;
+        const seen = asked.isr.find((member) => member.id === id)?.brokerEpoch;
         if (broker === null || broker.fenced || broker.stopping)
           report(
             `broker ${id} joins the ISR but is ${broker === null ? "not registered" : broker.fenced ? "fenced" : "stopping"}`,
@@ -134,15 +134,16 @@ export const laggardsLeave: Invariant = {
             if (led === null || !canAsk(led, epoch, partitionEpoch)) continue;
             for (const id of isr) {
               if (id === node.id || run.isDamaged(id) || failedSyncs.mayLack(id)) continue;
-              const key = `${led.facts.topicId}/${partition}/${partitionEpoch}/${id}`; // it may have left the ISR and rejoined since the last scan
+              // The follower may have left the ISR and rejoined since the last scan.
+              const key = `${led.facts.topicId}/${partition}/${partitionEpoch}/${id}`;
               const end = logs.replicaOf(id, led.facts)?.durableEnd ?? 0;
               const known = behind.get(key);
-              const one = known === undefined || end >= known.end ? { end: led.end, sinceMs: nowMs } : known;
-              now.set(key, one);
+              const lag = known === undefined || end >= known.end ? { end: led.end, sinceMs: nowMs } : known;
+              now.set(key, lag);
               // Two heartbeats since the limit: the leader was running and had a connection to the controller.
-              if (beat.before > one.sinceMs + lagMaxMs)
+              if (beat.before > lag.sinceMs + lagMaxMs)
                 return violate(
-                  `node ${id} is still in the ISR of ${led.name} with a durable log up to ${end}; leader ${node.id} had ${one.end} already ${Math.round(nowMs - one.sinceMs)} ms ago`,
+                  `node ${id} is still in the ISR of ${led.name} with a durable log up to ${end}; leader ${node.id} had ${lag.end} already ${Math.round(nowMs - lag.sinceMs)} ms ago`,
                 );
             }
           }
@@ -181,7 +182,8 @@ export const minIsr: Invariant = {
         row.highWatermark <= before.highWatermark
       )
         return;
-      if (before.partitionEpoch !== row.partitionEpoch) return; // the state is read after responses only: the ISR may have been large enough in between
+      // The state is read after responses only: the ISR may have been large enough in between.
+      if (before.partitionEpoch !== row.partitionEpoch) return;
       const partition = image.topic(row.topic)?.partition(row.partition) ?? null;
       const least = partition === null ? 1 : minIsrOf(run.cluster, image, row.topic, partition);
       if (row.isr.length < least)

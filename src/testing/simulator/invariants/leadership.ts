@@ -56,7 +56,8 @@ export const oneLeaderPerEpoch: Invariant = {
       const { facts, node } = replica;
       if (run.isDamaged(node)) return;
       const leader = metadata.leaderOf(facts.topicId, facts.partition, fact.epoch);
-      if (typeof leader === "number" && run.isDamaged(leader)) return; // its log is only readable up to the damage, so that others seem to have later batches first
+      // A damaged leader's log is only readable up to the damage, so that others seem to have later batches first.
+      if (typeof leader === "number" && run.isDamaged(leader)) return;
       if (leader !== node)
         return violate(
           `node ${node} appends offset ${fact.base} of ${facts.name} in epoch ${fact.epoch}, whose leader is ${leader ?? "unknown"}`,
@@ -139,24 +140,27 @@ export const replicasLeaveLast: Invariant = {
   },
 };
 
-/** It may lack committed records. */
+/** A replica that has lost its log may lack committed records. */
 export const placeLost: Invariant = {
   name: "place-lost",
   source: "KIP-966",
   says: "A broker that registers with a new disk is removed from every ISR and ELR. One that reports lost records is removed from those of the affected partitions.",
   watch(_, { controllers, metadata }, violate) {
-    /** Incarnation → partitions that were in all of its reports of lost records. It registers again when it discovers more losses. */
+    /**
+     * Incarnation → partitions that were in all of its reports of lost records. It registers again when it discovers
+     * more losses.
+     */
     const lost = new Map<Uuid, ReadonlySet<string>>();
     controllers.onRegister.on(({ ask }) => {
       const reported = ask.lost.map(({ topicId, partition }) => `${topicId}/${partition}`);
       const before = lost.get(ask.incarnation);
-      lost.set(ask.incarnation, new Set(before === undefined ? reported : reported.filter((one) => before.has(one))));
+      lost.set(ask.incarnation, new Set(before === undefined ? reported : reported.filter((key) => before.has(key))));
     });
     metadata.onRecord.on(({ record, position, image }) => {
       if (record.kind !== "broker-registered") return;
       const { id } = record;
       const old = image.broker(id);
-      const renewed = old !== null && !old.directories.some((one) => record.directories.includes(one));
+      const renewed = old !== null && !old.directories.some((directory) => record.directories.includes(directory));
       const reported = lost.get(record.incarnation);
       if (!renewed && (reported?.size ?? 0) === 0) return;
       for (const [{ topicId, index, isr, elr }, topic] of partitionsOf(image)) {

@@ -7,8 +7,8 @@ import type { BatchFact, PartitionFacts } from "../probes/partition-facts.js";
 import { type Invariant, checkAfterEvent } from "./invariant.js";
 
 /**
- * With kontiki.acks.durable=false it only has to be written by every in-sync replica. Checked when the high watermark
- * advances and when a response is sent.
+ * With kontiki.acks.durable=false a record only has to be written by every in-sync replica. This is checked when the
+ * high watermark advances and when a response is sent.
  */
 export const ackedDurable: Invariant = {
   name: "acked-durable",
@@ -22,7 +22,8 @@ export const ackedDurable: Invariant = {
       const view = facts.nonDurable ? "written" : "durable";
       const has = replica === null ? 0 : facts.nonDurable ? replica.keptEnd : replica.durableEnd;
       if (has < end) return `the log of node ${id} is ${view} up to ${has}`;
-      // Below the log start offset a replica may have batches that its leader never had, since the leader has deleted the point where the logs diverge.
+      // Below the log start offset a replica may have batches that its leader never had, since the leader has deleted
+      // the point where the logs diverge.
       const isKept = batch !== null && replica !== null && batch.base >= Math.max(facts.start, replica.start);
       return isKept && !replica.holds(batch, view) ? `node ${id} has a different batch at ${batch.base}` : null;
     };
@@ -39,7 +40,10 @@ export const ackedDurable: Invariant = {
         if (problem !== null) return violate(`${what}, but ${problem}; the ISR is ${members.join(", ")}`);
       }
     };
-    /** A replica that left the ISR may truncate its log before the leader learns that it has left, and replicas of a deleted topic may be removed before all brokers know. */
+    /**
+     * A replica that left the ISR may truncate its log before the leader learns that it has left, and replicas of a
+     * deleted topic may be removed before all brokers know.
+     */
     const stillIn = (isr: readonly number[], { topicId, partition }: PartitionFacts) => {
       const now: readonly number[] = metadata.image.topicById(topicId)?.partition(partition)?.isr ?? [];
       return isr.filter((id) => now.includes(id));
@@ -120,8 +124,9 @@ export const lineage: Invariant = {
 };
 
 /**
- * In a compacted log, recovery may cut batches that the replica had never synced, and so never acknowledged: a gap among them cannot be told from damage, since the mark
- * that allows gaps was not synced either. Whatever makes such batches durable, recovery too, syncs the mark first (test/broker/log/compacted-mark.test.ts).
+ * In a compacted log, recovery may cut batches that the replica had never synced, and so never acknowledged: a gap
+ * among them cannot be told from damage, since the mark that allows gaps was not synced either. Whatever makes such
+ * batches durable, recovery too, syncs the mark first (test/broker/log/compacted-mark.test.ts).
  */
 export const noTruncationBelowHw: Invariant = {
   name: "no-truncation-below-hw",
@@ -146,7 +151,10 @@ export const noTruncationBelowHw: Invariant = {
   },
 };
 
-/** How many of the newest batches are checked for a new leader, and at each scan, once a second. At the end of a phase all are. */
+/**
+ * How many of the newest batches are checked for a new leader, and at each scan, once a second. At the end of a phase
+ * all are.
+ */
 const NEWEST = 100;
 const NEWEST_OF_SCAN = 25;
 
@@ -223,7 +231,8 @@ export const deletedStaysDeleted: Invariant = {
     clients.onDeleted.on(({ node, topic, partition, start }) => {
       const named = metadata.image.topic(topic);
       const state = named?.partition(partition) ?? null;
-      if (named === null || state?.leader !== node || uncommitted.mayBeBehind) return; // a replaced leader does not know the current ISR
+      // A replaced leader does not know the current ISR.
+      if (named === null || state?.leader !== node || uncommitted.mayBeBehind) return;
       const facts = logs.partition(named.id, topic, partition);
       if (facts.unclean) return;
       deleted.set(facts, Math.max(start, deleted.get(facts) ?? 0));
@@ -266,26 +275,27 @@ export const followerBehindHw: Invariant = {
   },
 };
 
-/** Compared with the batches that were below a leader's high watermark. */
+/** Responses are compared with the batches that were below a leader's high watermark. */
 export const visibleBelowHw: Invariant = {
   name: "visible-below-hw",
   source: "Kafka's Fetch: consumers read up to the high watermark; KIP-392",
   says: "Consumers read only committed batches, from leaders and from followers.",
   watch(run, { clients, logs, metadata }, violate) {
-    return checkAfterEvent(clients.onServed, (one) => {
-      const topic = metadata.topic(one);
-      const replica = topic === null ? null : logs.replica(one.node, topic.name, one.partition);
+    return checkAfterEvent(clients.onServed, (served) => {
+      const topic = metadata.topic(served);
+      const replica = topic === null ? null : logs.replica(served.node, topic.name, served.partition);
       if (replica === null || replica.facts.topicId !== topic?.id || replica.facts.unclean) return;
       const { facts } = replica;
-      const what = `node ${one.node} returns offsets ${one.base} to ${one.last} of ${facts.name}, epoch ${one.epoch}`;
-      if (run.isDamaged(one.node)) return; // its log is only readable up to the damage
-      const { current, isUp } = run.cluster.node(one.node);
-      if (one.last >= facts.committedEnd && current !== null && !isUp) return; // killed during this event: its high watermark can no longer be read
-      if (one.last >= Math.max(facts.committedEnd, facts.unreadEnd))
+      const what = `node ${served.node} returns offsets ${served.base} to ${served.last} of ${facts.name}, epoch ${served.epoch}`;
+      if (run.isDamaged(served.node)) return; // its log is only readable up to the damage
+      const { current, isUp } = run.cluster.node(served.node);
+      // The high watermark of a broker that was killed during this event can no longer be read.
+      if (served.last >= facts.committedEnd && current !== null && !isUp) return;
+      if (served.last >= Math.max(facts.committedEnd, facts.unreadEnd))
         return violate(`${what}, but only offsets below ${facts.committedEnd} are committed`);
       if (facts.nonDurable || facts.compacted) return; // compaction changes checksums
-      const fact = facts.committed[facts.committedFrom(one.base)];
-      if (fact !== undefined && fact.base === one.base && (fact.epoch !== one.epoch || fact.crc !== one.crc))
+      const fact = facts.committed[facts.committedFrom(served.base)];
+      if (fact !== undefined && fact.base === served.base && (fact.epoch !== served.epoch || fact.crc !== served.crc))
         violate(`${what}, but the committed batch there has epoch ${fact.epoch}`);
     });
   },

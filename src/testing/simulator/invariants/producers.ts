@@ -12,8 +12,9 @@ import type { Invariant } from "./invariant.js";
 const WRAP = 2 ** 31;
 
 /**
- * A new epoch starts at sequence 0. A leader without state of the producer accepts any sequence, as in Kafka: the state has expired, or retention had deleted the producer's last
- * batch before the replica was reset to its leader's log start offset.
+ * A new epoch starts at sequence 0. A leader without state of the producer accepts any sequence, as in Kafka: the
+ * state has expired, or retention had deleted the producer's last batch before the replica was reset to its leader's
+ * log start offset.
  */
 export const sequencesContiguous: Invariant = {
   name: "sequences-contiguous",
@@ -46,7 +47,7 @@ export const sequencesContiguous: Invariant = {
 };
 
 const HEAD_BYTES = 10;
-/** Checked at every third scan, since the files are rarely written. */
+/** Snapshots are checked at every third scan, since the files are rarely written. */
 const EVERY = 3;
 
 /** Compaction may keep an empty batch without its producer id. */
@@ -89,7 +90,8 @@ export const producerState: Invariant = {
         if (!fact.control) inDoubt.delete(fact.producerId);
         const epoch = fact.producerEpoch;
         const before = made.get(fact.producerId);
-        // A transaction marker has no sequence. If it raises the epoch, sequences of the previous one no longer matter.
+        // A transaction marker has no sequence. If it raises the epoch, sequences of the previous one no longer
+        // matter.
         const previous = fact.control && before?.epoch === epoch ? before.last : -1;
         const last = fact.sequence < 0 ? previous : (fact.sequence + fact.last - fact.base) % 2 ** 31;
         made.set(fact.producerId, { epoch, last, fact, data: fact.control ? (before?.data ?? null) : fact });

@@ -6,7 +6,7 @@ import type { Vote, EntryFact } from "../probes/raft-node.js";
 import type { SentRaftMessage } from "../probes/raft-probe.js";
 import type { Invariant } from "./invariant.js";
 
-/** Determined from messages that only leaders send, and from sent votes. */
+/** Leaders and votes are determined from messages that only leaders send, and from sent votes. */
 export const electionSafety: Invariant = {
   name: "election-safety",
   source: "Raft (Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm) §5.2",
@@ -97,8 +97,8 @@ interface Leading {
 }
 
 /**
- * Otherwise voters that still hear from it would not elect a new leader. Determined from sent and received messages; the time
- * starts again for a node that was frozen or busy itself.
+ * Otherwise voters that still hear from the leader would not elect a new one. This is determined from sent and
+ * received messages; the time starts again for a node that was frozen or busy itself.
  */
 export const checkQuorum: Invariant = {
   name: "check-quorum",
@@ -131,7 +131,7 @@ export const checkQuorum: Invariant = {
   },
 };
 
-/** Determined from the disks of leaders, candidates and voters. */
+/** This is determined from the disks of leaders, candidates and voters. */
 export const leaderCompleteness: Invariant = {
   name: "leader-completeness",
   source: "Raft §5.4.3",

@@ -104,7 +104,8 @@ export const commitRule: Invariant = {
     raft.onCommitAnnounced.on(({ by, term, index, fact }) => {
       const who = term === 0 ? `node ${by.id}, on the metadata feed,` : `${by.key ?? by.id}, leader of term ${term},`;
       if (fact === null) return violate(`${who} announces entry ${index} as committed, but it is on no disk`);
-      // The newest membership in the log applies, committed or not. A leader may have counted the majority before it appended that one.
+      // The newest membership in the log applies, committed or not. A leader may have counted the majority before it
+      // appended that one.
       const own = fact.inForce;
       const before = own === null ? null : (raft.membersBefore(own)?.members ?? null);
       const counted = [...raft.countedBy(fact, by.vote?.term ?? term), ...(before === null ? [] : [before])];
@@ -137,11 +138,12 @@ export const committedDurable: Invariant = {
       const fact = raft.committed[raft.committedEnd];
       if (fact === null || fact === undefined) return;
       const written = [raft.membersCommitted, ...[...raft.nodes.values()].map((node) => node.lastWritten?.inForce)];
-      const known = [...written.map((one) => one?.members), ...raft.countedBy(fact, raft.newestTerm)];
+      const known = [...written.map((entry) => entry?.members), ...raft.countedBy(fact, raft.newestTerm)];
       const keeps = (key: string, id: number) => {
         const node = raft.nodes.get(id);
         if (node === undefined || run.isDamaged(id)) return node !== undefined;
-        const fromTheStart = (node.firstDurable ?? 1) <= node.snapshotIndex + 1; // without earlier entries it is useless
+        // Without earlier entries the log is useless.
+        const fromTheStart = (node.firstDurable ?? 1) <= node.snapshotIndex + 1;
         return node.key === key && node.keeps(fact) && fromTheStart;
       };
       if (known.some((members) => members != null && isMajority(members, keeps))) return;

@@ -13,7 +13,7 @@ import { type Invariant, checkAfterEvent } from "./invariant.js";
 
 /** When a request arrived: the earliest that a lock may have begun which it has acquired or renewed. */
 interface Arrival {
-  /** By the broker's monotonic clock. */
+  /** The time by the broker's monotonic clock. */
   readonly atMs: number;
   /** How often the member has opened or closed a session with this broker. */
   readonly session: number;
@@ -31,14 +31,17 @@ interface Lock {
 
 const SLACK_MS = 50;
 
-/** A lock ends early when its member acknowledges the record, closes its session or loses its connection, and with the leader epoch. */
+/**
+ * A lock ends early when its member acknowledges the record, closes its session or loses its connection, and with the
+ * leader epoch.
+ */
 export const shareLock: Invariant = {
   name: "share-lock",
   source: "KIP-932; KIP-1222",
   says: "While a member of a share group holds a record, within its lock and its renewals and under one leader, the record is not delivered again, and no other member can acknowledge it.",
   watch(run, { shares, brokers, metadata, logs }, violate) {
     const lockMs = new Map(
-      run.plan.clients.flatMap((one) => (one.kind === "share-group" ? [[one.group, one.lockMs]] : [])),
+      run.plan.clients.flatMap((client) => (client.kind === "share-group" ? [[client.group, client.lockMs]] : [])),
     );
     /** Share partition → offset → its last delivery. */
     const locks = new Map<string, Map<number, Lock>>();
@@ -131,13 +134,18 @@ interface Progress {
 
 const ACKNOWLEDGED = 2; // and the states above it: archiving, archived
 
-/** Checked on each record of `__share_group_state` as it is written. Compacted topics are left out, since their records may be gone. */
+/**
+ * This is checked on each record of `__share_group_state` as it is written. Compacted topics are left out, since their
+ * records may be gone.
+ */
 export const shareSettled: Invariant = {
   name: "share-settled",
   source: "KIP-932",
   says: "The stored state of a share group is done with a record only if a member has accepted or rejected it, its deliveries are used up, it is deleted, or the group must not get it.",
   watch(run, { shares, logs, brokers }, violate) {
-    const plans = new Map(run.plan.clients.flatMap((one) => (one.kind === "share-group" ? [[one.group, one]] : [])));
+    const plans = new Map(
+      run.plan.clients.flatMap((client) => (client.kind === "share-group" ? [[client.group, client]] : [])),
+    );
     const all = new Map<string, Progress>();
     const progressOf = (key: string) =>
       getOrInsert(all, key, () => ({ start: 0, acknowledged: new Set<number>(), counts: new Map() }));
@@ -186,6 +194,8 @@ function isHidden(facts: PartitionFacts, offset: number, readCommitted: boolean)
   const batch = facts.committed[index];
   if (batch === undefined || !batch.transactional) return false;
   if (batch.control) return true;
-  const marker = facts.committed.find((one, i) => i > index && one.control && one.producerId === batch.producerId);
+  const marker = facts.committed.find(
+    (later, i) => i > index && later.control && later.producerId === batch.producerId,
+  );
   return readCommitted && marker?.end === "abort";
 }

@@ -24,7 +24,10 @@ const hasLaterLeader = (facts: PartitionFacts, { epoch }: BatchFact): boolean =>
 const isLost = ({ facts, fact }: TransactionDecision): boolean =>
   hasLaterLeader(facts, fact) && facts.committed[facts.committedFrom(fact.base)] !== fact;
 
-/** Checked when the leader writes the marker. If the coordinator has failed by then, its high watermark is unknown. */
+/**
+ * This is checked when the leader writes the marker. If the coordinator has failed by then, its high watermark is
+ * unknown.
+ */
 export const markersDecided: Invariant = {
   name: "markers-decided",
   source: "KIP-98; KIP-890",
@@ -42,10 +45,10 @@ export const markersDecided: Invariant = {
     };
     logs.onFirstWritten.on(({ replica, fact }) => {
       if (!fact.transactional) return;
-      const one = stateOf(replica.facts, fact.producerId);
+      const state = stateOf(replica.facts, fact.producerId);
       const isSuperseded = hasLaterLeader(replica.facts, fact);
-      if (fact.end !== null) due.push({ replica, fact, endsData: one.wrote, isSuperseded });
-      if (!isSuperseded) one.wrote = fact.end === null;
+      if (fact.end !== null) due.push({ replica, fact, endsData: state.wrote, isSuperseded });
+      if (!isSuperseded) state.wrote = fact.end === null;
     });
 
     function wrong({ replica, fact, endsData, isSuperseded }: Marker): string | null {
@@ -56,11 +59,11 @@ export const markersDecided: Invariant = {
       if (fact.end !== null && (isSuperseded || isLost(decision)))
         if (transactions.everDecided(fact.producerId, fact.producerEpoch, fact.end)) return null;
       if (decision.end !== fact.end) return `its coordinator decided to ${decision.end} it`;
-      const one = stateOf(replica.facts, fact.producerId);
-      const isLate = endsData && one.decision === decision;
-      one.decision = decision;
+      const state = stateOf(replica.facts, fact.producerId);
+      const isLate = endsData && state.decision === decision;
+      state.decision = decision;
       if (isLate) return "that decision was for an earlier transaction, whose marker is already here";
-      if (facts.committedEnd <= written.last) for (const one of run.cluster.nodes) brokers.look(one);
+      if (facts.committedEnd <= written.last) for (const node of run.cluster.nodes) brokers.look(node);
       const led = brokers.ledRow(run.cluster.node(node), facts.topic, facts.partition);
       return facts.committedEnd > written.last || led === null || led.highWatermark > written.last
         ? null
@@ -83,7 +86,10 @@ export const markersDecided: Invariant = {
   },
 };
 
-/** A transaction starts above all earlier last stable offsets, so each response can be compared with the transactions that are open now. */
+/**
+ * A transaction starts above all earlier last stable offsets, so each response can be compared with the transactions
+ * that are open now.
+ */
 export const stableDecided: Invariant = {
   name: "stable-decided",
   source: "KIP-98; KAFKA-9807",

@@ -35,10 +35,13 @@ interface Holder {
   readonly heardMs: number;
 }
 
-/** The shortest time after which a member is fenced because it is silent or does not release partitions. Clocks may run at twice their speed. */
+/**
+ * The shortest time after which a member is fenced because it is silent or does not release partitions. Clocks may run
+ * at twice their speed.
+ */
 const FENCED_MS = 6_000 / 2 - 100;
 
-/** Checked only for members with a recent heartbeat, since others may have been fenced without knowing it. */
+/** This is checked only for members with a recent heartbeat, since others may have been fenced without knowing it. */
 export const oneHolder: Rule = {
   name: "one-holder",
   source: "KIP-848",
@@ -122,9 +125,9 @@ const REMEMBER_MS = 600_000; // longer than any response takes
 const none = (fromMs: number): Candidate => ({ offset: -1, commit: null, fromMs, doneMs: -Infinity, goneMs: Infinity });
 
 /**
- * A group's committed offset of a partition is a register. A commit without a response may take effect late, but not after
- * a newer generation has started. Once an offset was read, later requests return nothing older. After a group may have been
- * empty for offsets.retention.minutes, there may be no offset until the next commit.
+ * A group's committed offset of a partition is a register. A commit without a response may take effect late, but not
+ * after a newer generation has started. Once an offset was read, later requests return nothing older. After a group
+ * may have been empty for offsets.retention.minutes, there may be no offset until the next commit.
  */
 export const committedOffset: Rule = {
   name: "committed-offset",
@@ -142,13 +145,14 @@ export const committedOffset: Rule = {
     function inForce(candidates: readonly Candidate[], some: readonly Candidate[], atMs: number): void {
       const [only, ...others] = some;
       if (only !== undefined && others.length === 0) only.doneMs = Math.min(only.doneMs, atMs);
-      for (const one of candidates)
-        if (one.goneMs === Infinity && some.every((later) => isBefore(one, later))) one.goneMs = atMs;
+      for (const candidate of candidates)
+        if (candidate.goneMs === Infinity && some.every((later) => isBefore(candidate, later))) candidate.goneMs = atMs;
     }
 
     /** Whether `earlier` can no longer take effect after `later`. */
     function isBefore(earlier: Candidate, later: Candidate): boolean {
-      if (later.commit === null) return earlier.fromMs < later.fromMs; // offsets do not expire while the group has members
+      // Offsets do not expire while the group has members.
+      if (later.commit === null) return earlier.fromMs < later.fromMs;
       if (earlier.commit === null || earlier.doneMs < Infinity) return earlier.doneMs < later.fromMs;
       return generations.newest(later.commit.member.group, later.fromMs) > earlier.commit.generation;
     }
@@ -158,7 +162,11 @@ export const committedOffset: Rule = {
       const fromMs = generations.expiresMs(group);
       if (fromMs > atMs) return;
       for (const candidates of ofGroup(group).values())
-        if (!candidates.some((one) => one.fromMs === fromMs && one.commit === null && one.goneMs === Infinity))
+        if (
+          !candidates.some(
+            (candidate) => candidate.fromMs === fromMs && candidate.commit === null && candidate.goneMs === Infinity,
+          )
+        )
           candidates.push(none(fromMs));
     }
 
@@ -178,28 +186,31 @@ export const committedOffset: Rule = {
           });
         else if (entry.type === "ok") {
           expire(group, entry.atMs);
-          const acknowledged = candidates.find((one) => one.commit === commit);
+          const acknowledged = candidates.find((candidate) => candidate.commit === commit);
           if (acknowledged !== undefined) inForce(candidates, [acknowledged], entry.atMs);
           ofGroup(group).set(
             commit.partition.number,
-            candidates.filter((one) => one.goneMs > entry.atMs - (allowances.offsetFetchMaxMs ?? REMEMBER_MS)),
+            candidates.filter(
+              (candidate) => candidate.goneMs > entry.atMs - (allowances.offsetFetchMaxMs ?? REMEMBER_MS),
+            ),
           );
         } else if (entry.type === "fail")
           ofGroup(group).set(
             commit.partition.number,
-            candidates.filter((one) => one.commit !== commit),
+            candidates.filter((candidate) => candidate.commit !== commit),
           );
       } else if (entry.f === "committed") {
         const { member, partition, offset, invokedMs } = entry.shown;
         const candidates = register(member.group, partition);
         expire(member.group, entry.atMs);
-        const possible = candidates.filter((one) => one.goneMs >= invokedMs);
-        const read = possible.filter((one) => one.offset === offset);
+        const possible = candidates.filter((candidate) => candidate.goneMs >= invokedMs);
+        const read = possible.filter((candidate) => candidate.offset === offset);
         if (read.length > 0) {
-          if (offset === -1 && read.every((one) => one.fromMs > -Infinity)) cover("committed offset expired");
+          if (offset === -1 && read.every((candidate) => candidate.fromMs > -Infinity))
+            cover("committed offset expired");
           return inForce(candidates, read, entry.atMs);
         }
-        const may = [...new Set(possible.map((one) => one.offset))];
+        const may = [...new Set(possible.map((candidate) => candidate.offset))];
         violate(
           `${member.group}: ${member.name} requested the committed offset of ${partition.text} at ${Math.round(invokedMs)} ms and got ${offset}; expected ${may.slice(-8).join(" or ")}${may.length > 8 ? " …" : ""}`,
         );

@@ -3,7 +3,7 @@
  * responses of brokers. The rules check each entry as it is added.
  */
 import type { ShareEntry } from "./share-history.js";
-import type { Partition, Outcome, Operation } from "./operation.js";
+import type { Partition, Completion, Operation } from "./operation.js";
 
 /** One session of a producer: its values are numbered consecutively, and it has one producer id if it is idempotent. */
 export interface Writer {
@@ -14,7 +14,7 @@ export interface Writer {
   readonly writes: Write[];
 }
 /** Start or outcome of an operation. */
-type Step = "invoke" | Outcome;
+type Step = "invoke" | Completion;
 
 /** One epoch of a transactional producer. */
 export interface Identity {

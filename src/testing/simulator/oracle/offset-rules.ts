@@ -5,7 +5,10 @@ import type { Partition } from "./operation.js";
 import { ReportedEnds } from "./reported-ends.js";
 import type { Rule, RuleContext } from "./rule.js";
 
-/** Clients that do not ask the leader again would reset their position. A record counts as deleted once any broker has said so. */
+/**
+ * Clients that do not ask the leader again would reset their position. A record counts as deleted once any broker has
+ * said so.
+ */
 export const followerInRange: Rule = {
   name: "follower-in-range",
   source: "KIP-392",
@@ -64,9 +67,9 @@ export const logStart: Rule = {
 };
 
 /**
- * Checked for requests that were sent after an earlier response: within a leader epoch, and for ListOffsets also across
- * epochs, since a new leader returns OFFSET_NOT_AVAILABLE until it knows the previous high watermark. A replaced leader
- * may still return an older end, and so may a follower.
+ * This is checked for requests that were sent after an earlier response: within a leader epoch, and for ListOffsets
+ * also across epochs, since a new leader returns OFFSET_NOT_AVAILABLE until it knows the previous high watermark. A
+ * replaced leader may still return an older end, and so may a follower.
  */
 export const endGoesBack: Rule = {
   name: "end-goes-back",
@@ -96,7 +99,7 @@ interface Lookup extends TimeFound {
   readonly answeredMs: number;
 }
 
-/** If it returns none, there was none. */
+/** If a lookup by time returns no record, there was none. */
 export const foundByTime: Rule = {
   name: "found-by-time",
   source: "KIP-79",
@@ -105,8 +108,9 @@ export const foundByTime: Rule = {
     const lookups = new Map<Partition, Lookup[]>();
 
     /**
-     * Each replica compacts its own log, so the leader that answered may have lacked a record that the next leader still has. But compaction removes a value only after a
-     * later record of its key, and a tombstone after any later record: such a record must have been sent before the response.
+     * Each replica compacts its own log, so the leader that answered may have lacked a record that the next leader
+     * still has. But compaction removes a value only after a later record of its key, and a tombstone after any later
+     * record: such a record must have been sent before the response.
      */
     function mayBeCompacted(log: FinalLog, at: number, answeredMs: number): boolean {
       if (!allowances.isCompacted(log.partition)) return false;
@@ -133,7 +137,8 @@ export const foundByTime: Rule = {
         if (offset >= 0) return at;
         // No record was returned: only records that this leader had acknowledged by then were certainly there.
         const write = observed.write(log.values[at - log.start] ?? -1);
-        const takenIn = log.epochs?.[at - log.start] ?? write?.epoch ?? -1; // the client may have known only an older epoch
+        // The client may have known only an older epoch.
+        const takenIn = log.epochs?.[at - log.start] ?? write?.epoch ?? -1;
         if (write?.outcome === "ok" && write.acks === -1 && write.endedMs < invokedMs && takenIn <= epoch) return at;
       }
       return null;
@@ -141,10 +146,10 @@ export const foundByTime: Rule = {
 
     function check(log: FinalLog): void {
       if (allowances.mayLose(log.partition)) return;
-      for (const one of lookups.get(log.partition) ?? []) {
-        const { reader, sinceMs, offset } = one;
+      for (const lookup of lookups.get(log.partition) ?? []) {
+        const { reader, sinceMs, offset } = lookup;
         const time = log.times[offset - log.start];
-        const before = missed(log, one);
+        const before = missed(log, lookup);
         const what = `${log.partition.text}: ${reader} looked up timestamp ${sinceMs} and got offset ${offset}`;
         if (offset >= log.start && time !== undefined && time < sinceMs)
           return violate(`${what}, which has timestamp ${time}`);

@@ -10,11 +10,11 @@ export interface Partition {
   readonly text: string;
 }
 
-export type Outcome = "ok" | "fail" | "info";
+export type Completion = "ok" | "fail" | "info";
 
 /** What became of an operation. */
 export interface Operation {
-  outcome: "open" | Outcome;
+  outcome: "open" | Completion;
   endedMs: number;
   why: string;
 }

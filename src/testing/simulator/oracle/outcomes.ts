@@ -4,7 +4,7 @@
  * All other codes leave the outcome unknown, as do connection failures and timeouts after a request was sent.
  */
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
-import type { Outcome } from "./operation.js";
+import type { Completion } from "./operation.js";
 
 export type Subject = "produce" | "commit" | "end" | "acknowledge" | "admin";
 
@@ -97,7 +97,7 @@ const REFUSALS: { readonly [subject in Subject]: ReadonlySet<ErrorName> } = {
   ]),
 };
 
-export function outcomeOf(subject: Subject, code: number): Outcome {
+export function outcomeOf(subject: Subject, code: number): Completion {
   if (code === 0) return "ok";
   return REFUSALS[subject].has(errorName(code)) ? "fail" : "info";
 }

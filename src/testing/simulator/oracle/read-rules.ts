@@ -57,7 +57,8 @@ export const inconsistentOffsets: Rule = {
   watch({ allowances, observed }, violate) {
     const elsewhere = (write: Write) => {
       if (write.outcome !== "ok" || write.offset < 0 || write.places.length === 0) return;
-      if (!write.writer.idempotent && write.attempts > 1) return; // earlier attempts may be in the log too; write-rules.ts checks the acknowledged one
+      // Earlier attempts may be in the log too; `lostWrite` checks the acknowledged one.
+      if (!write.writer.idempotent && write.attempts > 1) return;
       if (
         write.places.includes(write.offset) ||
         (write.writer.idempotent && mayRepeat(allowances, write, [...write.places, write.offset]))
@@ -82,7 +83,7 @@ export const inconsistentOffsets: Rule = {
   },
 };
 
-/** Checked for consumers with assigned partitions. Only compacted logs have gaps. */
+/** This is checked for consumers with assigned partitions. Only compacted logs have gaps. */
 export const pollSkip: Rule = {
   name: "poll-skip",
   source: "Jepsen's Kafka workload: int-poll-skip",
@@ -104,7 +105,7 @@ export const pollSkip: Rule = {
   },
 };
 
-/** Checked for consumers with assigned partitions. */
+/** This is checked for consumers with assigned partitions. */
 export const nonmonotonicPoll: Rule = {
   name: "nonmonotonic-poll",
   source: "Jepsen's Kafka workload: int-nonmonotonic-poll; KIP-74",
@@ -183,7 +184,7 @@ export const lastValue: Rule = {
   source: "Kafka's log compaction; KAFKA-14055",
   says: "A compacted log keeps the last value of each key at its offset, and no value of a deleted key.",
   watch({ allowances, observed }, violate) {
-    /** Of records that were acknowledged or read. */
+    /** The newest of the records that were acknowledged or read. */
     const newest = new Map<Partition, Map<string, Newest>>();
 
     function note(write: Write, base: number): void {

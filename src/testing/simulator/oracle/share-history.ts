@@ -1,6 +1,6 @@
 /** The entries of a history that are about share groups (KIP-932). */
 import { getOrInsert } from "../maps.js";
-import type { Operation, Outcome, Partition } from "./operation.js";
+import type { Operation, Completion, Partition } from "./operation.js";
 
 export const SHARE_STATE_TOPIC = "__share_group_state";
 
@@ -67,7 +67,7 @@ export type ShareEntry =
   | { readonly f: "delivery-unknown"; readonly atMs: number; readonly of: SharePartition }
   | {
       readonly f: "acknowledge";
-      readonly type: "invoke" | Outcome;
+      readonly type: "invoke" | Completion;
       readonly atMs: number;
       readonly acknowledgement: Acknowledgement;
     }

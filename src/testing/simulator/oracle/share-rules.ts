@@ -47,7 +47,7 @@ export const shareRecords: Rule = {
   },
 };
 
-/** Checked for requests that were sent after the confirmation: the response to an earlier one may be late. */
+/** This is checked for requests that were sent after the confirmation: the response to an earlier one may be late. */
 export const shareAcknowledged: Rule = {
   name: "share-acknowledged",
   source: "KIP-932",
@@ -71,7 +71,10 @@ export const shareAcknowledged: Rule = {
   },
 };
 
-/** No count is given twice, so the limit on counts is one on deliveries. Apache Kafka does not store the count of a record that is held, and may repeat it. */
+/**
+ * No count is given twice, so the limit on counts is one on deliveries. Apache Kafka does not store the count of a
+ * record that is held, and may repeat it.
+ */
 export const shareDeliveryCount: Rule = {
   name: "share-delivery-count",
   source: "KIP-932",
@@ -95,7 +98,10 @@ export const shareDeliveryCount: Rule = {
   },
 };
 
-/** Each ShareFetch with an unknown outcome may have used up a delivery. So after many faults this rule sees little; the invariant share-settled does not depend on that. */
+/**
+ * Each ShareFetch with an unknown outcome may have used up a delivery. So after many faults this rule sees little; the
+ * invariant share-settled does not depend on that.
+ */
 export const shareLost: Rule = {
   name: "share-lost",
   source: "KIP-932",
@@ -163,7 +169,10 @@ export const shareDeadLetters: Rule = {
       if (entry.f !== "final-share" || entry.share.group.deadLetters === "none") return;
       const { share } = entry;
       const log = shares.finalLogs.get(share.partition);
-      if (log !== undefined && ![share.partition, ...share.lettersIn].some((one) => mayForget(allowances, one)))
+      if (
+        log !== undefined &&
+        ![share.partition, ...share.lettersIn].some((partition) => mayForget(allowances, partition))
+      )
         check(share, log);
     };
   },

@@ -49,7 +49,10 @@ interface Sight {
   readonly hidden: boolean;
 }
 
-/** If EndTxn got no response, the outcome is known from the first record of the transaction that a reader passes. write-rules.ts checks that all records are in the log. */
+/**
+ * If EndTxn got no response, the outcome is known from the first record of the transaction that a reader passes.
+ * `lostWrite` checks that all records are in the log.
+ */
 export const tornTransaction: Rule = {
   name: "torn-transaction",
   source: "KIP-98",
@@ -89,7 +92,10 @@ class Account {
   isPartial = false;
 }
 
-/** The producer sometimes closes the books: a transaction with a record in every partition. What a reader has read before it is a consistent state of all accounts. */
+/**
+ * The producer sometimes closes the books: a transaction with a record in every partition. What a reader has read
+ * before it is a consistent state of all accounts.
+ */
 export const booksBalance: Rule = {
   name: "books-balance",
   source: "Jepsen's bank workload",
@@ -115,7 +121,7 @@ export const booksBalance: Rule = {
         closing.partitions++;
         if (closing.partitions < transaction.writes.length) continue;
         account.closings.delete(transaction.number);
-        if (closing.sum !== 0 && !transaction.writes.some((one) => allowances.mayLose(one.partition)))
+        if (closing.sum !== 0 && !transaction.writes.some((write) => allowances.mayLose(write.partition)))
           return violate(
             `${partition.topic}: ${reader} has a total of ${closing.sum}, not 0, where transaction ${transaction.number} closes the books`,
           );
@@ -132,7 +138,9 @@ export const fencedProducer: Rule = {
   watch({ allowances }, violate) {
     const known = new Map<string, Identity[]>();
     const newer = (than: Identity, sinceMs: number) =>
-      known.get(than.transactionalId)?.find((one) => one.givenMs < sinceMs && one !== than && isNewer(one, than));
+      known
+        .get(than.transactionalId)
+        ?.find((identity) => identity.givenMs < sinceMs && identity !== than && isNewer(identity, than));
     return (entry) => {
       if (entry.f === "identity") {
         getOrInsert(known, entry.identity.transactionalId, () => []).push(entry.identity);
@@ -150,15 +158,18 @@ export const fencedProducer: Rule = {
   },
 };
 
-function isNewer(one: Identity, than: Identity): boolean {
-  return one.producerId === than.producerId ? one.epoch > than.epoch : one.invokedMs > than.givenMs;
+function isNewer(identity: Identity, than: Identity): boolean {
+  return identity.producerId === than.producerId ? identity.epoch > than.epoch : identity.invokedMs > than.givenMs;
 }
 
 function text({ transactionalId, epoch, givenMs }: Identity): string {
   return `${transactionalId} was in epoch ${epoch} by ${Math.round(givenMs)} ms`;
 }
 
-/** Records of a transaction are above it until the transaction has ended, so it cannot decrease while the leader stays the same. */
+/**
+ * Records of a transaction are above it until the transaction has ended, so it cannot decrease while the leader stays
+ * the same.
+ */
 export const lastStable: Rule = {
   name: "last-stable",
   source: "KIP-98; KAFKA-9807",

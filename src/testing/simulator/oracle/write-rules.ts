@@ -87,9 +87,9 @@ function first({ places }: Write): number {
 function lastBelow(write: Write, place: number): Write | null {
   let last: Write | null = null;
   let at = -1;
-  for (const one of write.writer.writes) {
-    if (one.partition !== write.partition) continue;
-    for (const taken of one.places) if (taken < place && taken > at) [last, at] = [one, taken];
+  for (const earlier of write.writer.writes) {
+    if (earlier.partition !== write.partition) continue;
+    for (const taken of earlier.places) if (taken < place && taken > at) [last, at] = [earlier, taken];
   }
   return last;
 }
@@ -113,9 +113,9 @@ export const refusedWritePresent: Rule = {
 };
 
 /**
- * Always checked for acks=all, and for acks=1 if the leader epoch is still the same, since the next leader may lack the record.
- * With acks=0 there is no guarantee. Records below the log start offset were deleted, which offset-rules.ts checks, and
- * read-rules.ts checks compacted logs.
+ * This is always checked for acks=all, and for acks=1 if the leader epoch is still the same, since the next leader may
+ * lack the record. With acks=0 there is no guarantee. Records below the log start offset were deleted, which
+ * `logStart` checks, and `lastValue` checks compacted logs.
  */
 export const lostWrite: Rule = {
   name: "lost-write",
@@ -158,12 +158,15 @@ function firstMissing(write: Write, log: FinalLog): number | null {
   return null;
 }
 
-/** A leader remembers so many of a producer's latest batches in a partition. A batch that was delayed at a replaced leader may be older. */
+/**
+ * A leader remembers so many of a producer's latest batches in a partition. A batch that was delayed at a replaced
+ * leader may be older.
+ */
 const REMEMBERED = 5;
 
 /**
- * This applies to new batches and to retries. After a producer's state has expired, a leader accepts any batch; this one
- * is out of order only if another one was accepted first.
+ * This applies to new batches and to retries. After a producer's state has expired, a leader accepts any batch; this
+ * one is out of order only if another one was accepted first.
  */
 export const sequenceForgotten: Rule = {
   name: "sequence-forgotten",
@@ -183,7 +186,8 @@ export const sequenceForgotten: Rule = {
         return;
       if (
         write.writer.writes.filter(
-          (one) => one.partition === write.partition && one.index > write.index && one.attempts > 0, // including those without a response yet
+          // This includes batches without a response yet.
+          (later) => later.partition === write.partition && later.index > write.index && later.attempts > 0,
         ).length >= REMEMBERED
       )
         return;
@@ -197,8 +201,8 @@ export const sequenceForgotten: Rule = {
 /** Whether another batch of its producer may have been accepted first. */
 function mayBeOvertaken(write: Write): boolean {
   return write.writer.writes.some(
-    (one) =>
-      one.partition === write.partition &&
-      (one.index > write.index ? one.attempts > 0 : one !== write && one.attempts > 1),
+    (other) =>
+      other.partition === write.partition &&
+      (other.index > write.index ? other.attempts > 0 : other !== write && other.attempts > 1),
   );
 }

@@ -3,7 +3,7 @@ import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import type { Plan, ClientPlan } from "./plan.js";
 import { withShareGroups } from "./draw-shares.js";
 
-/** In the order in which they are added, each with its share of the seeds. */
+/** The extras in the order in which they are added, each with its share of the seeds. */
 const EXTRAS = [
   { name: "racks", share: 0.2, add: withRacks },
   { name: "share-groups", share: 0.12, add: withShareGroups },

@@ -1,4 +1,7 @@
-/** Reads and validates a saved plan. Errors name the place in the file. An invalid plan is refused before the run, where its failure would look like a bug of the product. */
+/**
+ * Reads and validates a saved plan. Errors name the place in the file. An invalid plan is refused before the run,
+ * where its failure would look like a bug of the product.
+ */
 import { ENSEMBLE_SIZE } from "../cluster/ensemble-member.js";
 import { FAULT_INJECTORS, ZOOKEEPER_KINDS } from "../faults/fault-injectors.js";
 import { type Plan, PLAN, FAULT, type FaultPlan } from "./plan.js";
@@ -6,7 +9,7 @@ import { isObject, list, object, PlanFault, text, type Field, oneOf, refuse } fr
 
 export { PlanFault };
 
-/** Read first, since the validity of other fields depends on them. */
+/** These fields are read first, since the validity of the others depends on them. */
 const HEAD = object({
   version: PLAN.version,
   nodes: PLAN.nodes,
@@ -63,7 +66,7 @@ const SPACE = /[ \t\n\r]*/y;
 const TOKEN =
   /[{}[\],:]|"[^"\\\u0000-\u001f]*(?:\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})[^"\\\u0000-\u001f]*)*"|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
 
-export interface Place {
+export interface TextPosition {
   /** Line and column start at 1. */
   readonly line: number;
   readonly column: number;
@@ -76,7 +79,7 @@ export interface Place {
  * lacks it.
  * @param text for which JSON.parse has thrown
  */
-export function placeOfFault(text: string): Place {
+export function placeOfFault(text: string): TextPosition {
   const open: ("{" | "[")[] = [];
   let wanted: "value" | "value or ]" | "key" | "key or }" | ":" | ", or end" | "nothing" = "value";
   let at = 0;

@@ -10,7 +10,7 @@ export type View = "written" | "durable";
 /** The record files of one folder: those of the quorum's log, or the segments of a partition. */
 export class RecordFolder<R> {
   protected readonly files = new Map<FileContent, RecordFile<R>>();
-  /** By first index or offset. */
+  /** The files by their first index or offset. */
   protected written: readonly RecordFile<R>[] = [];
   protected durable: readonly RecordFile<R>[] = [];
 

@@ -1,6 +1,6 @@
 /** What all clients of a run share. */
 import type { AdminOp, Commit, Entry, Identity, Transaction, Write, Writer } from "../oracle/history.js";
-import type { Operation, Outcome, Partition } from "../oracle/operation.js";
+import type { Operation, Completion, Partition } from "../oracle/operation.js";
 import type { Oracle } from "../oracle/oracle.js";
 import type { Acknowledgement } from "../oracle/share-history.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
@@ -57,7 +57,7 @@ export class Context {
     this.oracle.add({ ...entry, atMs: this.nowMs() } as Entry);
   }
 
-  tally(outcome: Outcome): void {
+  tally(outcome: Completion): void {
     if (outcome === "ok") this.counts.requests.ok++;
     else if (outcome === "fail") this.counts.requests.failed++;
     else this.counts.requests.unknown++;
@@ -98,7 +98,7 @@ export class Context {
     return write;
   }
 
-  endWrite(write: Write, outcome: Outcome, why: string, offset = -1): void {
+  endWrite(write: Write, outcome: Completion, why: string, offset = -1): void {
     if (!this.#end(write, outcome, why)) return;
     write.offset = offset;
     const { acknowledged } = this.counts;
@@ -112,7 +112,7 @@ export class Context {
   }
 
   /** @returns false if it has ended before */
-  #end(operation: Operation, outcome: Outcome, why: string): boolean {
+  #end(operation: Operation, outcome: Completion, why: string): boolean {
     if (operation.outcome !== "open") return false;
     operation.outcome = outcome;
     operation.endedMs = this.nowMs();
@@ -141,7 +141,7 @@ export class Context {
     this.add({ f: "transaction", type: "invoke", transaction });
   }
 
-  endTransaction(transaction: Transaction, outcome: Outcome, why: string): void {
+  endTransaction(transaction: Transaction, outcome: Completion, why: string): void {
     if (this.#end(transaction, outcome, why)) this.add({ f: "transaction", type: outcome, transaction });
   }
 
@@ -152,7 +152,7 @@ export class Context {
     return commit;
   }
 
-  endCommit(commit: Commit, outcome: Outcome, why: string): void {
+  endCommit(commit: Commit, outcome: Completion, why: string): void {
     if (this.#end(commit, outcome, why)) this.add({ f: "commit", type: outcome, commit });
   }
 
@@ -162,7 +162,7 @@ export class Context {
     return acknowledgement;
   }
 
-  endAcknowledgement(acknowledgement: Acknowledgement, outcome: Outcome, why: string): void {
+  endAcknowledgement(acknowledgement: Acknowledgement, outcome: Completion, why: string): void {
     if (this.#end(acknowledgement, outcome, why)) this.add({ f: "acknowledge", type: outcome, acknowledgement });
   }
 
@@ -173,7 +173,7 @@ export class Context {
     return op;
   }
 
-  endAdmin(op: AdminOp, outcome: Outcome, why: string): void {
+  endAdmin(op: AdminOp, outcome: Completion, why: string): void {
     if (!this.#end(op, outcome, why)) return;
     this.tally(outcome);
     this.add({ f: "admin", type: outcome, op });

@@ -5,7 +5,7 @@ import { errorName } from "../../../protocol/wire/errors.js";
 import type { Message } from "../../../protocol/wire/schema.js";
 import { NetworkFault, type Remote } from "../../../platform/world/network.js";
 import type { World } from "../../../platform/world/world.js";
-import type { Outcome } from "../oracle/operation.js";
+import type { Completion } from "../oracle/operation.js";
 import { outcomeOf, type Subject } from "../oracle/outcomes.js";
 
 const RESPONSE_MAX_BYTES = 64 * 1024 * 1024;
@@ -91,7 +91,7 @@ export function outcomeIn(
   answer: Answer<unknown>,
   subject: Subject,
   code: number | undefined,
-): { readonly outcome: Outcome; readonly why: string } {
+): { readonly outcome: Completion; readonly why: string } {
   if (code !== undefined) return { outcome: outcomeOf(subject, code), why: code === 0 ? "" : errorName(code) };
   if (answer.ok) return { outcome: "info", why: "no answer for it" };
   return { outcome: answer.sent ? "info" : "fail", why: answer.why };

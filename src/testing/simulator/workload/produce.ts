@@ -4,12 +4,12 @@ import { errorName } from "../../../protocol/wire/errors.js";
 import { ProduceRequest, ProduceResponse } from "../../../protocol/wire/messages/00-produce.js";
 import type { Input } from "../../../protocol/wire/schema.js";
 import type { Write } from "../oracle/history.js";
-import type { Outcome } from "../oracle/operation.js";
+import type { Completion } from "../oracle/operation.js";
 import type { ClientProcess } from "./context.js";
 import { type Link, outcomeIn } from "./link.js";
 
 export interface Produced {
-  readonly outcome: Outcome;
+  readonly outcome: Completion;
   /** The error's name, or in small letters why no response came. */
   readonly why: string;
   /** The broker has refused it for good. */

@@ -8,7 +8,7 @@ import { ProduceRequest } from "../../../protocol/wire/messages/00-produce.js";
 import { InitProducerIdRequest, InitProducerIdResponse } from "../../../protocol/wire/messages/22-init-producer-id.js";
 import { buildBatch } from "../../../protocol/records/builder.js";
 import type { Write, Writer } from "../oracle/history.js";
-import type { Outcome, Partition } from "../oracle/operation.js";
+import type { Completion, Partition } from "../oracle/operation.js";
 import { outcomeOfAll } from "../oracle/outcomes.js";
 import type { ClientPlan } from "../plan/plan.js";
 import { ClusterView } from "./cluster-view.js";
@@ -278,7 +278,7 @@ export class Producer implements Actor {
     else this.#pump(lane);
   }
 
-  #end(lane: Lane, flight: Flight, outcome: Outcome, why: string, offset = -1): void {
+  #end(lane: Lane, flight: Flight, outcome: Completion, why: string, offset = -1): void {
     lane.queue.splice(lane.queue.indexOf(flight), 1); // a flight is in its lane until it is over
     flight.state = "over";
     this.body.context.endWrite(flight.write, outcome, why, offset);

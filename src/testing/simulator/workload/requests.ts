@@ -4,9 +4,9 @@ import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import { getOrInsert } from "../maps.js";
 import type { Partition } from "../oracle/operation.js";
 
-// Which versions of each API a client speaks: all of one age, so that old and new clients meet in a run.
+// A client speaks versions that are all of one age, so that old and new clients meet in a run.
 
-/** Of an old client, a recent one and a new one. */
+/** The versions of an old client, a recent one and a new one. */
 const VERSIONS = {
   produce: [7, 10, 13],
   fetch: [11, 16, 18],
@@ -30,7 +30,8 @@ const VERSIONS = {
 export type Versions = { readonly [api in keyof typeof VERSIONS]: number };
 
 function ofAge(age: 0 | 1 | 2): Versions {
-  return Object.fromEntries(Object.entries(VERSIONS).map(([api, ages]) => [api, ages[age]])) as Versions; // the same keys
+  // The keys stay the same.
+  return Object.fromEntries(Object.entries(VERSIONS).map(([api, ages]) => [api, ages[age]])) as Versions;
 }
 
 export const NEWEST = ofAge(2);
@@ -39,7 +40,7 @@ export function drawVersions(draws: SeededRandom): Versions {
   return ofAge(draws.pick([2, 1, 0]));
 }
 
-// Lists what a request says of partitions by their topics, as all requests do.
+// All requests list their partitions by topic.
 
 export interface ByTopic<T> {
   readonly name: string;
@@ -57,10 +58,10 @@ export function byTopic<T>(entries: Iterable<readonly [Partition, T]>): readonly
 }
 
 export function indexesByTopic(partitions: readonly Partition[]): readonly ByTopic<number>[] {
-  return byTopic(partitions.map((one) => [one, one.index]));
+  return byTopic(partitions.map((partition) => [partition, partition.index]));
 }
 
-/** For OffsetCommit and TxnOffsetCommit. */
+/** Lists offsets by topic, for OffsetCommit and TxnOffsetCommit. */
 export function offsetsByTopic(offsets: Iterable<readonly [Partition, number]>) {
   return byTopic(
     [...offsets].map(([partition, offset]) => [

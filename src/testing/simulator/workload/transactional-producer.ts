@@ -20,7 +20,7 @@ import {
 } from "../../../protocol/wire/messages/28-txn-offset-commit.js";
 import type { Message } from "../../../protocol/wire/schema.js";
 import type { Commit, Identity, Transaction, Writer } from "../oracle/history.js";
-import type { Outcome, Partition } from "../oracle/operation.js";
+import type { Completion, Partition } from "../oracle/operation.js";
 import { getOrInsert } from "../maps.js";
 import { isRefusal } from "../oracle/outcomes.js";
 import { indexesByTopic, offsetsByTopic } from "./requests.js";
@@ -306,7 +306,7 @@ export class TransactionalProducer {
     this.#settle(transaction, unknowns === 0 ? "fail" : "info", "it took too long");
   }
 
-  #settle(transaction: Transaction, outcome: Outcome, why: string): void {
+  #settle(transaction: Transaction, outcome: Completion, why: string): void {
     const { context } = this.body;
     this.#transaction = null;
     context.endTransaction(transaction, outcome, why);

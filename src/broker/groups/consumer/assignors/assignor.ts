@@ -3,7 +3,10 @@ import type { Uuid } from "../../../../platform/base/ids.js";
 import type { Partitions } from "../partitions.js";
 
 export interface AssignorInput {
-  /** Members with the same subscribed topics form a class: any of them may get any partition of these. The order of classes and members is fixed. */
+  /**
+   * Members with the same subscribed topics form a class: any of them may get any partition of these. The order of
+   * classes and members is fixed.
+   */
   readonly classes: readonly MemberClass[];
   readonly topics: ReadonlyMap<Uuid, number>; // number of partitions
 }
@@ -49,7 +52,9 @@ export class Board {
     this.topicOf = new Int32Array(count);
     this.topicIds.forEach((_, i) => this.topicOf.fill(i, this.first[i], this.first[i + 1]));
     this.place = new Int32Array(count).fill(UNASSIGNED);
-    this.wants = classes.map((one) => Int32Array.from(one.topics, (id) => this.#numbers.get(id) ?? UNASSIGNED));
+    this.wants = classes.map((memberClass) =>
+      Int32Array.from(memberClass.topics, (id) => this.#numbers.get(id) ?? UNASSIGNED),
+    );
     const wantedBy = this.topicIds.map((): number[] => []);
     this.wants.forEach((wanted, i) => wanted.forEach((topic) => wantedBy[topic]?.push(i)));
     this.wantedBy = wantedBy;

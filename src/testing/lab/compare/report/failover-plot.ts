@@ -23,7 +23,7 @@ const BESIDE: { readonly [arm in Arm]: number } = { raft: -7, zookeeper: 0, "zoo
  */
 export function failoverPlot(rows: readonly Row[]): Markup {
   const sizes = rows.map(({ partitions }) => partitions ?? 0);
-  const samples = rows.flatMap(({ figures }) => figures.flatMap((one) => one.samples.map(({ value }) => value)));
+  const samples = rows.flatMap(({ figures }) => figures.flatMap((ofArm) => ofArm.samples.map(({ value }) => value)));
   const x = logarithmic(sizes, { from: PLOT.left + 24, to: PLOT.right - 16 });
   const y = logarithmic(samples, { from: PLOT.bottom, to: PLOT.top });
   const arms = [...new Set(rows.flatMap(({ figures }) => figures.map(({ arm }) => arm)))];
@@ -37,7 +37,7 @@ export function failoverPlot(rows: readonly Row[]): Markup {
     sizes.map((size) => text({ x: x.at(size), y: PLOT.bottom + 20 }, "tick middle", thousands(size))),
     text({ x: (PLOT.left + PLOT.right) / 2, y: PLOT.bottom + 42 }, "axis middle", "partitions in the metadata"),
     lines.map(({ arm, points }) => path(points, arm)),
-    rows.map((row) => row.figures.map((one) => rounds(row, one, x, y))),
+    rows.map((row) => row.figures.map((ofArm) => rounds(row, ofArm, x, y))),
     lines.map(({ arm }, i) => {
       const at = { x: PLOT.right + 14, y: places[i] ?? 0 };
       return markup`${sign(arm, at, ARM_NAMES[arm])}${text({ x: at.x + 10, y: at.y + 4 }, "name", ARM_NAMES[arm])}`;
@@ -52,7 +52,7 @@ function level(y: number, label: string): Markup {
 function medians(rows: readonly Row[], arm: Arm, x: Scale, y: Scale): readonly Point[] {
   return rows.flatMap(({ partitions, figures }) =>
     figures
-      .filter((one) => one.arm === arm)
+      .filter((ofArm) => ofArm.arm === arm)
       .map(({ median }) => ({ x: x.at(partitions ?? 0) + BESIDE[arm], y: y.at(median) })),
   );
 }
@@ -71,9 +71,8 @@ const WIDTH = 760;
 const HALF_WIDTH = 370;
 
 /**
- * One failover in each design, in the pictures of the console: before, over time, and after.
- *
- * None for results of older builds, which have not recorded them.
+ * One failover in each design, in the pictures of the console: before, over time, and after. Results of older builds
+ * have not recorded them, and get none.
  */
 export function failoverPictures(timelines: readonly Timeline[]): readonly Content[] {
   const failovers = timelines.flatMap(({ recorded, ...rest }) =>

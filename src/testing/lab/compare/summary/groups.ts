@@ -1,4 +1,7 @@
-/** Groups comparable measurements: of one metric, case and size. Arm, round and the property that was turned off differ within a group. */
+/**
+ * Groups comparable measurements: of one metric, case and size. Arm, round and the property that was turned off differ
+ * within a group.
+ */
 import { groupBy } from "../../../../platform/base/group-by.js";
 import { type Arm, type Measurement, METRICS } from "../results.js";
 import { differences, logarithms, type Scatter, scatterOf } from "./statistics.js";
@@ -15,9 +18,11 @@ export interface Group {
 /** An arm with "nothing" turned off is compared with itself. */
 export const NOTHING = "nothing";
 
-/** In the order of the metrics, then by case and size. */
+/** The groups in the order of the metrics, then by case and size. */
 export function grouped(measurements: readonly Measurement[]): readonly Group[] {
-  const groups = groupBy(measurements, (one) => JSON.stringify([one.metric, one.case, one.partitions]));
+  const groups = groupBy(measurements, (measurement) =>
+    JSON.stringify([measurement.metric, measurement.case, measurement.partitions]),
+  );
   const inOrder = [...groups.values()].flatMap((group): Group[] => {
     const [one] = group;
     const metric = METRICS.find(({ id }) => id === one?.metric);
@@ -40,14 +45,12 @@ function compareCases(a: string, b: string): number {
 
 /** @param without  what was turned off; null for the arm as shipped */
 export function measured(group: Group, arm: Arm, without: string | null): readonly Measurement[] {
-  return group.measurements.filter((one) => one.arm === arm && one.without === without);
+  return group.measurements.filter((measurement) => measurement.arm === arm && measurement.without === without);
 }
 
 /**
  * The scatter between rounds of a metric, over all cases, sizes and contenders, each relative to the first one of its
- * group.
- *
- * Of logarithms: times scatter by factors.
+ * group. It is taken of logarithms, since times scatter by factors.
  */
 export function metricScatters(groups: readonly Group[]): ReadonlyMap<Metric, Scatter> {
   const byMetric = groupBy(groups, ({ metric }) => metric);
@@ -58,5 +61,5 @@ function comparisons({ measurements }: Group): readonly (readonly number[])[] {
   const positive = measurements.filter(({ value }) => value > 0);
   const contenders = groupBy(positive, ({ arm, without }) => `${arm} ${without ?? ""}`);
   const [first = [], ...others] = [...contenders].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, samples]) => samples);
-  return others.map((one) => differences(logarithms(first), logarithms(one)));
+  return others.map((other) => differences(logarithms(first), logarithms(other)));
 }
