@@ -41,7 +41,7 @@ export function parsePatch(name, text) {
   }
   if (files.size === 0) fail(`${name} changes no file`);
   for (const path of files.keys())
-    if (!path.startsWith("src/") || /^src\/sim(-host|ulator)\//.test(path))
+    if (!path.startsWith("src/") || /^src\/testing\/sim(-host|ulator)\//.test(path))
       fail(`${name} changes ${path}: mutants break what is simulated, not the simulator`);
   return { name, breaks: head("Breaks"), seenBy: head("Seen by").split(", "), plan: said("Played on"), files };
 }
