@@ -2,7 +2,8 @@
 import { afterEach, describe, expect, test } from "vitest";
 import { epoch, nodeId, offset } from "../../../src/platform/base/ids.js";
 import { override } from "../../../src/platform/base/override.js";
-import { openLogDirectory, type LogDirectoryOptions } from "../../../src/broker/log/directory/log-directory.js";
+import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
+import type { LogDirectoryOptions } from "../../../src/broker/log/directory/directory-services.js";
 import { decodeJournal, HEAD_BYTES, type FoundJournal } from "../../../src/broker/log/journal/journal-format.js";
 import type { LogSettings, PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { sizeAt, stampBase } from "../../../src/protocol/records/batch.js";

@@ -3,11 +3,8 @@
  * comes between two turns of a sync.
  */
 import { epoch, nodeId, offset, uuid, type Offset } from "../../../src/platform/base/ids.js";
-import {
-  openLogDirectory,
-  type LogDirectory,
-  type LogDirectoryOptions,
-} from "../../../src/broker/log/directory/log-directory.js";
+import { openLogDirectory, type LogDirectory } from "../../../src/broker/log/directory/log-directory.js";
+import type { LogDirectoryOptions } from "../../../src/broker/log/directory/directory-services.js";
 import type { LogSettings, PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { assembleBatch, buildBatch } from "../../../src/protocol/records/builder.js";
 import { EventRing } from "../../../src/platform/world/event-ring.js";

@@ -1,6 +1,7 @@
-/** Services that the logs of a directory share: checkpoints, files, buffers and syncs. */
+/** The options of a log directory, and the services that its logs share: checkpoints, files, buffers and syncs. */
 import type { World } from "../../../platform/world/world.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
+import type { NodeId } from "../../../platform/base/ids.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import type { FilePool } from "../files/file-pool.js";
 import type { Journal } from "../journal/journal.js";
@@ -9,6 +10,20 @@ import type { IndexFiles } from "../read/index-files.js";
 import type { Checkpoints } from "./checkpoints.js";
 import type { RoomWatch } from "./room-watch.js";
 import type { SyncScheduler } from "../append/sync-scheduler.js";
+import type { Reserve } from "./room.js";
+
+export interface LogDirectoryOptions {
+  readonly path: string;
+  readonly nodeId: NodeId;
+  /** Null until this node knows its cluster: see adoptCluster. */
+  readonly clusterId: string | null;
+  readonly openFilesMax?: number; // of .log files
+  readonly checkpointMs?: number; // log.flush.offset.checkpoint.interval.ms
+  /** Asked at each measurement. */
+  readonly reserve?: () => Reserve; // kontiki.disk.reserve.percent
+  readonly journalBytes?: () => number; // kontiki.log.journal.bytes; left out: 0
+  readonly journalHasHalves?: () => boolean; // left out: true
+}
 
 export interface DirectoryServices {
   readonly world: World;

@@ -4,7 +4,7 @@
  *   meta.properties · .lock · .ballast · .kafka_cleanshutdown · kontiki-journal, -2, -room · recovery-point-, log-start-, replication-offset-checkpoint · <topic>-<n>/
  */
 import { assert } from "../../../platform/base/assert.js";
-import { uuid, uuidToBytes, type NodeId, type Uuid } from "../../../platform/base/ids.js";
+import { uuid, uuidToBytes, type Uuid } from "../../../platform/base/ids.js";
 import { unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskLock } from "../../../platform/world/disk.js";
 import { ifRoom, untilRoom } from "../../../platform/world/full-disk.js";
@@ -35,8 +35,8 @@ import type { LogSettings } from "../types.js";
 import { recoverLog } from "../recover/recovery.js";
 import { HeaderWalk } from "../read/header-walk.js";
 import { partitionOf, type Unrecovered } from "./unrecovered.js";
-import type { DirectoryServices } from "./directory-services.js";
-import type { Reserve, Room } from "./room.js";
+import type { DirectoryServices, LogDirectoryOptions } from "./directory-services.js";
+import type { Room } from "./room.js";
 import { leavingFor, setAside } from "./set-aside.js";
 import { SyncScheduler } from "../append/sync-scheduler.js";
 import { Semaphore } from "../../../platform/base/semaphore.js";
@@ -45,19 +45,6 @@ const SMALL_WRITES_MAX = 16;
 const OPENS_MAX = 16;
 const SYNCS_MAX = 8;
 const READ_BUFFERS_MAX_BYTES = 16 * 1024 * 1024;
-
-export interface LogDirectoryOptions {
-  readonly path: string;
-  readonly nodeId: NodeId;
-  /** Null until this node knows its cluster: see adoptCluster. */
-  readonly clusterId: string | null;
-  readonly openFilesMax?: number; // of .log files
-  readonly checkpointMs?: number; // log.flush.offset.checkpoint.interval.ms
-  /** Asked at each measurement. */
-  readonly reserve?: () => Reserve; // kontiki.disk.reserve.percent
-  readonly journalBytes?: () => number; // kontiki.log.journal.bytes; left out: 0
-  readonly journalHasHalves?: () => boolean; // left out: true
-}
 
 /** An empty folder waits for room. @throws LogDirectoryRefused if another process uses it, or if it belongs to another cluster or node */
 export async function openLogDirectory(world: World, options: LogDirectoryOptions): Promise<LogDirectory> {
