@@ -1,8 +1,8 @@
 /** The builds that a benchmark compares. */
-import { execFileSync, execSync } from "node:child_process";
-import { existsSync, rmSync } from "node:fs";
-import { homedir } from "node:os";
+import { execFileSync } from "node:child_process";
+import { existsSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { builtClone } from "../released/build.mjs";
 import { DIST } from "./processes.mjs";
 import { short, table } from "./table.mjs";
 
@@ -15,16 +15,7 @@ export function buildsOf(against) {
 function otherBuild(name) {
   if (existsSync(join(name, "main.js"))) return [basename(dirname(resolve(name))), resolve(name)];
   const commit = execFileSync("git", ["rev-parse", "--short=7", name], { encoding: "utf8" }).trim();
-  const folder = join(process.env.KONTIKI_RELEASED_CACHE ?? join(homedir(), ".cache/kontiki-released"), commit);
-  if (!existsSync(join(folder, "dist/main.js"))) {
-    process.stderr.write(`building ${commit}, once\n`);
-    rmSync(folder, { recursive: true, force: true });
-    execSync(
-      `git clone -q . "${folder}" && cd "${folder}" && git checkout -q ${commit} && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error && npm run -s build`,
-      { stdio: ["ignore", 2, 2] },
-    );
-  }
-  return [commit, join(folder, "dist")];
+  return [commit, join(builtClone(commit), "dist")];
 }
 
 const median = (values) => [...values].sort((a, b) => a - b)[values.length >> 1];

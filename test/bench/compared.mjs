@@ -9,14 +9,22 @@ import { createRequire } from "node:module";
 import { table } from "./table.mjs";
 
 const require = createRequire(import.meta.url);
-const load = (module) => require(`../../dist/testing/lab/compare/${module}.js`);
 const { wrapped } = require("../../dist/platform/base/wrapped.js");
-const { readResults } = load("report/read-results");
-const { DECIDING_ROUNDS, summarize } = load("summary");
-const { outcomeNotes } = load("table");
-const { verdictOf } = load("summary/verdict");
-const { worstOutcome } = load("summary/worst-outcome");
-const { ARM_NAMES, caseText, digits, durationText, listed, rangeText, valueText, versusText } = load("summary/words");
+const { measuredDurationText: durationText } = require("../../dist/platform/format/durations.js");
+const { listed } = require("../../dist/platform/format/lists.js");
+const { readResults } = require("../../dist/testing/lab/compare/report/read-results.js");
+const { DECIDING_ROUNDS, summarize } = require("../../dist/testing/lab/compare/summary.js");
+const { outcomeNotes } = require("../../dist/testing/lab/compare/table.js");
+const { verdictOf } = require("../../dist/testing/lab/compare/summary/verdict.js");
+const { worstOutcome } = require("../../dist/testing/lab/compare/summary/worst-outcome.js");
+const {
+  ARM_NAMES,
+  caseText,
+  digits,
+  rangeText,
+  valueText,
+  versusText,
+} = require("../../dist/testing/lab/compare/summary/words.js");
 
 const [file] = process.argv.slice(2);
 const results = readResults(readFileSync(file, "utf8"));

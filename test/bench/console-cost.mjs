@@ -16,10 +16,14 @@ import { DIST, Nodes, sleep, summary } from "./processes.mjs";
 import { makeBatch, RawClient } from "./raw-client.mjs";
 
 const require = createRequire(import.meta.url);
-const message = (file) => Object.values(require(join(DIST, "protocol/wire/messages", file))).slice(0, 2);
+const message = (file) => Object.values(require(join(DIST, file))).slice(0, 2);
 const { freePorts } = require(join(DIST, "platform/host/network/free-ports.js"));
 const { table } = require(join(DIST, "platform/base/table.js"));
-const [COMMIT, FIND, CREATE] = ["08-offset-commit.js", "10-find-coordinator.js", "19-create-topics.js"].map(message);
+const [COMMIT, FIND, CREATE] = [
+  "protocol/wire/messages/08-offset-commit.js",
+  "protocol/wire/messages/10-find-coordinator.js",
+  "protocol/wire/messages/19-create-topics.js",
+].map(message);
 
 /** What the page polls for each. */
 const VIEWS = {

@@ -5,11 +5,11 @@ import { DIST, sleep } from "./processes.mjs";
 import { Link } from "./raw-client.mjs";
 
 const require = createRequire(import.meta.url);
-const message = (file) => Object.values(require(join(DIST, "protocol/wire/messages", file))).slice(0, 2);
-const FIND = message("10-find-coordinator.js");
-const JOIN = message("11-join-group.js");
-const SYNC = message("14-sync-group.js");
-const HEARTBEAT = message("12-heartbeat.js");
+const message = (file) => Object.values(require(join(DIST, file))).slice(0, 2);
+const FIND = message("protocol/wire/messages/10-find-coordinator.js");
+const JOIN = message("protocol/wire/messages/11-join-group.js");
+const SYNC = message("protocol/wire/messages/14-sync-group.js");
+const HEARTBEAT = message("protocol/wire/messages/12-heartbeat.js");
 
 const HEARTBEAT_MS = 3_000;
 const MEMBER_ID_REQUIRED = 79;

@@ -6,11 +6,12 @@
 // If the released build has a journal, one node is killed on each way while it has one, and the other build replays it.
 // --zookeeper: the cluster stands on a ZooKeeper server of this build, as clusters do that compare the two.
 //   check-upgrade.mjs COMMIT [--back] [--for-good] [--share] [--zookeeper] [--port N]      COMMIT: a released build; it is cloned from the current folder and built once, under ~/.cache
-import { execFileSync, execSync, spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { homedir, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { builtClone } from "./build.mjs";
 
 const [commit, ...options] = process.argv.slice(2);
 const port = options.includes("--port") ? Number(options[options.indexOf("--port") + 1]) : 28092; // below the ports that Linux gives to outgoing connections
@@ -27,15 +28,7 @@ const { Kafka, logLevel } = createRequire(resolve("package.json"))("kafkajs");
 const share = await import("./share-groups.mjs");
 const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
-const old = join(process.env.KONTIKI_RELEASED_CACHE ?? join(homedir(), ".cache/kontiki-released"), commit);
-if (!existsSync(join(old, "dist/main.js"))) {
-  rmSync(old, { recursive: true, force: true });
-  execSync(
-    `git clone -q "${here}" "${old}" && cd "${old}" && git checkout -q ${commit} && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error && npm run -s build`,
-    { stdio: "inherit" },
-  );
-}
-
+const old = builtClone(commit);
 const hasJournal = existsSync(join(old, "dist/log/journal"));
 
 const SEGMENT_BYTES = 1 << 20;
