@@ -16,7 +16,7 @@ import { KafkaClient, type Reach } from "../client/cluster/kafka-client.js";
 import { readClientConfig } from "./connect/client-config.js";
 import type { ClusterOptions } from "./command-line.js";
 import { addresses } from "../tools/common/input-values.js";
-import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../client/cluster/quorum.js";
+import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../tools/voters/election.js";
 import { note } from "./output/note.js";
 import type { CommandResult } from "../tools/common/result.js";
 import { adviceFor } from "../client/cluster/missing-right.js";

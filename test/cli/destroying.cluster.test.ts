@@ -136,7 +136,7 @@ describe("with records", () => {
   test("the cluster finds names that collide within a request that is only validated", async () => {
     const how = { validateOnly: true, passwords: new Map<string, string>() };
     const answers = await connected((client) => send(client, ["a.b", "a_b"].map(created), how));
-    expect(answers).toMatchObject([{ errorCode: 0 }, { errorMessage: expect.stringContaining("collides") as string }]);
+    expect(answers).toMatchObject([{ error: "NONE" }, { message: expect.stringContaining("collides") as string }]);
     expect(sameButForCase(["a", "b", "A"].map(created))).toEqual([["a", "A"].map(created)]);
   });
 

@@ -2,7 +2,7 @@
 import { afterAll, afterEach, expect, test } from "vitest";
 import { createTopic } from "../../src/tools/cluster/topics.js";
 import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
-import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../../src/client/cluster/quorum.js";
+import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../../src/tools/voters/election.js";
 import { status } from "../../src/tools/cluster/status.js";
 import { errorCode } from "../../src/protocol/wire/errors.js";
 import { MetadataRequest, MetadataResponse } from "../../src/protocol/wire/messages/03-metadata.js";

@@ -37,7 +37,7 @@ export function brokersCommands(program: Command): void {
     .option("--remove-config <name>", "Setting to reset to its default; repeatable", repeatable)
     .examples("kontiki brokers alter --config kontiki.retention.under.pressure=keep")
     .onCluster("decision", async (client, options: AlterOptions) =>
-      (await import("../../tools/cluster/alter-brokers.js")).alterBrokers(client, options),
+      (await import("../../tools/cluster/brokers.js")).alterBrokers(client, options),
     );
 
   brokers

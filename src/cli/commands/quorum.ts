@@ -42,8 +42,10 @@ export function quorumCommands(program: Command): void {
     )
     .action(async (given: Given) => {
       const { config = null, data = null, dryRun = false, yes = false, json = false } = given;
-      const { recoverFromTerminal } = await import("../../tools/voters/recover-quorum.js");
-      const { show } = await import("../run-command.js");
-      await show({ json }, await recoverFromTerminal({ config, data, dryRun, yes }));
+      const { recover } = await import("../../tools/voters/recover-quorum.js");
+      const { typedYes } = await import("../output/confirm.js");
+      const { inWorld, show } = await import("../run-command.js");
+      const disk = { root: "/", syncClass: "raft" } as const;
+      await show({ json }, await inWorld((world) => recover(world, { config, data, dryRun, yes }, typedYes), disk));
     });
 }

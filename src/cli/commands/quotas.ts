@@ -1,5 +1,5 @@
 /** `kontiki quotas`. */
-import type { Entity } from "../../tools/access/quotas.js";
+import type { QuotaEntity } from "../../client/admin/quotas.js";
 import { type Command, Option, parsed } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { byteCount } from "../../tools/common/input-values.js";
@@ -75,7 +75,7 @@ function forWhom(command: Command): Command {
 }
 
 /** @throws UsageError */
-function entityOf(options: Given): Entity {
+function entityOf(options: Given): QuotaEntity {
   const entity = given<string | null>({
     user: options.userDefaults ? null : options.user,
     "client-id": options.clientDefaults ? null : options.clientId,

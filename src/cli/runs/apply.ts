@@ -1,4 +1,5 @@
 /** `kontiki apply` at a terminal: what is printed where, and the exit code. */
+import { NoQuorum } from "../../tools/voters/election.js";
 import { counted } from "../../platform/base/counted.js";
 import { problemsText } from "../../tools/cluster-file/cluster-file.js";
 import { FILE_MAX_BYTES, loadClusterFile, type LoadedFile } from "../../tools/cluster-file/load.js";
@@ -82,15 +83,15 @@ async function reportOf(
     if (brokers !== undefined) await waitForBrokers(given, brokers);
     return await withCluster(given, "decision", apply, inWorld);
   } catch (error) {
-    if (error instanceof UserError && !error.message.includes(NOTHING)) error.message += `\n  ${NOTHING}`;
-    throw error;
+    throw error instanceof UserError && !(error instanceof NoQuorum) ? error.append(`\n  ${NOTHING}`) : error;
   }
 }
 
 /** The upgrade may be what repairs the cluster, or what lets this command in. */
 function withoutCluster(error: unknown): Report {
   if (!(error instanceof UserError) || error instanceof UsageError) throw error;
-  return { ...empty("planned"), notes: [`only the file was checked: ${error.message.replace(`\n  ${NOTHING}`, "")}`] };
+  const why = error instanceof NoQuorum ? error.why : error.message;
+  return { ...empty("planned"), notes: [`only the file was checked: ${why}`] };
 }
 
 /** @throws UserError with the last reason */

@@ -66,9 +66,11 @@ export interface EarlyDeletion extends TopicPartition {
   readonly lastAgeMs: number;
 }
 
+export const canDescribeLogDirs = (broker: KafkaClient): boolean => broker.speaks(DescribeLogDirsRequest);
+
 /** Whether the broker has the API, and this user the right. A broker logs each request that it denies. */
 export async function mayDescribeLogDirs(broker: KafkaClient): Promise<boolean> {
-  return broker.speaks(DescribeLogDirsRequest) && broker.may("describe");
+  return canDescribeLogDirs(broker) && broker.may("describe");
 }
 
 /** @param partitions whose replicas are listed; null: all. @returns no directories with an error */

@@ -42,13 +42,15 @@ export async function listPartitionReassignments(
   return { ...resultOf(response), reassignments };
 }
 
-/**
- * @param targets the replicas that each partition gets, the preferred leader first; null cancels its reassignment
- * @returns the result of the whole request, and if that is no error, of each partition
- */
+export interface ReassignmentTarget extends TopicPartition {
+  /** The preferred leader comes first. Null cancels the partition's reassignment. */
+  readonly replicas: readonly number[] | null;
+}
+
+/** @returns the result of the whole request, and if that is no error, of each partition */
 export async function alterPartitionReassignments(
   client: KafkaClient,
-  targets: readonly (TopicPartition & { readonly replicas: readonly number[] | null })[],
+  targets: readonly ReassignmentTarget[],
 ): Promise<Result & { readonly partitions: readonly (TopicPartition & Result)[] }> {
   const response = await client.ask(AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, {
     timeoutMs: TIMEOUT_MS,

@@ -47,17 +47,23 @@ export interface PartitionDescription extends TopicPartition {
   readonly offline: readonly number[];
 }
 
-/**
- * Describes topics from the broker's metadata, in the broker's order. No topic is created by this.
- *
- * @param names null: all that this user may describe
- */
-export async function describeTopics(
+export interface Metadata {
+  /** The ids of those that are up. */
+  readonly brokers: readonly number[];
+  /** Brokers without ZooKeeper name any broker here. -1: none. */
+  readonly controller: number;
+  /** In the broker's order. */
+  readonly topics: readonly TopicDescription[];
+}
+
+/** No topic is created by this. @param names null: all that this user may describe */
+export async function describeMetadata(
   client: KafkaClient,
   names: readonly string[] | null,
   rights?: "with-rights",
-): Promise<readonly TopicDescription[]> {
-  return (await client.metadata(names, rights)).topics.map((topic) => {
+): Promise<Metadata> {
+  const response = await client.metadata(names, rights);
+  const topics = response.topics.map((topic) => {
     const name = topic.name ?? "";
     const partitions = topic.partitions.map((partition) => ({
       topic: name,
@@ -72,9 +78,18 @@ export async function describeTopics(
     const { topicId: id, isInternal, topicAuthorizedOperations } = topic;
     return { ...resultOf(topic), name, id, isInternal, partitions, rights: topicAuthorizedOperations };
   });
+  return { brokers: response.brokers.map(({ nodeId }) => nodeId), controller: response.controllerId, topics };
 }
 
-export async function describeTopic(client: KafkaClient, name: string, rights?: "with-rights") {
+export async function describeTopics(client: KafkaClient, names: readonly string[] | null, rights?: "with-rights") {
+  return (await describeMetadata(client, names, rights)).topics;
+}
+
+export async function describeTopic(
+  client: KafkaClient,
+  name: string,
+  rights?: "with-rights",
+): Promise<TopicDescription> {
   const missing = { ...resultOf(undefined), name, id: NO_UUID, isInternal: false, partitions: [], rights: 0 };
   const [topic = missing] = await describeTopics(client, [name], rights);
   return topic;

@@ -1,21 +1,12 @@
 /** `kontiki quotas`: limits for users, client ids and addresses. */
-import { table, type Cell } from "../../platform/base/table.js";
-import {
-  DescribeClientQuotasRequest,
-  DescribeClientQuotasResponse,
-} from "../../protocol/wire/messages/48-describe-client-quotas.js";
-import {
-  AlterClientQuotasRequest,
-  AlterClientQuotasResponse,
-} from "../../protocol/wire/messages/49-alter-client-quotas.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError } from "../../client/cluster/errors.js";
-import type { CommandResult } from "../common/result.js";
+import { type Cell, table } from "../../platform/base/table.js";
 import { sizeText } from "../../platform/format/sizes.js";
-import { refusalOf } from "../../client/cluster/missing-right.js";
-
-/** By the protocol's types of entities; null: the default, for all without a quota of their own. */
-export type Entity = { readonly [type in "user" | "client-id" | "ip"]?: string | null };
+import { alterClientQuotas, describeClientQuotas, type Quota, type QuotaEntity } from "../../client/admin/quotas.js";
+import { hasFailed } from "../../client/admin/results.js";
+import { UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { refusalOf, rightTo } from "../../client/cluster/refusals.js";
+import type { CommandResult } from "../common/result.js";
 
 /** Kafka's names of quotas, each with its column and unit. */
 const QUOTAS = {
@@ -28,14 +19,9 @@ const QUOTAS = {
 type QuotaName = keyof typeof QUOTAS;
 const NAMES = Object.keys(QUOTAS) as readonly QuotaName[];
 
-interface Quota {
-  readonly entity: Entity;
-  readonly values: { readonly [name: string]: number };
-}
-
 export async function listQuotas(client: KafkaClient): Promise<CommandResult> {
   const quotas = await quotasOf(client);
-  const shown = NAMES.filter((name) => quotas.some((one) => name in one.values));
+  const shown = NAMES.filter((name) => quotas.some(({ values }) => name in values));
   const rows = quotas.map(({ entity, values }): readonly Cell[] => [
     entityText(entity),
     ...shown.map((name) => {
@@ -50,30 +36,23 @@ export async function listQuotas(client: KafkaClient): Promise<CommandResult> {
 /** @param values null deletes a quota */
 export async function alterQuotas(
   client: KafkaClient,
-  entity: Entity,
+  entity: QuotaEntity,
   values: { readonly [name in QuotaName]?: number | null },
 ): Promise<CommandResult> {
-  const ops = NAMES.flatMap((key) => {
-    const value = values[key];
-    return value === undefined ? [] : [{ key, value: value ?? 0, remove: value === null }];
-  });
-  const { entries } = await client.ask(AlterClientQuotasRequest, AlterClientQuotasResponse, {
-    entries: [{ entity: Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName })), ops }],
-    validateOnly: false,
-  });
-  const wrong = entries.find((one) => one.errorCode !== 0);
-  if (wrong !== undefined)
-    throw refusalOf(`cannot change the quotas of ${entityText(entity)}`, wrong, "AlterClientQuotas");
-  const done = ops.map(({ key, value, remove }) => {
-    const { title, show } = QUOTAS[key];
-    return `${title.toLowerCase()} ${remove ? "without a quota" : show(value)}`;
+  const changes = NAMES.flatMap((name) => (values[name] === undefined ? [] : [[name, values[name]] as const]));
+  const [result] = await alterClientQuotas(client, [{ entity, values: Object.fromEntries(changes) }]);
+  if (hasFailed(result))
+    throw refusalOf(`cannot change the quotas of ${entityText(entity)}`, result, rightTo(client, "AlterClientQuotas"));
+  const done = changes.map(([name, value]) => {
+    const { title, show } = QUOTAS[name];
+    return `${title.toLowerCase()} ${value === null ? "without a quota" : show(value)}`;
   });
   return { text: `${entityText(entity)}: ${done.join(", ")}`, data: { entity, values } };
 }
 
 /** Deletes all quotas of the entity. */
-export async function deleteQuotas(client: KafkaClient, entity: Entity): Promise<CommandResult> {
-  const own = (await quotasOf(client)).find((one) => entityText(one.entity) === entityText(entity));
+export async function deleteQuotas(client: KafkaClient, entity: QuotaEntity): Promise<CommandResult> {
+  const own = (await quotasOf(client)).find((quota) => entityText(quota.entity) === entityText(entity));
   if (own === undefined)
     throw new UserError(`${entityText(entity)} has no quota; "kontiki quotas list" shows all quotas`);
   await alterQuotas(client, entity, Object.fromEntries(Object.keys(own.values).map((name) => [name, null])));
@@ -81,21 +60,13 @@ export async function deleteQuotas(client: KafkaClient, entity: Entity): Promise
 }
 
 export async function quotasOf(client: KafkaClient): Promise<readonly Quota[]> {
-  const answer = await client.ask(DescribeClientQuotasRequest, DescribeClientQuotasResponse, {
-    components: [],
-    strict: false,
-  });
-  if (answer.errorCode !== 0) throw refusalOf("cannot describe quotas", answer, "DescribeClientQuotas");
-  return (answer.entries ?? [])
-    .map(({ entity, values }) => ({
-      entity: Object.fromEntries(entity.map((one) => [one.entityType, one.entityName])),
-      values: Object.fromEntries(values.map((one) => [one.key, one.value])),
-    }))
-    .sort((a, b) => (entityText(a.entity) < entityText(b.entity) ? -1 : 1));
+  return (await describeClientQuotas(client)).toSorted((a, b) =>
+    entityText(a.entity) < entityText(b.entity) ? -1 : 1,
+  );
 }
 
 /** `user alice, client-id shop`, `each user`. */
-function entityText(entity: Entity): string {
+function entityText(entity: QuotaEntity): string {
   return (["user", "client-id", "ip"] as const)
     .flatMap((type) => {
       const name = entity[type];

@@ -1,22 +1,21 @@
 /** `kontiki apply`: observes the cluster, plans, has the plan checked, shows it, carries it out, and waits until the cluster shows the result. */
 import { counted } from "../../platform/base/counted.js";
+import { someNames } from "../../platform/format/lists.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { answered } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { ClusterFile, Problem, WantedGroup, WantedSetting } from "../cluster-file/cluster-file.js";
 import { changesDefaultRetention, risksOf } from "../cluster-file/data-loss.js";
 import type { LoadedFile } from "../cluster-file/load.js";
 import { type Change, planChanges } from "../cluster-file/plan.js";
 import { commandOn } from "../common/advice.js";
-import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import type { Ask } from "../common/operator.js";
 import { lossTable } from "../common/loss.js";
-import { someNames } from "../../platform/format/lists.js";
+import type { Ask } from "../common/operator.js";
 import type { ReassignOptions } from "../reassign/reassign.js";
 import { carryOut, type Status, validate } from "./carry-out.js";
-import { misspellings, withRecordCounts } from "./deletions.js";
 import { type Interest, observe, type Observed } from "./observe.js";
 import { comparePasswords } from "./passwords.js";
-import { lossesOf } from "./records-at-risk.js";
+import { lossesOf, misspellings, withRecordCounts } from "./records-at-risk.js";
 
 /** How long a broker may take to show what the controller has done. */
 const SETTLE_MS = 5_000;
@@ -81,10 +80,10 @@ export function applyFile(client: KafkaClient, loaded: LoadedFile, options: Appl
 async function checkedPlan(cluster: ClusterClient, { file, passwords }: LoadedFile, options: ApplyOptions) {
   const { deleteTopics = false, deleteRecords = false, setPasswords = false, plannedBrokers = null } = options;
   const state = await observe(cluster.first, interestOf(file));
-  const verdicts = setPasswords
+  const matches = setPasswords
     ? new Map([...passwords.keys()].map((user) => [user, "stale"]))
     : await comparePasswords(cluster.first, passwords, state.users);
-  const usersWith = (verdict: string) => [...verdicts.keys()].filter((user) => verdicts.get(user) === verdict);
+  const usersWith = (match: string) => [...matches.keys()].filter((user) => matches.get(user) === match);
   const plan = planChanges(file, state, { deleteTopics, stalePasswords: new Set(usersWith("stale")) });
   const { changes, deleted } = await withRecordCounts(cluster, plan.changes);
   const doomed = new Set(deleted.map(({ topic }) => topic));

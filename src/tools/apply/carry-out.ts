@@ -1,22 +1,26 @@
-/** Has the cluster check a plan, and carries it out. Kafka has no transaction for metadata, so all that can be refused is refused before the first change. */
+/**
+ * Has the cluster check a plan, and carries it out. Kafka has no transaction for metadata, so all that can be refused
+ * is refused before the first change.
+ */
 import { counted } from "../../platform/base/counted.js";
+import { hasFailed, type Result, resultOf } from "../../client/admin/results.js";
+import { describeTopics } from "../../client/admin/topics.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { Retriable, UserError } from "../../client/cluster/errors.js";
+import { type FIRST_RIGHTS, grantAdvice, refusalOf, rightOn, rightTo } from "../../client/cluster/refusals.js";
 import type { ClusterState, Problem } from "../cluster-file/cluster-file.js";
 import { type Change, sameButForCase } from "../cluster-file/plan.js";
-import { errorName } from "../../protocol/wire/errors.js";
-import { missingRight, refusalOf, allowedBy } from "../../client/cluster/missing-right.js";
-import type { FIRST_RIGHTS, Refusal } from "../../client/cluster/refusals.js";
-import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { UserError } from "../../client/cluster/errors.js";
-import { groupRight } from "../groups/settings.js";
+import { clusterState, possibleMoves } from "../reassign/cluster-state.js";
+import { MAX_DISK_USAGE, planMoreReplicas } from "../reassign/placement.js";
 import { reassign, type ReassignOptions } from "../reassign/reassign.js";
 import { batchesOf } from "./batches.js";
 import { deletionProblems, throttleProblems, withNewDefaults } from "./foresee.js";
-import { movesFor, waitForPartitions } from "./more-replicas.js";
 import { send, type SendOptions, VALIDATED } from "./requests.js";
 import { subjectOf } from "./text.js";
 
 const PATIENCE_MS = 60_000;
 const RETRY_MS = 500;
+const METADATA_MS = 10_000;
 
 /** unknown: the request was sent, and no answer came. */
 export type Status = "planned" | "done" | "moving" | "failed" | "unknown" | "skipped";
@@ -62,14 +66,17 @@ export async function validate(
   const validated = withNewDefaults(fitting, hasOwn).filter(({ kind }) => VALIDATED.includes(kind));
   const refused = new Map<string, Problem>();
   for (const batch of [...sameButForCase(validated), ...batchesOf(validated, null)]) {
-    const answers = await sendPatiently(cluster, batch, { validateOnly: true, passwords: new Map() });
-    for (const [change, answer] of answers)
-      if (answer.errorCode !== 0) refused.set(`${change.kind} ${change.name}`, problemOf(change, answer));
+    const results = await sendPatiently(cluster, batch, { validateOnly: true, passwords: new Map() });
+    for (const [change, result] of results)
+      if (hasFailed(result)) refused.set(`${change.kind} ${change.name}`, problemOf(cluster, change, result));
   }
   for (const problem of refused.values()) problems.push(problem);
   const altering = fitting.find(({ kind }) => NEED_ALTER.includes(kind));
   if (altering !== undefined && !(await cluster.first.may("alter")))
-    refuse(altering, `this user may not change users, ACLs and replicas${allowedBy("--cluster --operation alter")}`);
+    refuse(
+      altering,
+      `this user may not change users, ACLs and replicas${grantAdvice(rightOn(cluster, "cluster", "alter"))}`,
+    );
   else for (const [change, why] of (await movesFor(cluster, fitting)).stuck) refuse(change, why);
   const ofThrottle = isThrottled ? await throttleProblems(cluster.first, fitting) : [];
   return [...problems, ...ofThrottle, ...(await deletionProblems(cluster.first, fitting))];
@@ -81,7 +88,7 @@ export async function carryOut(
   changes: readonly Change[],
   how: ReassignOptions & Pick<SendOptions, "passwords">,
 ): Promise<{ readonly statuses: ReadonlyMap<Change, Status>; readonly problems: readonly Problem[] }> {
-  const statuses = new Map<Change, Status>(changes.map((one) => [one, "skipped"]));
+  const statuses = new Map<Change, Status>(changes.map((change) => [change, "skipped"]));
   const problems: Problem[] = [];
   const { login } = cluster.first.broker.options;
   for (const batch of batchesOf(changes, login !== undefined && "user" in login ? login.user : null)) {
@@ -96,10 +103,10 @@ export async function carryOut(
         for (const [change, why] of stuck)
           problems.push({ line: change.line, message: `${subjectOf(change)}: ${why}` });
       } else
-        for (const [change, answer] of await sendPatiently(cluster, batch, { ...how, validateOnly: false })) {
-          const error = errorName(answer.errorCode);
+        for (const [change, result] of await sendPatiently(cluster, batch, { ...how, validateOnly: false })) {
+          const { error } = result;
           if (error !== "REQUEST_TIMED_OUT") statuses.set(change, error === "NONE" ? "done" : "failed");
-          if (error !== "NONE") problems.push(problemOf(change, answer));
+          if (error !== "NONE") problems.push(problemOf(cluster, change, result));
         }
     } catch (error) {
       if (!(error instanceof UserError)) throw error;
@@ -110,10 +117,13 @@ export async function carryOut(
   return { statuses, problems };
 }
 
-/** Sends again what was certainly not carried out. With ZooKeeper, Apache Kafka takes changes of topics only at its controller. */
+/**
+ * Sends again what was certainly not carried out. With ZooKeeper, Apache Kafka takes changes of topics only at its
+ * controller.
+ */
 async function sendPatiently(cluster: ClusterClient, batch: readonly Change[], how: SendOptions) {
   const { clock } = cluster;
-  const answers = new Map<Change, Refusal>();
+  const latest = new Map<Change, Result>();
   const passing = ["NOT_CONTROLLER", "THROTTLING_QUOTA_EXCEEDED", ...(how.validateOnly ? ["REQUEST_TIMED_OUT"] : [])];
   let atController = false;
   for (let left = batch, untilMs = clock.nowMs() + PATIENCE_MS; ; await clock.sleep(RETRY_MS)) {
@@ -122,19 +132,59 @@ async function sendPatiently(cluster: ClusterClient, batch: readonly Change[], h
       left,
       how,
     );
-    for (const [i, change] of left.entries()) answers.set(change, results[i] ?? { errorCode: -1 });
-    const errors = results.map(({ errorCode }) => errorName(errorCode));
+    for (const [i, change] of left.entries()) latest.set(change, results[i] ?? resultOf(undefined));
+    const errors = results.map(({ error }) => error);
     atController ||= errors.includes("NOT_CONTROLLER");
     left = left.filter((_, i) => passing.includes(errors[i] ?? ""));
-    if (left.length === 0 || clock.nowMs() >= untilMs) return answers;
+    if (left.length === 0 || clock.nowMs() >= untilMs) return latest;
   }
 }
 
-function problemOf(change: Change, answer: Refusal): Problem {
+function problemOf(cluster: ClusterClient, change: Change, result: Result): Problem {
   const api = APIS[change.kind];
-  const advice =
-    api === undefined
-      ? groupRight("alter-configs", change.name, answer.errorCode)
-      : missingRight(api, answer.errorCode, change.name);
-  return { line: change.line, message: refusalOf(subjectOf(change), answer).message + advice };
+  const right =
+    api === undefined ? rightOn(cluster, { group: change.name }, "alter-configs") : rightTo(cluster, api, change.name);
+  return { line: change.line, message: refusalOf(subjectOf(change), result, right).message };
+}
+
+/**
+ * New partitions begin with as many replicas as the others have, so they move too. A broker shows them a moment after
+ * the controller has made them.
+ */
+async function waitForPartitions(cluster: ClusterClient, changes: readonly Change[]): Promise<void> {
+  const counts = new Map(
+    changes.flatMap((change) => (change.kind === "add-partitions" ? [[change.name, change.to] as const] : [])),
+  );
+  if (counts.size === 0) return;
+  await cluster.anyBroker(async (client) => {
+    for (const { name, partitions } of await describeTopics(client, [...counts.keys()]))
+      if (partitions.length < (counts.get(name) ?? 0))
+        throw new Retriable(`the new partitions of ${name} are not shown yet`);
+  }, METADATA_MS);
+}
+
+/** The moves that give topics more replicas. `stuck` has the changes that cannot be made in full, and why. */
+async function movesFor(cluster: ClusterClient, changes: readonly Change[]) {
+  const wanted = changes.filter((change) => change.kind === "add-replicas");
+  const stuck = new Map<Change, string>();
+  if (wanted.length === 0) return { moves: [], stuck };
+  const seen = await clusterState(cluster);
+  const factors = new Map(wanted.map(({ name, to }) => [name, to]));
+  const candidates = seen.brokers.filter(({ isUp, isCordoned }) => isUp && !isCordoned);
+  const planned = planMoreReplicas(seen.partitions, candidates, ({ topic }) => factors.get(topic) ?? 0);
+  const moves = possibleMoves(planned, seen);
+  for (const change of wanted) {
+    const short = seen.partitions.filter(
+      ({ topic, replicas }) => topic === change.name && replicas.length < change.to,
+    ).length;
+    const isComplete = (some: typeof moves) =>
+      some.filter(({ topic, replicas }) => topic === change.name && replicas.length === change.to).length === short;
+    if (!isComplete(planned))
+      stuck.set(
+        change,
+        `too few brokers can take a replica: they are cordoned, or more than ${MAX_DISK_USAGE * 100} % full`,
+      );
+    else if (!isComplete(moves)) stuck.set(change, "a partition has no leader, or is being moved: try again later");
+  }
+  return { moves, stuck };
 }

@@ -1,12 +1,12 @@
 /** `kontiki export`: the file that describes a running cluster. */
-import { describeCluster } from "../cluster-file/write.js";
-import { DescribeAclsRequest } from "../../protocol/wire/messages/29-describe-acls.js";
-import { DescribeClientQuotasRequest } from "../../protocol/wire/messages/48-describe-client-quotas.js";
-import { DescribeUserScramCredentialsRequest } from "../../protocol/wire/messages/50-describe-user-scram-credentials.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { configuredGroups, ownSettings } from "../groups/settings.js";
-import type { CommandResult } from "../common/result.js";
 import { someNames } from "../../platform/format/lists.js";
+import { canDescribeAcls } from "../../client/admin/acls.js";
+import { canDescribeQuotas } from "../../client/admin/quotas.js";
+import { canDescribeUsers } from "../../client/admin/users.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { describeCluster } from "../cluster-file/write.js";
+import type { CommandResult } from "../common/result.js";
+import { configuredGroups, ownSettings } from "../groups/settings.js";
 import { observe } from "./observe.js";
 
 /** @param note says what is left out */
@@ -22,9 +22,9 @@ export async function exportCluster(client: KafkaClient, note: (text: string) =>
   };
   const state = await observe(client, {
     configsOf: (name) => !name.startsWith("__"),
-    users: await can("users", client.speaks(DescribeUserScramCredentialsRequest), "describe"),
-    acls: await can("ACLs", client.speaks(DescribeAclsRequest), "describe"),
-    quotas: await can("quotas", client.speaks(DescribeClientQuotasRequest), "describe-configs"),
+    users: await can("users", canDescribeUsers(client), "describe"),
+    acls: await can("ACLs", canDescribeAcls(client), "describe"),
+    quotas: await can("quotas", canDescribeQuotas(client), "describe-configs"),
     settings: await can("settings", true, "describe-configs"),
   });
   const groups = await ownSettings(client, (await configuredGroups(client)) ?? []);
@@ -32,6 +32,6 @@ export async function exportCluster(client: KafkaClient, note: (text: string) =>
   if (refusal !== undefined)
     note(`the settings of ${someNames([...groups.refused.keys()])} are left out: ${refusal.message}`);
   const { text, data, leftOut } = describeCluster({ ...state, groups: groups.settings });
-  for (const one of leftOut) note(`left out: ${one}`);
+  for (const item of leftOut) note(`left out: ${item}`);
   return { text: text.trimEnd(), data, isFile: true };
 }

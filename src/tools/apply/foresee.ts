@@ -1,9 +1,10 @@
 /** Refusals that `validateOnly` does not find: it checks each change alone, against the cluster as it is before the first, and deletions have no such option. */
-import type { Problem } from "../cluster-file/cluster-file.js";
-import type { Change } from "../cluster-file/plan.js";
-import { allowedBy } from "../../client/cluster/missing-right.js";
+import { describeTopics } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { grantAdvice, rightOn } from "../../client/cluster/refusals.js";
+import type { Problem } from "../cluster-file/cluster-file.js";
+import type { Change } from "../cluster-file/plan.js";
 import { brokerSettings } from "../cluster/settings.js";
 import { leansOnDefault } from "./batches.js";
 
@@ -37,10 +38,10 @@ export async function deletionProblems(client: KafkaClient, changes: readonly Ch
   if (broker !== undefined && (await brokerSettings(client, broker.nodeId, [DELETION])).get(DELETION) === "false")
     return [{ line: null, message: `this cluster deletes no topics: its nodes have ${DELETION}=false` }];
   return topics
-    .filter((one) => !isAuthorized(one.topicAuthorizedOperations, "delete"))
+    .filter((topic) => !isAuthorized(topic.topicAuthorizedOperations, "delete"))
     .map(({ name }) => ({
       line: null,
-      message: `topic ${name}: this user may not delete it${allowedBy(`--topic ${name} --operation delete`)}`,
+      message: `topic ${name}: this user may not delete it${grantAdvice(rightOn(client, { topic: name ?? "" }, "delete"))}`,
     }));
 }
 
@@ -48,18 +49,15 @@ export async function deletionProblems(client: KafkaClient, changes: readonly Ch
 export async function throttleProblems(client: KafkaClient, changes: readonly Change[]): Promise<readonly Problem[]> {
   const moved = changes.filter(({ kind }) => kind === "add-replicas");
   if (moved.length === 0) return [];
-  const lack = (rights: string, name: string | null): Problem => ({
-    line: moved.find((one) => one.name === name)?.line ?? null,
-    message: `--throttle changes settings, which this user may not${allowedBy(`${rights} --operation alter-configs`)}`,
-  });
-  const { topics } = await client.metadata(
-    moved.map(({ name }) => name),
-    "with-rights",
-  );
+  const lack = (topic: string | null): Problem => {
+    const right = rightOn(client, topic === null ? "cluster" : { topic }, "alter-configs");
+    const line = moved.find(({ name }) => name === topic)?.line ?? null;
+    return { line, message: `--throttle changes settings, which this user may not${grantAdvice(right)}` };
+  };
+  const names = moved.map(({ name }) => name);
+  const topics = await describeTopics(client, names, "with-rights");
   return [
-    ...((await client.may("alter-configs")) ? [] : [lack("--cluster", null)]),
-    ...topics
-      .filter((one) => !isAuthorized(one.topicAuthorizedOperations, "alter-configs"))
-      .map(({ name }) => lack(`--topic ${name}`, name)),
+    ...((await client.may("alter-configs")) ? [] : [lack(null)]),
+    ...topics.filter(({ rights }) => !isAuthorized(rights, "alter-configs")).map(({ name }) => lack(name)),
   ];
 }

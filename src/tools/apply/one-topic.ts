@@ -1,16 +1,16 @@
 /** `kontiki topics delete` and `topics alter`: what the change of one topic destroys is shown first, by the same rules as for a file. */
+import { configValues } from "../../client/admin/configs.js";
+import { describeTopic } from "../../client/admin/topics.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { answered, UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { SHORT } from "../../client/cluster/retry.js";
 import type { ClusterFile } from "../cluster-file/cluster-file.js";
 import { RETENTION, risksOf } from "../cluster-file/data-loss.js";
 import type { Change } from "../cluster-file/plan.js";
-import { errorName } from "../../protocol/wire/errors.js";
-import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { answered, UserError } from "../../client/cluster/errors.js";
-import { PAUSE_MS } from "../../client/cluster/topic-leaders.js";
-import { describeSettings, TOPIC } from "../cluster/settings.js";
-import { accepted, type AlterOptions, alterTopic, deleteTopic } from "../cluster/topics.js";
-import type { Ask } from "../common/operator.js";
+import { accepted, type AlterOptions, alterTopic, deleteTopic, existingTopic } from "../cluster/topics.js";
 import { countRecords, lossTable, lossText } from "../common/loss.js";
+import type { Ask } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 import { validate } from "./carry-out.js";
 import { observe } from "./observe.js";
@@ -29,7 +29,7 @@ export function deleteAfterAsking(client: KafkaClient, name: string, { dryRun, a
   return withClusterClient(client, async (cluster) => {
     await untilKnown(client, name);
     const [loss] = await countRecords(cluster, [name]);
-    if (loss === undefined && dryRun) await describeOne(client, name, `cannot count the records of topic ${name}`);
+    if (loss === undefined && dryRun) await existingTopic(client, name, `cannot count the records of topic ${name}`);
     const lost = loss === undefined ? "all its records" : lossText([loss]);
     const { partitions = null, records = null, uncountedPartitions = null } = loss ?? {};
     const data = { name, partitions, records, uncountedPartitions };
@@ -84,32 +84,28 @@ async function lossesBy(cluster: ClusterClient, name: string, settings: Settings
 }
 
 async function alterations(client: KafkaClient, name: string, settings: Settings, to: number | undefined) {
-  const from = (await describeOne(client, name, `cannot change topic ${name}`)).partitions.length;
-  const now = await describeSettings(
-    client,
-    TOPIC,
-    settings.length === 0 ? [] : [name],
-    settings.map(([key]) => key),
-  );
+  const from = (await existingTopic(client, name, `cannot change topic ${name}`)).partitions.length;
+  const keys = settings.map(([key]) => key);
+  const now = await configValues(client, "topic", keys.length === 0 ? [] : [name], keys);
   const config = settings.map(([key, value]) => ({ name: key, from: now.get(name)?.get(key) ?? null, to: value }));
   const changes: Change[] = config.length === 0 ? [] : [{ kind: "configure-topic", line: null, name, config }];
   if (to !== undefined) changes.push({ kind: "add-partitions", line: null, name, from, to });
   return changes;
 }
 
-/** A broker may hear of a new topic a moment late. Other errors pass: a user may have the right to delete any topic, and not that to describe it. @throws UserError */
+/**
+ * A broker may hear of a new topic a moment late. Other errors pass: a user may have the right to delete any topic, and
+ * not that to describe it.
+ *
+ * @throws UserError
+ */
 async function untilKnown(client: KafkaClient, name: string): Promise<void> {
   const { clock } = client.reach;
-  for (const untilMs = clock.nowMs() + NEWS_MS; ; await clock.sleep(PAUSE_MS)) {
-    const [topic] = (await client.metadata([name])).topics;
-    if (errorName(topic?.errorCode ?? 0) !== "UNKNOWN_TOPIC_OR_PARTITION") return;
+  for (const untilMs = clock.nowMs() + NEWS_MS; ; await clock.sleep(SHORT.everyMs)) {
+    const topic = await describeTopic(client, name);
+    if (topic.error !== "UNKNOWN_TOPIC_OR_PARTITION") return;
     if (clock.nowMs() >= untilMs) await accepted(client, name, `cannot delete topic ${name}`, topic, "DeleteTopics");
   }
-}
-
-/** @param what begins the error. @throws UserError */
-async function describeOne(client: KafkaClient, name: string, what: string) {
-  return accepted(client, name, what, (await client.metadata([name])).topics[0], "Metadata");
 }
 
 async function refuseInvalid(cluster: ClusterClient, changes: readonly Change[]): Promise<void> {

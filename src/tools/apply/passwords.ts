@@ -1,45 +1,45 @@
 /** A cluster never returns a password or its hash. So the file's password is compared by logging in with it, at the listener that the command uses. */
-import { BrokerClient } from "../../client/connection/broker-client.js";
-import { LoginRefused } from "../../client/connection/sasl-login.js";
-import type { ClusterState } from "../cluster-file/cluster-file.js";
 import { errorMessage } from "../../platform/base/realm.js";
 import type { PasswordLogin } from "../../protocol/security/sasl-client.js";
 import { isScram } from "../../protocol/security/scram.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { BrokerClient } from "../../client/connection/broker-client.js";
+import { LoginRefused } from "../../client/connection/sasl-login.js";
+import type { ClusterState } from "../cluster-file/cluster-file.js";
 
 const LOGINS_AT_ONCE = 8;
 
-type Verdict = "same" | "stale" | "unknown";
+type PasswordMatch = "same" | "stale" | "unknown";
 
 /** Of the users that exist. @throws UserError */
 export async function comparePasswords(
   client: KafkaClient,
   passwords: ReadonlyMap<string, string>,
   users: ClusterState["users"],
-): Promise<ReadonlyMap<string, Verdict>> {
+): Promise<ReadonlyMap<string, PasswordMatch>> {
   const waiting = [...passwords].filter(([user]) => users.has(user));
-  const verdicts = new Map<string, Verdict>(waiting.map(([user]) => [user, "unknown"]));
-  if (client.broker.options.login === undefined) return verdicts;
+  const matches = new Map<string, PasswordMatch>(waiting.map(([user]) => [user, "unknown"]));
+  if (client.broker.options.login === undefined) return matches;
   // Apache Kafka checks PLAIN against its JAAS file, which says nothing about these passwords.
   const sharesPlain = client.broker.greeting.state !== null;
   const work = async () => {
     for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
       const [user, password] = next;
-      const found: Verdict[] = [];
+      const found: PasswordMatch[] = [];
       for (const { mechanism } of users.get(user) ?? [])
         if (isScram(mechanism) && !found.includes("stale"))
           found.push(await tryLogin(client, { mechanism, user, password }));
       if (sharesPlain && !found.includes("same") && !found.includes("stale"))
         found.push(await tryLogin(client, { mechanism: "PLAIN", user, password }));
-      verdicts.set(user, found.includes("stale") ? "stale" : found.includes("same") ? "same" : "unknown");
+      matches.set(user, found.includes("stale") ? "stale" : found.includes("same") ? "same" : "unknown");
     }
   };
   await Promise.all(Array.from({ length: LOGINS_AT_ONCE }, work));
-  return verdicts;
+  return matches;
 }
 
-async function tryLogin({ reach, address, broker }: KafkaClient, login: PasswordLogin): Promise<Verdict> {
+async function tryLogin({ reach, address, broker }: KafkaClient, login: PasswordLogin): Promise<PasswordMatch> {
   let probe: BrokerClient | null = null;
   try {
     probe = await BrokerClient.open(reach, address, { ...broker.options, login });

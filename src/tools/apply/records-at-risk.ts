@@ -1,13 +1,17 @@
-/** Finds out whether topics hold records that their new settings would delete. */
+/** What a plan destroys: the topics that it deletes, and the records that new settings would delete. */
 import { thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import type { Risk } from "../cluster-file/data-loss.js";
-import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { logDirectories, partitionSizes } from "../reassign/cluster-state.js";
-import { EARLIEST, LATEST, type Led, offsetsOf } from "../../client/cluster/leader-offsets.js";
 import { durationText } from "../../platform/format/durations.js";
 import { sizeText } from "../../platform/format/sizes.js";
+import { partitionSizes } from "../../client/admin/log-dirs.js";
+import { listOffsetsAtLeaders } from "../../client/admin/offsets.js";
+import type { ClusterClient, LedPartition } from "../../client/cluster/cluster-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
+import type { ClusterFile } from "../cluster-file/cluster-file.js";
+import type { Risk } from "../cluster-file/data-loss.js";
+import { type Change, mayBeMisspelled } from "../cluster-file/plan.js";
+import { countRecords, lossText, type TopicLoss } from "../common/loss.js";
+import { logDirectories } from "../reassign/cluster-state.js";
 
 export interface Loss {
   readonly line: number;
@@ -28,9 +32,9 @@ export async function lossesOf(cluster: ClusterClient, risks: readonly Risk[]): 
     ),
   );
   const aged = partitions.filter(({ topic }) => keptSince.has(topic));
-  const starts = await offsetsOf(cluster, partitions, () => EARLIEST);
-  const ends = await offsetsOf(cluster, partitions, () => LATEST);
-  const firstKept = await offsetsOf(cluster, aged, (topic) => keptSince.get(topic) ?? 0);
+  const starts = await listOffsetsAtLeaders(cluster, partitions, "earliest");
+  const ends = await listOffsetsAtLeaders(cluster, partitions, "latest");
+  const firstKept = await listOffsetsAtLeaders(cluster, aged, (topic) => keptSince.get(topic) ?? 0);
   const sizes = risks.some(({ loses }) => loses.kind === "beyond")
     ? await sizesOf(cluster, partitions)
     : new Map<string, number>();
@@ -63,11 +67,50 @@ export async function lossesOf(cluster: ClusterClient, risks: readonly Risk[]): 
   });
 }
 
-async function sizesOf(cluster: ClusterClient, partitions: readonly Led[]): Promise<Offsets> {
+async function sizesOf(cluster: ClusterClient, partitions: readonly LedPartition[]): Promise<Offsets> {
   const sizes = new Map<string, number>();
   for (const [id, led] of groupBy(partitions, ({ leader }) => leader)) {
     const there = partitionSizes(await logDirectories(cluster, id));
     for (const key of led.map(partitionKey)) sizes.set(key, there.get(key) ?? NaN);
   }
   return sizes;
+}
+
+/** `deleted` has every topic that the changes delete, also one that could not be counted. */
+export async function withRecordCounts(cluster: ClusterClient, planned: readonly Change[]) {
+  const names = planned.filter(({ kind }) => kind === "delete-topic").map(({ name }) => name);
+  const counts = new Map((await countRecords(cluster, names)).map((one) => [one.topic, one]));
+  const deleted: TopicLoss[] = [];
+  const changes = planned.map((change): Change => {
+    if (change.kind !== "delete-topic") return change;
+    const { name: topic, partitions } = change;
+    const { records = 0, uncountedPartitions = partitions } = counts.get(topic) ?? {};
+    deleted.push({ topic, partitions, records, uncountedPartitions });
+    return { ...change, records, uncountedPartitions };
+  });
+  return { changes, deleted };
+}
+
+const isEmpty = ({ records, uncountedPartitions }: TopicLoss): boolean => records + uncountedPartitions === 0;
+
+/**
+ * A misspelled topic may exist already, by an earlier run or a client's first use. What gives it away then is that it
+ * is empty, and the other is not.
+ */
+export async function misspellings(
+  cluster: ClusterClient,
+  file: ClusterFile,
+  deleted: readonly TopicLoss[],
+): Promise<readonly string[]> {
+  const suspects = deleted
+    .filter((loss) => !isEmpty(loss))
+    .map((loss) => ({ loss, similar: file.topics.filter(({ name }) => mayBeMisspelled(name, loss.topic)) }));
+  const names = new Set(suspects.flatMap(({ similar }) => similar.map(({ name }) => name)));
+  const counts = await countRecords(cluster, [...names]);
+  const inUse = new Set(counts.filter(({ records }) => records > 0).map(({ topic }) => topic));
+  return suspects.flatMap(({ loss, similar }) => {
+    const typed = similar.find(({ name }) => !inUse.has(name));
+    if (typed === undefined) return [];
+    return `topic ${loss.topic} is deleted with ${lossText([loss])}, and ${typed.name} has none; did you mean ${loss.topic}?`;
+  });
 }

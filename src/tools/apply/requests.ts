@@ -1,37 +1,16 @@
 /** Changes of one kind as one of Kafka's requests. */
-import type { Change, ChangeOf } from "../cluster-file/plan.js";
-import { entityText } from "../cluster-file/cluster-file.js";
-import { CreateTopicsRequest, CreateTopicsResponse } from "../../protocol/wire/messages/19-create-topics.js";
-import { DeleteTopicsRequest, DeleteTopicsResponse } from "../../protocol/wire/messages/20-delete-topics.js";
-import { CreateAclsRequest, CreateAclsResponse } from "../../protocol/wire/messages/30-create-acls.js";
-import {
-  CreatePartitionsRequest,
-  CreatePartitionsResponse,
-} from "../../protocol/wire/messages/37-create-partitions.js";
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from "../../protocol/wire/messages/44-incremental-alter-configs.js";
-import {
-  AlterClientQuotasRequest,
-  AlterClientQuotasResponse,
-} from "../../protocol/wire/messages/49-alter-client-quotas.js";
-import {
-  AlterUserScramCredentialsRequest,
-  AlterUserScramCredentialsResponse,
-} from "../../protocol/wire/messages/51-alter-user-scram-credentials.js";
 import { assert } from "../../platform/base/assert.js";
 import { SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
-import { creationOf } from "../access/acls.js";
-import type { Refusal } from "../../client/cluster/refusals.js";
-import { upsertionOf } from "../access/users.js";
+import { createAcls } from "../../client/admin/acls.js";
+import { incrementalAlterConfigs } from "../../client/admin/configs.js";
+import { alterClientQuotas } from "../../client/admin/quotas.js";
+import { hasFailed, type Result } from "../../client/admin/results.js";
+import { createPartitions, createTopics, deleteTopics } from "../../client/admin/topics.js";
+import { alterUserScramCredentials } from "../../client/admin/users.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { NO_UUID } from "../../platform/base/ids.js";
-import { BROKER, configChanges, GROUP, TOPIC } from "../cluster/settings.js";
+import type { Change, ChangeOf, Difference } from "../cluster-file/plan.js";
 
-/** Below the time for which the client waits, so that the broker's answer arrives. */
-const TIMEOUT_MS = 25_000;
-const NO_ANSWER: Refusal = { errorCode: -1, errorMessage: "the response leaves it out" };
+const CONFIGURED = { "configure-topic": "topic", "configure-group": "group", "configure-cluster": "broker" } as const;
 
 export interface SendOptions {
   readonly validateOnly: boolean;
@@ -48,98 +27,73 @@ export const VALIDATED: readonly Change["kind"][] = [
   "set-quota",
 ];
 
-/** @param batch of one kind. @returns the answer to each, in order */
+/** @param batch changes of one kind. @returns the result of each, in order */
 export async function send(
   client: KafkaClient,
   batch: readonly Change[],
   how: SendOptions,
-): Promise<readonly Refusal[]> {
-  const { validateOnly } = how;
-  const of = <Kind extends Change["kind"]>(...kinds: readonly Kind[]) =>
-    batch.filter((one): one is ChangeOf<Kind> => kinds.some((kind) => kind === one.kind));
-  const inOrder = <R extends Refusal>(results: readonly R[], nameOf: (result: R) => string | null) => {
-    const byName = new Map(results.map((one) => [nameOf(one), one]));
-    return batch.map(({ name }) => byName.get(name) ?? NO_ANSWER);
-  };
+): Promise<readonly Result[]> {
+  const of = <Kind extends Change["kind"]>(kind: Kind) =>
+    batch.filter((change): change is ChangeOf<Kind> => change.kind === kind);
+  const wanted = <Value>(differences: readonly Difference<Value>[]) =>
+    differences.map(({ name, to }) => [name, to] as const);
   const kind = batch[0]?.kind;
   assert(kind !== undefined && kind !== "add-replicas", "a batch has changes that one request makes");
-  assert(!validateOnly || VALIDATED.includes(kind), "a request that cannot be validated is not sent for that");
+  assert(!how.validateOnly || VALIDATED.includes(kind), "a request that cannot be validated is not sent for that");
+  const options = { validateOnly: how.validateOnly };
   switch (kind) {
     case "create-topic": {
-      const topics = of(kind).map(({ name, partitions, replicas, config }) => ({
-        name,
-        numPartitions: partitions ?? -1,
-        replicationFactor: replicas ?? -1,
-        configs: config.map((one) => ({ name: one.name, value: one.to })),
-      }));
-      const request = { topics, validateOnly, timeoutMs: TIMEOUT_MS };
-      return inOrder((await client.ask(CreateTopicsRequest, CreateTopicsResponse, request)).topics, (one) => one.name);
+      const topics = of(kind).map((change) => ({ ...change, configs: wanted(change.config) }));
+      return createTopics(client, topics, options);
     }
     case "configure-topic":
     case "configure-group":
     case "configure-cluster": {
-      const resources = of(kind).map(({ name, config }) => ({
-        resourceType: kind === "configure-topic" ? TOPIC : kind === "configure-group" ? GROUP : BROKER,
-        resourceName: name,
-        configs: configChanges(config.map((one) => [one.name, one.to])),
-      }));
-      const request = { resources, validateOnly };
-      const { responses } = await client.ask(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, request);
-      return inOrder(responses, (one) => one.resourceName);
+      const changes = of(kind).map(({ name, config }) => ({ type: CONFIGURED[kind], name, configs: wanted(config) }));
+      return incrementalAlterConfigs(client, changes, options);
     }
     case "add-partitions": {
-      const topics = of(kind).map(({ name, to }) => ({ name, count: to, assignments: null }));
-      const request = { topics, validateOnly, timeoutMs: TIMEOUT_MS };
-      const { results } = await client.ask(CreatePartitionsRequest, CreatePartitionsResponse, request);
-      return inOrder(results, (one) => one.name);
+      const topics = of(kind).map(({ name, to }) => ({ name, partitions: to }));
+      return createPartitions(client, topics, options);
     }
-    case "delete-topic": {
-      const names = batch.map(({ name }) => name);
-      const { responses } = await client.ask(DeleteTopicsRequest, DeleteTopicsResponse, (version) => ({
-        ...(version >= 6 ? { topics: names.map((name) => ({ name, topicId: NO_UUID })) } : { topicNames: names }),
-        timeoutMs: TIMEOUT_MS,
-      }));
-      return inOrder(responses, (one) => one.name);
-    }
-    case "add-acl": {
-      const creations = of(kind).map(({ acl }) => creationOf(acl));
-      const { results } = await client.ask(CreateAclsRequest, CreateAclsResponse, { creations });
-      return batch.map((_, i) => results[i] ?? NO_ANSWER);
-    }
-    case "set-quota": {
-      const entries = of(kind).map(({ entity, values }) => ({
-        entity: Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName })),
-        ops: values.map(({ name, to }) => ({ key: name, value: to ?? 0, remove: to === null })),
-      }));
-      const answer = await client.ask(AlterClientQuotasRequest, AlterClientQuotasResponse, { entries, validateOnly });
-      return inOrder(answer.entries, ({ entity }) =>
-        entityText(Object.fromEntries(entity.map((one) => [one.entityType, one.entityName]))),
+    case "delete-topic":
+      return deleteTopics(
+        client,
+        batch.map(({ name }) => name),
       );
+    case "add-acl":
+      return createAcls(
+        client,
+        of(kind).map(({ acl }) => acl),
+      );
+    case "set-quota": {
+      const quotas = of(kind).map(({ entity, values }) => ({ entity, values: Object.fromEntries(wanted(values)) }));
+      return alterClientQuotas(client, quotas, options);
     }
     case "create-user":
     case "set-password":
-      return inOrder(await setPasswords(client, of(kind), how.passwords), (one) => one.user);
+      return setPasswords(client, of(kind), how.passwords);
   }
 }
 
-/** One request for each mechanism: Apache Kafka refuses one that changes a user twice. @returns each user's first error */
+/** Sends one request for each mechanism. @returns the first error of each user */
 async function setPasswords(
   client: KafkaClient,
   users: readonly ChangeOf<"create-user" | "set-password">[],
   passwords: SendOptions["passwords"],
-) {
-  const answers = new Map<string, Refusal & { readonly user: string }>();
+): Promise<readonly Result[]> {
+  const failures = new Map<string | undefined, Result>();
   for (const mechanism of SCRAM_MECHANISMS) {
-    const upsertions = users.flatMap(({ name, credentials }) => {
-      const [password, credential] = [passwords.get(name), credentials.find((one) => one.mechanism === mechanism)];
+    const changes = users.flatMap(({ name, credentials }) => {
+      const password = passwords.get(name);
       assert(password !== undefined, "a user is only changed with a password");
-      return credential === undefined ? [] : [upsertionOf(client, { name, password, ...credential })];
+      return credentials.flatMap((credential) =>
+        credential.mechanism === mechanism ? { name, password, ...credential } : [],
+      );
     });
-    if (upsertions.length === 0) continue;
-    const answer = await client.ask(AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, {
-      upsertions,
-    });
-    for (const one of answer.results) if (!answers.get(one.user)?.errorCode) answers.set(one.user, one);
+    if (changes.length === 0) continue;
+    for (const [i, result] of (await alterUserScramCredentials(client, changes)).entries())
+      if (hasFailed(result) && !failures.has(changes[i]?.name)) failures.set(changes[i]?.name, result);
   }
-  return [...answers.values()];
+  return users.map(({ name }) => failures.get(name) ?? { error: "NONE", message: null });
 }

@@ -1,15 +1,15 @@
 /** `kontiki bundle`: asks a cluster all that support would ask for, at once and within a fixed time, however sick it is. Nothing leaves here unscrubbed. */
 import { thousands } from "../../platform/base/counted.js";
 import type { EventsView } from "../../platform/base/events.js";
-import { adviceFor } from "../../client/cluster/missing-right.js";
-import { readEvents } from "../../client/cluster/events.js";
-import { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { describeEvents } from "../../client/admin/brokers.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { listDisks } from "../disks/list.js";
+import { faultText, type Wording } from "../../client/cluster/fault-text.js";
+import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { noteDuring, type ProgressLine } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
+import { listDisks } from "../disks/list.js";
 import { listVoters } from "../voters/list-voters.js";
-import { explanationsContent, groupsContent, type Groups, groupsOf, statusContent, statusOf } from "./health.js";
+import { explanationsContent, type Groups, groupsContent, groupsOf, statusContent, statusOf } from "./health.js";
 import { eventsContent, topicsContent } from "./lists.js";
 import { brokersOf, metricsContent, type Node, reportsOf, settingsContent, versionsContent } from "./nodes.js";
 import { scrubbed, scrubbedData } from "./secrets.js";
@@ -46,7 +46,7 @@ export async function collect(
   { rowsMax, withinMs }: Limits,
   line: Pick<ProgressLine, "everyMs" | "note">,
 ): Promise<Bundle> {
-  const { reach } = first;
+  const reach = { ...first.reach, wording: withoutBootstrapAdvice(first.reach.wording) };
   const { clock } = reach;
   const createdAt = new Date(clock.wallMs()).toISOString().replace(/\.\d+/, "");
   const beganMs = clock.nowMs();
@@ -77,11 +77,17 @@ export async function collect(
   return { createdAt, summary: scrubbed(said, ownSecrets(first)), sections: all };
 }
 
+/** Another broker has answered, so the address that was given is not the cause. */
+const withoutBootstrapAdvice =
+  (wording = faultText): Wording =>
+  (fault) =>
+    fault.code === "no-broker" ? fault.attempts.map(wording).join("; ") : wording(fault);
+
 function ask(first: KafkaClient, asking: Asking) {
   const { connected, inTime } = asking;
   const status = connected(statusOf);
   const groups = connected((client) => groupsOf(client, asking));
-  const events = connected((client) => readEvents(client, { limit: EVENTS_MAX }));
+  const events = connected((client) => describeEvents(client, { limit: EVENTS_MAX }));
   const nodes = nodesOf(asking, events);
   const reports = nodes.then((all) => reportsOf(asking, all));
   const unreported = (error: unknown) => ({ found: [], missing: [reasonOf(error)] });
@@ -125,14 +131,12 @@ function ownSecrets({ reach }: KafkaClient): readonly string[] {
 
 function cleaned(first: KafkaClient, section: Section): Section {
   const own = ownSecrets(first);
-  const login = first.reach.security?.sasl;
-  const advised = (text: string) => (login != null && "user" in login ? adviceFor(login.user, text) : text);
   const lines = scrubbed(section.text, own).split("\n");
   const cut = lines.length > LINES_MAX ? [`${thousands(lines.length - LINES_MAX)} more lines are left out`] : [];
   return {
     ...section,
     text: [...lines.slice(0, LINES_MAX), ...cut].join("\n"),
     data: scrubbedData(section.data, own),
-    missing: section.missing.map((why) => scrubbed(advised(why), own)),
+    missing: section.missing.map((why) => scrubbed(why, own)),
   };
 }

@@ -4,11 +4,11 @@ import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import type { GroupRow } from "../../protocol/reports/groups.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { UnhealthyPartition } from "../cluster/health.js";
 import { status } from "../cluster/status.js";
 import { explainGroup, explainPartition } from "../explain/explain.js";
 import { explanationText } from "../explain/text.js";
-import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { ViewMemory } from "../overview/activity/memory.js";
 import { groupsView } from "../overview/groups.js";
 import { scrubbed } from "./secrets.js";
@@ -29,11 +29,11 @@ export interface Status {
 }
 
 export async function statusOf(client: KafkaClient): Promise<Status> {
-  const result = await status(client, { all: false });
+  const result = await status(client, { all: false, hasOptions: false });
   const data = result.data as Status["data"]; // released keys of `kontiki status --json`
   const problems = data.problems.slice(0, PROBLEMS_SHOWN).join("; ");
   const summary = problems === "" ? "the cluster is healthy" : `the cluster is not healthy: ${problems}`;
-  return { text: result.text.replace("\nuse --all to list each partition", ""), summary, data };
+  return { text: result.text, summary, data };
 }
 
 export function statusContent({ text, data }: Status, { rowsMax }: Asking): Content {

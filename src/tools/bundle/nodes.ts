@@ -2,23 +2,20 @@
 import { thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
-import { VERSION } from "../../client/connection/version.js";
-import { machineFacts, runtimeVersion } from "../../platform/host/process/machine-facts.js";
-import { DescribeMetricsRequest, DescribeMetricsResponse } from "../../protocol/wire/internal/describe-metrics.js";
-import { DescribeConfigsRequest, DescribeConfigsResponse } from "../../protocol/wire/messages/32-describe-configs.js";
-import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/wire/messages/60-describe-cluster.js";
-import { allowedBy, errorOf } from "../../client/cluster/missing-right.js";
-import type { Address, KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError } from "../../client/cluster/errors.js";
-import { BROKER } from "../cluster/settings.js";
 import { sizeText } from "../../platform/format/sizes.js";
+import { machineFacts, runtimeVersion } from "../../platform/host/process/machine-facts.js";
+import { describeMetrics, type Metric } from "../../client/admin/brokers.js";
+import { describeConfigs } from "../../client/admin/configs.js";
+import { hasFailed } from "../../client/admin/results.js";
+import { UserError } from "../../client/cluster/errors.js";
+import type { Address, KafkaClient } from "../../client/cluster/kafka-client.js";
+import { canDescribeCluster, describeCluster } from "../../client/cluster/lookups.js";
+import { errorOf, grantAdvice, refusalOf, rightOn } from "../../client/cluster/refusals.js";
+import { VERSION } from "../../client/connection/version.js";
 import { shownValue } from "./secrets.js";
 import { type Asking, type Content, eachInTime } from "./section.js";
 
 const SERIES_MAX = 25;
-/** Where a setting comes from, as DescribeConfigs numbers it. Defaults are left out. */
-const SOURCES: { readonly [source: number]: string } = { 2: "broker", 3: "cluster", 4: "file" };
-const DEFAULT = 5;
 
 export interface Node {
   readonly id: number;
@@ -30,12 +27,8 @@ export interface Node {
 export async function brokersOf(client: KafkaClient): Promise<readonly Node[]> {
   const state = await client.reportedState();
   if (state?.isServing === false) return [{ id: state.nodeId, address: client.address }];
-  const brokers = client.speaks(DescribeClusterRequest)
-    ? (
-        await client.ask(DescribeClusterRequest, DescribeClusterResponse, (version) =>
-          version >= 2 ? { includeFencedBrokers: true } : {},
-        )
-      ).brokers.map((one) => ({ ...one, nodeId: one.brokerId }))
+  const brokers = canDescribeCluster(client)
+    ? (await describeCluster(client)).cluster.brokers.map((broker) => ({ ...broker, nodeId: broker.brokerId }))
     : (await client.metadata([])).brokers;
   return brokers.map(({ nodeId: id, host, port }) => ({ id, address: { host, port } }));
 }
@@ -43,7 +36,7 @@ export async function brokersOf(client: KafkaClient): Promise<readonly Node[]> {
 /** Checked first, or each broker would log a denied request. @throws UserError */
 async function requireRight(client: KafkaClient): Promise<void> {
   if (await client.may("describe-configs")) return;
-  const advice = allowedBy("--cluster --operation describe --operation describe-configs");
+  const advice = grantAdvice(rightOn(client, "cluster", "describe", "describe-configs"));
   throw new UserError(`this user may not describe the cluster and its settings${advice}`);
 }
 
@@ -57,10 +50,10 @@ export async function reportsOf(asking: Asking, nodes: readonly Node[]) {
     ({ id }) => `node ${id}`,
     ({ id, address }) =>
       asking.connected(async (client) => {
-        const request = { nodeId: id, seriesMax: SERIES_MAX };
-        const answer = await client.askOwn(DescribeMetricsRequest, DescribeMetricsResponse, request);
+        const answer = await describeMetrics(client, { nodeId: id, seriesMax: SERIES_MAX });
         if (answer === null) throw new UserError("the broker runs an older build or Apache Kafka, which do not tell");
-        if (answer.errorCode !== 0) throw new UserError(answer.errorMessage ?? errorOf("refused", answer).message);
+        const refusal = hasFailed(answer) ? refusalOf("refused", answer) : null;
+        if (refusal !== null) throw new UserError(answer.message ?? refusal.message, refusal.fault);
         return { node: id, ...answer, metrics: answer.metrics.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
       }, address ?? undefined),
   );
@@ -89,7 +82,7 @@ export function versionsContent({ found, missing }: Reports, features: ReadonlyM
 }
 
 export function metricsContent({ found, missing }: Reports): Content {
-  const linesOf = ({ name, count, series }: DescribeMetricsResponse["metrics"][number]) => [
+  const linesOf = ({ name, count, series }: Metric) => [
     ...series.map(({ labels, value }) => `${name}${labels} ${value}`),
     ...(count > series.length ? [`# ${name}: the largest ${series.length} of ${thousands(count)} series`] : []),
   ];
@@ -125,12 +118,9 @@ export async function settingsContent(asking: Asking, nodes: readonly Node[]): P
 }
 
 async function settingsOf(client: KafkaClient, broker: number) {
-  const { results } = await client.ask(DescribeConfigsRequest, DescribeConfigsResponse, {
-    resources: [{ resourceType: BROKER, resourceName: String(broker), configurationKeys: null }],
-  });
-  const [result = { errorCode: -1, configs: [] }] = results;
-  if (result.errorCode !== 0) throw errorOf("its settings", result);
-  return result.configs
-    .filter(({ configSource }) => configSource !== DEFAULT)
-    .map((one) => ({ broker, name: one.name, source: SOURCES[one.configSource] ?? "other", value: shownValue(one) }));
+  const [described] = await describeConfigs(client, "broker", [String(broker)]);
+  if (hasFailed(described)) throw errorOf("its settings", described);
+  return described.configs
+    .filter(({ source }) => source !== "default")
+    .map((config) => ({ broker, name: config.name, source: config.source, value: shownValue(config) }));
 }

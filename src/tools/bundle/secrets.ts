@@ -2,6 +2,7 @@
  * Keeps secrets out of a support bundle. Brokers do not send the settings that they know to be secret; but a password also ends up in a URL, in a setting with a wrong
  * name, in a client id or in an error. So all text passes through here. Pure.
  */
+import type { Config } from "../../client/admin/configs.js";
 
 export const HIDDEN = "[hidden]";
 
@@ -49,25 +50,22 @@ export function scrubbedData(data: unknown, own: readonly string[] = []): unknow
   return Object.fromEntries(Object.entries(data).map(([key, one]) => [scrubbed(key, own), scrubbedData(one, own)]));
 }
 
-/** As DescribeConfigs numbers types. */
-const PLAIN_TYPES: readonly number[] = [1, 3, 4, 5, 6]; // boolean, int, short, long, double
-const TEXT_TYPES: readonly number[] = [2, 7, 8]; // string, list, class
+const PLAIN_TYPES: readonly Config["type"][] = ["boolean", "int", "short", "long", "double"];
+const TEXT_TYPES: readonly Config["type"][] = ["string", "list", "class"];
 const SUSPECT = /pass|pwd|secret|token|key|jaas|credential|auth(?!orizer)/i;
 const HARMLESS =
   /\.(location|type|algorithm|class|file|url|mechanisms?|name|names|protocol|rules|audience|issuer)$|\.client\.auth$/;
 
-interface Setting {
-  readonly name: string;
-  readonly value: string | null;
-  readonly isSensitive: boolean;
-  readonly configType: number;
-}
-
 /** A value is shown only if the broker knows its setting, and neither its type nor its name suggests a secret. */
-export function shownValue({ name, value, isSensitive, configType }: Setting): string {
+export function shownValue({
+  name,
+  value,
+  isSensitive,
+  type,
+}: Pick<Config, "name" | "value" | "isSensitive" | "type">): string {
   if (isSensitive) return HIDDEN;
   if (value === null || value === "") return "";
-  if (PLAIN_TYPES.includes(configType)) return value;
-  const isSafe = TEXT_TYPES.includes(configType) && (!SUSPECT.test(name) || HARMLESS.test(name));
+  if (PLAIN_TYPES.includes(type)) return value;
+  const isSafe = TEXT_TYPES.includes(type) && (!SUSPECT.test(name) || HARMLESS.test(name));
   return isSafe ? scrubbed(value) : HIDDEN;
 }

@@ -49,9 +49,5 @@ export async function eachInTime<T, R>(
   };
 }
 
-/** On one line, without the advice for a wrong --bootstrap: another broker has answered. */
-export function reasonOf(error: unknown): string {
-  return errorMessage(error)
-    .replace(/^no broker answers;.*\n\s*/, "")
-    .replace(/\n\s*/g, "; ");
-}
+/** The message on one line. */
+export const reasonOf = (error: unknown): string => errorMessage(error).replace(/\n\s*/g, "; ");

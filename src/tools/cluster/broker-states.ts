@@ -1,10 +1,9 @@
-/** What only a broker itself knows: whether it reaches the controller, and whether its disks are damaged. */
+/** What only a broker itself knows: whether it reaches the controller, and why it was not admitted. */
 import { groupBy } from "../../platform/base/group-by.js";
-import type { DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
-import { answered } from "../../client/cluster/errors.js";
-import { type Address, KafkaClient, type ReportedState } from "../../client/cluster/kafka-client.js";
-import { gather } from "../../client/cluster/gather.js";
 import { named } from "../../platform/format/lists.js";
+import { answered } from "../../client/cluster/errors.js";
+import { gather } from "../../client/cluster/gather.js";
+import { type Address, KafkaClient, type ReportedState } from "../../client/cluster/kafka-client.js";
 
 const CONNECT_MS = 1_000;
 
@@ -45,17 +44,4 @@ export async function refusedBrokers(
     return state?.nodeId === id ? [[id, state.troubles.join("; ")] as const] : [];
   });
   return new Map(found);
-}
-
-export const replicaKey = (broker: number, topic: string | null, partition: number): string =>
-  `${broker} ${topic}-${partition}`;
-
-/** The first offset with a corrupt record, by replica. */
-export function damagedReplicas(disks: ReadonlyMap<number, DescribeLogDirsResponse>): ReadonlyMap<string, number> {
-  const damaged = new Map<string, number>();
-  for (const [broker, { results }] of disks)
-    for (const { name, partitions } of results.flatMap(({ topics }) => topics))
-      for (const { partitionIndex, damagedFrom } of partitions)
-        if (damagedFrom >= 0n) damaged.set(replicaKey(broker, name, partitionIndex), Number(damagedFrom));
-  return damaged;
 }

@@ -1,21 +1,36 @@
 /** `kontiki check`: connects from this machine to the advertised address of each broker, and explains what is wrong with it. */
-import { isLoopback } from "../../node/addresses.js";
-import { type ProbeResult, type ListenerRequirements, probeListener } from "../../node/probe-listener.js";
-import { DescribeConfigsRequest } from "../../protocol/wire/messages/32-describe-configs.js";
-import { addressText } from "../../platform/world/address.js";
 import { counted } from "../../platform/base/counted.js";
+import { table } from "../../platform/base/table.js";
+import { addressText } from "../../platform/world/address.js";
+import { canDescribeConfigs, configValues } from "../../client/admin/configs.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { type Address, diallingOf, type KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
-import { table } from "../../platform/base/table.js";
+import { isLoopback } from "../../node/addresses.js";
+import { type ListenerRequirements, probeListener, type ProbeResult } from "../../node/probe-listener.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
 import { sharedLines } from "./broker-states.js";
-import { adviceWhereDialled, DIALLED, DIALLED_SETTING } from "./dialled-notes.js";
 import { runningBrokers } from "./running-brokers.js";
-import { BROKER, describeSettings } from "./settings.js";
 
 const ANSWER_MS = 5_000;
 /** The setting that is wrong where clients are sent to a wrong address. */
 const ADVERTISED = "advertised.listeners";
+
+const DIALLED_SETTING = "kontiki.advertise.dialled";
+
+/** For a listener that advertises no address: see src/broker/server/dialled-address.ts. */
+const DIALLED: readonly string[] = [
+  "",
+  "This listener advertises no address, so each client is told one that fits its own connection:",
+  table(
+    ["CLIENT", "IS SENT TO"],
+    [
+      ["with TLS", "the name that it dialled"],
+      ["on the container's host", "localhost"],
+      ["on a network of the broker", "the broker's address there"],
+      ["anywhere else", "the host name of the broker's machine or container"],
+    ],
+  ),
+];
 
 export async function check(client: KafkaClient): Promise<CommandResult> {
   const { brokers, clusterId } = await client.metadata([]);
@@ -177,10 +192,10 @@ async function listenerOf(
   advertised: readonly (Address & { readonly id: number })[],
 ): Promise<{ readonly listener: string | null; readonly isDialled: boolean }> {
   const unknown = { listener: null, isDialled: false };
-  if (!client.speaks(DescribeConfigsRequest) || !(await client.may("describe-configs"))) return unknown;
+  if (!canDescribeConfigs(client) || !(await client.may("describe-configs"))) return unknown;
   const names = [ADVERTISED, "listeners"];
   const ids = advertised.map(({ id }) => String(id));
-  const settings = await describeSettings(client, BROKER, ids, [...names, DIALLED_SETTING]);
+  const settings = await configValues(client, "broker", ids, [...names, DIALLED_SETTING]);
   const at = advertised.find((one) => (settings.get(String(one.id))?.size ?? 0) > 0); // a broker describes only itself
   if (at === undefined) return unknown;
   const own = settings.get(String(at.id));
@@ -191,4 +206,12 @@ async function listenerOf(
     listener: (exact ?? open)?.split("://")[0]?.toUpperCase() ?? null,
     isDialled: own?.get(DIALLED_SETTING) === "true" && exact === undefined && open !== undefined,
   };
+}
+
+/** @param reached the address that was dialled here */
+function adviceWhereDialled(listener: string | null, reached: Address, brokers: number): string {
+  const variable = `KAFKA_ADVERTISED_LISTENERS=${listener ?? "PLAINTEXT"}://`;
+  return brokers === 1
+    ? `a broker cannot see the address and port that are forwarded to it: start it with ${variable}${addressText(reached)}`
+    : `each of several brokers has to advertise its address: start each with ${variable}HOST:PORT, as clients reach it`;
 }

@@ -1,20 +1,20 @@
-/** What the brokers' disks know of a topic: the progress of compaction on its leaders, each of which compacts its own copy, and what any replica has deleted early. */
+/**
+ * What the brokers' disks know of a topic: the progress of compaction on its leaders, each of which compacts its own
+ * copy, and what any replica has deleted early.
+ */
 import { table } from "../../platform/base/table.js";
-import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
-import { answered } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { withConnections } from "../../client/cluster/cluster-client.js";
-import { gather } from "../../client/cluster/gather.js";
 import { sizeText } from "../../platform/format/sizes.js";
+import { canDescribeLogDirs, type Compaction, describeLogDirs } from "../../client/admin/log-dirs.js";
+import type { PartitionDescription } from "../../client/admin/topics.js";
+import { withConnections } from "../../client/cluster/cluster-client.js";
+import { answered } from "../../client/cluster/errors.js";
+import { gather } from "../../client/cluster/gather.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { type DeletedEarly, deletedEarlyIn } from "./deleted-early.js";
 
-export interface PartitionCompaction {
+export interface PartitionCompaction extends Compaction {
   readonly partition: number;
-  readonly cleanBytes: number;
-  readonly dirtyBytes: number;
-  readonly heldBytes: number;
-  readonly heldBy: string;
-  readonly failed: string | null;
 }
 
 export interface TopicOnDisks {
@@ -23,45 +23,23 @@ export interface TopicOnDisks {
 }
 
 /** Brokers that do not answer, or are not Kontiki, are left out. */
-export async function topicOnDisks(
-  client: KafkaClient,
-  topic: string,
-  partitions: readonly { readonly partition: number; readonly leader: number }[],
-): Promise<TopicOnDisks> {
-  const topics = [{ topic, partitions: partitions.map((one) => one.partition) }];
-  const leaders = new Map(partitions.map(({ partition, leader }) => [partition, leader]));
+export function topicOnDisks(client: KafkaClient, partitions: readonly PartitionDescription[]): Promise<TopicOnDisks> {
+  const leaders = new Map(partitions.map((partition) => [partitionKey(partition), partition.leader]));
   return withConnections(client, async ({ clients }) => {
-    const disks = await gather(clients, async ([broker, one]) => {
-      if (!one.speaks(DescribeLogDirsRequest)) return [];
-      const answer = await answered(one.ask(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics }));
-      return answer?.results.map((directory) => ({ broker, directory })) ?? [];
+    const disks = await gather(clients, async ([broker, connection]) => {
+      const described = canDescribeLogDirs(connection) ? await answered(describeLogDirs(connection, partitions)) : null;
+      return described?.dirs.map((dir) => ({ broker, dir })) ?? [];
     });
-    const compaction = disks.flatMap(({ broker, directory }) =>
-      progressIn(directory, topic).filter(({ partition }) => leaders.get(partition) === broker),
+    const compaction = disks.flatMap(({ broker, dir }) =>
+      dir.replicas
+        .filter((replica) => leaders.get(partitionKey(replica)) === broker)
+        .flatMap(({ partition, compaction }) => (compaction === null ? [] : { partition, ...compaction })),
     );
     return {
       compaction: compaction.sort((a, b) => a.partition - b.partition),
-      deletedEarly: disks.flatMap(({ broker, directory }) => deletedEarlyIn(broker, directory)),
+      deletedEarly: disks.flatMap(({ broker, dir }) => deletedEarlyIn(broker, dir)),
     };
   });
-}
-
-function progressIn(
-  { topics }: DescribeLogDirsResponse["results"][number],
-  topic: string,
-): readonly PartitionCompaction[] {
-  return topics
-    .flatMap((one) => (one.name === topic ? one.partitions : []))
-    .flatMap(({ partitionIndex: partition, compaction }) =>
-      compaction.map(({ cleanBytes, dirtyBytes, heldBytes, heldBy, failed }) => ({
-        partition,
-        cleanBytes: Number(cleanBytes),
-        dirtyBytes: Number(dirtyBytes),
-        heldBytes: Number(heldBytes),
-        heldBy,
-        failed,
-      })),
-    );
 }
 
 /** Why a log does not shrink, in words for people. */

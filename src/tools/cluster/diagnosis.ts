@@ -3,27 +3,48 @@
  * kept while nothing changes: `diskFindings`, `assess`, `diagnose`.
  */
 import { counted } from "../../platform/base/counted.js";
-import type { DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
-import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
-import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
-import type { QuorumAnswer } from "../../client/cluster/quorum.js";
 import { someNames } from "../../platform/format/lists.js";
+import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
+import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
+import { type Adviser, adviserFor } from "../common/advice.js";
+import type { QuorumAnswer } from "../voters/election.js";
 import { describeMembers, laggingVoters, learnerNotes } from "../voters/members.js";
-import { brokerProblems, damagedReplicas, replicaKey } from "./broker-states.js";
+import { brokerProblems } from "./broker-states.js";
 import { type BrokerInfo, brokerInfos } from "./brokers.js";
-import { deletedEarlyNotes, lossesByTopic, storedDefaultNotes } from "./deleted-early.js";
-import { diskNotes } from "./disk-notes.js";
-import { diskAdvice, diskProblems, diskStatuses, replicaTroubles } from "./disk-status.js";
-import { exposureNotes } from "./exposure-notes.js";
-import { clientImpact, damageReason, giveUpNotes, NO_ROOM, type UnhealthyPartition, whyUnhealthy } from "./health.js";
-import { INTERNAL, uncreatableTopics } from "./internal-topics.js";
+import { deletedEarlyNotes, lossesByTopic } from "./deleted-early.js";
+import {
+  damagedReplicas,
+  diskAdvice,
+  diskNotes,
+  diskProblems,
+  diskStatuses,
+  replicaKey,
+  replicaTroubles,
+} from "./disk-status.js";
+import type { ClusterDisks } from "./disk-usage.js";
+import {
+  clientImpact,
+  damageReason,
+  firstStranded,
+  NO_ROOM,
+  strandedNote,
+  type UnhealthyPartition,
+  whyUnhealthy,
+} from "./health.js";
 import type { Layout, Placement, TopicLayout } from "./layout.js";
+import {
+  deletesByStoredDefault,
+  exposureNotes,
+  INTERNAL,
+  storedDefaultNote,
+  uncreatableTopics,
+} from "./setting-notes.js";
 import { missingBrokerNotes } from "./status-text.js";
 
 export type DiskFindings = ReturnType<typeof diskFindings>;
 
 /** @param directories brokers whose disks are well may be left out */
-export function diskFindings(directories: ReadonlyMap<number, DescribeLogDirsResponse>) {
+export function diskFindings(directories: ClusterDisks) {
   const [statuses, damaged] = [diskStatuses(directories), damagedReplicas(directories)];
   const concernsReplicas = damaged.size > 0 || diskProblems(statuses).length > 0;
   return {
@@ -59,7 +80,7 @@ export function assess(layout: Layout, conditions: Conditions) {
     partitions,
     unhealthy,
     impact: reasons.length === 0 ? [] : [clientImpact(reasons, partitions)],
-    giveUp: giveUpNotes(unhealthy),
+    stranded: firstStranded(unhealthy),
     moving: layout.filter(({ moving }) => moving > 0),
     internal: layout.map(({ name }) => name).filter((name) => INTERNAL.some(({ topic }) => topic === name)),
   };
@@ -107,7 +128,7 @@ export async function settingFindings(clients: ReadonlyMap<number, KafkaClient>,
   return {
     missing: await uncreatableTopics(clients, new Set(internal), brokers.length),
     exposure: await exposureNotes(clients),
-    storedDefault: await storedDefaultNotes(clients),
+    storedDefault: await deletesByStoredDefault(clients),
   };
 }
 
@@ -119,10 +140,13 @@ interface Reports {
   readonly settings: SettingFindings;
   /** The command that brings back a broker, where `kontiki dev` runs the cluster. */
   readonly revive: string | null;
+  /** Words the commands in notes; left out: as they are. */
+  readonly adviser?: Adviser;
 }
 
-export function diagnose(assessment: Assessment, { answer, states, refused, settings, revive }: Reports) {
-  const { layout, disks, infos, brokers, partitions } = assessment;
+export function diagnose(assessment: Assessment, reports: Reports) {
+  const { answer, states, refused, settings, revive, adviser = adviserFor(null) } = reports;
+  const { layout, disks, infos, brokers, partitions, stranded } = assessment;
   const { missing, exposure, storedDefault } = settings;
   const quorum = answer.kind === "led" ? describeMembers(answer.quorum) : null;
   const problems = [
@@ -133,17 +157,17 @@ export function diagnose(assessment: Assessment, { answer, states, refused, sett
     ...assessment.impact,
   ];
   const notes = [
-    ...missingBrokerNotes(infos, layout, quorum, revive),
+    ...missingBrokerNotes(infos, layout, quorum, revive, adviser),
     ...missing.map(({ stopped, advice }) => `${stopped}: ${advice}`),
     ...assessment.moving.map(
       ({ name, moving }) =>
         `${counted(moving, "partition")} of ${name} ${moving === 1 ? "is" : "are"} moving to other brokers`,
     ),
-    ...learnerNotes(quorum?.members ?? []),
-    ...deletedEarlyNotes(disks.deletedEarly),
-    ...storedDefault,
-    ...diskAdvice(disks.statuses),
-    ...assessment.giveUp,
+    ...learnerNotes(quorum?.members ?? [], adviser),
+    ...deletedEarlyNotes(disks.deletedEarly, adviser),
+    ...(storedDefault ? [storedDefaultNote(adviser)] : []),
+    ...diskAdvice(disks.statuses, adviser),
+    ...(stranded === undefined ? [] : [strandedNote(stranded, adviser)]),
     ...disks.notes,
     ...exposure,
   ];

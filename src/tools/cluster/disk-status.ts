@@ -1,17 +1,14 @@
-/** What `kontiki status` says of disks that are short of room or have failed: what follows from it, what takes the room, and what mends it. */
+/** What `kontiki status` says of disks that are short of room, damaged or failed: the effect, the cause and the remedy. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
-import { errorName } from "../../protocol/wire/errors.js";
-import type { DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
-import { commandOn } from "../common/advice.js";
+import { someNames } from "../../platform/format/lists.js";
 import { quoted } from "../../platform/format/shell.js";
 import { sizeText } from "../../platform/format/sizes.js";
-import { replicaKey } from "./broker-states.js";
+import type { LogDir } from "../../client/admin/log-dirs.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { type Adviser, adviserFor, commandOn } from "../common/advice.js";
 import { type DeletedEarly, deletedEarlyIn } from "./deleted-early.js";
-import { sizesIn } from "./topic-sizes.js";
-
-type Directory = DescribeLogDirsResponse["results"][number];
-type Disks = ReadonlyMap<number, DescribeLogDirsResponse>;
+import { type ClusterDisks, sizesIn } from "./disk-usage.js";
 
 /** As `kontiki status --json` prints it. */
 export interface DiskStatus {
@@ -42,18 +39,18 @@ export type ReplicaTrouble = "no-room" | "failed-disk";
 const LARGEST = 3;
 const STATE_TEXTS = { near: "near its reserve", reserve: "at its reserve", none: "full", failed: "failed" } as const;
 
-export function diskStatuses(disks: Disks): readonly DiskStatus[] {
-  return [...disks].flatMap(([broker, { results }]) =>
-    results.map((directory) => {
+export function diskStatuses(disks: ClusterDisks): readonly DiskStatus[] {
+  return [...disks].flatMap(([broker, dirs]) =>
+    dirs.map((directory) => {
       const topics = Array.from(sizesIn([directory]), ([name, { diskBytes }]) => ({ name, bytes: diskBytes }));
       return {
         broker,
-        folder: directory.logDir,
+        folder: directory.path,
         state: stateOf(directory),
         failure: directory.failure,
-        freeBytes: Number(directory.usableBytes),
-        totalBytes: Number(directory.totalBytes),
-        reserveBytes: Number(directory.reserveBytes),
+        freeBytes: directory.freeBytes,
+        totalBytes: directory.totalBytes,
+        reserveBytes: directory.reserveBytes,
         logBytes: topics.reduce((sum, { bytes }) => sum + bytes, 0),
         topics: topics
           .sort((a, b) => b.bytes - a.bytes)
@@ -65,18 +62,15 @@ export function diskStatuses(disks: Disks): readonly DiskStatus[] {
   );
 }
 
-function compactionIn({ topics }: Directory, { name, bytes }: TopicOnDisk): Pick<TopicOnDisk, "compaction"> {
-  const logs = topics.flatMap((one) => (one.name === name ? one.partitions.flatMap((log) => log.compaction) : []));
+function compactionIn({ replicas }: LogDir, { name, bytes }: TopicOnDisk): Pick<TopicOnDisk, "compaction"> {
+  const logs = replicas.flatMap(({ topic, compaction }) => (topic === name ? (compaction ?? []) : []));
   if (logs.length === 0) return {};
-  const heldBytes = (some: typeof logs) => some.reduce((sum, one) => sum + Number(one.heldBytes), 0);
-  const [heldBy] = [...groupBy(logs, (one) => one.heldBy)].find(([, some]) => heldBytes(some) > bytes / 2) ?? [];
+  const heldBytes = (some: typeof logs) => some.reduce((sum, log) => sum + log.heldBytes, 0);
+  const [heldBy] = [...groupBy(logs, (log) => log.heldBy)].find(([, some]) => heldBytes(some) > bytes / 2) ?? [];
   return { compaction: { heldBy: heldBy ?? null } };
 }
 
-function stateOf({ errorCode, level }: Directory): DiskStatus["state"] {
-  if (errorName(errorCode) === "KAFKA_STORAGE_ERROR") return "failed";
-  return (["ample", "near", "reserve", "none"] as const).find((one) => one === level) ?? "unknown";
-}
+const stateOf = ({ error, level }: LogDir): DiskStatus["state"] => (error === "KAFKA_STORAGE_ERROR" ? "failed" : level);
 
 export function diskProblems(disks: readonly DiskStatus[]): readonly string[] {
   return disks.flatMap(({ broker, folder, state, failure, reserveBytes }) => {
@@ -104,30 +98,33 @@ export function disksText(disks: readonly DiskStatus[]): readonly string[] {
     : [table(["BROKER", "DISK", "STATE", "SIZE", "LOGS", "FREE", "LARGEST TOPICS"], rows), ""];
 }
 
-export function diskAdvice(disks: readonly DiskStatus[]): readonly string[] {
+export function diskAdvice(disks: readonly DiskStatus[], adviser = adviserFor(null)): readonly string[] {
   const replace = ({ broker, folder }: DiskStatus) =>
-    `mount or repair the disk at ${folder} and restart broker ${broker}; if it is lost, mount an empty one, and "kontiki disks replace ${broker} ${quoted(folder)}" fills it from the other replicas`;
+    `mount or repair the disk at ${folder} and restart broker ${broker}; if it is lost, mount an empty one, and ${adviser.offer(`kontiki disks replace ${broker} ${quoted(folder)}`)} fills it from the other replicas`;
   const failed = disks.filter(({ state }) => state === "failed");
   const short = disks.filter(({ state }) => state === "near" || state === "reserve" || state === "none");
-  return [...failed.map(replace), ...new Set(short.map(howToMakeRoom))];
+  return [...failed.map(replace), ...new Set(short.map((disk) => howToMakeRoom(disk, adviser)))];
 }
 
-function howToMakeRoom({ broker, folder, freeBytes, totalBytes, logBytes, topics }: DiskStatus): string {
+function howToMakeRoom(
+  { broker, folder, freeBytes, totalBytes, logBytes, topics }: DiskStatus,
+  adviser: Adviser,
+): string {
   const otherBytes = totalBytes - freeBytes - logBytes;
   const largest = topics.find(({ name, bytes }) => bytes > 0 && !name.startsWith("__")) ?? topics[0];
   if (otherBytes > logBytes || largest === undefined)
     return `${sizeText(Math.max(0, otherBytes))} of disk ${folder} of broker ${broker} are not its logs: remove other files there, or enlarge the disk`;
   if (largest.name.endsWith("-stray"))
     return `to make room on broker ${broker}, delete the folder ${largest.name} in ${folder}, or enlarge the disk`;
-  return `to make room, enlarge the disk, or ${howToShrink(largest)}; "kontiki topics list --size" shows all topics`;
+  return `to make room, enlarge the disk, or ${howToShrink(largest, adviser)}; ${adviser.offer("kontiki topics list --size")} shows all topics`;
 }
 
 /** Retention does nothing to a topic that is only compacted. */
-function howToShrink({ name, compaction }: TopicOnDisk): string {
-  const alter = (setting: string) => `"${commandOn("topics alter", name, "--config", setting)}"`;
+function howToShrink({ name, compaction }: TopicOnDisk, { offer }: Adviser): string {
+  const alter = (setting: string) => offer(commandOn("topics alter", name, "--config", setting));
   if (compaction?.heldBy === "open transaction")
-    return `end the transaction that keeps ${name} from being compacted: "kontiki transactions list" shows it`;
-  if (name.startsWith("__")) return `delete groups that are no longer used: "kontiki groups list" shows them`;
+    return `end the transaction that keeps ${name} from being compacted: ${offer("kontiki transactions list")} shows it`;
+  if (name.startsWith("__")) return `delete groups that are no longer used: ${offer("kontiki groups list")} shows them`;
   if (compaction?.heldBy === "min.compaction.lag.ms")
     return `let newer records of ${name} be compacted: ${alter("min.compaction.lag.ms=0")}`;
   if (compaction !== undefined)
@@ -137,7 +134,7 @@ function howToShrink({ name, compaction }: TopicOnDisk): string {
 
 /** Why a replica cannot take records, as far as its disk is the reason. */
 export function replicaTroubles(
-  disks: Disks,
+  disks: ClusterDisks,
 ): (
   broker: number,
   topic: { readonly name: string; readonly isInternal: boolean },
@@ -145,17 +142,49 @@ export function replicaTroubles(
 ) => ReplicaTrouble | null {
   const states = new Map<string, DiskStatus["state"]>();
   const withFailed = new Set<number>();
-  for (const [broker, { results }] of disks)
-    for (const directory of results) {
+  for (const [broker, dirs] of disks)
+    for (const directory of dirs) {
       const state = stateOf(directory);
       if (state === "failed") withFailed.add(broker);
-      for (const { name, partitions } of directory.topics)
-        for (const { partitionIndex, isFutureKey } of partitions)
-          if (!isFutureKey) states.set(replicaKey(broker, name, partitionIndex), state);
+      for (const { topic, partition, isFuture } of directory.replicas)
+        if (!isFuture) states.set(replicaKey(broker, topic, partition), state);
     }
   return (broker, { name, isInternal }, partition) => {
     const state = states.get(replicaKey(broker, name, partition)) ?? (withFailed.has(broker) ? "failed" : "unknown");
     if (state === "failed") return "failed-disk";
     return state === "none" || (state === "reserve" && !isInternal) ? "no-room" : null;
   };
+}
+
+export const replicaKey = (broker: number, topic: string, partition: number): string =>
+  `${broker} ${topic}-${partition}`;
+
+/** The first offset with a corrupt record, by `replicaKey`. */
+export function damagedReplicas(disks: ClusterDisks): ReadonlyMap<string, number> {
+  const damaged = new Map<string, number>();
+  for (const [broker, dirs] of disks)
+    for (const { topic, partition, damagedFrom } of dirs.flatMap(({ replicas }) => replicas))
+      if (damagedFrom !== null) damaged.set(replicaKey(broker, topic, partition), damagedFrom);
+  return damaged;
+}
+
+/** What may need an administrator: stray topics, and logs whose compaction has failed. */
+export function diskNotes(disks: ClusterDisks): readonly string[] {
+  return [...disks].flatMap(([id, dirs]) => dirs.flatMap((dir) => [...strays(id, dir), ...uncompacted(id, dir)]));
+}
+
+function strays(broker: number, { path, replicas }: LogDir): readonly string[] {
+  const names = new Set(replicas.map(({ topic }) => topic).filter((topic) => topic.endsWith("-stray")));
+  if (names.size === 0) return [];
+  return [
+    `broker ${broker} has set ${someNames([...names], 2)} aside in ${path}: these topics were deleted or moved while it was down, or belong to another cluster; delete the folders if you do not need them`,
+  ];
+}
+
+function uncompacted(broker: number, { replicas }: LogDir): readonly string[] {
+  const failed = replicas.filter(({ compaction }) => compaction !== null && compaction.failed !== null);
+  if (failed.length === 0) return [];
+  return [
+    `broker ${broker} cannot compact ${someNames(failed.map(partitionKey), 2)}: ${failed[0]?.compaction?.failed}`,
+  ];
 }

@@ -1,14 +1,12 @@
 /** Why partitions are not healthy, and what clients notice of it. */
-import { groupBy } from "../../platform/base/group-by.js";
-import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.js";
 import { counted } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
-import type { PartitionHealth } from "../../protocol/reports/topics.js";
-import { commandOn } from "../common/advice.js";
 import { named } from "../../platform/format/lists.js";
+import type { PartitionHealth } from "../../protocol/reports/topics.js";
+import { type Adviser, commandOn } from "../common/advice.js";
 import type { ReplicaTrouble } from "./disk-status.js";
-
-type Partition = MetadataResponse["topics"][number]["partitions"][number];
+import type { Placement } from "./layout.js";
 
 export interface UnhealthyPartition {
   readonly topic: string;
@@ -34,7 +32,7 @@ const ONLY_COPY = "no other replica is in sync";
 const PASSING = /^(no leader: not elected yet|brokers? [\d, ]+ (is|are) catching up)$/;
 
 /** @param from the first offset with a corrupt record on the leader */
-export function damageReason(from: number, { isrNodes }: Pick<Partition, "isrNodes">): string {
+export function damageReason(from: number, { isrNodes }: Pick<Placement, "isrNodes">): string {
   const copies = isrNodes.length > 1 ? "they are being fetched from another replica" : ONLY_COPY;
   return `${DAMAGED} from offset ${from} on: ${copies}`;
 }
@@ -60,7 +58,7 @@ interface BrokerStates {
  * @param minIsr  the topic's min.insync.replicas; 1 where it is not known
  */
 export function whyUnhealthy(
-  partition: Pick<Partition, "leaderId" | "isrNodes" | "replicaNodes">,
+  partition: Pick<Placement, "leaderId" | "isrNodes" | "replicaNodes">,
   { alive, silent = new Set(), registered, hasQuorum = true, troubleOn = () => null }: BrokerStates,
   minIsr: number,
 ): string | null {
@@ -138,15 +136,13 @@ export function clientImpact(reasons: readonly string[], partitions: number): st
   ].join("; ");
 }
 
-/** For partitions that wait for one copy, which may never come back. */
-export function giveUpNotes(unhealthy: readonly UnhealthyPartition[]): readonly string[] {
-  const [first] = unhealthy.filter(
-    ({ reason }) => reason.includes(ONLY_COPY) || (reason.startsWith(NO_LEADER) && !isPassing(reason)),
-  );
-  if (first === undefined) return [];
-  return [
-    `"${commandOn("explain partition", `${first.topic}:${first.partition}`)}" says what to do, and the last resort if its last complete copy is lost for good`,
-  ];
+/** The first partition that waits for one copy, which may never come back. */
+export const firstStranded = (unhealthy: readonly UnhealthyPartition[]): UnhealthyPartition | undefined =>
+  unhealthy.find(({ reason }) => reason.includes(ONLY_COPY) || (reason.startsWith(NO_LEADER) && !isPassing(reason)));
+
+export function strandedNote({ topic, partition }: UnhealthyPartition, { offer }: Adviser): string {
+  const explain = offer(commandOn("explain partition", `${topic}:${partition}`));
+  return `${explain} says what to do, and the last resort if its last complete copy is lost for good`;
 }
 
 /** Three topics by name are enough for a line. */

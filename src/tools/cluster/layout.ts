@@ -1,12 +1,10 @@
 /** Where the partitions of a cluster are, as far as their health depends on it. */
-import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.js";
-import {
-  ListPartitionReassignmentsRequest,
-  ListPartitionReassignmentsResponse,
-} from "../../protocol/wire/messages/46-list-partition-reassignments.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { configValues } from "../../client/admin/configs.js";
+import { listPartitionReassignments, mayListReassignments } from "../../client/admin/reassignments.js";
+import { describeMetadata } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { describeSettings, TOPIC } from "./settings.js";
 
 /** Partitions that are placed alike may share one. */
 export interface Placement {
@@ -33,38 +31,30 @@ export type Layout = readonly TopicLayout[];
 const MIN_ISR = "min.insync.replicas";
 
 /** By Kafka's APIs. @param names of topics; null: all that this user may describe */
-export async function readLayout(
-  client: KafkaClient,
-  names: readonly string[] | null,
-): Promise<{ readonly layout: Layout; readonly metadata: MetadataResponse }> {
-  const metadata = await client.metadata(names, "with-rights");
-  const readable = metadata.topics
-    .filter((topic) => isAuthorized(topic.topicAuthorizedOperations, "describe-configs"))
-    .map((topic) => topic.name ?? "")
-    .filter((name) => name !== "");
-  const moves = await movesInProgress(client);
-  const settings = await describeSettings(client, TOPIC, readable, [MIN_ISR]);
-  const layout = metadata.topics.map(({ name, isInternal, partitions }): TopicLayout => {
-    const adding = new Map(moves.get(name ?? "")?.map((one) => [one.partitionIndex, one.addingReplicas]));
+export async function readLayout(client: KafkaClient, names: readonly string[] | null) {
+  const metadata = await describeMetadata(client, names, "with-rights");
+  const readable = metadata.topics.filter(
+    ({ name, rights }) => name !== "" && isAuthorized(rights, "describe-configs"),
+  );
+  const { reassignments = [] } = (await mayListReassignments(client)) ? await listPartitionReassignments(client) : {};
+  const moves = groupBy(reassignments, ({ topic }) => topic);
+  const settings = await configValues(
+    client,
+    "topic",
+    readable.map(({ name }) => name),
+    [MIN_ISR],
+  );
+  const layout: Layout = metadata.topics.map(({ name, isInternal, partitions }) => {
+    const adding = new Map(moves.get(name)?.map((move) => [move.partition, move.adding]));
     return {
-      name: name ?? "",
+      name,
       isInternal,
-      minIsr: Number(settings.get(name ?? "")?.get(MIN_ISR) ?? 1),
+      minIsr: Number(settings.get(name)?.get(MIN_ISR) ?? 1),
       moving: adding.size,
-      partitions: [...partitions]
-        .sort((a, b) => a.partitionIndex - b.partitionIndex)
-        .map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => {
-          return { leaderId, replicaNodes, isrNodes, adding: adding.get(partitionIndex) ?? [] };
-        }),
+      partitions: partitions.map(({ partition, leader, replicas, isr }) => {
+        return { leaderId: leader, replicaNodes: replicas, isrNodes: isr, adding: adding.get(partition) ?? [] };
+      }),
     };
   });
   return { layout, metadata };
-}
-
-async function movesInProgress(client: KafkaClient) {
-  const isAsked = client.speaks(ListPartitionReassignmentsRequest) && (await client.may("describe"));
-  const answer = isAsked
-    ? await client.ask(ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, { topics: null })
-    : null;
-  return new Map(answer?.topics.map(({ name, partitions }) => [name, partitions]));
 }

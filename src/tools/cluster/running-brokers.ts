@@ -1,7 +1,7 @@
 /** Is a broker running that cannot be reached from here? The other nodes know, whatever its advertised address is. */
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { Retriable } from "../../client/cluster/errors.js";
-import { askQuorum, type QuorumAnswer } from "../../client/cluster/quorum.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { askQuorum, type QuorumAnswer } from "../voters/election.js";
 import { brokerSettings } from "./settings.js";
 
 /** Members of the quorum send several requests a second. */
@@ -34,11 +34,10 @@ export function isRunning(id: number, first: Look, last: Look, sessionMs: number
 }
 
 /** Its last request by the leader's clock; null for a node that is no member. */
-function heardMs({ quorum }: Extract<QuorumAnswer, { kind: "led" }>, id: number): bigint | null {
-  const times = [...quorum.currentVoters, ...quorum.observers]
-    .filter((one) => one.replicaId === id && one.lastFetchTimestamp >= 0n)
-    .map((one) => one.lastFetchTimestamp);
-  return times.length === 0 ? null : times.reduce((a, b) => (a > b ? a : b));
+function heardMs({ quorum }: Extract<QuorumAnswer, { kind: "led" }>, id: number): number | null {
+  const members = [...quorum.voters, ...quorum.observers].filter((member) => member.id === id);
+  const times = members.flatMap(({ lastFetchMs }) => lastFetchMs ?? []);
+  return times.length === 0 ? null : Math.max(...times);
 }
 
 const isAwaited = (why: string, id: number): boolean =>
@@ -72,7 +71,7 @@ export async function runningBrokers(
   return found;
 }
 
-const termOf = ({ quorum }: Look): number | string => (quorum.kind === "led" ? quorum.quorum.leaderEpoch : quorum.kind);
+const termOf = ({ quorum }: Look): number | string => (quorum.kind === "led" ? quorum.quorum.term : quorum.kind);
 
 async function look(client: KafkaClient): Promise<Look> {
   const { brokers } = await client.metadata([]);

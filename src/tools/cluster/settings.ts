@@ -1,5 +1,6 @@
 /** Settings of topics and brokers, as a broker describes them. */
 import { DescribeConfigsRequest, DescribeConfigsResponse } from "../../protocol/wire/messages/32-describe-configs.js";
+import { describeConfigs as describeAll, valuesOf } from "../../client/admin/configs.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { answered } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -32,11 +33,6 @@ export async function describeConfigs(
   return results[0]?.configs ?? [];
 }
 
-/** A broker's own, with their sources; none if it does not answer. */
-export async function brokerConfigs(cluster: ClusterClient, id: number, names: readonly string[]) {
-  return (await cluster.tryBroker(id, (broker) => describeConfigs(broker, BROKER, String(id), names))) ?? [];
-}
-
 /** Of each topic or broker, by its name or id. */
 export async function describeSettings(
   client: Pick<KafkaClient, "ask">,
@@ -53,9 +49,19 @@ export async function describeSettings(
   );
 }
 
-/** A broker's own settings; none where the user has no right to see them, or the broker does not answer. */
-export async function brokerSettings(client: KafkaClient, id: number, names: readonly string[]): Promise<Settings> {
-  const read = async () =>
-    (await client.may("describe-configs")) ? describeSettings(client, BROKER, [String(id)], names) : null;
-  return (await answered(read()))?.get(String(id)) ?? new Map();
+/** Some of a broker's own settings, with their sources; none if it does not answer. */
+export async function brokerConfigs(cluster: ClusterClient, id: number, keys: readonly string[]) {
+  const describe = (broker: KafkaClient) => describeAll(broker, "broker", [String(id)], { keys, withSynonyms: true });
+  return (await cluster.tryBroker(id, describe))?.[0].configs ?? [];
+}
+
+/** The same on a connection, and none where the user has no right to see them. */
+export async function visibleConfigs(broker: KafkaClient, id: number, keys: readonly string[]) {
+  const describe = async () =>
+    (await broker.may("describe-configs")) ? describeAll(broker, "broker", [String(id)], { keys }) : null;
+  return (await answered(describe()))?.[0].configs ?? [];
+}
+
+export async function brokerSettings(broker: KafkaClient, id: number, keys: readonly string[]): Promise<Settings> {
+  return valuesOf(await visibleConfigs(broker, id, keys));
 }

@@ -1,9 +1,9 @@
 /** Parts of what `kontiki status` prints. */
-import { groupBy } from "../../platform/base/group-by.js";
 import { counted } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
-import { CHECK_ADVICE } from "../../client/cluster/fault-text.js";
 import type { ReportedState } from "../../client/cluster/kafka-client.js";
+import type { Adviser } from "../common/advice.js";
 import type { QuorumInfo } from "../voters/members.js";
 import { type BrokerInfo, moveCommand, remainingReplicas, type Topics } from "./brokers.js";
 
@@ -48,23 +48,30 @@ export function missingBrokerNotes(
   topics: Topics,
   quorum: QuorumInfo | null,
   revive: string | null,
+  { offer, lastResort }: Adviser,
 ): readonly string[] {
   const up = brokers.filter((one) => one.state === "up").map((one) => one.id);
   return brokers.flatMap(({ id, state, address }) => {
-    if (state === "not answering") return [`broker ${id} does not answer at ${address}: ${CHECK_ADVICE}`];
-    if (state === "down" && revive !== null) return [`broker ${id} is down: "${revive}" brings it back now`];
+    const unregister = lastResort(`kontiki brokers unregister ${id}`);
+    if (state === "not answering")
+      return [
+        `broker ${id} does not answer at ${address}: ${offer("kontiki check")} shows whether it is down or clients get a wrong address`,
+      ];
+    if (state === "down" && revive !== null) return [`broker ${id} is down: ${offer(revive)} brings it back now`];
     if (state === "down")
       return [
-        `broker ${id} is down: start it again; if it runs, its log says what keeps it from the others, such as a certificate or a missing setting. Only where its disk is lost, start it with an empty one, which loses records that no other broker has; if it is gone for good, "kontiki brokers unregister ${id}" removes it`,
+        `broker ${id} is down: start it again; if it runs, its log says what keeps it from the others, such as a certificate or a missing setting. Only where its disk is lost, start it with an empty one, which loses records that no other broker has; if it is gone for good, ${unregister} removes it`,
       ];
     if (state !== "unregistered") return [];
     const [first, ...more] = remainingReplicas(topics, id);
     if (first === undefined) return [];
     const who = more.length === 0 ? `${first.topic} still has` : `${counted(more.length + 1, "topic")} still have`;
-    const others = more.length === 0 ? "" : `, and so on ("kontiki brokers unregister ${id}" lists them)`;
+    const others = more.length === 0 ? "" : `, and so on (${unregister} lists them)`;
     const votes = quorum?.members.some((one) => one.id === id && one.role === "voter")
-      ? `; "kontiki voters remove ${id}" removes it from the voters`
+      ? `; ${offer(`kontiki voters remove ${id}`)} removes it from the voters`
       : "";
-    return [`broker ${id} was unregistered, and ${who} replicas on it: "${moveCommand(first, up)}"${others}${votes}`];
+    return [
+      `broker ${id} was unregistered, and ${who} replicas on it: ${offer(moveCommand(first, up))}${others}${votes}`,
+    ];
   });
 }

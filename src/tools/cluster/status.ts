@@ -1,14 +1,14 @@
 /** `kontiki status`: brokers, the quorum, and everything that is not healthy, with the reason. */
 import { table } from "../../platform/base/table.js";
-import { allAimedAt } from "../common/advice.js";
-import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
-import { askQuorum, waitForElection } from "../../client/cluster/quorum.js";
-import { type CommandResult, UNHEALTHY } from "../common/result.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
+import { adviserFor } from "../common/advice.js";
+import { type CommandResult, UNHEALTHY } from "../common/result.js";
+import { askQuorum, waitForElection } from "../voters/election.js";
 import { brokerStates, refusedBrokers } from "./broker-states.js";
 import { assess, diagnose, diskFindings, outsideProblem, settingFindings, unhealthyText } from "./diagnosis.js";
-import { disksOf } from "./disk-notes.js";
 import { disksText } from "./disk-status.js";
+import { disksOf } from "./disk-usage.js";
 import { isPassing, partitionsTable, reasonsTable } from "./health.js";
 import { readLayout } from "./layout.js";
 import { controllerText, quorumText } from "./status-text.js";
@@ -20,6 +20,8 @@ const RETRY_MS = 100;
 interface StatusOptions {
   /** A line for each unhealthy partition, rather than one for each reason. */
   readonly all: boolean;
+  /** False for a text that is part of another, where --all does not apply. */
+  readonly hasOptions?: boolean;
   /** Shown while the command waits. */
   readonly note?: (text: string) => void;
   /** The command that brings back a broker, where `kontiki dev` runs the cluster. */
@@ -64,7 +66,7 @@ async function outsideCluster(client: KafkaClient, state: ReportedState): Promis
 
 async function look(brokerClients: ClusterClient, options: StatusOptions): Promise<Look> {
   const client = brokerClients.first;
-  const { all, note = () => undefined, revive = null, bootstrap } = options;
+  const { all, hasOptions = true, note = () => undefined, revive = null, bootstrap } = options;
   let isConnected = false;
   const [connections, answer] = await Promise.all([
     brokerClients.everyBroker().finally(() => (isConnected = true)),
@@ -75,7 +77,7 @@ async function look(brokerClients: ClusterClient, options: StatusOptions): Promi
   ]);
   const { clients, cluster } = connections;
   const { layout, metadata } = await readLayout(client, null);
-  const alive = metadata.brokers.map(({ nodeId }) => nodeId);
+  const alive = metadata.brokers;
   const down = cluster.brokers.filter(({ brokerId, isFenced }) => isFenced || !alive.includes(brokerId));
   const [states, found, refused] = await Promise.all([
     brokerStates(clients),
@@ -85,9 +87,9 @@ async function look(brokerClients: ClusterClient, options: StatusOptions): Promi
   const assessment = assess(layout, { connections, alive, disks: found, hasQuorum: answer.kind !== "leaderless" });
   const { brokers, partitions, unhealthy } = assessment;
   const settings = await settingFindings(clients, assessment);
-  const diagnosis = diagnose(assessment, { answer, states, refused, settings, revive });
-  const { quorum, problems, sentence } = diagnosis;
-  const notes = diagnosis.notes.map((one) => (bootstrap === undefined ? one : allAimedAt(bootstrap, one)));
+  const adviser = adviserFor(bootstrap ?? null);
+  const reports = { answer, states, refused, settings, revive, adviser };
+  const { quorum, problems, sentence, notes } = diagnose(assessment, reports);
   const disks = found.statuses;
   const rows = brokers.map((one) => [one.id, one.address ?? "-", one.rack ?? "-", one.state]);
   const text = [
@@ -95,14 +97,14 @@ async function look(brokerClients: ClusterClient, options: StatusOptions): Promi
     "",
     table(["BROKER", "ADDRESS", "RACK", "STATE"], rows),
     "",
-    ...(answer.kind === "undescribed" ? controllerText(metadata.controllerId, states) : quorumText(quorum)),
+    ...(answer.kind === "undescribed" ? controllerText(metadata.controller, states) : quorumText(quorum)),
     ...disksText(disks),
     sentence,
     ...(unhealthy.length === 0
       ? []
       : all
         ? ["", partitionsTable(unhealthy)]
-        : ["", reasonsTable(unhealthy), "use --all to list each partition"]),
+        : ["", reasonsTable(unhealthy), ...(hasOptions ? ["use --all to list each partition"] : [])]),
     ...notes.map((note) => `note: ${note}`),
   ].join("\n");
   const healthy = problems.length === 0;

@@ -2,21 +2,19 @@
  * `kontiki check --test`, which `helm test` runs: checks the quorum, then writes a record to each partition of a new topic and reads it back. The topic's name has the time in
  * it, so that a later test finds and deletes the topics of interrupted ones, and no others.
  */
-import { partitionOfKey } from "../../protocol/wire/hashes.js";
-import { ApiVersionsRequest, ApiVersionsResponse } from "../../protocol/wire/messages/18-api-versions.js";
-import { InitProducerIdRequest, InitProducerIdResponse } from "../../protocol/wire/messages/22-init-producer-id.js";
-import { consume, type Consumed } from "../records/consume.js";
 import { counted } from "../../platform/base/counted.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { partitionOfKey } from "../../protocol/wire/hashes.js";
+import { initProducerId } from "../../client/admin/producers.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { produce } from "../records/produce.js";
-import { askQuorum } from "../../client/cluster/quorum.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
-import { createTopic, deleteTopic } from "./topics.js";
-import type { CommandResult } from "../common/result.js";
-import { errorOf } from "../../client/cluster/missing-right.js";
-import { describeMembers, laggingVoters } from "../voters/members.js";
 import { VERSION } from "../../client/connection/version.js";
+import type { CommandResult } from "../common/result.js";
+import { consume, type Consumed } from "../records/consume.js";
+import { produce } from "../records/produce.js";
+import { askQuorum } from "../voters/election.js";
+import { describeMembers, laggingVoters } from "../voters/members.js";
+import { createTopic, deleteTopic } from "./topics.js";
 
 const PREFIX = "kontiki-test-";
 const NAME = /^kontiki-test-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-\d+$/;
@@ -43,7 +41,7 @@ export async function testCluster(client: KafkaClient, note: (text: string) => v
       return false;
     }
   };
-  await passes("versions", () => versions(client));
+  await passes("versions", () => Promise.resolve(versions(client)));
   await passes("quorum", () => quorumInStep(client));
   let topic = "";
   let keys: readonly string[] = [];
@@ -73,12 +71,8 @@ export async function testCluster(client: KafkaClient, note: (text: string) => v
   };
 }
 
-async function versions(client: KafkaClient): Promise<string> {
-  const { finalizedFeatures } = await client.ask(ApiVersionsRequest, ApiVersionsResponse, (version) =>
-    version < 3 ? {} : { clientSoftwareName: "kontiki-cli", clientSoftwareVersion: VERSION },
-  );
-  const features = finalizedFeatures
-    .map((one) => `${one.name} ${one.maxVersionLevel}`)
+function versions({ broker }: KafkaClient): string {
+  const features = Array.from(broker.greeting.features, ([name, level]) => `${name} ${level}`)
     .sort()
     .join(", ");
   return `kontiki ${VERSION} here; the cluster has ${features === "" ? "no feature levels" : features}`;
@@ -91,19 +85,15 @@ async function quorumInStep(client: KafkaClient): Promise<string> {
     if (answer.kind === "undescribed") return answer.why;
     const wrong = answer.kind === "leaderless" ? [answer.why] : laggingVoters(describeMembers(answer.quorum));
     if (answer.kind === "led" && wrong.length === 0)
-      return `node ${answer.quorum.leaderId} leads, ${answer.quorum.currentVoters.length === 1 ? "the only voter" : `all ${answer.quorum.currentVoters.length} voters are caught up`}`;
+      return `node ${answer.quorum.leader} leads, ${answer.quorum.voters.length === 1 ? "the only voter" : `all ${answer.quorum.voters.length} voters are caught up`}`;
     if (clock.nowMs() >= untilMs) throw new UserError(wrong.join("; "));
   }
 }
 
 /** With a producer id, which is unique: two tests never use the same topic. */
 async function freshName(client: KafkaClient): Promise<string> {
-  const answer = await client.ask(InitProducerIdRequest, InitProducerIdResponse, {
-    transactionalId: null,
-    transactionTimeoutMs: 0,
-  });
-  if (answer.errorCode !== 0) throw errorOf("cannot get a producer id from the controller", answer);
-  return `${PREFIX}${new Date(client.reach.clock.wallMs()).toISOString().replace(/[-:]|\.\d+/g, "")}-${answer.producerId}`;
+  const { id } = await initProducerId(client, "cannot get a producer id from the controller");
+  return `${PREFIX}${new Date(client.reach.clock.wallMs()).toISOString().replace(/[-:]|\.\d+/g, "")}-${id}`;
 }
 
 /** A key for each partition, in order. */

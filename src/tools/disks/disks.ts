@@ -1,15 +1,11 @@
 /** The disks of a broker as DescribeLogDirs has them, and how people name one. */
-import { errorName } from "../../protocol/wire/errors.js";
-import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
-import { refusalOf } from "../../client/cluster/missing-right.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { describeLogDirs, isStray, type ReplicaLog } from "../../client/admin/log-dirs.js";
+import { hasFailed } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { type DeletedEarly, deletedEarlyIn } from "../cluster/deleted-early.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { refusalOf, rightTo } from "../../client/cluster/refusals.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
-
-export interface DiskReplica extends TopicPartition {
-  readonly bytes: number;
-}
+import { type DeletedEarly, deletedEarlyIn } from "../cluster/deleted-early.js";
 
 export interface BrokerDisk {
   readonly broker: number;
@@ -21,9 +17,9 @@ export interface BrokerDisk {
   /** Null if unknown. */
   readonly freeBytes: number | null;
   readonly totalBytes: number | null;
-  readonly replicas: readonly (DiskReplica & { readonly moveFailure: string | null })[];
+  readonly replicas: readonly ReplicaLog[];
   /** Copies of replicas on the broker's other disks, which will replace them. */
-  readonly arriving: readonly DiskReplica[];
+  readonly arriving: readonly ReplicaLog[];
   readonly deletedEarly: readonly DeletedEarly[];
 }
 
@@ -33,34 +29,28 @@ const STATES: { readonly [level: string]: BrokerDisk["state"] } = {
   none: "full",
 };
 
-/** @param of null: all partitions. @throws UserError */
+/** @param partitions whose replicas are listed; null: all. @throws UserError */
 export async function disksOf(
   client: KafkaClient,
   broker: number,
-  of: readonly { readonly topic: string; readonly partitions: readonly number[] }[] | null = null,
+  partitions: readonly TopicPartition[] | null = null,
 ): Promise<readonly BrokerDisk[]> {
-  const answer = await client.ask(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics: of });
-  if (answer.errorCode !== 0) throw refusalOf(`cannot list the disks of broker ${broker}`, answer, "DescribeLogDirs");
-  return answer.results.map((one): BrokerDisk => {
-    const logs = one.topics
-      .filter(({ name }) => !/\.[0-9a-f]{32}-stray$/.test(name))
-      .flatMap(({ name: topic, partitions }) => partitions.map((log) => ({ topic, ...log })));
-    const replicaOf = ({ topic, partitionIndex: partition, partitionSize }: (typeof logs)[number]) => ({
-      topic,
-      partition,
-      bytes: Number(partitionSize),
-    });
+  const described = await describeLogDirs(client, partitions);
+  if (hasFailed(described))
+    throw refusalOf(`cannot list the disks of broker ${broker}`, described, rightTo(client, "DescribeLogDirs"));
+  return described.dirs.map((dir): BrokerDisk => {
+    const logs = dir.replicas.filter((log) => !isStray(log));
     return {
       broker,
-      folder: one.logDir,
-      state: one.errorCode === 0 ? (STATES[one.level] ?? "ok") : "failed",
-      cordoned: one.isCordoned,
-      failure: one.errorCode === 0 ? null : (one.failure ?? errorName(one.errorCode)),
-      freeBytes: one.usableBytes < 0n ? null : Number(one.usableBytes),
-      totalBytes: one.totalBytes < 0n ? null : Number(one.totalBytes),
-      replicas: logs.flatMap((log) => (log.isFutureKey ? [] : { ...replicaOf(log), moveFailure: log.moveFailure })),
-      arriving: logs.flatMap((log) => (log.isFutureKey ? replicaOf(log) : [])),
-      deletedEarly: deletedEarlyIn(broker, one),
+      folder: dir.path,
+      state: dir.error === "NONE" ? (STATES[dir.level] ?? "ok") : "failed",
+      cordoned: dir.isCordoned,
+      failure: dir.error === "NONE" ? null : (dir.failure ?? dir.error),
+      freeBytes: dir.freeBytes < 0 ? null : dir.freeBytes,
+      totalBytes: dir.totalBytes < 0 ? null : dir.totalBytes,
+      replicas: logs.filter(({ isFuture }) => !isFuture),
+      arriving: logs.filter(({ isFuture }) => isFuture),
+      deletedEarly: deletedEarlyIn(broker, dir),
     };
   });
 }
@@ -72,11 +62,11 @@ export function diskNamed(disks: readonly BrokerDisk[], broker: number, folder: 
       .trim()
       .replace(/[\\/]+/g, "/")
       .replace(/(.)\/$/, "$1");
-  const disk = disks.find((one) => plain(one.folder) === plain(folder));
+  const disk = disks.find((disk) => plain(disk.folder) === plain(folder));
   if (disk !== undefined) return disk;
   throw new UserError(
-    `broker ${broker} has no folder ${folder} in log.dirs; it has ${disks.map((one) => one.folder).join(", ")}`,
+    `broker ${broker} has no folder ${folder} in log.dirs; it has ${disks.map((disk) => disk.folder).join(", ")}`,
   );
 }
 
-export const bytesOf = (replicas: readonly DiskReplica[]): number => replicas.reduce((sum, one) => sum + one.bytes, 0);
+export const bytesOf = (replicas: readonly ReplicaLog[]): number => replicas.reduce((sum, { bytes }) => sum + bytes, 0);

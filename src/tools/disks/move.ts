@@ -1,24 +1,21 @@
 /** `kontiki topics move --disk`: the replicas of a topic go to another disk of their brokers while clients write and read it. */
 import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import { errorCode } from "../../protocol/wire/errors.js";
-import {
-  AlterReplicaLogDirsRequest,
-  AlterReplicaLogDirsResponse,
-} from "../../protocol/wire/messages/34-alter-replica-log-dirs.js";
-import { refusalOf } from "../../client/cluster/missing-right.js";
-import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError } from "../../client/cluster/errors.js";
-import { accepted } from "../cluster/topics.js";
-import { gather } from "../../client/cluster/gather.js";
-import type { ProgressLine } from "../common/operator.js";
-import type { CommandResult } from "../common/result.js";
 import { named } from "../../platform/format/lists.js";
 import { quoted } from "../../platform/format/shell.js";
 import { sizeText } from "../../platform/format/sizes.js";
+import { alterReplicaLogDirs } from "../../client/admin/log-dirs.js";
+import { describeTopic } from "../../client/admin/topics.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { UserError } from "../../client/cluster/errors.js";
+import { gather } from "../../client/cluster/gather.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { refusalOf, rightTo } from "../../client/cluster/refusals.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { bytesOf, diskNamed, disksOf, type BrokerDisk } from "./disks.js";
+import { existingTopic } from "../cluster/topics.js";
+import type { ProgressLine } from "../common/operator.js";
+import type { CommandResult } from "../common/result.js";
+import { type BrokerDisk, bytesOf, diskNamed, disksOf } from "./disks.js";
 import { CopyProgress } from "./progress.js";
 
 const LOOK_MS = 250;
@@ -42,17 +39,22 @@ interface BrokerMove {
   readonly partitions: readonly number[];
 }
 
+const partitionsOf = ({ topic, partitions }: Pick<BrokerMove, "topic" | "partitions">) =>
+  partitions.map((partition) => ({ topic, partition }));
+
 export async function moveToDisk(client: KafkaClient, name: string, options: DiskMoveOptions): Promise<CommandResult> {
-  await accepted(client, name, `cannot move topic ${name}`, (await client.metadata([name])).topics[0], "Metadata");
+  await existingTopic(client, name, `cannot move topic ${name}`);
   return withClusterClient(client, async (cluster) => {
     const { folder, wait, throttle } = options;
     await cluster.lookUp([]); // learns the brokers' addresses
     const held = chosen(await partitionsByBroker(cluster, name), name, options);
     const moves = await gather(held, async ([broker, partitions]) => {
       const move = { broker, folder, topic: name, partitions };
-      return [checked(move, await mustAnswer(cluster, broker, (one) => disksOf(one, broker, [move])))];
+      return [
+        checked(move, await mustAnswer(cluster, broker, (client) => disksOf(client, broker, partitionsOf(move)))),
+      ];
     });
-    for (const move of moves) await mustAnswer(cluster, move.broker, (one) => submit(one, move, throttle));
+    for (const move of moves) await mustAnswer(cluster, move.broker, (client) => submit(client, move, throttle));
     if (wait) await waitForMoves(cluster, moves, options);
     const count = moves.reduce((sum, { partitions }) => sum + partitions.length, 0);
     const brokers = named("broker", [...held.keys()]);
@@ -76,7 +78,7 @@ export async function cancelDiskMoves(cluster: ClusterClient, topic: string) {
   await cluster.lookUp([]);
   return gather(await partitionsByBroker(cluster, topic), async ([broker, all]) => {
     const cancel = async (client: KafkaClient) => {
-      const disks = await disksOf(client, broker, [{ topic, partitions: all }]);
+      const disks = await disksOf(client, broker, partitionsOf({ topic, partitions: all }));
       const moving = new Set(disks.flatMap(({ arriving }) => arriving.map(({ partition }) => partition)));
       return gather(disks, async ({ folder, replicas }) => {
         const partitions = replicas.map(({ partition }) => partition).filter((partition) => moving.has(partition));
@@ -90,9 +92,9 @@ export async function cancelDiskMoves(cluster: ClusterClient, topic: string) {
 
 /** In the order of ids. None of a topic that does not exist. */
 async function partitionsByBroker(cluster: ClusterClient, topic: string): Promise<ReadonlyMap<number, number[]>> {
-  const { topics } = await cluster.anyBroker((client) => client.metadata([topic]));
-  const replicas = (topics[0]?.partitions ?? [])
-    .flatMap(({ partitionIndex: partition, replicaNodes }) => replicaNodes.map((broker) => ({ broker, partition })))
+  const { partitions } = await cluster.anyBroker((client) => describeTopic(client, topic));
+  const replicas = partitions
+    .flatMap(({ partition, replicas }) => replicas.map((broker) => ({ broker, partition })))
     .sort((a, b) => a.broker - b.broker || a.partition - b.partition);
   const groups = groupBy(replicas, ({ broker }) => broker);
   return new Map(Array.from(groups, ([broker, some]) => [broker, some.map(({ partition }) => partition)]));
@@ -143,18 +145,14 @@ async function mustAnswer<T>(cluster: ClusterClient, id: number, ask: (client: K
 }
 
 /** A broker that has not created a replica yet creates it in that folder. */
-const IGNORED: readonly number[] = [errorCode("NONE"), errorCode("REPLICA_NOT_AVAILABLE")];
+const IGNORED: readonly string[] = ["NONE", "REPLICA_NOT_AVAILABLE"];
 
-async function submit(client: KafkaClient, move: BrokerMove, throttle: number | null): Promise<void> {
-  const { broker, folder: path, topic, partitions } = move;
-  const { results } = await client.ask(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, {
-    dirs: [{ path, topics: [{ name: topic, partitions }] }],
-    bytesPerSecond: BigInt(throttle ?? -1),
-  });
-  const wrong = results.flatMap((one) => one.partitions).find((one) => !IGNORED.includes(one.errorCode));
-  if (wrong === undefined) return;
-  const what = `cannot move ${partitionKey({ topic, partition: wrong.partitionIndex })} on broker ${broker}`;
-  throw refusalOf(what, wrong, "AlterReplicaLogDirs");
+async function submit(client: KafkaClient, move: BrokerMove, bytesPerSecond: number | null): Promise<void> {
+  const results = await alterReplicaLogDirs(client, partitionsOf(move), { path: move.folder, bytesPerSecond });
+  const failure = results.find(({ error }) => !IGNORED.includes(error));
+  if (failure === undefined) return;
+  const what = `cannot move ${partitionKey(failure)} on broker ${move.broker}`;
+  throw refusalOf(what, failure, rightTo(client, "AlterReplicaLogDirs"));
 }
 
 /** A broker that restarts resumes its moves, but has forgotten their throttle. @throws UserError when all have ended, and one has failed */
@@ -168,13 +166,13 @@ async function waitForMoves(cluster: ClusterClient, moves: readonly BrokerMove[]
       const { broker } = move;
       const assigned = new Set(held.get(broker));
       const partitions = move.partitions.filter((partition) => assigned.has(partition)); // the others are deleted or on another broker
-      const disks = await cluster.tryBroker(broker, (one) => disksOf(one, broker, [move]));
+      const disks = await cluster.tryBroker(broker, (client) => disksOf(client, broker, partitionsOf(move)));
       const found = statesOf({ ...move, partitions }, disks ?? []);
       const moving = found.filter(({ state }) => state === "moving").map(({ partition }) => partition);
       if (disks === null) progress.blocked(`waiting for broker ${broker}, which does not answer`);
       if (disks === null) silent.add(broker);
       else if (moving.length > 0 && silent.delete(broker))
-        await cluster.tryBroker(broker, (one) => submit(one, { ...move, partitions: moving }, options.throttle));
+        await cluster.tryBroker(broker, (client) => submit(client, { ...move, partitions: moving }, options.throttle));
       return found;
     });
     const failure = states.find(({ failure }) => failure !== null)?.failure ?? null;

@@ -1,15 +1,17 @@
 /** `kontiki disks replace`: a broker uses the empty disk in the folder of a failed one, and fetches its replicas again. */
 import { counted } from "../../platform/base/counted.js";
-import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "../../protocol/wire/internal/replace-log-dir.js";
-import { refusalOf } from "../../client/cluster/missing-right.js";
-import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { logDirectories, partitionSizes } from "../reassign/cluster-state.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError } from "../../client/cluster/errors.js";
-import type { ProgressLine } from "../common/operator.js";
-import { UNHEALTHY, type CommandResult } from "../common/result.js";
 import { someNames } from "../../platform/format/lists.js";
+import { partitionSizes, replaceLogDir } from "../../client/admin/log-dirs.js";
+import { hasFailed } from "../../client/admin/results.js";
+import { describeTopics } from "../../client/admin/topics.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { refusalOf, rightOn } from "../../client/cluster/refusals.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import type { ProgressLine } from "../common/operator.js";
+import { type CommandResult, UNHEALTHY } from "../common/result.js";
+import { logDirectories } from "../reassign/cluster-state.js";
 import { diskNamed, disksOf } from "./disks.js";
 import { CopyProgress } from "./progress.js";
 
@@ -25,7 +27,7 @@ export function replaceDisk(client: KafkaClient, options: ReplaceOptions): Promi
   const { broker, wait } = options;
   return withClusterClient(client, async (cluster) => {
     await cluster.lookUp([]); // learns the brokers' addresses
-    const replaced = await cluster.tryBroker(broker, (one) => replace(one, options));
+    const replaced = await cluster.tryBroker(broker, (client) => replace(client, options));
     if (replaced === null)
       throw new UserError(`broker ${broker} is down, does not answer or does not exist: see "kontiki brokers list"`);
     const { folder, replicas, leaderless } = replaced;
@@ -49,11 +51,11 @@ export function replaceDisk(client: KafkaClient, options: ReplaceOptions): Promi
 
 async function replace(client: KafkaClient, { broker, folder: given }: ReplaceOptions) {
   const { folder } = diskNamed(await disksOf(client, broker, []), broker, given);
-  const answer = await client.askOwn(ReplaceLogDirRequest, ReplaceLogDirResponse, { path: folder });
+  const answer = await replaceLogDir(client, folder);
   const what = `cannot replace ${folder} of broker ${broker}`;
   if (answer === null)
     throw new UserError(`${what}: it runs an older build or Apache Kafka, and takes a new disk when it is restarted`);
-  if (answer.errorCode !== 0) throw refusalOf(what, answer, "AlterReplicaLogDirs"); // which needs the same right
+  if (hasFailed(answer)) throw refusalOf(what, answer, rightOn(client, "cluster", "alter"));
   return { folder, replicas: answer.replicas, leaderless: answer.leaderless };
 }
 
@@ -68,25 +70,23 @@ async function waitUntilInSync(
   const progress = new CopyProgress(cluster.clock, options);
   for (; ; await cluster.clock.sleep(LOOK_MS)) {
     await cluster.lookUp([]); // a broker that registers again is not listed for a moment
-    const disks = await cluster.tryBroker(broker, (one) => disksOf(one, broker));
+    const disks = await cluster.tryBroker(broker, (client) => disksOf(client, broker));
     const disk = disks?.find((one) => one.folder === folder);
     if (disk?.state === "failed") throw new UserError(`the new disk in ${folder} has failed too: ${disk.failure}`);
     const held = new Map(disks?.flatMap((one) => one.replicas).map((one) => [partitionKey(one), one.bytes]));
     // Another broker's metadata may be from before the replicas left the ISR.
-    const own = await cluster.tryBroker(broker, (one) => one.metadata(null));
-    const { topics } = own ?? (await cluster.anyBroker((client) => client.metadata(null)));
+    const describe = (client: KafkaClient) => describeTopics(client, null);
+    const topics = (await cluster.tryBroker(broker, describe)) ?? (await cluster.anyBroker(describe));
     const states = topics
-      .flatMap(({ name, partitions }) =>
-        partitions.map((one) => ({ ...one, topic: name ?? "", partition: one.partitionIndex })),
-      )
-      .filter((one) => ours.has(partitionKey(one)) && one.replicaNodes.includes(broker));
-    const behind = states.filter((one) => !one.isrNodes.includes(broker) || !held.has(partitionKey(one)));
-    if (behind.every(({ leaderId }) => leaderId < 0) && (disks !== null || behind.length === 0))
+      .flatMap(({ partitions }) => partitions)
+      .filter((partition) => ours.has(partitionKey(partition)) && partition.replicas.includes(broker));
+    const behind = states.filter((partition) => !partition.isr.includes(broker) || !held.has(partitionKey(partition)));
+    if (behind.every(({ leader }) => leader < 0) && (disks !== null || behind.length === 0))
       return behind.map(({ topic, partition }) => ({ topic, partition }));
     if (disks === null) progress.blocked(`waiting for broker ${broker}, which does not answer`);
     else if (disk?.state === "full") progress.blocked(`waiting for room in ${folder}, which is full`);
     if (!progress.isDue) continue;
-    const leaders = [...new Set(behind.map(({ leaderId }) => leaderId))];
+    const leaders = [...new Set(behind.map(({ leader }) => leader))];
     const sizes = partitionSizes((await Promise.all(leaders.map((id) => logDirectories(cluster, id)))).flat());
     const keys = states.map(partitionKey);
     const copiedBytes = keys.reduce((sum, key) => sum + (held.get(key) ?? 0), 0);

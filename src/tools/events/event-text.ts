@@ -53,19 +53,19 @@ function ofNode(event: NodeEvent): string {
     case "node-started":
       return `${node} started${event.wasClean ? " after a clean stop" : ""}`;
     case "node-paused":
-      return `${node} did not run for ${span(event.forMs)}: it was frozen, or too busy`;
+      return `${node} did not run for ${durationText(event.forMs)}: it was frozen, or too busy`;
     case "controller-lost":
       return `${node} lost its session with the controller`;
     case "controller-found":
-      return `${node} has a session with the controller again, after ${span(event.afterMs)}`;
+      return `${node} has a session with the controller again, after ${durationText(event.afterMs)}`;
     case "leader-unreachable":
       return `${node} cannot fetch from node ${event.leader} (${event.fault})`;
     case "leader-reached":
       return `${node} fetches from node ${event.leader} again`;
     case "disk-slow":
-      return `the disk of ${node} took ${span(event.tookMs)} for a sync`;
+      return `the disk of ${node} took ${durationText(event.tookMs)} for a sync`;
     case "disk-stalled":
-      return `the disk of ${node} has not responded for ${span(event.silentMs)}`;
+      return `the disk of ${node} has not responded for ${durationText(event.silentMs)}`;
     case "disk-responds":
       return `the disk of ${node} responds again`;
     case "disk-full":
@@ -81,7 +81,7 @@ function ofNode(event: NodeEvent): string {
         ? `${node} stopped leading the quorum in term ${event.term}, and knows no other leader`
         : `${node} lost the quorum's leader of term ${event.term}, node ${event.leader}`;
     case "quorum-leader-found":
-      return `${node} knows node ${event.leader} as the quorum's leader in term ${event.term}, after ${span(event.afterMs)} without one`;
+      return `${node} knows node ${event.leader} as the quorum's leader in term ${event.term}, after ${durationText(event.afterMs)} without one`;
     case "controller-elected":
       return `${node} became the active controller in term ${event.term}`;
     case "controller-resigned":
@@ -103,7 +103,7 @@ function ofNode(event: NodeEvent): string {
 
 function why({ kind, cause, silentMs }: Extract<NodeEvent, { cause: string }>): string {
   if (cause === "silence")
-    return silentMs === undefined ? ": it gave no sign" : ` after ${span(silentMs)} without a sign`;
+    return silentMs === undefined ? ": it gave no sign" : ` after ${durationText(silentMs)} without a sign`;
   if (cause === "refused") return ": its connection broke and its port refuses, so its process is gone";
   if (cause === "session-expired") return ": its session with ZooKeeper ended";
   if (cause === "disk-stalled") return ": its disk does not respond";
@@ -133,7 +133,7 @@ function ofPartitions(event: PartitionEvent): string {
     case "replicas-changed":
       return `the replicas are now on ${named("node", event.replicas)}`;
     case "replica-lagged":
-      return `node ${event.replica} fell ${span(event.behindMs)} behind the leader: ${lagCause(event)}`;
+      return `node ${event.replica} fell ${durationText(event.behindMs)} behind the leader: ${lagCause(event)}`;
     case "damage-found": {
       const others =
         event.hasOtherCopy === null
@@ -192,14 +192,14 @@ function became(id: number | null, cause: ReplicaCause | "lagging"): string {
 }
 
 function lagCause({ behindMs, unfetchedMs, diskMs }: Of<"replica-lagged">): string {
-  if (diskMs !== undefined) return `its disk took ${span(diskMs)}`;
+  if (diskMs !== undefined) return `its disk took ${durationText(diskMs)}`;
   return unfetchedMs * 2 >= behindMs
-    ? `it had not fetched for ${span(unfetchedMs)}`
+    ? `it had not fetched for ${durationText(unfetchedMs)}`
     : "it fetches more slowly than records arrive";
 }
 
 function deletionCause({ cause, limit = 0 }: Of<"log-start-moved">): string {
-  if (cause === "retention.ms") return `by retention.ms (${span(limit)})`;
+  if (cause === "retention.ms") return `by retention.ms (${durationText(limit)})`;
   if (cause === "retention.bytes") return `by retention.bytes (${sizeText(limit)})`;
   return cause === "disk-pressure" ? "before their time, since its disk was nearly full" : "on request (DeleteRecords)";
 }
@@ -211,12 +211,6 @@ function offsets(from: number, end: number): string {
 }
 
 /** `40 ms`, `0.7 s`, `4 s`, `5 min`. */
-function span(ms: number): string {
-  if (ms < 100) return `${Math.round(ms)} ms`;
-  return ms < 10_000 ? `${Math.round(ms / 100) / 10} s` : durationText(ms);
-}
-
-/** Of a newer build. */
 function kindOf(event: { readonly kind: string }): string {
   return event.kind.replaceAll("-", " ");
 }

@@ -1,8 +1,9 @@
 /** Where partitions are and how far they reach; for a few of them also their disks, transactions and events. */
+import { describeLogDirs } from "../../client/admin/log-dirs.js";
+import type { ClusterDisks } from "../cluster/disk-usage.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../protocol/wire/messages/02-list-offsets.js";
 import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.js";
-import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
 import {
   ListPartitionReassignmentsRequest,
   ListPartitionReassignmentsResponse,
@@ -14,10 +15,9 @@ import {
 import type { EventFilter, EventsView } from "../../platform/base/events.js";
 import { addressText } from "../../platform/world/address.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
-import { readEvents } from "../../client/cluster/events.js";
+import { describeEvents } from "../../client/admin/brokers.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { damagedReplicas, replicaKey } from "../cluster/broker-states.js";
-import { diskStatuses, replicaTroubles } from "../cluster/disk-status.js";
+import { damagedReplicas, diskStatuses, replicaKey, replicaTroubles } from "../cluster/disk-status.js";
 import { describeSettings, TOPIC } from "../cluster/settings.js";
 import { missingTexts } from "../events/event-text.js";
 import { gather } from "../../client/cluster/gather.js";
@@ -160,7 +160,7 @@ async function eventsOf(survey: Survey, filters: readonly EventFilter[]): Promis
     return [];
   }
   const views = await gather(filters, async (filter) => {
-    const view = await survey.at("guide", (client) => readEvents(client, filter));
+    const view = await survey.at("guide", (client) => describeEvents(client, filter));
     if (view === null) unknown.add(`broker ${guide.id} tells no events: it may run an older build`);
     return view === null ? [] : [view];
   });
@@ -168,24 +168,17 @@ async function eventsOf(survey: Survey, filters: readonly EventFilter[]): Promis
   return views;
 }
 
-async function directoriesOf(
-  survey: Survey,
-  partitions: readonly Located[],
-): Promise<ReadonlyMap<number, DescribeLogDirsResponse>> {
+async function directoriesOf(survey: Survey, partitions: readonly Located[]): Promise<ClusterDisks> {
   if (partitions.length === 0) return new Map();
   if (!survey.maySeeCluster) {
     survey.unknown.add("disks, damaged records and the events of nodes are not shown without DESCRIBE on the cluster");
     return new Map();
   }
-  const topics = [...groupBy(partitions, (one) => one.topic)].map(([topic, some]) => ({
-    topic,
-    partitions: some.map((one) => one.partition),
-  }));
   const found = await gather(new Set(partitions.flatMap((one) => one.replicas)), async (id) => {
     const answer = await survey.at(id, async (broker) => {
-      const some = await broker.ask(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics });
+      const some = (await describeLogDirs(broker, partitions)).dirs;
       const isFull = diskStatuses(new Map([[id, some]])).some(({ state }) => state === "reserve" || state === "none");
-      return isFull ? broker.ask(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics: null }) : some; // what takes the room
+      return isFull ? (await describeLogDirs(broker)).dirs : some; // what takes the room
     });
     if (answer === null && survey.probes.get(id)?.reach === "answered")
       survey.unknown.add(`broker ${id} did not describe its disks`);

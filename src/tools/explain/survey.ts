@@ -3,7 +3,7 @@ import { DescribeQuorumRequest } from "../../protocol/wire/messages/55-describe-
 import { NetworkFault } from "../../platform/world/network.js";
 import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
 import { answered, refusalIn, Retriable } from "../../client/cluster/errors.js";
-import { waitForElection } from "../../client/cluster/quorum.js";
+import { waitForElection } from "../voters/election.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { canDescribeCluster, describeCluster } from "../../client/cluster/lookups.js";
 import type { BrokerFacts } from "./facts.js";

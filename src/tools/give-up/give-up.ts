@@ -1,19 +1,19 @@
 /** `kontiki topics give-up`: asks brokers and coordinators what is lost, shows it, and gives it up once that is confirmed. */
-import { errorName } from "../../protocol/wire/errors.js";
-import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "../../protocol/wire/internal/give-up-partition.js";
 import { addressText } from "../../platform/world/address.js";
-import { refusalOf } from "../../client/cluster/missing-right.js";
-import { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
-import { retryFor } from "../../client/cluster/retry.js";
+import { hasFailed } from "../../client/admin/results.js";
+import { type AcceptedLoss, giveUpPartition, type LostPartition } from "../../client/admin/topics.js";
 import { type ClusterConnections, retryWhileMoving, withConnections } from "../../client/cluster/cluster-client.js";
-import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
+import { answered, Retriable, UserError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
-import { lookUpGroup } from "../groups/coordinator.js";
-import { allGroups } from "../groups/show.js";
+import { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { refusalOf, rightOn } from "../../client/cluster/refusals.js";
+import { retryFor } from "../../client/cluster/retry.js";
+import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { Ask } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
-import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { lookUpGroup } from "../groups/coordinator.js";
+import { allGroups } from "../groups/show.js";
 import { describeTransactions, isOpen, listTransactions } from "../transactions/coordinated.js";
 import { type Facts, type Plan, planGiveUp } from "./plan.js";
 import { doneText, hangingLines, planText } from "./text.js";
@@ -49,7 +49,7 @@ export async function giveUp(
         planGiveUp({ ...(all[i] as Facts), ...(await copiesOf(connections, plan)) }, firstOffset);
       const after = await (i === 0 ? carryOut(broker, plan) : carryOutIfSame(broker, plan, replan)).catch(
         (error: unknown) => {
-          throw error instanceof UserError ? new UserError([...lines, error.message].join("\n")) : error;
+          throw error instanceof UserError ? error.prepend(lines.map((line) => `${line}\n`).join("")) : error;
         },
       );
       lines.push(doneText(plan, after));
@@ -67,39 +67,35 @@ function carryOutIfSame(broker: KafkaClient, confirmed: Plan, replan: () => Prom
       const now = await replan();
       if (lossOf(now) === lossOf(confirmed)) return await carryOut(broker, now);
     } catch (error) {
-      throw error instanceof UserError ? new Retriable(error.message) : error;
+      throw error instanceof UserError ? new Retriable(error.message, error.fault) : error;
     }
     throw new Retriable(`cannot give up ${partitionKey(confirmed)}: it has changed since it was shown`);
   });
 }
 
 async function carryOut(broker: KafkaClient, plan: Plan) {
-  const { topic, partition, partitionEpoch } = plan;
-  const { leader, replicas } = await request(broker, {
-    ...{ topic, partition, partitionEpoch },
-    keep: plan.keep ?? -1,
-    firstNewOffset: BigInt(plan.firstNewOffset ?? 0),
-    damagedOffsets: BigInt(plan.damaged.reduce((sum, { base, next }) => sum + next - base, 0)),
+  const { leader, replicas } = await request(broker, plan, {
+    partitionEpoch: plan.partitionEpoch,
+    keep: plan.keep,
+    firstNewOffset: plan.firstNewOffset ?? 0,
+    damagedOffsets: plan.damaged.reduce((sum, { base, next }) => sum + next - base, 0),
   });
-  return { leader, replicas: replicas.map((one) => one.broker) };
+  return { leader, replicas: replicas.map((replica) => replica.broker) };
 }
 
-async function request(broker: KafkaClient, value: TopicPartition & Partial<GiveUpPartitionRequest>) {
-  const what = `cannot give up ${partitionKey(value)}`;
-  const answer = await broker.askOwn(GiveUpPartitionRequest, GiveUpPartitionResponse, value);
-  if (answer === null) {
+async function request(broker: KafkaClient, partition: TopicPartition, loss?: AcceptedLoss): Promise<LostPartition> {
+  const what = `cannot give up ${partitionKey(partition)}`;
+  const result = await giveUpPartition(broker, partition, loss);
+  if (result === null) {
     const advice =
-      value.partitionEpoch === undefined
-        ? "if it runs an older version, upgrade it"
-        : "see with --dry-run whether it was done";
+      loss === undefined ? "if it runs an older version, upgrade it" : "see with --dry-run whether it was done";
     throw new UserError(`${what}: ${addressText(broker.address)} has closed the connection; ${advice}`);
   }
-  const error = errorName(answer.errorCode);
-  if (error === "UNKNOWN_TOPIC_OR_PARTITION")
-    throw new UserError(`${what}: it does not exist${await didYouMeanTopic(broker, value.topic)}`);
-  if (error === "POLICY_VIOLATION") throw new UserError(`${what}: ${answer.errorMessage}`);
-  if (error !== "NONE") throw refusalOf(what, answer, "CreateAcls"); // it needs the same right
-  return answer;
+  if (!hasFailed(result)) return result;
+  const refusal = refusalOf(what, result, rightOn(broker, "cluster", "alter"));
+  if (result.error === "UNKNOWN_TOPIC_OR_PARTITION")
+    throw new UserError(`${what}: it does not exist${await didYouMeanTopic(broker, partition.topic)}`, refusal.fault);
+  throw result.error === "POLICY_VIOLATION" ? new UserError(`${what}: ${result.message}`, refusal.fault) : refusal;
 }
 
 async function factsOf(
@@ -142,7 +138,7 @@ async function copiesOf({ clients, cluster }: ClusterConnections, { topic, parti
   const state = answers[0]?.[1];
   if (state === undefined || answers.some(([, one]) => one.partitionEpoch !== state.partitionEpoch))
     throw new UserError(`cannot give up ${partitionKey(which)}: it is changing just now; try again`);
-  return { state, copies: new Map(answers.flatMap(([id, { copies }]) => copies.map((copy) => [id, copy] as const))) };
+  return { state, copies: new Map(answers.flatMap(([id, { copy }]) => (copy === null ? [] : [[id, copy] as const]))) };
 }
 
 async function committedByGroups(client: KafkaClient) {

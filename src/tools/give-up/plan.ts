@@ -1,5 +1,5 @@
 /** What giving up a partition keeps and loses, from what its brokers and coordinators have said. */
-import { FIRST_NEW_OFFSET_MAX, type GiveUpPartitionResponse } from "../../protocol/wire/internal/give-up-partition.js";
+import { FIRST_NEW_OFFSET_MAX, type LostPartition, type ReplicaCopy } from "../../client/admin/topics.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 
@@ -11,9 +11,9 @@ const MARGIN = 1_000_000_000;
 
 export interface Facts extends TopicPartition {
   readonly isInternal: boolean;
-  readonly state: Pick<GiveUpPartitionResponse, "partitionEpoch" | "leader" | "firstNewOffset" | "replicas">;
+  readonly state: Pick<LostPartition, "partitionEpoch" | "leader" | "firstNewOffset" | "replicas">;
   /** By broker. */
-  readonly copies: ReadonlyMap<number, GiveUpPartitionResponse["copies"][number]>;
+  readonly copies: ReadonlyMap<number, ReplicaCopy>;
   /** Null where they could not be listed. */
   readonly groups: readonly { readonly group: string; readonly committed: number }[] | null;
   /** Ids of open transactions that have written here. */
@@ -45,46 +45,40 @@ export interface Plan extends TopicPartition, Pick<Facts, "isInternal" | "groups
 export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
   const { topic, partition, isInternal, groups, transactions, state, copies } = facts;
   const refuse = (why: string) => new UserError(`cannot give up ${partitionKey(facts)}: ${why}`);
-  const survivors = state.replicas.filter((one) => one.state === "up").map(({ broker }) => broker);
+  const survivors = state.replicas.filter((replica) => replica.state === "up").map(({ broker }) => broker);
   const epochOf = (broker: number) => copies.get(broker)?.lastEpoch ?? -1;
-  const endOf = (broker: number) => Number(copies.get(broker)?.end ?? 0);
+  const endOf = (broker: number) => copies.get(broker)?.end ?? 0;
   const longest = survivors.sort((a, b) => epochOf(b) - epochOf(a) || endOf(b) - endOf(a))[0] ?? null;
   const keep = state.leader >= 0 ? state.leader : longest;
   const kept = keep === null ? undefined : copies.get(keep);
   const plan: Plan = {
     ...{ topic, partition, isInternal, groups, transactions, keep },
     partitionEpoch: state.partitionEpoch,
-    replicas: state.replicas.map((one) => {
-      const copy = one.state === "up" ? copies.get(one.broker) : undefined;
-      return {
-        ...one,
-        start: copy === undefined ? null : Number(copy.start),
-        end: copy === undefined ? null : Number(copy.end),
-      };
+    replicas: state.replicas.map((replica) => {
+      const copy = replica.state === "up" ? copies.get(replica.broker) : undefined;
+      return { ...replica, start: copy?.start ?? null, end: copy?.end ?? null };
     }),
     lostFrom: null,
-    damaged: (kept?.damaged ?? []).map(({ base, next, isKept }) => ({
-      base: Number(base),
-      next: Number(next),
-      isKept,
-    })),
+    damaged: kept?.damaged ?? [],
     firstNewOffset: null,
-    openAt: (kept?.openTransactions ?? []).map(Number),
+    openAt: kept?.openTransactions ?? [],
   };
   if (state.leader >= 0) {
     const last = plan.damaged.at(-1);
     if (last === undefined) throw refuse(`broker ${keep} leads it, and no read has found damage there`);
-    const other = survivors.find((id) => id !== keep && Number(copies.get(id)?.intactEnd ?? 0) >= last.next);
+    const other = survivors.find((id) => id !== keep && (copies.get(id)?.intactEnd ?? 0) >= last.next);
     if (other !== undefined)
       throw refuse(`broker ${other} has the damaged records, and repairs them once it is in sync`);
     if (firstOffset !== null)
       throw refuse("it has a leader, so its offsets stay as they are: leave out --first-offset");
     return plan;
   }
-  const lostFrom = Number(kept?.end ?? 0);
+  const lostFrom = kept?.end ?? 0;
   if (isInternal && firstOffset === null) return { ...plan, lostFrom }; // no consumer has a position in it
-  const committed = (groups ?? []).map((one) => one.committed).filter((at) => at + 2 * MARGIN <= FIRST_NEW_OFFSET_MAX);
-  const known = Math.max(Number(state.firstNewOffset), ...survivors.map(endOf), ...committed);
+  const committed = (groups ?? [])
+    .map((group) => group.committed)
+    .filter((at) => at + 2 * MARGIN <= FIRST_NEW_OFFSET_MAX);
+  const known = Math.max(state.firstNewOffset, ...survivors.map(endOf), ...committed);
   if (firstOffset !== null && firstOffset < known)
     throw refuse(`offsets below ${known} were in use: --first-offset must be at least that`);
   if (firstOffset === null && groups === null && keep === null)

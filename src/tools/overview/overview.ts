@@ -4,7 +4,7 @@ import { DescribeQuorumRequest } from "../../protocol/wire/messages/55-describe-
 import type { Coordination, NodeRow, Overview, OverviewQuery } from "../../protocol/reports/overview.js";
 import { addressText } from "../../platform/world/address.js";
 import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
-import { askQuorum } from "../../client/cluster/quorum.js";
+import { askQuorum } from "../voters/election.js";
 import { refusedBrokers } from "../cluster/broker-states.js";
 import { diagnose, outsideProblem, settingFindings, unhealthyText } from "../cluster/diagnosis.js";
 import { activeController } from "../cluster/status-text.js";
@@ -110,7 +110,7 @@ function coordinationOf(visit: Visit, { quorum }: Survey, states: ReadonlyMap<nu
   if (quorum.kind === "leaderless")
     return { kind: "quorum", leader: null, term: null, text: "the quorum has no leader" };
   if (quorum.kind === "led") {
-    const { leaderId: leader, leaderEpoch: term } = quorum.quorum;
+    const { leader, term } = quorum.quorum;
     return { kind: "quorum", leader, term, text: `node ${leader} leads the quorum in term ${term}` };
   }
   if (visit.client.speaks(DescribeQuorumRequest)) return UNKNOWN;

@@ -1,18 +1,14 @@
 /** Brokers and partitions with their sizes, from which moves of replicas are planned. */
-import type { CandidateBroker, PlacedPartition } from "./placement.js";
-import { isRetriable, remedyFor } from "../../client/connection/retriable.js";
-import { errorName } from "../../protocol/wire/errors.js";
-import { DescribeLogDirsRequest, DescribeLogDirsResponse } from "../../protocol/wire/messages/35-describe-log-dirs.js";
-import {
-  ListPartitionReassignmentsRequest,
-  ListPartitionReassignmentsResponse,
-} from "../../protocol/wire/messages/46-list-partition-reassignments.js";
-import type { Message } from "../../protocol/wire/schema.js";
-import { byPartition, partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { Retriable, UserError } from "../../client/cluster/errors.js";
+import { describeLogDirs, type LogDir, partitionSizes } from "../../client/admin/log-dirs.js";
+import { listPartitionReassignments, type Reassignment } from "../../client/admin/reassignments.js";
+import { hasFailed, type Result } from "../../client/admin/results.js";
+import { describeTopics } from "../../client/admin/topics.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-
-const ADMIN_MS = 30_000;
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { errorOf, refusalOf } from "../../client/cluster/refusals.js";
+import { byPartition, partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { isRetriable, remedyFor } from "../../client/connection/retriable.js";
+import type { CandidateBroker, PlacedPartition } from "./placement.js";
 
 export interface BrokerState extends CandidateBroker {
   readonly isUp: boolean;
@@ -44,97 +40,61 @@ export function possibleMoves<M extends TopicPartition>(
   return moves.filter((move) => keys.has(partitionKey(move)));
 }
 
-/** Retries until the response has no retriable error. @param errorsOf the errors in a response */
-export function requestDecided<Q, QIn extends object, R, RIn>(
+/** Repeats a request while the controller does not decide it. @param resultsOf all results in its response */
+export function untilDecided<T>(
   cluster: ClusterClient,
-  request: Message<Q, QIn>,
-  response: Message<R, RIn>,
-  value: QIn,
-  errorsOf: (answer: R) => readonly number[],
-): Promise<R> {
+  request: (client: KafkaClient) => Promise<T>,
+  resultsOf: (response: T) => readonly Result[],
+): Promise<T> {
   return cluster.anyBroker(async (client) => {
-    const answer = await client.ask(request, response, value);
-    const passing = errorsOf(answer)
-      .map(errorName)
-      .find((error) => isRetriable(error) && remedyFor(error) !== "find-leader"); // errors of a partition are final here
-    if (passing !== undefined) throw new Retriable(`the controller does not answer: ${passing}`);
-    return answer;
+    const response = await request(client);
+    // The errors of a partition are final here.
+    const passing = resultsOf(response).find(({ error }) => isRetriable(error) && remedyFor(error) !== "find-leader");
+    if (passing !== undefined) throw errorOf("the controller does not answer", { error: passing.error });
+    return response;
   });
 }
 
 export async function clusterState(cluster: ClusterClient): Promise<ClusterState> {
   const { brokers: listed } = (await cluster.describe()).cluster;
-  const { topics } = await cluster.anyBroker((client) => client.metadata(null));
-  const reassignments = new Map((await movingPartitions(cluster)).map((one) => [partitionKey(one), one]));
+  const topics = await cluster.anyBroker((client) => describeTopics(client, null));
+  const reassignments = new Map((await movingPartitions(cluster)).map((move) => [partitionKey(move), move]));
   const bytes = new Map<string, number>();
   const brokers = await Promise.all(
     listed.map(async ({ brokerId: id, rack, isFenced }): Promise<BrokerState> => {
       const directories = isFenced ? [] : await logDirectories(cluster, id);
       for (const [key, size] of partitionSizes(directories)) bytes.set(key, Math.max(size, bytes.get(key) ?? 0));
-      const isKnown = directories.length > 0 && directories.every((one) => one.totalBytes >= 0n);
-      const totalBytes = directories.reduce((sum, one) => sum + Number(one.totalBytes), 0);
-      const freeBytes = directories.reduce((sum, one) => sum + Number(one.usableBytes), 0);
+      const isKnown = directories.length > 0 && directories.every((dir) => dir.totalBytes >= 0);
+      const totalBytes = directories.reduce((sum, dir) => sum + dir.totalBytes, 0);
+      const freeBytes = directories.reduce((sum, dir) => sum + dir.freeBytes, 0);
       return {
         id,
         rack,
         disk: isKnown ? { totalBytes, usedBytes: totalBytes - freeBytes } : null,
         isUp: !isFenced,
-        isCordoned: directories.length > 0 && directories.every((one) => one.isCordoned),
+        isCordoned: directories.length > 0 && directories.every((dir) => dir.isCordoned),
       };
     }),
   );
-  const partitions = topics.flatMap(({ name, partitions: some }) =>
-    some.map((one): PartitionState => {
-      const where = { topic: name ?? "", partition: one.partitionIndex };
-      const { adding = [], removing = [] } = reassignments.get(partitionKey(where)) ?? {};
-      return {
-        ...where,
-        leader: one.leaderId,
-        adding,
-        removing,
-        replicas: one.replicaNodes.filter((id) => !removing.includes(id)),
-        bytes: bytes.get(partitionKey(where)) ?? 0,
-      };
-    }),
-  );
+  const partitions = topics
+    .flatMap((topic) => topic.partitions)
+    .map(({ topic, partition, leader, replicas }): PartitionState => {
+      const key = partitionKey({ topic, partition });
+      const { adding = [], removing = [] } = reassignments.get(key) ?? {};
+      const staying = replicas.filter((id) => !removing.includes(id));
+      return { topic, partition, leader, adding, removing, replicas: staying, bytes: bytes.get(key) ?? 0 };
+    });
   return { brokers: brokers.sort((a, b) => a.id - b.id), partitions: partitions.sort(byPartition) };
 }
 
 /** Reassignments that are under way. */
-export async function movingPartitions(
-  cluster: ClusterClient,
-): Promise<readonly Pick<PartitionState, "topic" | "partition" | "adding" | "removing">[]> {
-  const answer = await requestDecided(
-    cluster,
-    ListPartitionReassignmentsRequest,
-    ListPartitionReassignmentsResponse,
-    { timeoutMs: ADMIN_MS, topics: null },
-    ({ errorCode }) => [errorCode],
-  );
-  if (answer.errorCode !== 0) throw new UserError(`cannot list the moves in progress: ${errorName(answer.errorCode)}`);
-  return answer.topics.flatMap(({ name, partitions }) =>
-    partitions.map((one) => ({
-      topic: name,
-      partition: one.partitionIndex,
-      adding: one.addingReplicas,
-      removing: one.removingReplicas,
-    })),
-  );
+export async function movingPartitions(cluster: ClusterClient): Promise<readonly Reassignment[]> {
+  const listed = await untilDecided(cluster, listPartitionReassignments, (result) => [result]);
+  if (hasFailed(listed)) throw refusalOf("cannot list the moves in progress", { error: listed.error });
+  return listed.reassignments;
 }
 
-/** The log directories of a broker; none if it does not answer. */
-export async function logDirectories(cluster: ClusterClient, id: number): Promise<DescribeLogDirsResponse["results"]> {
-  const answer = await cluster.tryBroker(id, (broker) =>
-    broker.ask(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics: null }),
-  );
-  return answer?.results.filter((one) => one.errorCode === 0) ?? [];
-}
-
-/** Size of each partition in these directories, by `topic-partition`. */
-export function partitionSizes(directories: DescribeLogDirsResponse["results"]): ReadonlyMap<string, number> {
-  const sizes = new Map<string, number>();
-  for (const { name: topic, partitions } of directories.flatMap(({ topics }) => topics))
-    for (const { partitionIndex: partition, partitionSize, isFutureKey } of partitions)
-      if (!isFutureKey) sizes.set(partitionKey({ topic, partition }), Number(partitionSize));
-  return sizes;
+/** The log directories of a broker that have not failed; none if it does not answer. */
+export async function logDirectories(cluster: ClusterClient, id: number): Promise<readonly LogDir[]> {
+  return (await cluster.tryBroker(id, describeLogDirs))?.dirs.filter(({ error }) => error === "NONE") ?? [];
 }

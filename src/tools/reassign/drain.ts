@@ -5,18 +5,19 @@
  *
  * All state is in the cluster itself, so an interrupted command continues when it is run again.
  */
-import { beforeOf, cancelReassignment, reassign, type ReassignOptions } from "./reassign.js";
-import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { type ClusterState, clusterState } from "./cluster-state.js";
 import { counted } from "../../platform/base/counted.js";
+import { named, someNames } from "../../platform/format/lists.js";
+import type { ConfigChange } from "../../client/admin/configs.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { BROKER, brokerConfigs } from "../cluster/settings.js";
-import { alterSettings, clearThrottles, type SettingChange } from "./throttle.js";
-import { type Move, planDrain } from "./placement.js";
-import { named, someNames } from "../../platform/format/lists.js";
-import type { CommandResult } from "../common/result.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { brokerConfigs } from "../cluster/settings.js";
+import type { CommandResult } from "../common/result.js";
+import { type ClusterState, clusterState } from "./cluster-state.js";
+import { type Move, planDrain } from "./placement.js";
+import { beforeOf, cancelReassignment, reassign, type ReassignOptions } from "./reassign.js";
+import { alterSettings, clearThrottles } from "./throttle.js";
 
 export interface DrainOptions extends ReassignOptions {
   /** Cancels the moves in progress, and lets these brokers get new replicas again. */
@@ -24,8 +25,6 @@ export interface DrainOptions extends ReassignOptions {
 }
 
 const CORDONED = "cordoned.log.dirs";
-/** Where a setting comes from, as the protocol numbers it. */
-const OWN_FILE = 4;
 const KNOWN_MS = 10_000;
 const LOOK_MS = 500; // each look asks every broker for its folders
 /** How often it looks for replicas that were placed on the brokers meanwhile. */
@@ -47,7 +46,11 @@ export async function drainBrokers(
       if (round === 0) refuseUnknown(seen, ids);
       const moves = drainMoves(seen, leaving);
       const open = seen.brokers.filter(({ id, isCordoned }) => leaving.has(id) && !isCordoned);
-      const cordons = open.map(({ id }): SettingChange => ({ type: BROKER, name: String(id), set: [[CORDONED, "*"]] }));
+      const cordons = open.map(({ id }): ConfigChange => ({
+        type: "broker",
+        name: String(id),
+        configs: [[CORDONED, "*"]],
+      }));
       await alterSettings(cluster, cordons);
       if (moves.length === 0) {
         await clearThrottles(cluster);
@@ -120,11 +123,11 @@ async function cancelDrain(cluster: ClusterClient, leaving: ReadonlySet<number>)
 }
 
 async function removeCordon(cluster: ClusterClient, ids: readonly number[]): Promise<void> {
-  await clusterState(cluster);
-  const changes = ids.map(async (id): Promise<SettingChange> => {
+  await cluster.describe(); // learns the brokers' addresses
+  const changes = ids.map(async (id): Promise<ConfigChange> => {
     const [own] = await brokerConfigs(cluster, id, [CORDONED]);
-    const byFile = own?.synonyms.some(({ source, value }) => source === OWN_FILE && value !== "");
-    return { type: BROKER, name: String(id), set: [[CORDONED, byFile ? "" : null]] };
+    const byFile = own?.synonyms.some(({ source, value }) => source === "file" && value !== "");
+    return { type: "broker", name: String(id), configs: [[CORDONED, byFile ? "" : null]] };
   });
   await alterSettings(cluster, await Promise.all(changes));
   const untilMs = cluster.clock.nowMs() + KNOWN_MS;

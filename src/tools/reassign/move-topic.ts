@@ -1,19 +1,19 @@
 /** `kontiki topics move`: the replicas of a topic go to other brokers while clients write and read it. */
-import { nodeId, type NodeId } from "../../platform/base/ids.js";
 import { counted } from "../../platform/base/counted.js";
-import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { clusterState, movingPartitions, type PartitionState } from "./cluster-state.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError } from "../../client/cluster/errors.js";
-import { describeSettings, TOPIC } from "../cluster/settings.js";
-import { accepted } from "../cluster/topics.js";
-import { cancelDiskMoves } from "../disks/move.js";
-import type { CommandResult } from "../common/result.js";
+import { nodeId, type NodeId } from "../../platform/base/ids.js";
 import { named } from "../../platform/format/lists.js";
-import { beforeOf, cancelReassignment, reassign, type ReassignOptions } from "./reassign.js";
-import type { Move } from "./placement.js";
-import { isThrottledByRule } from "./throttle.js";
+import { configValues } from "../../client/admin/configs.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { existingTopic } from "../cluster/topics.js";
+import type { CommandResult } from "../common/result.js";
+import { cancelDiskMoves } from "../disks/move.js";
+import { clusterState, movingPartitions, type PartitionState } from "./cluster-state.js";
+import type { Move } from "./placement.js";
+import { beforeOf, cancelReassignment, reassign, type ReassignOptions } from "./reassign.js";
+import { isThrottledByRule } from "./throttle.js";
 
 const METADATA_MS = 5_000;
 const LOOK_MS = 500;
@@ -29,8 +29,7 @@ interface MoveOptions extends ReassignOptions {
 }
 
 export async function moveTopic(client: KafkaClient, name: string, options: MoveOptions): Promise<CommandResult> {
-  const { topics } = await client.metadata([name]);
-  await accepted(client, name, `cannot move topic ${name}`, topics[0], "Metadata");
+  await existingTopic(client, name, `cannot move topic ${name}`);
   const { to } = options;
   return withClusterClient(client, (cluster) =>
     to === null ? cancelMove(cluster, name) : move(cluster, name, { ...options, to }),
@@ -160,10 +159,8 @@ async function notMoved(cluster: ClusterClient, moves: readonly Move[]): Promise
 
 /** Where all replicas have to acknowledge a record, any broker that fails stops producers. */
 export async function minIsrWarning(cluster: ClusterClient, name: string, replicas: number): Promise<string | null> {
-  const least = Number(
-    (await cluster.anyBroker((broker) => describeSettings(broker, TOPIC, [name], [MIN_ISR]))).get(name)?.get(MIN_ISR) ??
-      1,
-  );
+  const values = await cluster.anyBroker((broker) => configValues(broker, "topic", [name], [MIN_ISR]));
+  const least = Number(values.get(name)?.get(MIN_ISR) ?? 1);
   return least < replicas || least <= 1
     ? null
     : `${MIN_ISR} is ${least}: while one of these brokers is down, producers with acks=all cannot write`;

@@ -1,33 +1,23 @@
 /** Carries out moves of replicas, some at a time, under a throttle that ends with them, and shows the progress. */
-import { groupBy } from "../../platform/base/group-by.js";
-import { nodeId } from "../../platform/base/ids.js";
-import { errorName } from "../../protocol/wire/errors.js";
-import {
-  AlterPartitionReassignmentsRequest,
-  AlterPartitionReassignmentsResponse,
-} from "../../protocol/wire/messages/45-alter-partition-reassignments.js";
-import { SEE_CHECK } from "../../client/cluster/fault-text.js";
-import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import {
-  logDirectories,
-  movingPartitions,
-  partitionSizes,
-  type PartitionState,
-  requestDecided,
-} from "./cluster-state.js";
 import { counted } from "../../platform/base/counted.js";
-import { refusalOf } from "../../client/cluster/missing-right.js";
-import { clearThrottles, type EarlierRates, endThrottle, setThrottle } from "./throttle.js";
 import { durationText } from "../../platform/format/durations.js";
 import { sizeText } from "../../platform/format/sizes.js";
-import type { Move } from "./placement.js";
+import { partitionSizes } from "../../client/admin/log-dirs.js";
+import { alterPartitionReassignments, type ReassignmentTarget } from "../../client/admin/reassignments.js";
+import { hasFailed } from "../../client/admin/results.js";
+import { describeMetadata } from "../../client/admin/topics.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { SEE_CHECK } from "../../client/cluster/fault-text.js";
+import { refusalOf } from "../../client/cluster/refusals.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { logDirectories, movingPartitions, type PartitionState, untilDecided } from "./cluster-state.js";
+import type { Move } from "./placement.js";
+import { clearThrottles, type EarlierRates, endThrottle, setThrottle } from "./throttle.js";
 
 /** Partitions that move at a time: each needs disk space for one more copy meanwhile. */
 const PORTION = 100;
 const LOOK_MS = 500;
 const NOTE_MS = 15_000;
-const ADMIN_MS = 30_000;
 
 export interface ReassignOptions {
   /** Bytes per second that each broker sends, and receives, for it; null or left out: no limit. */
@@ -56,7 +46,7 @@ export async function reassign(
     let earlier: EarlierRates | null = null;
     try {
       if (throttle !== null) earlier = await setThrottle(cluster, portion, throttle);
-      await submit(cluster, portion, ({ replicas }) => replicas);
+      await submit(cluster, portion);
       if (wait) await waitForMoves(cluster, portion, progress);
     } catch (error) {
       const rates = earlier;
@@ -71,7 +61,10 @@ export async function reassign(
 
 /** Cancels these moves, and ends their throttle. */
 export async function cancelReassignment(cluster: ClusterClient, moves: readonly TopicPartition[]): Promise<void> {
-  await submit(cluster, moves, () => null);
+  await submit(
+    cluster,
+    moves.map(({ topic, partition }) => ({ topic, partition, replicas: null })),
+  );
   await clearThrottles(cluster, moves);
 }
 
@@ -83,35 +76,16 @@ export function beforeOf(one: Pick<PartitionState, "replicas" | "adding" | "remo
 /** A move that is complete is no error, nor is a topic that was deleted meanwhile. */
 const IGNORED: readonly string[] = ["NONE", "NO_REASSIGNMENT_IN_PROGRESS", "UNKNOWN_TOPIC_OR_PARTITION"];
 
-/** @param replicasOf the replicas that a partition gets; null: those before the move */
-async function submit<P extends TopicPartition>(
-  cluster: ClusterClient,
-  ones: readonly P[],
-  replicasOf: (one: P) => readonly number[] | null,
-): Promise<void> {
-  if (ones.length === 0) return;
-  const topics = [...groupBy(ones, ({ topic }) => topic)].map(([name, some]) => ({
-    name,
-    partitions: some.map((one) => ({ partitionIndex: one.partition, replicas: replicasOf(one)?.map(nodeId) ?? null })),
-  }));
-  const answer = await requestDecided(
+async function submit(cluster: ClusterClient, targets: readonly ReassignmentTarget[]): Promise<void> {
+  if (targets.length === 0) return;
+  const result = await untilDecided(
     cluster,
-    AlterPartitionReassignmentsRequest,
-    AlterPartitionReassignmentsResponse,
-    { timeoutMs: ADMIN_MS, topics },
-    ({ errorCode, responses }) => [
-      errorCode,
-      ...responses.flatMap(({ partitions }) => partitions.map((one) => one.errorCode)),
-    ],
+    (client) => alterPartitionReassignments(client, targets),
+    (whole) => [whole, ...whole.partitions],
   );
-  const all = answer.responses.flatMap(({ name, partitions }) =>
-    partitions.map((one) => ({ ...one, what: partitionKey({ topic: name, partition: one.partitionIndex }) })),
-  );
-  const wrong =
-    answer.errorCode === 0
-      ? all.find(({ errorCode }) => !IGNORED.includes(errorName(errorCode)))
-      : { ...answer, what: "partitions" };
-  if (wrong !== undefined) throw refusalOf(`cannot move ${wrong.what}`, wrong);
+  if (hasFailed(result)) throw refusalOf("cannot move partitions", result);
+  const failure = result.partitions.find(({ error }) => !IGNORED.includes(error));
+  if (failure !== undefined) throw refusalOf(`cannot move ${partitionKey(failure)}`, failure);
 }
 
 async function waitForMoves(cluster: ClusterClient, portion: readonly Move[], progress: Progress): Promise<void> {
@@ -183,17 +157,14 @@ class Progress {
   /** @param silent brokers that receive replicas and do not answer */
   async #blockedBy(left: readonly TopicPartition[], silent: readonly number[]): Promise<string> {
     const names = [...new Set(left.map(({ topic }) => topic))];
-    const { brokers, topics } = await this.cluster.anyBroker((client) => client.metadata(names));
-    const isDown = (id: number) => !brokers.some((broker) => broker.nodeId === id);
-    const isMoving = (topic: string | null, partition: number) =>
-      left.some((one) => one.topic === topic && one.partition === partition);
-    const leaderless = topics.flatMap(({ name, partitions }) =>
-      partitions
-        .filter((one) => one.leaderId < 0 && isMoving(name, one.partitionIndex))
-        .map((one) => ({ name, ...one })),
-    );
-    return blockedText(leaderless[0]?.name ?? names[0] ?? "", {
-      sources: [...new Set(leaderless.flatMap(({ isrNodes }) => isrNodes))].filter(isDown),
+    const { brokers, topics } = await this.cluster.anyBroker((client) => describeMetadata(client, names));
+    const isDown = (id: number) => !brokers.includes(id);
+    const moving = new Set(left.map(partitionKey));
+    const leaderless = topics
+      .flatMap(({ partitions }) => partitions)
+      .filter((partition) => partition.leader < 0 && moving.has(partitionKey(partition)));
+    return blockedText(leaderless[0]?.topic ?? names[0] ?? "", {
+      sources: [...new Set(leaderless.flatMap(({ isr }) => isr))].filter(isDown),
       down: silent.filter(isDown),
       silent,
     });

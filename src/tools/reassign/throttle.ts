@@ -2,48 +2,27 @@
  * The throttle of a move, as Kafka's own tool sets it: rates on the brokers, and for each topic the replicas that they limit. A command that is killed
  * leaves it behind, so the next one removes the throttle of all partitions that are not moving.
  */
-import { errorName } from "../../protocol/wire/errors.js";
-import {
-  IncrementalAlterConfigsRequest,
-  IncrementalAlterConfigsResponse,
-} from "../../protocol/wire/messages/44-incremental-alter-configs.js";
+import { type ConfigChange, configValues, incrementalAlterConfigs } from "../../client/admin/configs.js";
+import { hasFailed } from "../../client/admin/results.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { refusalOf } from "../../client/cluster/missing-right.js";
-import { BROKER, brokerConfigs, configChanges, describeSettings, TOPIC } from "../cluster/settings.js";
-import type { Move } from "./placement.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { refusalOf } from "../../client/cluster/refusals.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { clusterState, requestDecided } from "./cluster-state.js";
+import { brokerConfigs } from "../cluster/settings.js";
+import { clusterState, untilDecided } from "./cluster-state.js";
+import type { Move } from "./placement.js";
 
 const RATES = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"] as const;
 const [LED, FOLLOWED] = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"] as const;
-const GONE = "UNKNOWN_TOPIC_OR_PARTITION";
-
-export interface SettingChange {
-  readonly type: typeof TOPIC | typeof BROKER;
-  readonly name: string;
-  /** Null: back to the default. */
-  readonly set: readonly (readonly [name: string, value: string | null])[];
-}
 
 /** @throws UserError when a change is refused, except for a topic that was deleted meanwhile */
-export async function alterSettings(cluster: ClusterClient, changes: readonly SettingChange[]): Promise<void> {
-  const resources = changes
-    .filter(({ set }) => set.length > 0)
-    .map(({ type, name, set }) => ({ resourceType: type, resourceName: name, configs: configChanges(set) }));
-  if (resources.length === 0) return;
-  const answer = await requestDecided(
-    cluster,
-    IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse,
-    { resources },
-    ({ responses }) => responses.map((one) => one.errorCode),
-  );
-  const wrong = answer.responses.find((one) => one.errorCode !== 0 && errorName(one.errorCode) !== GONE);
-  if (wrong !== undefined)
-    throw refusalOf(
-      `cannot change the settings of ${wrong.resourceType === TOPIC ? "topic" : "broker"} ${wrong.resourceName}`,
-      wrong,
-    );
+export async function alterSettings(cluster: ClusterClient, all: readonly ConfigChange[]): Promise<void> {
+  const changes = all.filter(({ configs }) => configs.length > 0);
+  if (changes.length === 0) return;
+  const alter = (client: KafkaClient) => incrementalAlterConfigs(client, changes);
+  for (const [i, result] of (await untilDecided(cluster, alter, (results) => results)).entries())
+    if (hasFailed(result) && result.error !== "UNKNOWN_TOPIC_OR_PARTITION")
+      throw refusalOf(`cannot change the settings of ${changes[i]?.type} ${changes[i]?.name}`, result);
 }
 
 /** The throttled replicas of a topic: none, `*` for all, or a list. */
@@ -57,7 +36,7 @@ const MARK = "2147483647:2147483647";
 
 /** Topics without a list are left out. */
 async function listsOf(cluster: ClusterClient, topics: readonly string[]): Promise<ReadonlyMap<string, Lists>> {
-  const found = await cluster.anyBroker((broker) => describeSettings(broker, TOPIC, topics, [LED, FOLLOWED]));
+  const found = await cluster.anyBroker((broker) => configValues(broker, "topic", topics, [LED, FOLLOWED]));
   const lists = [...found].map(([topic, own]): [string, Lists] => {
     return [topic, { [LED]: own.get(LED) ?? "", [FOLLOWED]: own.get(FOLLOWED) ?? "" }];
   });
@@ -66,13 +45,12 @@ async function listsOf(cluster: ClusterClient, topics: readonly string[]): Promi
 
 /** The rates of each broker before a move; null: it had none. */
 export type EarlierRates = ReadonlyMap<number, readonly (readonly [name: string, value: string | null])[]>;
-const OWN = 2; // source of a setting in the protocol: dynamic, for this broker
 
 async function ratesOf(cluster: ClusterClient, ids: readonly number[]): Promise<EarlierRates> {
   const rates = new Map<number, readonly (readonly [string, string | null])[]>();
   for (const id of ids) {
-    const own = (await brokerConfigs(cluster, id, RATES)).filter((one) => one.configSource === OWN);
-    const before = RATES.map((name) => [name, own.find((one) => one.name === name)?.value ?? null] as const);
+    const own = (await brokerConfigs(cluster, id, RATES)).filter(({ source }) => source === "broker");
+    const before = RATES.map((name) => [name, own.find((config) => config.name === name)?.value ?? null] as const);
     rates.set(id, before);
   }
   return rates;
@@ -88,8 +66,8 @@ export async function setThrottle(cluster: ClusterClient, moves: readonly Move[]
     list[FOLLOWED].push(...replicas.filter((id) => !before.includes(id)).map((id) => `${partition}:${id}`));
   }
   const own = await listsOf(cluster, [...wanted.keys()]);
-  const changes = [...wanted].map(([name, lists]): SettingChange => {
-    return { type: TOPIC, name, set: sidesOf(own.get(name)).map((side) => [side, lists[side].join(",")]) };
+  const changes = [...wanted].map(([name, lists]): ConfigChange => {
+    return { type: "topic", name, configs: sidesOf(own.get(name)).map((side) => [side, lists[side].join(",")]) };
   });
   await alterSettings(cluster, changes);
   const ids = new Set(moves.flatMap(({ before, replicas }) => [...before, ...replicas]));
@@ -111,20 +89,20 @@ export async function endThrottle(
   moves: readonly Move[],
   earlier: EarlierRates,
 ): Promise<void> {
-  const changes = [...earlier].map(([id, set]): SettingChange => ({ type: BROKER, name: String(id), set }));
+  const changes = [...earlier].map(([id, configs]): ConfigChange => ({ type: "broker", name: String(id), configs }));
   await alterSettings(cluster, changes);
   await dropLists(cluster, await listsOf(cluster, [...new Set(moves.map(({ topic }) => topic))]));
 }
 
 async function setRates(cluster: ClusterClient, ids: Iterable<number>, value: string | null): Promise<void> {
-  const set = RATES.map((name) => [name, value] as const);
-  const changes = Array.from(ids, (id): SettingChange => ({ type: BROKER, name: String(id), set }));
+  const configs = RATES.map((name) => [name, value] as const);
+  const changes = Array.from(ids, (id): ConfigChange => ({ type: "broker", name: String(id), configs }));
   await alterSettings(cluster, changes);
 }
 
 async function dropLists(cluster: ClusterClient, topics: Iterable<readonly [string, Lists]>): Promise<void> {
-  const changes = Array.from(topics, ([name, own]): SettingChange => {
-    return { type: TOPIC, name, set: sidesOf(own).map((side) => [side, null]) };
+  const changes = Array.from(topics, ([name, own]): ConfigChange => {
+    return { type: "topic", name, configs: sidesOf(own).map((side) => [side, null]) };
   });
   await alterSettings(cluster, changes);
 }

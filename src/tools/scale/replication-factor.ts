@@ -2,13 +2,13 @@
  * Replication factors after a cluster has grown. Internal topics that were created when it was smaller get as many replicas as their settings ask for. Topics of
  * users stay as they are: a note names those with fewer replicas than a new topic gets.
  */
-import { reassign } from "../reassign/reassign.js";
-import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { clusterState, possibleMoves } from "../reassign/cluster-state.js";
-import { INTERNAL } from "../cluster/internal-topics.js";
-import { brokerConfigs } from "../cluster/settings.js";
 import { someNames } from "../../platform/format/lists.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { INTERNAL } from "../cluster/setting-notes.js";
+import { brokerConfigs } from "../cluster/settings.js";
+import { clusterState, possibleMoves } from "../reassign/cluster-state.js";
 import { planMoreReplicas } from "../reassign/placement.js";
+import { reassign } from "../reassign/reassign.js";
 
 const DEFAULT = "default.replication.factor";
 

@@ -3,22 +3,22 @@
  * healthy enough, and moves partitions and votes off nodes that leave. After: gives new nodes votes and partitions, and unregisters those that have left.
  * Each run starts from the state of the cluster, so an interrupted one can be run again.
  */
-import { allowsRollingRestart, type Health, type TargetNodes } from "./rolling-restart.js";
-import { type ListedBroker, listBrokers, unregisterBroker } from "../cluster/brokers.js";
-import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { counted } from "../../platform/base/counted.js";
-import { drainBrokers, uncordon } from "../reassign/drain.js";
-import type { Address, KafkaClient, Reach } from "../../client/cluster/kafka-client.js";
-import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
-import { isQuorumDown, lastingPresence } from "./presence.js";
-import { askQuorum } from "../../client/cluster/quorum.js";
-import { setVoters } from "../voters/set-voters.js";
-import { status } from "../cluster/status.js";
-import { NO_CLUSTER_YET } from "../../platform/world/missing-nodes.js";
 import { named } from "../../platform/format/lists.js";
+import { NO_CLUSTER_YET } from "../../platform/world/missing-nodes.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { answered, Retriable, UserError } from "../../client/cluster/errors.js";
+import type { Address, KafkaClient, Reach } from "../../client/cluster/kafka-client.js";
+import { listBrokers, type ListedBroker, unregisterBroker } from "../cluster/brokers.js";
+import { status } from "../cluster/status.js";
 import type { CommandResult } from "../common/result.js";
+import { drainBrokers, uncordon } from "../reassign/drain.js";
+import { askQuorum } from "../voters/election.js";
+import { setVoters } from "../voters/set-voters.js";
 import { checkDroppedFolders, type WantedFolders } from "./dropped-folders.js";
+import { isQuorumDown, lastingPresence } from "./presence.js";
 import { raiseInternalFactors } from "./replication-factor.js";
+import { allowsRollingRestart, type Health, type TargetNodes } from "./rolling-restart.js";
 
 export interface ScaleOptions extends TargetNodes {
   /** Bytes per second for partitions that move; null: no limit. */
@@ -189,7 +189,7 @@ async function votersNow(client: KafkaClient): Promise<readonly number[]> {
   const answer = await askQuorum(client);
   if (answer.kind === "undescribed") throw new UserError(answer.why);
   if (answer.kind === "leaderless") throw new Retriable(answer.why);
-  return answer.quorum.currentVoters.map((one) => one.replicaId);
+  return answer.quorum.voters.map(({ id }) => id);
 }
 
 /** Waits, since a node is missing for a moment whenever a pod is replaced. */

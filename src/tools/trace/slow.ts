@@ -1,26 +1,18 @@
 /** `kontiki trace slow`: has every broker record its slowest requests for a while, and merges the results. */
 import { counted } from "../../platform/base/counted.js";
-import { errorName } from "../../protocol/wire/errors.js";
-import { TraceSlowRequest, TraceSlowResponse } from "../../protocol/wire/internal/trace-slow.js";
-import { allowedBy } from "../../client/cluster/missing-right.js";
-import { SEE_CHECK } from "../../client/cluster/fault-text.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { type Trace, type TraceOptions, traceSlow as traceBroker } from "../../client/admin/brokers.js";
+import { hasFailed } from "../../client/admin/results.js";
 import { withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
+import { SEE_CHECK } from "../../client/cluster/fault-text.js";
 import { gather } from "../../client/cluster/gather.js";
-import type { CommandResult } from "../common/result.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { grantAdvice, refusalOf, rightOn } from "../../client/cluster/refusals.js";
 import { noteDuring, type ProgressLine } from "../common/operator.js";
-import { traceReport, type NodeTrace } from "./report.js";
-
-export interface TraceOptions {
-  readonly overMs: number;
-  readonly forMs: number;
-}
+import type { CommandResult } from "../common/result.js";
+import { type NodeTrace, traceReport } from "./report.js";
 
 type Progress = Pick<ProgressLine, "everyMs" | "note">;
-
-/** How long the responses may take once the time is over. */
-const ANSWER_MS = 30_000;
 
 /** @throws UserError when a broker refuses, or none supports it */
 export async function traceSlow(
@@ -61,11 +53,14 @@ function traceAll(clients: ReadonlyMap<number, KafkaClient>, options: TraceOptio
   });
 }
 
-/** Null where the broker closes the connection. */
-async function ask(node: number, client: KafkaClient, options: TraceOptions): Promise<TraceSlowResponse | null> {
-  const answer = await client.askOwn(TraceSlowRequest, TraceSlowResponse, options, options.forMs + ANSWER_MS);
-  if (answer === null || answer.errorCode === 0) return answer;
-  const error = errorName(answer.errorCode);
-  const advice = error === "CLUSTER_AUTHORIZATION_FAILED" ? allowedBy("--cluster --operation alter") : "";
-  throw new UserError(`node ${node} does not trace: ${answer.errorMessage ?? error}${advice}`);
+/** @returns null where the broker closes the connection */
+async function ask(node: number, client: KafkaClient, options: TraceOptions): Promise<Trace | null> {
+  const trace = await traceBroker(client, options);
+  if (trace === null || !hasFailed(trace)) return trace;
+  const right = rightOn(client, "cluster", "alter");
+  const advice = trace.error === "CLUSTER_AUTHORIZATION_FAILED" ? grantAdvice(right) : "";
+  throw new UserError(
+    `node ${node} does not trace: ${trace.message ?? trace.error}${advice}`,
+    refusalOf("", trace, right).fault,
+  );
 }

@@ -1,9 +1,9 @@
 /** `kontiki voters list`: voters and learners, the state of each, and what to do about it. */
 import { table } from "../../platform/base/table.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { waitForElection } from "../../client/cluster/quorum.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
+import { waitForElection } from "./election.js";
 import { activityText, describeMembers, summarize, tolerableFailures } from "./members.js";
 
 /** The exit code is 2 where the quorum has no leader or a voter is not in step, as for `kontiki status`. */

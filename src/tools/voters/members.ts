@@ -1,8 +1,7 @@
 /** Voters and learners of the metadata quorum: the state of each, and what an administrator can do about it. */
 import { counted, thousands } from "../../platform/base/counted.js";
-import type { QuorumAnswer } from "../../client/cluster/quorum.js";
-
-type Quorum = Extract<QuorumAnswer, { kind: "led" }>["quorum"];
+import type { Quorum, QuorumReplica } from "../../client/admin/quorum.js";
+import { adviserFor } from "../common/advice.js";
 
 /** As `kontiki status --json` and `kontiki voters --json` print it. */
 export interface QuorumInfo {
@@ -23,7 +22,10 @@ export interface QuorumMember {
   readonly caughtUpMsAgo: number | null;
   /** Since its last request to the leader; null: none since the election. */
   readonly silentMs: number | null;
-  /** in-step: has all committed entries. catches-up: lacks some. returns: a voter with a new disk, which votes again by itself. gone: silent. */
+  /**
+   * A member that is `in-step` has all committed entries, one that `catches-up` lacks some, and one that is `gone` is
+   * silent. One that `returns` is a voter with a new disk, and votes again by itself.
+   */
   readonly state: "in-step" | "catches-up" | "returns" | "gone";
 }
 
@@ -40,34 +42,36 @@ const LATE_MS = 10_000;
 
 export const entries = (count: number): string => (count === 1 ? "1 entry" : `${thousands(count)} entries`);
 
-export function describeMembers(quorum: Quorum): QuorumInfo {
-  const all = [...quorum.currentVoters, ...quorum.observers];
-  const leader = quorum.currentVoters.find((one) => one.replicaId === quorum.leaderId);
-  const nowMs = Number(leader?.lastFetchTimestamp ?? Math.max(...all.map((one) => Number(one.lastFetchTimestamp)))); // all times are by the leader's clock
-  const end = Number(leader?.logEndOffset ?? quorum.highWatermark);
-  const member = (one: (typeof all)[number], votes: boolean): QuorumMember => {
-    const ago = (at: bigint) => (at < 0n ? null : Math.max(0, nowMs - Number(at)));
-    const [silentMs, caughtUpMsAgo] = [ago(one.lastFetchTimestamp), ago(one.lastCaughtUpTimestamp)];
-    const isLeader = votes && one.replicaId === quorum.leaderId;
-    const isReturning = !votes && quorum.currentVoters.some((other) => other.replicaId === one.replicaId);
+export function describeMembers({ leader, term, committed, voters, observers }: Quorum): QuorumInfo {
+  const own = voters.find(({ id }) => id === leader);
+  // All times are by the leader's clock.
+  const nowMs = Math.max(
+    ...(own === undefined ? [...voters, ...observers] : [own]).map(({ lastFetchMs }) => lastFetchMs ?? -1),
+  );
+  const agoMs = (atMs: number | null) => (atMs === null ? null : Math.max(0, nowMs - atMs));
+  const member = ({ id, directory, end, lastFetchMs, lastCaughtUpMs }: QuorumReplica, votes: boolean): QuorumMember => {
+    const [silentMs, caughtUpMsAgo] = [agoMs(lastFetchMs), agoMs(lastCaughtUpMs)];
+    const isLeader = votes && id === leader;
+    const isReturning = !votes && voters.some((voter) => voter.id === id);
     const isGone = silentMs === null || silentMs > SILENT_MS;
     const isInStep = caughtUpMsAgo !== null && caughtUpMsAgo < IN_STEP_MS;
     return {
-      id: one.replicaId,
-      directory: one.replicaDirectoryId,
+      id,
+      directory,
       role: isLeader ? "leader" : votes ? "voter" : "learner",
-      end: Number(one.logEndOffset),
-      lag: Math.max(0, end - Number(one.logEndOffset)),
+      end,
+      lag: Math.max(0, (own?.end ?? committed) - end),
       caughtUpMsAgo,
       silentMs,
       state: isLeader ? "in-step" : isGone ? "gone" : isReturning ? "returns" : isInStep ? "in-step" : "catches-up",
     };
   };
   const members = [
-    ...quorum.currentVoters.map((one) => member(one, true)),
-    ...quorum.observers.map((one) => member(one, false)),
-  ].sort((a, b) => a.id - b.id || Number(a.role === "learner") - Number(b.role === "learner"));
-  return { leader: quorum.leaderId, term: quorum.leaderEpoch, committed: Number(quorum.highWatermark), members };
+    ...voters.map((voter) => member(voter, true)),
+    ...observers.map((learner) => member(learner, false)),
+  ];
+  members.sort((a, b) => a.id - b.id || Number(a.role === "learner") - Number(b.role === "learner"));
+  return { leader, term, committed, members };
 }
 
 /** True for a member that has been away for longer than an election or a restart takes. */
@@ -77,12 +81,12 @@ export function isBehind({ lag, caughtUpMsAgo }: Pick<QuorumMember, "lag" | "cau
 
 /** Voters that do not follow, in words: with one more failure the quorum may lose its majority. */
 export function laggingVoters({ members }: Pick<QuorumInfo, "members">): readonly string[] {
-  return members.flatMap((one) => {
-    if (one.role !== "voter" || !isBehind(one)) return [];
+  return members.flatMap((member) => {
+    if (member.role !== "voter" || !isBehind(member)) return [];
     return [
-      one.caughtUpMsAgo === null
-        ? `voter ${one.id} does not follow the quorum`
-        : `voter ${one.id} has not followed the quorum for ${counted(Math.round(one.caughtUpMsAgo / 1000), "second")}`,
+      member.caughtUpMsAgo === null
+        ? `voter ${member.id} does not follow the quorum`
+        : `voter ${member.id} has not followed the quorum for ${counted(Math.round(member.caughtUpMsAgo / 1000), "second")}`,
     ];
   });
 }
@@ -107,28 +111,31 @@ export function activityText(
 
 /** The new disk has to be in step, and the old one silent, for a while: the second is known. */
 function returnSeconds(id: number, members: readonly QuorumMember[]): string {
-  const silentMs = members.find((one) => one.id === id && one.role !== "learner")?.silentMs ?? RETURN_MS;
+  const silentMs = members.find((member) => member.id === id && member.role !== "learner")?.silentMs ?? RETURN_MS;
   return `${counted(Math.max(1, Math.ceil((RETURN_MS - silentMs) / 1_000)), "second")} at the earliest`;
 }
 
 /** How many more voters may fail before the quorum loses its majority; below 0 it has lost it. */
 export function tolerableFailures(members: readonly QuorumMember[]): number {
-  const voters = members.filter((one) => one.role !== "learner");
-  return voters.filter((one) => one.state === "in-step").length - (Math.floor(voters.length / 2) + 1);
+  const voters = members.filter((member) => member.role !== "learner");
+  return voters.filter((member) => member.state === "in-step").length - (Math.floor(voters.length / 2) + 1);
 }
 
 /** The state of the quorum, then a line for each member that needs attention. */
 export function summarize(members: readonly QuorumMember[]): readonly string[] {
-  const voters = members.filter((one) => one.role !== "learner");
+  const voters = members.filter((member) => member.role !== "learner");
   const spare = tolerableFailures(members);
-  const away = voters.filter((one) => one.state !== "in-step");
+  const away = voters.filter((member) => member.state !== "in-step");
   const may = spare > 0 ? `${spare} more may fail` : "if one more fails, metadata cannot change";
   return [
     away.length === 0
       ? `${counted(voters.length, "voter")} in step: ${spare > 0 ? `${spare} may fail` : "none may fail"}`
       : `${voters.length - away.length} of ${counted(voters.length, "voter")} in step: ${may}`,
     ...voters
-      .filter(({ id, state }) => state === "gone" && !members.some((one) => one.id === id && one.state === "returns"))
+      .filter(
+        ({ id, state }) =>
+          state === "gone" && !members.some((member) => member.id === id && member.state === "returns"),
+      )
       .map(
         ({ id }) =>
           `voter ${id} is gone: start it again, with an empty disk if its own is lost, or remove it with "kontiki voters remove ${id}"`,
@@ -137,23 +144,23 @@ export function summarize(members: readonly QuorumMember[]): readonly string[] {
   ];
 }
 
-/** Why each learner has no vote, and how it gets one. */
-export function learnerNotes(members: readonly QuorumMember[]): readonly string[] {
+/** Why each learner has no vote, and how it gets member. */
+export function learnerNotes(members: readonly QuorumMember[], { offer } = adviserFor(null)): readonly string[] {
   return members
-    .filter((one) => one.role === "learner")
+    .filter((member) => member.role === "learner")
     .map(({ id, directory, state, lag }) => {
       const behind = lag > 0 ? `, and is ${entries(lag)} behind` : "";
       switch (state) {
         case "returns": {
-          const before = members.find((one) => one.id === id && one.role !== "learner")?.directory;
+          const before = members.find((member) => member.id === id && member.role !== "learner")?.directory;
           return `node ${id} came back on another disk (${directory}, before ${before}): it is a learner and does not vote${behind}; it votes again by itself, in ${returnSeconds(id, members)}. If the old disk still exists, start the node with that one`;
         }
         case "catches-up":
           return `node ${id} is joining: it is ${entries(lag)} behind`;
         case "gone":
-          return `node ${id} has no vote and does not follow the quorum: start it, or remove it with "kontiki voters remove ${id}" if it is gone for good`;
+          return `node ${id} has no vote and does not follow the quorum: start it, or remove it with ${offer(`kontiki voters remove ${id}`)} if it is gone for good`;
         case "in-step":
-          return `node ${id} follows the quorum as a learner: "kontiki voters add ${id}" makes it a voter`;
+          return `node ${id} follows the quorum as a learner: ${offer(`kontiki voters add ${id}`)} makes it a voter`;
       }
     });
 }

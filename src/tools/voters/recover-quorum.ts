@@ -1,21 +1,15 @@
 /** `kontiki quorum recover`: shows what a remaining disk holds and what may be lost, asks for confirmation, and makes its node the only voter. */
-import { openQuorumData, type QuorumRecovery, type Where } from "../../node/quorum-recovery.js";
-import type { World } from "../../platform/world/world.js";
 import { thousands } from "../../platform/base/counted.js";
+import type { World } from "../../platform/world/world.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { typedYes } from "../../cli/output/confirm.js";
+import { openQuorumData, type QuorumRecovery, type Where } from "../../node/quorum-recovery.js";
 import type { Ask } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
-import { inWorld } from "../../cli/run-command.js";
 
 export interface RecoverOptions extends Where {
   readonly dryRun: boolean;
   /** Do not ask for confirmation. */
   readonly yes: boolean;
-}
-
-export function recoverFromTerminal(options: RecoverOptions): Promise<CommandResult> {
-  return inWorld((world) => recover(world, options, typedYes), { root: "/", syncClass: "raft" });
 }
 
 /** @throws UserError */

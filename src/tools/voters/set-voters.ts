@@ -3,14 +3,15 @@
  * start and catch up; then it removes the others, the leader last, after it has handed over. Each run starts from the state of the quorum, so it can be repeated at any point.
  */
 import { uuid } from "../../platform/base/ids.js";
-import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import { addRaftVoter, removeRaftVoter } from "../../client/admin/quorum.js";
+import { hasFailed, type Result } from "../../client/admin/results.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { refusalOf } from "../../client/cluster/missing-right.js";
-import { askQuorum, type QuorumAnswer } from "../../client/cluster/quorum.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { refusalOf } from "../../client/cluster/refusals.js";
 import type { CommandResult } from "../common/result.js";
-import { listenersOf, requestRemoval, requestVoter } from "./change-voters.js";
+import { askQuorum, type QuorumAnswer } from "./election.js";
 import { describeMembers, entries, type QuorumMember, summarize } from "./members.js";
 
 interface SetVotersOptions {
@@ -152,9 +153,9 @@ async function changeVoters(
     );
     if (step.do === "forget") forgotten.add(step.member.directory);
     const changed = await cluster.anyBroker((at) => change(at, step.do, step.member, answer), untilMs - clock.nowMs());
-    if (!PASSING.has(errorName(changed.errorCode))) throw refusalOf(`node ${step.member.id}`, changed);
-    if (changed.errorCode !== 0) {
-      if (changed.errorMessage !== null) show(changed.errorMessage);
+    if (!PASSING.has(changed.error)) throw refusalOf(`node ${step.member.id}`, changed);
+    if (hasFailed(changed)) {
+      if (changed.message !== null) show(changed.message);
       await clock.sleep(LOOK_MS);
     }
   }
@@ -165,10 +166,11 @@ function change(
   what: "add" | "remove" | "forget",
   { id, directory }: QuorumMember,
   answer: QuorumAnswer,
-): Promise<{ readonly errorCode: number; readonly errorMessage: string | null }> {
-  if (what !== "add") return requestRemoval(client, id, uuid(directory));
-  const listeners = answer.kind === "led" ? listenersOf(answer, id) : [];
-  return requestVoter(client, { id, directory: uuid(directory), listeners, timeoutMs: ADD_MS });
+): Promise<Result> {
+  const voter = { id, directory: uuid(directory) };
+  if (what !== "add") return removeRaftVoter(client, voter);
+  const listeners = answer.kind === "led" ? answer.quorum.listeners.get(id) : undefined;
+  return addRaftVoter(client, { ...voter, listeners: listeners ?? [] }, ADD_MS);
 }
 
 function resultOf(members: readonly QuorumMember[], wanted: readonly number[]): CommandResult {

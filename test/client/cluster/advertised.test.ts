@@ -125,7 +125,7 @@ test.each([
 });
 
 test("a broker that is no member of the quorum runs if it is listed for longer than its session", () => {
-  const quorum = { kind: "led", nodes: [], quorum: { currentVoters: [], observers: [] } } as unknown as Look["quorum"];
+  const quorum = { kind: "led", quorum: { voters: [], observers: [] } } as unknown as Look["quorum"];
   const look = (atMs: number, ...listed: readonly number[]): Look => ({ atMs, listed: new Set(listed), quorum });
   expect(isRunning(7, look(0, 7), look(2_900, 7), 3_000)).toBeNull();
   expect(isRunning(7, look(0, 7), look(4_100, 7), 3_000)).toBe(true);

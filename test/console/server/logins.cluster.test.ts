@@ -1,4 +1,5 @@
 /** Logins and sessions, at a cluster with SASL and ACLs. */
+import { alterUserScramCredentials } from "../../../src/client/admin/users.js";
 import { generateKeyPairSync } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,7 +8,7 @@ import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { type Cluster, startCluster } from "../../../src/node/cluster.js";
 import { addAcls } from "../../../src/tools/access/acls.js";
-import { deleteUser, upsertionOf } from "../../../src/tools/access/users.js";
+import { deleteUser } from "../../../src/tools/access/users.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { addresses } from "../../../src/tools/common/input-values.js";
 import { FAILURES_MAX, LoginLimits } from "../../../src/console/server/login-limits.js";
@@ -15,10 +16,6 @@ import type { Routes } from "../../../src/console/server/route.js";
 import { SESSION_IDLE_MS, SESSION_MAX_MS, SESSIONS_MAX } from "../../../src/console/server/sessions.js";
 import { makeClientWorld } from "../../../src/platform/host/client-world.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../../src/protocol/wire/messages/19-create-topics.js";
-import {
-  AlterUserScramCredentialsRequest,
-  AlterUserScramCredentialsResponse,
-} from "../../../src/protocol/wire/messages/51-alter-user-scram-credentials.js";
 import type { ScramMechanism } from "../../../src/protocol/security/scram.js";
 import { Authority } from "../../protocol/security/certificates.js";
 import { publicJwk, signedToken, type Signer } from "../../protocol/security/sasl/tokens.js";
@@ -37,8 +34,7 @@ let cluster: Cluster;
 let admin: KafkaClient;
 
 async function setPassword(user: string, password: string, mechanism: ScramMechanism = "SCRAM-SHA-512") {
-  const upsertions = [upsertionOf(admin, { name: user, password, mechanism, iterations: 4096 })];
-  await admin.ask(AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, { deletions: [], upsertions });
+  await alterUserScramCredentials(admin, [{ name: user, password, mechanism, iterations: 4096 }]);
 }
 
 beforeAll(async () => {

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { addAcls } from "../../../src/tools/access/acls.js";
 import { adviceFor } from "../../../src/client/cluster/missing-right.js";
 import { rulesOf } from "../../../src/tools/access/rules.js";
-import { usersOf } from "../../../src/tools/access/users.js";
+import { describeUserScramCredentials } from "../../../src/client/admin/users.js";
 import { backup } from "../../../src/tools/backup/backup.js";
 import { readCatalog, readManifest } from "../../../src/tools/backup/catalog.js";
 import { listBackups } from "../../../src/tools/backup/list.js";
@@ -66,7 +66,7 @@ test("without a login the records are saved and pruned, and the last backup with
   const { said } = await typed(`kontiki restore --from ${store.location}`, target);
   expect(await valuesOf(target)).toEqual(["a", "b"]);
   expect((await typed(commandIn(said), source)).code).toBe(0); // it names the target itself
-  expect(await withClient(target, (one) => usersOf(one, null))).toMatchObject([{ name: "alice" }]);
+  expect(await withClient(target, (one) => describeUserScramCredentials(one, null))).toMatchObject([{ name: "alice" }]);
 });
 
 test("the group of another team does not end the backup of a topic, and is named", async () => {

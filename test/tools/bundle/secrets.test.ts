@@ -1,4 +1,5 @@
 /** What is taken out of a support bundle, and what must stay. */
+import { type Config } from "../../../src/client/admin/configs.js";
 import { expect, test } from "vitest";
 import { HIDDEN, scrubbed, scrubbedData, shownValue } from "../../../src/tools/bundle/secrets.js";
 
@@ -42,9 +43,9 @@ test("control characters cannot move a reader's cursor", () => {
 });
 
 test("a setting's value is shown only if its type and its name are harmless", () => {
-  const [unknown, string, long] = [0, 2, 5];
-  const shown = (name: string, configType: number, isSensitive = false) =>
-    shownValue({ name, value: "123456", isSensitive, configType });
+  const [unknown, string, long] = ["unknown", "string", "long"] as const;
+  const shown = (name: string, type: Config["type"], isSensitive = false) =>
+    shownValue({ name, value: "123456", isSensitive, type });
   const hidden = [
     shown("ssl.keystore.pin", unknown),
     shown("plugin.s3.secret", string),

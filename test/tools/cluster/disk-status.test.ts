@@ -1,4 +1,6 @@
-import { expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
+import { type KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { describeLogDirs } from "../../../src/client/admin/log-dirs.js";
 import {
   diskAdvice,
   diskProblems,
@@ -7,7 +9,7 @@ import {
   replicaTroubles,
 } from "../../../src/tools/cluster/disk-status.js";
 import { clientImpact, NO_ROOM, whyUnhealthy } from "../../../src/tools/cluster/health.js";
-import { sizesIn } from "../../../src/tools/cluster/topic-sizes.js";
+import { sizesIn } from "../../../src/tools/cluster/disk-usage.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { DescribeLogDirsResponse } from "../../../src/protocol/wire/messages/35-describe-log-dirs.js";
 import type { Input } from "../../../src/protocol/wire/schema.js";
@@ -27,29 +29,33 @@ const disk = (logDir: string, level: string, free: number, topics: Readonly<Reco
 });
 const FAILED: Directory = { logDir: "/my disk", errorCode: errorCode("KAFKA_STORAGE_ERROR"), failure: "EIO" };
 
-/** Brokers 1, 2 and so on, through the codec. */
-const answers = (...brokers: readonly (readonly Directory[])[]) =>
-  new Map(
-    brokers.map((results, i) => {
-      const bytes = DescribeLogDirsResponse.toBytes({ results }, 5);
-      return [i + 1, DescribeLogDirsResponse.decode(bytes, 5)] as const;
-    }),
+/** Brokers 1, 2 and so on, through the codec and the admin library. */
+async function answers(...brokers: readonly (readonly Directory[])[]) {
+  const described = brokers.map(async (results, i) => {
+    const response = DescribeLogDirsResponse.decode(DescribeLogDirsResponse.toBytes({ results }, 5), 5);
+    const broker = { ask: () => Promise.resolve(response) } as unknown as KafkaClient;
+    return [i + 1, (await describeLogDirs(broker)).dirs] as const;
+  });
+  return new Map(await Promise.all(described));
+}
+
+let troubled: Awaited<ReturnType<typeof answers>>;
+beforeAll(async () => {
+  troubled = await answers(
+    [disk("/a", "reserve", 9, { small: 1, orders: 80, __consumer_offsets: 5 })],
+    [disk("/a", "ample", 90, { small: 1 }), FAILED],
+    [disk("/a", "near", 15, { orders: 5 })],
   );
+});
 
-const TROUBLED = answers(
-  [disk("/a", "reserve", 9, { small: 1, orders: 80, __consumer_offsets: 5 })],
-  [disk("/a", "ample", 90, { small: 1 }), FAILED],
-  [disk("/a", "near", 15, { orders: 5 })],
-);
-
-test("nothing is said of disks with room, nor of those of brokers that do not report a level", () => {
-  const disks = diskStatuses(answers([disk("/a", "ample", 50, { t: 1 })], [disk("/a", "", 0, { t: 1 })]));
+test("nothing is said of disks with room, nor of those of brokers that do not report a level", async () => {
+  const disks = diskStatuses(await answers([disk("/a", "ample", 50, { t: 1 })], [disk("/a", "", 0, { t: 1 })]));
   expect(disks.map(({ state }) => state)).toEqual(["ample", "unknown"]);
   expect([...diskProblems(disks), ...disksText(disks), ...diskAdvice(disks)]).toEqual([]);
 });
 
 test("status names each disk in trouble, what takes its room, and what mends it; near is not unhealthy", () => {
-  const disks = diskStatuses(TROUBLED);
+  const disks = diskStatuses(troubled);
   expect(diskProblems(disks)).toEqual([
     "disk /a of broker 1 has reached its reserve of 10 MiB and takes no records",
     "disk /my disk of broker 2 has failed (EIO)",
@@ -68,7 +74,7 @@ test("status names each disk in trouble, what takes its room, and what mends it;
 });
 
 test("a replica that lacks room or its disk is not said to catch up", () => {
-  const troubleOf = replicaTroubles(TROUBLED);
+  const troubleOf = replicaTroubles(troubled);
   const why = (name: string, leaderId: number, isrNodes: number[]) => {
     const troubleOn = (id: number) => troubleOf(id, { name, isInternal: name.startsWith("__") }, 0);
     return whyUnhealthy({ leaderId, isrNodes, replicaNodes: [1, 2, 3] }, { alive: new Set([1, 2, 3]), troubleOn }, 1);
@@ -83,6 +89,6 @@ test("a replica that lacks room or its disk is not said to catch up", () => {
 });
 
 test("a topic's size counts each partition once, by its largest replica", () => {
-  const sizes = sizesIn([...TROUBLED.values()].flatMap(({ results }) => results));
+  const sizes = sizesIn([...troubled.values()].flat());
   expect(sizes.get("orders")).toEqual({ bytes: Number(mib(80)), diskBytes: Number(mib(85)) });
 });

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { moveTopic } from "../../../src/tools/reassign/move-topic.js";
-import { BROKER, TOPIC } from "../../../src/tools/cluster/settings.js";
+
 import { alterSettings, setThrottle } from "../../../src/tools/reassign/throttle.js";
 import {
   DescribeConfigsRequest,
@@ -29,12 +29,12 @@ const settings = (client: KafkaClient, topic: string) =>
     const values: string[] = [];
     const lists = await talk.anyBroker((broker) =>
       broker.ask(DescribeConfigsRequest, DescribeConfigsResponse, {
-        resources: [{ resourceType: TOPIC, resourceName: topic, configurationKeys: [LED ?? "", FOLLOWED ?? ""] }],
+        resources: [{ resourceType: 2, resourceName: topic, configurationKeys: [LED ?? "", FOLLOWED ?? ""] }],
       }),
     );
     const rates = await talk.tryBroker(1, (broker) =>
       broker.ask(DescribeConfigsRequest, DescribeConfigsResponse, {
-        resources: [{ resourceType: BROKER, resourceName: "1", configurationKeys: [RATE] }],
+        resources: [{ resourceType: 4, resourceName: "1", configurationKeys: [RATE] }],
       }),
     );
     for (const { results } of [lists, ...(rates === null ? [] : [rates])])
@@ -49,8 +49,8 @@ test("a throttled move leaves another topic's throttle as it was, and one withou
     const own = [`${LED}=0:1,1:2`, `${RATE}=500000`];
     await withTalk(client, (talk) =>
       alterSettings(talk, [
-        { type: TOPIC, name: "a", set: [[LED ?? "", "0:1,1:2"]] },
-        { type: BROKER, name: "1", set: [[RATE, "500000"]] },
+        { type: "topic", name: "a", configs: [[LED ?? "", "0:1,1:2"]] },
+        { type: "broker", name: "1", configs: [[RATE, "500000"]] },
       ]),
     );
     const notes: string[] = [];
@@ -68,7 +68,7 @@ test("a throttled move leaves another topic's throttle as it was, and one withou
     expect((await settings(client, "b")).filter((one) => !one.startsWith(RATE))).toEqual([]);
     expect(await settings(client, "a")).toContain(own[0]);
 
-    await withTalk(client, (talk) => alterSettings(talk, [{ type: TOPIC, name: "b", set: [[LED ?? "", "*"]] }]));
+    await withTalk(client, (talk) => alterSettings(talk, [{ type: "topic", name: "b", configs: [[LED ?? "", "*"]] }]));
     await move([1], null);
     expect(notes.join()).toContain("the settings of b throttle each move of it");
     await move([2], 1_000_000);

@@ -1,4 +1,5 @@
 /** What `kontiki voters` says of a quorum, and the one change that comes next on the way to the voters that are wanted. */
+import { type QuorumReplica } from "../../../src/client/admin/quorum.js";
 import { describe, expect, test } from "vitest";
 import { adviceFor, nextVoterStep } from "../../../src/tools/voters/set-voters.js";
 import {
@@ -86,26 +87,15 @@ describe("the next step", () => {
 describe("the state of the quorum", () => {
   const NOW = 1_000_000;
   const replica = (id: number, { end = 100, heard = 100, caughtUp = 100, at = 0 } = {}) => ({
-    replicaId: id,
-    replicaDirectoryId: disk(id, at),
-    logEndOffset: BigInt(end),
-    lastFetchTimestamp: heard < 0 ? -1n : BigInt(NOW - heard),
-    lastCaughtUpTimestamp: caughtUp < 0 ? -1n : BigInt(NOW - caughtUp),
+    id,
+    directory: disk(id, at),
+    end,
+    lastFetchMs: heard < 0 ? null : NOW - heard,
+    lastCaughtUpMs: caughtUp < 0 ? null : NOW - caughtUp,
   });
-  const quorum = (
-    currentVoters: readonly ReturnType<typeof replica>[],
-    observers: readonly ReturnType<typeof replica>[] = [],
-  ) =>
-    ({
-      partitionIndex: 0,
-      errorCode: 0,
-      errorMessage: null,
-      leaderId: 0,
-      leaderEpoch: 7,
-      highWatermark: 100n,
-      currentVoters: [...currentVoters],
-      observers: [...observers],
-    }) as unknown as Parameters<typeof describeMembers>[0];
+  const quorum = (voters: readonly QuorumReplica[], observers: readonly QuorumReplica[] = []) => {
+    return { leader: 0, term: 7, committed: 100, voters, observers, listeners: new Map() };
+  };
   const own = replica(0, { heard: 0, caughtUp: 0 });
 
   test("members in step, behind, gone, or back on another disk, by the leader's clock", () => {

@@ -1,13 +1,13 @@
 /** The health of all partitions, or of one topic's. The facts come from summaries where brokers have them; the judgement is that of `kontiki status`. */
+import type { LogDir } from "../../../client/admin/log-dirs.js";
 import { groupBy } from "../../../platform/base/group-by.js";
 import type { DescribeActivityResponse } from "../../../protocol/wire/internal/describe-activity.js";
-import type { DescribeLogDirsResponse } from "../../../protocol/wire/messages/35-describe-log-dirs.js";
 import type { Trouble } from "../../../protocol/reports/overview.js";
 import type { PartitionHealth } from "../../../protocol/reports/topics.js";
 import { Retriable } from "../../../client/cluster/errors.js";
-import { askQuorum, type QuorumAnswer } from "../../../client/cluster/quorum.js";
+import { askQuorum, type QuorumAnswer } from "../../voters/election.js";
 import { assess, type Assessment, type DiskFindings, diskFindings } from "../../cluster/diagnosis.js";
-import { disksOf } from "../../cluster/disk-notes.js";
+import { disksOf } from "../../cluster/disk-usage.js";
 import { healthOf } from "../../cluster/health.js";
 import { type Layout, type Placement, readLayout } from "../../cluster/layout.js";
 import { gather } from "../../../client/cluster/gather.js";
@@ -137,8 +137,7 @@ async function disksOfCluster(visit: Visit, { answers, others }: Answers): Promi
   });
 }
 
-const replicasIn = ({ results }: DescribeLogDirsResponse): number =>
-  results.flatMap(({ topics }) => topics).reduce((sum, { partitions }) => sum + partitions.length, 0);
+const replicasIn = (dirs: readonly LogDir[]): number => dirs.reduce((sum, { replicas }) => sum + replicas.length, 0);
 
 function censusOf(assessment: Assessment): Census {
   const { internal } = assessment;

@@ -1,6 +1,6 @@
 /** Who sees which events, in a cluster of `kontiki/testing` with logins and rules. */
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { readEvents } from "../../../../src/client/cluster/events.js";
+import { describeEvents } from "../../../../src/client/admin/brokers.js";
 import { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { CreateAclsRequest, CreateAclsResponse } from "../../../../src/protocol/wire/messages/30-create-acls.js";
 import { OPERATION_CODES, RESOURCE_CODES } from "../../../../src/protocol/security/acl/operation.js";
@@ -20,7 +20,8 @@ async function as<T>(user: keyof typeof USERS, run: (client: KafkaClient) => Pro
   return run(client).finally(() => world.halt("done"));
 }
 
-const read = (user: keyof typeof USERS, filter: EventFilter = {}) => as(user, (client) => readEvents(client, filter));
+const read = (user: keyof typeof USERS, filter: EventFilter = {}) =>
+  as(user, (client) => describeEvents(client, filter));
 
 beforeAll(async () => {
   cluster = await startTestCluster({

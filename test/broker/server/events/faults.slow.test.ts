@@ -1,6 +1,6 @@
 /** After each fault, any broker that runs tells what happened and why. */
 import { expect } from "vitest";
-import { readEvents } from "../../../../src/client/cluster/events.js";
+import { describeEvents } from "../../../../src/client/admin/brokers.js";
 import { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { eventText, missingTexts } from "../../../../src/tools/events/event-text.js";
 import { BROKER_PORT } from "../../../../src/testing/simulator/cluster/node.js";
@@ -15,7 +15,7 @@ async function ask(on: On, node: number, filter: EventFilter = { topic: "t", par
   const beganMs = on.stage.sim.nowMs;
   const asking = on.begin("asking for events", async () => {
     const client = await KafkaClient.connect(on.client.world, [{ host: `n${node}`, port: BROKER_PORT }], 5_000);
-    return readEvents(client, filter).finally(() => client.close());
+    return describeEvents(client, filter).finally(() => client.close());
   });
   const view = await on.end("events are read", asking);
   if (view === null) throw new Error("the broker knows the API");
@@ -65,9 +65,9 @@ scenario("a frozen leader is silent, and notes afterwards that it did not run", 
   for (let i = 0; i < 4; i++) expect((await ask(on, 2)).reach(1)).toEqual(["silent", "silent"]); // links time out meanwhile
   expect(frozen.lines).toEqual(
     expect.arrayContaining([
-      line(/^others lead in place of node 1 after 0\.\d s without a sign$/),
+      line(/^others lead in place of node 1 after \d+ ms without a sign$/),
       "node 2 was elected, since node 1 gave no sign",
-      line(/^node 1 was fenced after [\d.]+ s without a sign$/),
+      line(/^node 1 was fenced after [\d.]+ m?s without a sign$/),
     ]),
   );
   on.resume(1);
@@ -75,7 +75,7 @@ scenario("a frozen leader is silent, and notes afterwards that it did not run", 
   // Its controller has applied only now what was decided meanwhile.
   for (const filter of [{ sinceMs: frozen.nowMs }, { limit: 1, only: "partitions" as const }, { limit: 3 }])
     expect((await ask(on, 2, filter)).lines).not.toContainEqual(line(/fenced or stopping|^node 1 was fenced$/));
-  expect((await ask(on, 2)).lines).toContainEqual(line(/^node 1 did not run for [\d.]+ s/));
+  expect((await ask(on, 2)).lines).toContainEqual(line(/^node 1 did not run for [\d.]+ m?s/));
 });
 
 scenario(

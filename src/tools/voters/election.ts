@@ -1,13 +1,11 @@
-/** The metadata quorum as any broker describes it. Commands that change something check first that it has a leader. */
-import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
-import { DescribeQuorumRequest, DescribeQuorumResponse } from "../../protocol/wire/messages/55-describe-quorum.js";
-import { KafkaClient } from "./kafka-client.js";
-import { answered, UserError, Retriable } from "./errors.js";
-
-type Partition = DescribeQuorumResponse["topics"][number]["partitions"][number];
+/** Whether the metadata quorum has a leader, and why not. Commands that change something wait for one first. */
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import { describeQuorum, hasQuorum, type Quorum } from "../../client/admin/quorum.js";
+import { answered, Retriable, UserError } from "../../client/cluster/errors.js";
+import { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 export type QuorumAnswer =
-  | { readonly kind: "led"; readonly quorum: Partition; readonly nodes: DescribeQuorumResponse["nodes"] }
+  | { readonly kind: "led"; readonly quorum: Quorum }
   /** Why, in words. `lasts`: it names missing voters, so this is more than an election. */
   | { readonly kind: "leaderless"; readonly why: string; readonly lasts: boolean }
   /** The cluster has no such quorum, or this user may not describe it: which of both, in words. */
@@ -21,23 +19,18 @@ const NOT_DESCRIBED: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "UNKNOWN_TOPIC_OR_PARTITION",
 ]);
 const NONE = "this cluster has no metadata quorum, and so no voters: ZooKeeper coordinates it, or another service";
-const KEPT = "this cluster does not describe its voters";
+const HIDDEN = "this cluster does not describe its voters";
 const NO_LEADER = "the metadata quorum has no leader";
 const MAJORITY = "more than half of its voters must run and reach each other";
 
 /** @throws Retriable when the broker does not answer */
 export async function askQuorum(client: KafkaClient): Promise<QuorumAnswer> {
-  if (!client.speaks(DescribeQuorumRequest)) return { kind: "undescribed", why: NONE };
-  if (!(await client.may("describe"))) return { kind: "undescribed", why: KEPT };
-  const answer = await client.ask(DescribeQuorumRequest, DescribeQuorumResponse, {
-    topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
-  });
-  const found = answer.topics[0]?.partitions[0];
-  const wrong = answer.errorCode !== 0 ? answer : found;
-  if (wrong !== undefined && NOT_DESCRIBED.has(errorName(wrong.errorCode))) return { kind: "undescribed", why: KEPT };
-  if (found !== undefined && wrong?.errorCode === 0 && found.leaderId >= 0)
-    return { kind: "led", quorum: found, nodes: answer.nodes };
-  const message = wrong?.errorMessage ?? "";
+  if (!hasQuorum(client)) return { kind: "undescribed", why: NONE };
+  if (!(await client.may("describe"))) return { kind: "undescribed", why: HIDDEN };
+  const { error, message: detail, quorum } = await describeQuorum(client);
+  if (quorum !== null) return { kind: "led", quorum };
+  if (NOT_DESCRIBED.has(error)) return { kind: "undescribed", why: HIDDEN };
+  const message = detail ?? ""; // only this text of the broker's tells an election from missing voters
   return {
     kind: "leaderless",
     why:
@@ -60,8 +53,8 @@ const WAITS = "this command waits for it";
 /** Nodes of older builds do not answer for ten seconds. */
 const SILENCE = `the metadata quorum does not answer: ${MAJORITY}`;
 
-/** How long to retry while there is no leader: `lasting` where missing voters are named, `passing` during an election. */
-interface Patience {
+/** How long to wait for a leader: `lastingMs` where missing voters are named, `passingMs` during an election. */
+interface ElectionWait {
   readonly lastingMs: number;
   readonly passingMs: number;
 }
@@ -70,7 +63,7 @@ interface Patience {
 export async function waitForElection(
   client: KafkaClient,
   note: (text: string) => void,
-  { lastingMs, passingMs }: Patience = { lastingMs: 0, passingMs: ELECTION_MS },
+  { lastingMs, passingMs }: ElectionWait = { lastingMs: 0, passingMs: ELECTION_MS },
 ): Promise<QuorumAnswer> {
   const { clock } = client.reach;
   const begunMs = clock.nowMs();
@@ -89,10 +82,20 @@ export async function waitForElection(
   }
 }
 
-/** @throws UserError if there is no leader. Checked before the request is sent, or it could still be carried out after the command has failed. */
+export class NoQuorum extends UserError {
+  constructor(readonly why: string) {
+    super(`${why}\n  nothing was changed`);
+  }
+}
+
+/**
+ * A command checks this before it sends a change, which could otherwise be carried out after the command has failed.
+ *
+ * @throws NoQuorum
+ */
 export async function requireQuorum(client: KafkaClient, note: (text: string) => void): Promise<void> {
   const answer = await waitForElection(client, note, { lastingMs: ELECTION_MS, passingMs: SLOW_ELECTION_MS });
-  if (answer.kind === "leaderless") throw new UserError(`${answer.why}\n  nothing was changed`);
+  if (answer.kind === "leaderless") throw new NoQuorum(answer.why);
 }
 
 /** @param means what brokers do without a leader, in words */
@@ -107,9 +110,9 @@ export async function warnWithoutQuorum(
 
 const WATCH_MS = { first: 700, most: 5_000 };
 
-/** Warns once if the quorum loses its leader while a command waits: a leader that has just lost its majority does not know it yet. */
+/** Warns once if the quorum loses its leader while a command waits: a leader notices the loss of its majority late. */
 export async function watchQuorum(first: KafkaClient, note: (text: string) => void): Promise<void> {
-  if (!first.speaks(DescribeQuorumRequest)) return;
+  if (!hasQuorum(first)) return;
   for (let ms = WATCH_MS.first; ; ms = Math.min(ms * 1.3, WATCH_MS.most)) {
     await first.reach.clock.sleep(ms);
     const why = await whyLeaderless(first, askQuorum);
@@ -117,12 +120,16 @@ export async function watchQuorum(first: KafkaClient, note: (text: string) => vo
   }
 }
 
-/** On its own connection, since a broker answers the requests of a connection in order. Null if there is a leader, or the broker cannot be reached. */
+/**
+ * It asks on a connection of its own, since a broker answers the requests of a connection in order.
+ *
+ * @returns null if there is a leader, or the broker cannot be reached
+ */
 async function whyLeaderless(
   first: KafkaClient,
   ask: (client: KafkaClient) => Promise<QuorumAnswer>,
 ): Promise<string | null> {
-  if (!first.speaks(DescribeQuorumRequest)) return null;
+  if (!hasQuorum(first)) return null;
   const client = await answered(KafkaClient.connect(first.reach, [first.address], SILENT_MS), Retriable);
   if (client === null) return null;
   const answer = await answered(ask(client), Retriable).finally(() => client.close());

@@ -1,0 +1,90 @@
+/** What `kontiki status` finds in the brokers' settings. */
+import { counted } from "../../platform/base/counted.js";
+import { exposureOf } from "../../protocol/security/exposed-controllers.js";
+import { gather } from "../../client/cluster/gather.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { Adviser } from "../common/advice.js";
+import { sharedLines } from "./broker-states.js";
+import { brokerSettings, UNDER_PRESSURE, visibleConfigs } from "./settings.js";
+
+/** Where this is set, the replication factor is limited to the number of brokers: metadata/default-replication-factor.ts. */
+const FITS = "kontiki.brokers.expected";
+
+/** A cluster creates these topics on first use. One without the API of key `api` never needs the topic. */
+export const INTERNAL = [
+  {
+    setting: "offsets.topic.replication.factor",
+    topic: "__consumer_offsets",
+    api: 10,
+    stopped: "consumer groups have no coordinator",
+  },
+  {
+    setting: "transaction.state.log.replication.factor",
+    topic: "__transaction_state",
+    api: 24,
+    stopped: "transactions have no coordinator",
+  },
+  {
+    setting: "share.coordinator.state.topic.replication.factor",
+    topic: "__share_group_state",
+    api: 76,
+    stopped: "share groups have no coordinator",
+  },
+] as const;
+
+/**
+ * Internal topics whose replication factor is above the number of brokers: clients wait for them for ever.
+ *
+ * @param brokers all that are registered, also those that are down: they may come back
+ * @returns what does not work without the topic, and what to do
+ */
+export async function uncreatableTopics(
+  clients: ReadonlyMap<number, KafkaClient>,
+  topics: ReadonlySet<string>,
+  brokers: number,
+): Promise<readonly { readonly stopped: string; readonly advice: string }[]> {
+  const [first] = clients.values();
+  const missing = INTERNAL.filter((one) => !topics.has(one.topic) && first?.has(one.api) === true);
+  if (missing.length === 0) return [];
+  const settings = await Promise.all(
+    [...clients].map(([id, client]) => brokerSettings(client, id, [FITS, ...missing.map((one) => one.setting)])),
+  );
+  if (settings.some((one) => Number(one.get(FITS) ?? 0) > 0)) return [];
+  return missing.flatMap(({ setting, stopped }) => {
+    const replicas = Math.max(...settings.map((one) => Number(one.get(setting) ?? 0)));
+    const advice = `${setting} is ${replicas} and there ${brokers === 1 ? "is" : "are"} ${counted(brokers, "broker")}; set ${setting}=${brokers} in the settings of each node and restart it, or add brokers`;
+    return replicas <= brokers ? [] : [{ stopped, advice }];
+  });
+}
+
+const ABOUT_ACCESS: readonly string[] = [
+  "authorizer.class.name",
+  "super.users",
+  "allow.everyone.if.no.acl.found",
+  "controller.listener.names",
+  "listeners",
+  "listener.security.protocol.map",
+  "kontiki.controller.accepts",
+];
+
+/** Names brokers whose access rules can be changed by any client that reaches the controllers. */
+export async function exposureNotes(clients: ReadonlyMap<number, KafkaClient>): Promise<readonly string[]> {
+  const found = await gather(clients, async ([id, client]) => {
+    const settings = await brokerSettings(client, id, ABOUT_ACCESS);
+    if (!settings.has("kontiki.controller.accepts")) return []; // not Kontiki
+    const text = exposureOf((name) => settings.get(name) ?? null)?.why;
+    return text === undefined ? [] : [{ id, text }];
+  });
+  return sharedLines(found);
+}
+
+/** Whether brokers delete records under pressure only because an earlier build did so by default. */
+export async function deletesByStoredDefault(clients: ReadonlyMap<number, KafkaClient>): Promise<boolean> {
+  const configs = await gather(clients, ([id, client]) => visibleConfigs(client, id, [UNDER_PRESSURE]));
+  return configs.some(({ value, source }) => value === "delete" && source === "default");
+}
+
+export function storedDefaultNote({ offer }: Adviser): string {
+  const keep = offer(`kontiki brokers alter --config ${UNDER_PRESSURE}=keep`);
+  return `this cluster deletes the oldest records, read or not, when a disk is nearly full, since the build that created it did so by default; ${keep} makes producers wait instead, and the value delete confirms it`;
+}
