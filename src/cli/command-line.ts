@@ -16,7 +16,7 @@ import {
 } from "../tools/common/input-values.js";
 import { note } from "./output/note.js";
 import type { CommandResult } from "../tools/common/result.js";
-import type { QuorumNeed } from "./run-command.js";
+import type { ClusterOptions, QuorumNeed } from "./run-command.js";
 
 export { InvalidArgumentError, Option };
 export type { Argument } from "commander";
@@ -80,13 +80,6 @@ export const bootstrapOption = () =>
     .env("KONTIKI_BOOTSTRAP")
     .default(LOCAL, "ports 9092 to 9094 of this machine")
     .argParser(parsed((text) => addresses(text) && text));
-
-/** Options of every command that connects to a cluster. */
-export interface ClusterOptions {
-  readonly bootstrap: string;
-  readonly commandConfig?: string;
-  readonly json?: boolean;
-}
 
 const commandConfigOption = () =>
   new Option(

@@ -14,23 +14,32 @@ import { NO_RPC } from "../platform/host/rpc/none.js";
 import { makeWorld, type HostWorld } from "../platform/host/world.js";
 import { KafkaClient, type Reach } from "../client/cluster/kafka-client.js";
 import { readClientConfig } from "./connect/client-config.js";
-import type { ClusterOptions } from "./command-line.js";
 import { addresses } from "../tools/common/input-values.js";
 import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../tools/voters/election.js";
 import { note } from "./output/note.js";
 import type { CommandResult } from "../tools/common/result.js";
-import { adviceFor } from "../client/cluster/missing-right.js";
 import { UserError, traceOf } from "../client/cluster/errors.js";
 import { commandWording, USUAL_OPTIONS } from "./connect/wording.js";
 
 const TIMEOUT_MS = 30_000;
 
-/** What a command needs of the metadata quorum. decision: a leader, to change metadata. knowledge: current metadata. leaders: elections of partition leaders. nothing: the command reports on the quorum itself. */
-export type QuorumNeed = "decision" | "knowledge" | "leaders" | "nothing";
+/** Options of every command that connects to a cluster. */
+export interface ClusterOptions {
+  readonly bootstrap: string;
+  readonly commandConfig?: string;
+  readonly json?: boolean;
+}
+
+/** What a command needs of the metadata quorum. */
+export type QuorumNeed =
+  | "write" // It changes metadata, which takes a leader.
+  | "read" // It shows metadata, which should be current.
+  | "leaders" // It relies on elections of partition leaders.
+  | "nothing"; // It reports on the quorum itself.
 
 /** What a command that runs without a quorum leader warns about. */
 const WITHOUT = {
-  knowledge: "metadata may be out of date",
+  read: "metadata may be out of date",
   leaders: "a partition that loses its leader gets no new one until then",
 };
 
@@ -83,20 +92,15 @@ export function withCluster<T>(
     const reach = reachOf(world, options);
     const client = await KafkaClient.connect(reach, addresses(options.bootstrap), TIMEOUT_MS, note);
     try {
-      if (needs === "decision") {
+      if (needs === "write") {
         await requireQuorum(client, note);
         world.own(watchQuorum(client, note), "watching the quorum");
       }
       const [result] = await Promise.all([
         run(client),
-        needs === "knowledge" || needs === "leaders" ? warnWithoutQuorum(client, note, WITHOUT[needs]) : undefined,
+        needs === "read" || needs === "leaders" ? warnWithoutQuorum(client, note, WITHOUT[needs]) : undefined,
       ]);
       return result;
-    } catch (error) {
-      const login = reach.security?.sasl ?? null;
-      if (error instanceof UserError && login !== null && "user" in login)
-        error.message = adviceFor(login.user, error.message);
-      throw error;
     } finally {
       client.close();
     }

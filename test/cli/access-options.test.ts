@@ -5,8 +5,7 @@ import { join } from "node:path";
 import fc from "fast-check";
 import { afterAll, describe, expect, test } from "vitest";
 import { ACCESS } from "../broker/server/access-table.js";
-import { adviceFor, allowedBy, missingRight } from "../../src/client/cluster/missing-right.js";
-import { FIRST_RIGHTS } from "../../src/client/cluster/refusals.js";
+import { FIRST_RIGHTS, refusalOf, rightOn, rightTo } from "../../src/client/cluster/refusals.js";
 import { errorCode } from "../../src/protocol/wire/errors.js";
 import { newPassword, typedTwice } from "../../src/cli/new-password.js";
 import { filtersOf, operations, rulesOf, type RuleWords } from "../../src/tools/access/rules.js";
@@ -20,11 +19,11 @@ test("the advice for a refused user names the first right of its kind that broke
       right,
     ]);
   }
-  expect(missingRight("DeleteTopics", errorCode("TOPIC_AUTHORIZATION_FAILED"), "t")).toContain(
-    '"kontiki acls add --allow USER --topic t --operation delete"',
-  );
-  expect(missingRight("DeleteTopics", errorCode("INVALID_REQUEST"), "t")).toBe("");
-  const advice = (user: string) => adviceFor(user, allowedBy("--cluster --operation alter"));
+  const refusal = (error: "TOPIC_AUTHORIZATION_FAILED" | "INVALID_REQUEST") =>
+    refusalOf("t", { error }, rightTo({ user: null }, "DeleteTopics", "t")).message;
+  expect(refusal("TOPIC_AUTHORIZATION_FAILED")).toContain('"kontiki acls add --allow USER --topic t --operation delete"');
+  expect(refusal("INVALID_REQUEST")).toBe("t: INVALID_REQUEST");
+  const advice = (user: string) => `"${rightOn({ user }, "cluster", "alter").command}"`;
   expect(advice("alice")).toContain('"kontiki acls add --allow alice --cluster --operation alter"');
   expect(advice("o'neil $& co")).toContain("--allow 'o'\\''neil $& co' --cluster");
 });

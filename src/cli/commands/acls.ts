@@ -25,7 +25,7 @@ export function aclsCommands(program: Command): void {
   withRule(acls.command("list", { isDefault: true }).description("List ACLs; with options, only those that match"))
     .option("--principal <user>", "ACLs for this user, whether they allow or deny; repeatable", repeatable)
     .examples("kontiki acls list --topic orders", "kontiki acls list --principal alice")
-    .preparedOnCluster("knowledge", (words: RuleWords) => {
+    .preparedOnCluster("read", (words: RuleWords) => {
       const filters = filtersOf(words, "match");
       return async (client) => (await import("../../tools/access/acls.js")).listAcls(client, filters);
     });
@@ -36,7 +36,7 @@ export function aclsCommands(program: Command): void {
       "kontiki acls add --allow shop --producer --topic orders. --prefixed",
       "kontiki acls add --allow till --consumer --topic orders --group tills",
     )
-    .preparedOnCluster("decision", (words: RuleWords) => {
+    .preparedOnCluster("write", (words: RuleWords) => {
       const rules = rulesOf(words);
       return async (client) => (await import("../../tools/access/acls.js")).addAcls(client, rules);
     });
@@ -45,7 +45,7 @@ export function aclsCommands(program: Command): void {
     .option("--principal <user>", "ACLs for this user, whether they allow or deny; repeatable", repeatable)
     .option("--yes", "Do not ask before several ACLs are deleted")
     .examples("kontiki acls delete --allow alice --operation read --topic orders")
-    .preparedOnCluster("decision", (words: RuleWords & { yes?: boolean }) => {
+    .preparedOnCluster("write", (words: RuleWords & { yes?: boolean }) => {
       const filters = filtersOf(words, "literal");
       if (filters.every((one) => one.type === null && one.principal === null && one.host === null))
         throw new UsageError("missing the ACLs to delete: --principal USER or --topic NAME, for instance");

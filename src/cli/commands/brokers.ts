@@ -1,14 +1,7 @@
 /** `kontiki brokers`. */
 import type { AlterOptions } from "../../tools/cluster/topics.js";
-import {
-  type Command,
-  numberFromZero,
-  parsed,
-  repeatable,
-  runOnCluster,
-  throttleOption,
-  type ClusterOptions,
-} from "../command-line.js";
+import { type Command, numberFromZero, parsed, repeatable, runOnCluster, throttleOption } from "../command-line.js";
+import type { ClusterOptions } from "../run-command.js";
 import { nodeIds } from "../../tools/common/input-values.js";
 import { withProgress } from "../output/live-line.js";
 import { note } from "../output/note.js";
@@ -23,7 +16,7 @@ export function brokersCommands(program: Command): void {
     .command("list", { isDefault: true })
     .description("List brokers, with their state and number of replicas")
     .examples("kontiki brokers list")
-    .onCluster("knowledge", async (client) =>
+    .onCluster("read", async (client) =>
       (await import("../../tools/cluster/brokers.js")).listBrokers(client, note),
     );
 
@@ -36,7 +29,7 @@ export function brokersCommands(program: Command): void {
     .option("--config <name=value>", "Setting to change; repeatable", settings)
     .option("--remove-config <name>", "Setting to reset to its default; repeatable", repeatable)
     .examples("kontiki brokers alter --config kontiki.retention.under.pressure=keep")
-    .onCluster("decision", async (client, options: AlterOptions) =>
+    .onCluster("write", async (client, options: AlterOptions) =>
       (await import("../../tools/cluster/brokers.js")).alterBrokers(client, options),
     );
 
@@ -52,7 +45,7 @@ export function brokersCommands(program: Command): void {
     .option("--no-wait", "Do not wait until the brokers are empty")
     .overrides("--cancel", "--throttle", "--no-wait")
     .examples("kontiki brokers drain 3-5 --throttle 50MiB")
-    .onCluster("decision", async (client, ids: readonly number[], options: DrainOptions) => {
+    .onCluster("write", async (client, ids: readonly number[], options: DrainOptions) => {
       const { drainBrokers } = await import("../../tools/reassign/drain.js");
       return withProgress((line) => drainBrokers(client, ids, { ...line, ...options }));
     });
@@ -69,7 +62,7 @@ export function brokersCommands(program: Command): void {
     .examples("kontiki brokers balance --dry-run", "kontiki brokers balance --throttle 50MiB")
     .clusterOptions()
     .action((options: ClusterOptions & BalanceOptions) =>
-      runOnCluster(options, options.dryRun ? "knowledge" : "decision", async (client) => {
+      runOnCluster(options, options.dryRun ? "read" : "write", async (client) => {
         const { balanceBrokers } = await import("../../tools/reassign/balance.js");
         return withProgress((line) => balanceBrokers(client, { ...line, ...options }));
       }),
@@ -83,7 +76,7 @@ export function brokersCommands(program: Command): void {
     )
     .argument("<broker>", "Id of the broker", numberFromZero)
     .examples("kontiki brokers unregister 3")
-    .onCluster("decision", async (client, broker: number) =>
+    .onCluster("write", async (client, broker: number) =>
       (await import("../../tools/cluster/brokers.js")).unregisterBroker(client, broker),
     );
 }

@@ -1,14 +1,7 @@
 /** `kontiki consume`. */
 import { exit, onStopSignal, printBytes } from "../../platform/host/process/process.js";
-import {
-  type ClusterOptions,
-  type Command,
-  integerBetween,
-  numberFromZero,
-  offering,
-  Option,
-  parsed,
-} from "../command-line.js";
+import { type Command, integerBetween, numberFromZero, offering, Option, parsed } from "../command-line.js";
+import type { ClusterOptions } from "../run-command.js";
 import { separator } from "../options.js";
 import { oneOf, startAt } from "../../tools/common/input-values.js";
 import { printLine } from "../output/note.js";

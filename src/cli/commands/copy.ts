@@ -1,6 +1,7 @@
 /** `kontiki copy`. */
 import { commaList } from "../../platform/format/lists.js";
-import { type ClusterOptions, type Command, Option, parsed, repeatable, replicaCount } from "../command-line.js";
+import { type Command, Option, parsed, repeatable, replicaCount } from "../command-line.js";
+import type { ClusterOptions } from "../run-command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { addresses, byteCount } from "../../tools/common/input-values.js";
 

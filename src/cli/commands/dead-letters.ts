@@ -29,7 +29,7 @@ export function deadLettersCommands(program: Command): void {
     .option("--max <count>", "Show at most this many", count, 100)
     .option("--from <topic>", FROM)
     .examples("kontiki dead-letters list mailers", "kontiki dead-letters list mailers --all --json")
-    .onCluster("knowledge", async (client, group: string, options: ListOptions) => {
+    .onCluster("read", async (client, group: string, options: ListOptions) => {
       const { listLetters } = await import("../../tools/dead-letters/list.js");
       return withProgress((line) => listLetters(client, group, options, line));
     });

@@ -11,7 +11,7 @@ export function disksCommands(program: Command): void {
     .summary("List the disks of all brokers")
     .description("List the folders in log.dirs of all brokers, with their state, replicas and free room.")
     .examples("kontiki disks list")
-    .onCluster("knowledge", async (client) => (await import("../../tools/disks/list.js")).listDisks(client, note));
+    .onCluster("read", async (client) => (await import("../../tools/disks/list.js")).listDisks(client, note));
 
   disks
     .command("replace")
@@ -23,7 +23,7 @@ export function disksCommands(program: Command): void {
     .argument("<folder>", "Folder of the disk, as in the broker's log.dirs")
     .option("--no-wait", "Do not wait until the replicas are in sync")
     .examples("kontiki disks replace 2 /mnt/disk-b")
-    .onCluster("decision", async (client, broker: number, folder: string, { wait }: { wait: boolean }) => {
+    .onCluster("write", async (client, broker: number, folder: string, { wait }: { wait: boolean }) => {
       const { replaceDisk } = await import("../../tools/disks/replace.js");
       return withProgress((line) => replaceDisk(client, { ...line, broker, folder, wait }));
     });

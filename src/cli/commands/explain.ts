@@ -1,7 +1,8 @@
 /** `kontiki explain`. */
 import type { Subject } from "../../protocol/reports/explanation.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import type { ClusterOptions, Command } from "../command-line.js";
+import type { Command } from "../command-line.js";
+import type { ClusterOptions } from "../run-command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { INT32_MOST } from "../../tools/common/input-values.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -43,7 +44,7 @@ export function explainCommands(program: Command): void {
 
 async function explained(client: KafkaClient, subject: Subject, bootstrap: string) {
   const [{ advised }, { explanationResult }] = await Promise.all([
-    import("../../tools/explain/advised.js"),
+    import("../../tools/explain/explain.js"),
     import("../../tools/explain/text.js"),
   ]);
   return explanationResult(await advised(client, subject, bootstrap));

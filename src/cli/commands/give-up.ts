@@ -28,7 +28,7 @@ export function giveUpCommand(topics: Command): void {
     .option("--dry-run", "Only show what is lost")
     .option("--yes", "Do not ask for confirmation")
     .examples("kontiki topics give-up orders:3 --dry-run", "kontiki topics give-up orders:3,5-7 prices:0")
-    .preparedOnCluster("decision", (named: readonly string[], { firstOffset, dryRun, yes }: Given) => {
+    .preparedOnCluster("write", (named: readonly string[], { firstOffset, dryRun, yes }: Given) => {
       const partitions = [...new Map(named.flatMap(partitionsIn).map((one) => [partitionKey(one), one])).values()];
       const shown: Ask = (text) => Promise.resolve(printLine(`${text}\n`)).then(() => true);
       const options = {

@@ -46,7 +46,7 @@ export function groupsCommands(program: Command): void {
     .command("list")
     .description("List consumer groups, share groups and streams groups")
     .examples("kontiki groups list")
-    .onCluster("knowledge", async (client) => (await import("../../tools/groups/show.js")).listGroups(client, note));
+    .onCluster("read", async (client) => (await import("../../tools/groups/show.js")).listGroups(client, note));
   groups
     .command("describe <group>")
     .summary("Show committed offsets, lag and members of a group")
@@ -54,7 +54,7 @@ export function groupsCommands(program: Command): void {
       "Show committed offsets, lag and members of a group. For a share group also the records that are held: by whom, for how long, and how often they have failed.",
     )
     .examples("kontiki groups describe billing")
-    .onCluster("knowledge", async (client, group: string) =>
+    .onCluster("read", async (client, group: string) =>
       (await import("../../tools/groups/show.js")).describeGroup(client, group),
     );
 
@@ -65,7 +65,7 @@ export function groupsCommands(program: Command): void {
     .option("--config <name=value>", "Setting to change; repeatable", settings)
     .option("--remove-config <name>", "Setting to reset to its default; repeatable", repeatable)
     .examples("kontiki groups alter mailers --config share.auto.offset.reset=earliest")
-    .onCluster("decision", async (client, group: string, options: AlterGroupOptions) =>
+    .onCluster("write", async (client, group: string, options: AlterGroupOptions) =>
       (await import("../../tools/groups/alter.js")).alterGroup(client, group, options),
     );
 

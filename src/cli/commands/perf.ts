@@ -1,16 +1,6 @@
 /** `kontiki perf`. */
-import {
-  type ClusterOptions,
-  type Command,
-  count,
-  integerBetween,
-  offering,
-  Option,
-  parsed,
-  repeated,
-  replicaCount,
-  timeOption,
-} from "../command-line.js";
+import { type Command, count, integerBetween, offering, Option, parsed, repeated, replicaCount, timeOption } from "../command-line.js";
+import type { ClusterOptions } from "../run-command.js";
 import { positiveDuration } from "../options.js";
 import { byteCount, oneOf } from "../../tools/common/input-values.js";
 import { acks, type PerfOptions, rate, recordCount, size, testName, TESTS } from "../../tools/perf/options.js";

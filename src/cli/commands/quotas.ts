@@ -28,7 +28,7 @@ export function quotasCommands(program: Command): void {
     .command("list", { isDefault: true })
     .description("List quotas")
     .examples("kontiki quotas list")
-    .onCluster("knowledge", async (client) => (await import("../../tools/access/quotas.js")).listQuotas(client));
+    .onCluster("read", async (client) => (await import("../../tools/access/quotas.js")).listQuotas(client));
 
   forWhom(quotas.command("set").description("Set quotas; those that are not named stay as they are"))
     .option("--produce <size>", "Bytes per second that may be written to a broker, such as 10MiB", parsed(byteCount))
@@ -40,7 +40,7 @@ export function quotasCommands(program: Command): void {
       "kontiki quotas set --user alice --produce 10MiB --fetch 20MiB",
       "kontiki quotas set --user-defaults --request-time 50",
     )
-    .preparedOnCluster("decision", (options: Given) => {
+    .preparedOnCluster("write", (options: Given) => {
       const entity = entityOf(options);
       const rates = given({
         producer_byte_rate: options.produce,
@@ -57,7 +57,7 @@ export function quotasCommands(program: Command): void {
     quotas.command("delete").description("Delete all quotas of a user, a client id, both together, or an address"),
   )
     .examples("kontiki quotas delete --user alice")
-    .preparedOnCluster("decision", (options: Given) => {
+    .preparedOnCluster("write", (options: Given) => {
       const entity = entityOf(options);
       return async (client) => (await import("../../tools/access/quotas.js")).deleteQuotas(client, entity);
     });

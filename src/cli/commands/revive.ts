@@ -1,5 +1,6 @@
 /** `kontiki revive`. */
-import { bootstrapOption, type ClusterOptions, type Command, parsed } from "../command-line.js";
+import { bootstrapOption, type Command, parsed } from "../command-line.js";
+import type { ClusterOptions } from "../run-command.js";
 import { nodeIds } from "../../tools/common/input-values.js";
 
 export function reviveCommand(program: Command): void {

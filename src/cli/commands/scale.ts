@@ -1,14 +1,7 @@
 /** `kontiki scale`. */
 import type { Address } from "../../client/cluster/kafka-client.js";
-import {
-  type ClusterOptions,
-  type Command,
-  Option,
-  parsed,
-  repeatable,
-  throttleOption,
-  waitForNodesOption,
-} from "../command-line.js";
+import { type Command, Option, parsed, repeatable, throttleOption, waitForNodesOption } from "../command-line.js";
+import type { ClusterOptions } from "../run-command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { addresses, nodeIds } from "../../tools/common/input-values.js";
 import { printLine } from "../output/note.js";

@@ -1,5 +1,6 @@
 /** `kontiki status`. */
-import type { ClusterOptions, Command } from "../command-line.js";
+import type { Command } from "../command-line.js";
+import type { ClusterOptions } from "../run-command.js";
 import { note } from "../output/note.js";
 
 export function statusCommand(program: Command): void {
@@ -13,7 +14,7 @@ export function statusCommand(program: Command): void {
     .option("--all", "List each unhealthy partition, not only the reasons")
     .examples("kontiki status", "kontiki status --bootstrap kafka-1:9092 --all --json")
     .onCluster("nothing", async (client, { all = false, bootstrap }: ClusterOptions & { all?: boolean }) => {
-      const revive = await (await import("../dev/revive.js")).reviveAdvice(bootstrap);
+      const revive = await (await import("../../tools/common/revive.js")).reviveAdvice(bootstrap);
       return (await import("../../tools/cluster/status.js")).status(client, { all, note, revive, bootstrap });
     });
 }

@@ -1,14 +1,6 @@
 /** `kontiki top`. */
-import { type ClusterOptions, type Command, Option } from "../command-line.js";
-
-export interface TopOptions extends ClusterOptions {
-  readonly topics?: boolean;
-  readonly groups?: boolean;
-  readonly topic?: string;
-  readonly group?: string;
-  readonly span: "5m" | "1h";
-  readonly once?: boolean;
-}
+import { type Command, Option } from "../command-line.js";
+import type { TopOptions } from "../top/top.js";
 
 const VIEWS: readonly string[] = ["topics", "groups", "topic", "group"];
 

@@ -37,7 +37,7 @@ export function topicsCommands(program: Command): void {
     .option("--size", "Show the bytes on disk, the largest topic first")
     .examples("kontiki topics list", "kontiki topics list --size", "kontiki topics list --internal --json")
     .onCluster(
-      "knowledge",
+      "read",
       async (client, { internal = false, size = false }: { internal?: boolean; size?: boolean }) =>
         (await import("../../tools/cluster/topics.js")).listTopics(client, { internal, size }),
     );
@@ -53,7 +53,7 @@ export function topicsCommands(program: Command): void {
     )
     .option("--config <name=value>", "Setting of the topic; repeatable", settings)
     .examples("kontiki topics create orders --partitions 6 --config retention.ms=86400000")
-    .onCluster("decision", async (client, name: string, options: CreateGiven) => {
+    .onCluster("write", async (client, name: string, options: CreateGiven) => {
       const { partitions = -1, replicas = -1, config: configs = [] } = options;
       return (await import("../../tools/cluster/topics.js")).createTopic(client, name, {
         partitions,
@@ -66,7 +66,7 @@ export function topicsCommands(program: Command): void {
     .command("describe <name>")
     .description("Show the settings, partitions and replicas of a topic")
     .examples("kontiki topics describe orders")
-    .onCluster("knowledge", async (client, name: string) =>
+    .onCluster("read", async (client, name: string) =>
       (await import("../../tools/cluster/topics.js")).describeTopic(client, name),
     );
 
@@ -77,7 +77,7 @@ export function topicsCommands(program: Command): void {
     .option("--dry-run", "Show how many records it has, and delete nothing")
     .option("--yes", "Do not ask for confirmation")
     .examples("kontiki topics delete orders --dry-run", "kontiki topics delete orders")
-    .onCluster("decision", async (client, name: string, given: CautionGiven) =>
+    .onCluster("write", async (client, name: string, given: CautionGiven) =>
       (await import("../../tools/apply/one-topic.js")).deleteAfterAsking(client, name, cautionOf(given)),
     );
 
@@ -93,7 +93,7 @@ export function topicsCommands(program: Command): void {
       "kontiki topics alter orders --partitions 12",
       "kontiki topics alter prices --config cleanup.policy=compact",
     )
-    .onCluster("decision", async (client, name: string, given: AlterOptions & CautionGiven) =>
+    .onCluster("write", async (client, name: string, given: AlterOptions & CautionGiven) =>
       (await import("../../tools/apply/one-topic.js")).alterAfterAsking(client, name, given, cautionOf(given)),
     );
 
@@ -117,7 +117,7 @@ export function topicsCommands(program: Command): void {
       "kontiki topics move orders --partition 3 --to 1,2,4",
       "kontiki topics move orders --disk /mnt/disk-b --broker 2",
     )
-    .preparedOnCluster("decision", (name: string, options: MoveGiven) => {
+    .preparedOnCluster("write", (name: string, options: MoveGiven) => {
       const { to = null, replicas = null, throttle = null, cancel = false, wait } = options;
       const { disk: folder = null, broker: brokers = null, partition: partitions = null } = options;
       if (folder === null && brokers !== null) throw new UsageError("--broker needs --disk");

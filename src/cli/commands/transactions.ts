@@ -3,7 +3,7 @@ import { type Command, integerBetween, numberFromZero, parsed, repeatable, repea
 import { UsageError } from "../../client/cluster/errors.js";
 import { duration } from "../options.js";
 import { confirmation } from "../output/confirm.js";
-import type { Filters } from "../../tools/transactions/coordinated.js";
+import type { TransactionFilters } from "../../client/admin/transactions.js";
 
 /** Producer ids and offsets are longs. */
 const longFromZero = integerBetween(0, Number.MAX_SAFE_INTEGER);
@@ -25,7 +25,7 @@ export function transactionsCommands(program: Command): void {
     .option("--open-for <time>", "Only those that have been open for longer, such as 5m", parsed(duration))
     .option("--pattern <regex>", "Only those whose whole id matches this regular expression")
     .examples("kontiki transactions list --open-for 5m")
-    .onCluster("knowledge", async (client, filters: Filters) =>
+    .onCluster("read", async (client, filters: TransactionFilters) =>
       (await import("../../tools/transactions/list.js")).listAll(client, filters),
     );
 
@@ -33,7 +33,7 @@ export function transactionsCommands(program: Command): void {
     .command("describe <id>")
     .description("Show the state, the producer and the partitions of a transactional id")
     .examples("kontiki transactions describe copy-orders-3")
-    .onCluster("knowledge", async (client, id: string) =>
+    .onCluster("read", async (client, id: string) =>
       (await import("../../tools/transactions/list.js")).describeOne(client, id),
     );
 

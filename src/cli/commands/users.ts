@@ -19,7 +19,7 @@ export function usersCommands(program: Command): void {
     .command("list", { isDefault: true })
     .description("List users, and how their passwords are stored")
     .examples("kontiki users list")
-    .onCluster("knowledge", async (client) => (await import("../../tools/access/users.js")).listUsers(client));
+    .onCluster("read", async (client) => (await import("../../tools/access/users.js")).listUsers(client));
 
   withPassword(users.command("add <name>").description("Add a user"), "new").examples(
     "kontiki users add alice",
@@ -34,7 +34,7 @@ export function usersCommands(program: Command): void {
     .command("delete <name>")
     .description("Delete a user, who can then no longer log in")
     .examples("kontiki users delete alice")
-    .onCluster("decision", async (client, name: string) =>
+    .onCluster("write", async (client, name: string) =>
       (await import("../../tools/access/users.js")).deleteUser(client, name),
     );
 }
@@ -55,7 +55,7 @@ function withPassword(command: Command, user: "new" | "known"): Command {
       ITERATIONS.min,
     )
     .overrides("--insecure-password", "--password-file")
-    .onCluster("decision", async (client, name: string, { mechanism, iterations, ...source }: PasswordGiven) => {
+    .onCluster("write", async (client, name: string, { mechanism, iterations, ...source }: PasswordGiven) => {
       const { setPassword } = await import("../../tools/access/users.js");
       const { newPassword } = await import("../new-password.js");
       return setPassword(client, name, {

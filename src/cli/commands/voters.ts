@@ -32,7 +32,7 @@ export function votersCommands(program: Command): void {
     .argument("<nodes>", "Ids of the nodes, such as 0-2 or 0,1,2", parsed(nodeIds))
     .addOption(waitForNodesOption())
     .examples("kontiki voters set 0-2")
-    .onCluster("decision", async (client, nodes: readonly number[], { wait: waitMs }: { wait: number }) =>
+    .onCluster("write", async (client, nodes: readonly number[], { wait: waitMs }: { wait: number }) =>
       (await import("../../tools/voters/set-voters.js")).setVoters(client, nodes, { waitMs, note }),
     );
 
@@ -48,7 +48,7 @@ export function votersCommands(program: Command): void {
     )
     .option("--directory <id>", "With --at: directory.id from its quorum/meta.properties", parsed(directoryId))
     .examples("kontiki voters add 4")
-    .preparedOnCluster("decision", (node: number, { at, directory }: { at?: Address; directory?: string }) => {
+    .preparedOnCluster("write", (node: number, { at, directory }: { at?: Address; directory?: string }) => {
       if ((at === undefined) !== (directory === undefined))
         throw new UsageError("--at and --directory must be given together");
       const known = at === undefined || directory === undefined ? null : { at, directory };
@@ -61,7 +61,7 @@ export function votersCommands(program: Command): void {
     .description("Make a voter a learner, which follows the metadata quorum without a vote.")
     .argument("<node>", "Id of the node", numberFromZero)
     .examples("kontiki voters remove 4")
-    .onCluster("decision", async (client, node: number) =>
+    .onCluster("write", async (client, node: number) =>
       (await import("../../tools/voters/change-voters.js")).removeVoter(client, node),
     );
 }

@@ -1,5 +1,5 @@
 /** Names of topics and groups, for completion. */
-import type { ClusterOptions } from "../command-line.js";
+import type { ClusterOptions } from "../run-command.js";
 import { withCluster } from "../run-command.js";
 
 export function namesInCluster(options: ClusterOptions, kind: "topics" | "groups"): Promise<readonly string[]> {

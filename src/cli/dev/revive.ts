@@ -1,14 +1,11 @@
 /** `kontiki revive`, and its other end in `kontiki dev`, which is found by the client port of any of its nodes. */
-import { isLoopback } from "../../node/addresses.js";
-import { askName, isNameServed, serveName } from "../../platform/host/network/local-socket.js";
+import { askName, serveName } from "../../platform/host/network/local-socket.js";
 import { environment } from "../../platform/host/process/process.js";
 import { addressText } from "../../platform/world/address.js";
-import type { Remote } from "../../platform/world/network.js";
-import { DEFAULT_PORTS } from "../../tools/common/advice.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { typedProgram } from "./npm-start.js";
-import { addresses } from "../../tools/common/input-values.js";
 import type { CommandResult } from "../../tools/common/result.js";
+import { devAmong, devSocketName, reviveCommand as commandOf } from "../../tools/common/revive.js";
+import { typedProgram } from "./npm-start.js";
 
 /** A node, or the ZooKeeper server, that was not ready when it was asked for. */
 export interface Revived {
@@ -21,12 +18,8 @@ type Answer = { readonly revived: readonly Revived[] } | { readonly error: strin
 
 const READY_MAX_MS = 60_000;
 
-const nameOf = (port: number) => `kontiki-dev-${port}`;
-
-/** @param port of a node of the cluster */
-export function reviveCommand(port: number, program = typedProgram(environment())): string {
-  return `${program} revive${DEFAULT_PORTS.includes(port) ? "" : ` --bootstrap 127.0.0.1:${port}`}`;
-}
+/** As the user has to type it. @param port of a node of the cluster */
+export const reviveCommand = (port: number): string => commandOf(port, typedProgram(environment()));
 
 /** @returns whether the command can find this process */
 export async function serveRevive(
@@ -38,29 +31,17 @@ export async function serveRevive(
     ids === null || (Array.isArray(ids) && ids.every(isNode))
       ? { revived: await revive(ids, READY_MAX_MS) }
       : { error: `no such node: this cluster has ${ports.length === 1 ? "node 1" : `nodes 1 to ${ports.length}`}` };
-  return (await Promise.all(ports.map((port) => serveName(nameOf(port), answer)))).every(Boolean);
-}
-
-/** The first of these addresses that belongs to a `kontiki dev` on this machine. */
-async function devAmong(brokers: readonly Remote[]): Promise<Remote | null> {
-  for (const one of brokers) if (isLoopback(one.host) && (await isNameServed(nameOf(one.port)))) return one;
-  return null;
-}
-
-/** The command that brings back a node of the cluster at these addresses; null unless `kontiki dev` runs it here. */
-export async function reviveAdvice(bootstrap: string): Promise<string | null> {
-  const dev = await devAmong(addresses(bootstrap));
-  return dev === null ? null : reviveCommand(dev.port, "kontiki");
+  return (await Promise.all(ports.map((port) => serveName(devSocketName(port), answer)))).every(Boolean);
 }
 
 /** @param ids null: all that are down. @throws UserError */
 export async function revive(bootstrap: string, ids: readonly number[] | null): Promise<CommandResult> {
-  const dev = await devAmong(addresses(bootstrap));
+  const dev = await devAmong(bootstrap);
   if (dev === null)
     throw new UserError(
       `no "kontiki dev" on this machine runs a node at ${bootstrap}: start it, or name its port with --bootstrap. With --control, use "kontiki control POST /brokers/ID/start"`,
     );
-  const answer = (await askName(nameOf(dev.port), ids, READY_MAX_MS + 5_000)) as Answer | undefined;
+  const answer = (await askName(devSocketName(dev.port), ids, READY_MAX_MS + 5_000)) as Answer | undefined;
   if (answer === undefined)
     throw new UserError(`"kontiki dev" at ${addressText(dev)} has ended or does not answer: see its terminal`);
   if ("error" in answer) throw new UserError(answer.error);

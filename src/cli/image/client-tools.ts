@@ -6,10 +6,10 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import * as topics from "../../tools/cluster/topics.js";
-import { type ClusterOptions, Command, configureHelp } from "../command-line.js";
+import { Command, configureHelp } from "../command-line.js";
+import { type ClusterOptions, runUnconnected } from "../run-command.js";
 import { INT32_MOST, wholeNumber } from "../../tools/common/input-values.js";
 import { note } from "../output/note.js";
-import { runUnconnected } from "../run-command.js";
 import { insteadOfZooKeeper, type Syntax, ToolArguments } from "./tool-arguments.js";
 
 /** As Kafka's tools: scripts rely on it to wait for a broker. */

@@ -7,12 +7,12 @@ import { onOutputClosed, pause, print, uptimeMs } from "../../platform/host/proc
 import { commandOn } from "../../tools/common/advice.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable, UsageError } from "../../client/cluster/errors.js";
-import { type ClusterOptions, USAGE } from "../command-line.js";
+import { USAGE } from "../command-line.js";
+import { type ClusterOptions, inWorld, show, withCluster } from "../run-command.js";
 import { readInput } from "../input.js";
 import { confirmation } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
 import { note, printLine } from "../output/note.js";
-import { inWorld, show, withCluster } from "../run-command.js";
 import { applyFile, type ApplyOptions, type Report } from "../../tools/apply/apply.js";
 import { changesTable } from "../../tools/apply/text.js";
 
@@ -79,9 +79,9 @@ async function reportOf(
       }),
     );
   try {
-    if (preflight) return await withCluster(given, "decision", apply, inWorld).catch(withoutCluster);
+    if (preflight) return await withCluster(given, "write", apply, inWorld).catch(withoutCluster);
     if (brokers !== undefined) await waitForBrokers(given, brokers);
-    return await withCluster(given, "decision", apply, inWorld);
+    return await withCluster(given, "write", apply, inWorld);
   } catch (error) {
     throw error instanceof UserError && !(error instanceof NoQuorum) ? error.append(`\n  ${NOTHING}`) : error;
   }
@@ -103,7 +103,7 @@ async function waitForBrokers(given: ApplyGiven, count: number): Promise<void> {
   };
   for (let said = ""; ; await pause(RETRY_MS)) {
     try {
-      return await withCluster(given, "decision", look, inWorld);
+      return await withCluster(given, "write", look, inWorld);
     } catch (error) {
       if (!(error instanceof UserError) || error instanceof UsageError || uptimeMs() >= untilMs) throw error;
       const [reason = ""] = error.message.split("\n");

@@ -2,12 +2,11 @@
 import type { HostWorld } from "../../platform/host/world.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import type { ClusterOptions } from "../command-line.js";
+import { type ClusterOptions, inWorld, show, withCluster } from "../run-command.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { confirmationOnTerminal } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
 import type { CommandResult } from "../../tools/common/result.js";
-import { inWorld, show, withCluster } from "../run-command.js";
 import { type Line, Pace } from "../../tools/backup/at-once.js";
 import { backup, type BackupOptions } from "../../tools/backup/backup.js";
 import { listBackups } from "../../tools/backup/list.js";
@@ -35,7 +34,7 @@ export const online = (
   given: Given & ClusterOptions,
   run: (client: KafkaClient, store: Store, line: Line) => Promise<CommandResult>,
 ) =>
-  withStore(location, given, (store, line) => withCluster(given, "knowledge", (one) => run(one, store, line), inWorld));
+  withStore(location, given, (store, line) => withCluster(given, "read", (one) => run(one, store, line), inWorld));
 
 export function runBackup(given: Given & ClusterOptions & BackupOptions & Keep & { to: string; verify?: boolean }) {
   return online(given.to, given, async (client, store, line) => {

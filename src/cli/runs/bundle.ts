@@ -1,11 +1,10 @@
 /** Connects `kontiki bundle` to the terminal and its file. */
 import { whyUnwritable, writePrivateFile } from "../../platform/host/disk/private-file.js";
-import type { ClusterOptions } from "../command-line.js";
+import { type ClusterOptions, runUnconnected } from "../run-command.js";
 import { UserError, UsageError } from "../../client/cluster/errors.js";
 import { withProgress } from "../output/live-line.js";
 import type { CommandResult } from "../../tools/common/result.js";
 import { sizeText } from "../../platform/format/sizes.js";
-import { runUnconnected } from "../run-command.js";
 import { collect } from "../../tools/bundle/bundle.js";
 import { bundleText, CONTAINS, OMITS } from "../../tools/bundle/text.js";
 

@@ -1,11 +1,10 @@
 /** Connects `kontiki copy` to both clusters, the terminal and Ctrl-C. */
 import { exit, onStopSignal } from "../../platform/host/process/process.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
-import type { ClusterOptions } from "../command-line.js";
+import { type ClusterOptions, reachOf, show, withWorld } from "../run-command.js";
 import { addresses } from "../../tools/common/input-values.js";
 import { withProgress } from "../output/live-line.js";
 import { note } from "../output/note.js";
-import { reachOf, show, withWorld } from "../run-command.js";
 import { copy, type CopyOptions } from "../../tools/copy/copy.js";
 import { inCluster } from "../../client/cluster/errors.js";
 import { type OptionNames, USUAL_OPTIONS } from "../connect/wording.js";

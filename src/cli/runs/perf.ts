@@ -1,8 +1,7 @@
 /** Connects `kontiki perf` to the terminal and Ctrl-C. */
 import { exit, onOutputClosed, onStopSignal } from "../../platform/host/process/process.js";
-import type { ClusterOptions } from "../command-line.js";
+import { type ClusterOptions, inWorld, show, withCluster } from "../run-command.js";
 import { withProgress } from "../output/live-line.js";
-import { inWorld, show, withCluster } from "../run-command.js";
 import type { PerfOptions } from "../../tools/perf/options.js";
 import { perf } from "../../tools/perf/perf.js";
 import { STOPPED } from "../../tools/perf/report.js";
@@ -15,7 +14,7 @@ export async function runPerf(cluster: ClusterOptions, options: PerfOptions): Pr
   const result = await inWorld((world) =>
     withCluster(
       cluster,
-      options.topic === undefined ? "decision" : "leaders",
+      options.topic === undefined ? "write" : "leaders",
       (client) =>
         withProgress((line) => {
           let stoppedMs: number | null = null;

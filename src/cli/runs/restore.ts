@@ -1,7 +1,7 @@
 /** Connects `kontiki restore` to the store, the cluster, the terminal and Ctrl-C. */
 import { environment, onStopSignal } from "../../platform/host/process/process.js";
 import { aimedAt } from "../../tools/common/advice.js";
-import type { ClusterOptions } from "../command-line.js";
+import type { ClusterOptions } from "../run-command.js";
 import { timeText, type Moment } from "../../platform/format/times.js";
 import { confirmationOnTerminal } from "../output/confirm.js";
 import { type From, online } from "./backup.js";

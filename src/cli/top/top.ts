@@ -9,14 +9,22 @@ import type { Timer } from "../../platform/world/clock.js";
 import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { ConnectionPool, type Lease } from "../../client/cluster/pool.js";
-import type { TopOptions } from "../commands/top.js";
+import { type ClusterOptions, show, withCluster } from "../run-command.js";
 import { addresses } from "../../tools/common/input-values.js";
-import { show, withCluster } from "../run-command.js";
 import { ViewMemory } from "../../tools/overview/activity/memory.js";
 import { type Content, frame, plainText } from "./frame.js";
 import { HELP_PAGE, load, requestOf } from "./load.js";
 import type { Place } from "./page.js";
 import { initialState, onKey, type Shown, type State } from "./state.js";
+
+export interface TopOptions extends ClusterOptions {
+  readonly topics?: boolean;
+  readonly groups?: boolean;
+  readonly topic?: string;
+  readonly group?: string;
+  readonly span: "5m" | "1h";
+  readonly once?: boolean;
+}
 
 const TIMEOUT_MS = 5_000;
 const POLL_MS = 2_000;

@@ -3,18 +3,23 @@
  *
  *   call ──▶ sessions.ts ──▶ account.ts ──▶ a route of table.ts ──▶ responses.ts
  */
-import type { Api, ApiCall, ApiResponse, ApiSettings, ClusterAccess, LogLine } from "../../node/console/api-call.js";
-import { failure } from "../../node/console/api-call.js";
 import { errorMessage } from "../../platform/base/realm.js";
-import { BadCredentials, Retriable } from "../../client/cluster/errors.js";
-import { UserError, traceOf, UsageError } from "../../client/cluster/errors.js";
-import { VERSION } from "../../client/connection/version.js";
-import { AttemptLog } from "../../protocol/security/sasl/attempt-log.js";
 import type { SessionView } from "../../protocol/reports/session.js";
+import { AttemptLog } from "../../protocol/security/sasl/attempt-log.js";
+import { BadCredentials, Retriable, traceOf, UsageError, UserError } from "../../client/cluster/errors.js";
+import { VERSION } from "../../client/connection/version.js";
+import {
+  type Api,
+  type ApiCall,
+  type ApiResponse,
+  type ApiSettings,
+  type ClusterAccess,
+  failure,
+  type LogLine,
+} from "../../node/console/api-call.js";
 import { Account } from "./account.js";
 import { type ClientWorld, Dialler } from "./dialler.js";
-import { LoginLimits } from "./login-limits.js";
-import { hostRuleRefusal, logIn, loginKinds, readLogin } from "./login.js";
+import { hostRuleRefusal, logIn, loginKinds, LoginLimits, readLogin } from "./login.js";
 import { Query } from "./query.js";
 import { errorResponse, Refusal, viewResponse } from "./responses.js";
 import { type Call, type ChangeCall, NotFound, type Routes } from "./route.js";
@@ -57,7 +62,7 @@ export class ConsoleApi implements Api {
         this.sessions.closeAll(account);
         return { ...failure(401, "the cluster no longer accepts this login: log in again"), session: null };
       }
-      if (error instanceof UserError) return errorResponse(error, account?.user ?? null);
+      if (error instanceof UserError) return errorResponse(error);
       this.#logSeldom(call, "error", "console request failed", { route: call.name, cause: traceOf(error) });
       return failure(500, "the console has a bug: the log has the details");
     }

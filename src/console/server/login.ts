@@ -1,10 +1,9 @@
 /** A login at the console is a login at the cluster: the brokers check it, and the console knows no user of its own. */
-import type { ApiSettings, ClusterAccess } from "../../node/console/api-call.js";
-import { answered, BadCredentials } from "../../client/cluster/errors.js";
-import { UsageError } from "../../client/cluster/errors.js";
+import type { LoginRequest, SessionView } from "../../protocol/reports/session.js";
 import { ANY_USER } from "../../protocol/security/acl/acl.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
-import type { LoginRequest, SessionView } from "../../protocol/reports/session.js";
+import { answered, BadCredentials, UsageError } from "../../client/cluster/errors.js";
+import type { ApiSettings, ClusterAccess } from "../../node/console/api-call.js";
 import { Account } from "./account.js";
 import type { Dialler } from "./dialler.js";
 import { Refusal } from "./responses.js";
@@ -13,6 +12,10 @@ import type { ChangeCall } from "./route.js";
 /** The best first. A user may have a password for only one of them. */
 const WITH_PASSWORD = ["SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"] as const;
 const LENGTH_MAX = { user: 256, password: 1_024, token: 16_384 };
+const WINDOW_MS = 60_000;
+/** These hold for one window. The limit of a user is the highest, so that one address cannot lock that user out. */
+export const FAILURES_MAX = { pair: 5, address: 20, user: 50 };
+const COUNTERS_MAX = 30_000;
 
 export function loginKinds({ mechanisms }: ApiSettings): SessionView["logins"] {
   return [
@@ -79,5 +82,27 @@ function subjectOf(token: string, claim: string): string | null {
     return typeof subject === "string" ? subject.trim() : null; // as brokers read it
   } catch {
     return null;
+  }
+}
+
+/**
+ * Limits the guessing of passwords. An attempt counts from when it begins, so that many at once gain nothing, and is
+ * taken back unless the password was wrong.
+ */
+export class LoginLimits {
+  #failures = new Map<string, number>();
+  #windowMs = -Infinity;
+
+  /** @param user null for a token. @returns what takes the attempt back, or how long to wait */
+  begin(address: string, user: string | null, nowMs: number): (() => void) | { readonly waitMs: number } {
+    if (nowMs - this.#windowMs >= WINDOW_MS) [this.#failures, this.#windowMs] = [new Map<string, number>(), nowMs];
+    const failures = this.#failures;
+    const limits = new Map([[`address ${address}`, FAILURES_MAX.address]]);
+    if (user !== null) limits.set(`pair ${address} ${user}`, FAILURES_MAX.pair).set(`user ${user}`, FAILURES_MAX.user);
+    if (failures.size >= COUNTERS_MAX || [...limits].some(([key, max]) => (failures.get(key) ?? 0) >= max))
+      return { waitMs: this.#windowMs + WINDOW_MS - nowMs };
+    const add = (count: number) => limits.forEach((_, key) => failures.set(key, (failures.get(key) ?? 0) + count));
+    add(1);
+    return () => add(-1);
   }
 }

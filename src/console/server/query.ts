@@ -1,5 +1,7 @@
 /** The query of a request. An empty value counts as left out; a wrong one is a UsageError that names it. */
+import type { ListQuery, Span } from "../../protocol/reports/live.js";
 import { UsageError } from "../../client/cluster/errors.js";
+import { PAGE_ROWS } from "../../tools/overview/paging.js";
 
 export class Query {
   constructor(readonly values: URLSearchParams) {}
@@ -34,5 +36,22 @@ export class Query {
     const found = choices.find((one) => one === text);
     if (found === undefined) throw new UsageError(`${name}: must be one of ${choices.join(", ")}`);
     return found;
+  }
+
+  /** How far back graphs go. */
+  span(): Span {
+    return this.oneOf("span", ["1h", "5m"]) ?? "1h";
+  }
+
+  /** Which page of a list is wanted, and in which order. */
+  list<Sort extends string>(sorts: readonly Sort[]): ListQuery<Sort> {
+    const sort = this.oneOf("sort", sorts);
+    return {
+      search: this.text("search") ?? "",
+      ...(sort !== null && { sort }),
+      reverse: this.flag("reverse"),
+      offset: this.integer("offset") ?? 0,
+      limit: this.integer("limit", 1, PAGE_ROWS.most) ?? PAGE_ROWS.usual,
+    };
   }
 }

@@ -1,8 +1,15 @@
 /** Views and errors as responses. */
 import { gzipSync } from "node:zlib";
+import {
+  AccessRefused,
+  isDenied,
+  Retriable,
+  UnknownTopic,
+  UsageError,
+  UserError,
+} from "../../client/cluster/errors.js";
 import { type ApiResponse, failure } from "../../node/console/api-call.js";
-import { adviceFor } from "../../client/cluster/missing-right.js";
-import { AccessRefused, UserError, Retriable, UnknownTopic, UsageError } from "../../client/cluster/errors.js";
+import { UnknownGroup } from "../../tools/groups/coordinator.js";
 import { NotFound } from "./route.js";
 
 const RESPONSE_MAX_BYTES = 32 * 1024 * 1024;
@@ -30,8 +37,8 @@ export function viewResponse(view: object, { acceptsGzip }: { readonly acceptsGz
   return { status: 200, body: gzipSync(body, { level: 1 }), isGzipped: true };
 }
 
-export function errorResponse(error: UserError, user: string | null): ApiResponse {
-  const response = failure(statusOf(error), user === null ? error.message : adviceFor(user, error.message));
+export function errorResponse(error: UserError): ApiResponse {
+  const response = failure(statusOf(error), error.message);
   const retryAfterMs = error instanceof Refusal ? error.retryAfterMs : null;
   return retryAfterMs === null ? response : { ...response, retryAfterMs };
 }
@@ -39,7 +46,7 @@ export function errorResponse(error: UserError, user: string | null): ApiRespons
 function statusOf(error: UserError): number {
   if (error instanceof Refusal) return error.status;
   if (error instanceof UsageError) return 400;
-  if (error instanceof NotFound || error instanceof UnknownTopic) return 404;
+  if (error instanceof NotFound || error instanceof UnknownTopic || error instanceof UnknownGroup) return 404;
   if (error instanceof Retriable || error instanceof AccessRefused) return 503;
-  return /_AUTHORIZATION_FAILED\b/.test(error.message) ? 403 : 422;
+  return isDenied(error) ? 403 : 422;
 }

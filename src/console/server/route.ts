@@ -1,10 +1,12 @@
 /**
- * A route of the console: `GET api/NAME?query` returns a view as JSON, `POST api/NAME` makes a change. Logins, limits and compression are not its business.
+ * A route of the console: `GET api/NAME?query` returns a view as JSON, `POST api/NAME` makes a change. Logins, limits
+ * and compression are not its business.
  *
- * What it throws becomes `{ error }`: UsageError 400, a missing right 403, UnknownTopic and NotFound 404, Retriable 503, any other UserError 422. All else is a bug: 500.
+ * What it throws becomes `{ error }`: UsageError 400, a missing right 403, UnknownTopic, UnknownGroup and NotFound 404,
+ * Retriable 503, any other UserError 422. All else is a bug: 500.
  */
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { Query } from "./query.js";
 
 export interface Call {

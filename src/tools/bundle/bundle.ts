@@ -79,9 +79,9 @@ export async function collect(
 
 /** Another broker has answered, so the address that was given is not the cause. */
 const withoutBootstrapAdvice =
-  (wording = faultText): Wording =>
-  (fault) =>
-    fault.code === "no-broker" ? fault.attempts.map(wording).join("; ") : wording(fault);
+  (wording: Wording = faultText): Wording =>
+  (fault, aim) =>
+    (fault.code === "no-broker" ? fault.attempts : [fault]).map((attempt) => wording(attempt, aim)).join("; ");
 
 function ask(first: KafkaClient, asking: Asking) {
   const { connected, inTime } = asking;

@@ -40,8 +40,3 @@ export function adviserFor(bootstrap: string | null, shownIn: "terminal" | "cons
   const offer = (command: string) => `"${aimed(command)}"`;
   return { offer, lastResort: shownIn === "console" ? (command) => `“${aimed(command)}”` : offer };
 }
-
-/** The same for each command that stands in double quotes in a sentence. */
-export function allAimedAt(bootstrap: string, text: string): string {
-  return text.replaceAll(/"(kontiki [^"]*)"/g, (_, command: string) => `"${aimedAt(bootstrap, command)}"`);
-}

@@ -2,8 +2,8 @@
 import { counted, thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
+import { listOffsetsAtLeaders } from "../../client/admin/offsets.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { EARLIEST, LATEST, offsetsOf } from "../../client/cluster/leader-offsets.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 
 /** Also what `--json` prints. */
@@ -20,9 +20,9 @@ export interface TopicLoss {
 export async function countRecords(cluster: ClusterClient, topics: readonly string[]): Promise<readonly TopicLoss[]> {
   if (topics.length === 0) return [];
   const partitions = await cluster.leaders(topics);
-  const starts = await offsetsOf(cluster, partitions, () => EARLIEST);
+  const starts = await listOffsetsAtLeaders(cluster, partitions, "earliest");
   const started = partitions.filter((one) => starts.has(partitionKey(one))); // a silent leader is waited for once
-  const ends = await offsetsOf(cluster, started, () => LATEST);
+  const ends = await listOffsetsAtLeaders(cluster, started, "latest");
   const byTopic = groupBy(partitions, ({ topic }) => topic);
   return topics.flatMap((topic) => {
     const keys = byTopic.get(topic)?.map(partitionKey);

@@ -1,13 +1,13 @@
 /** The dead letters of one share group, as they are when a command begins. Later ones are left for the next run, so records that fail again make no loop. */
 import { initCodecs } from "../../protocol/records/codecs.js";
-import { commandOn } from "../common/advice.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError } from "../../client/cluster/errors.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
+import { UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { commandOn } from "../common/advice.js";
 import { ownSettings } from "../groups/settings.js";
-import { letterOf, type Letter } from "./letter.js";
+import { type Letter, letterOf } from "./letter.js";
 import { Logs } from "./logs.js";
-import { Progress, type Position } from "./progress.js";
+import { type Position, Progress } from "./progress.js";
 
 const TOPIC_SETTING = "errors.deadletterqueue.topic.name";
 
@@ -33,16 +33,16 @@ export async function withLetterBox<T>(
   run: (box: LetterBox) => Promise<T>,
 ): Promise<T> {
   await initCodecs();
-  const side = new ClusterClient(client, { requestMs: LEADER_REQUEST_MS });
+  const cluster = new ClusterClient(client, { requestMs: LEADER_REQUEST_MS });
   try {
     const topic = from ?? (await configuredTopic(client, group));
-    const logs = new Logs(side);
+    const logs = new Logs(cluster);
     const count = await logs.partitionCount(topic);
     if (count === 0)
       throw new UserError(
         `topic ${topic} for the dead letters of group ${group} does not exist; "kontiki topics create ${topic} --config errors.deadletterqueue.group.enable=true" creates it`,
       );
-    const progress = new Progress(side, group, topic);
+    const progress = new Progress(cluster, group, topic);
     const positions = await progress.load();
     const ranges: LetterRange[] = [];
     for (let partition = 0; partition < count; partition++) {
@@ -53,7 +53,7 @@ export async function withLetterBox<T>(
     }
     return await run({ group, topic, ranges, logs, progress });
   } finally {
-    side.close();
+    cluster.close();
   }
 }
 

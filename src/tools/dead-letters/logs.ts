@@ -1,17 +1,17 @@
 /** Reads and appends records at the leaders of their partitions, with retries while leaders move. */
-import { errorName } from "../../protocol/wire/errors.js";
-import { ProduceRequest, ProduceResponse } from "../../protocol/wire/messages/00-produce.js";
-import { InitProducerIdRequest, InitProducerIdResponse } from "../../protocol/wire/messages/22-init-producer-id.js";
 import { isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
 import { readRecords, type RecordView } from "../../protocol/records/record.js";
-import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError, Retriable } from "../../client/cluster/errors.js";
-import { listOffsets } from "../../client/cluster/list-offsets.js";
-import { fetchStored } from "../copy/requests.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { ProduceRequest, ProduceResponse } from "../../protocol/wire/messages/00-produce.js";
+import { listTopicOffsets } from "../../client/admin/offsets.js";
+import { initProducerId, type ProducerId } from "../../client/admin/producers.js";
 import { type ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
-import { Lane, type Line, type Refused } from "../records/produce-lane.js";
+import { Retriable, UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { errorOf, rightTo } from "../../client/cluster/refusals.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { fetchStored } from "../copy/requests.js";
+import { Lane, type Line, type Refused } from "../records/produce-lane.js";
 
 const READ_BYTES = 512 * 1024;
 const BATCH_MAX_BYTES = 512 * 1024;
@@ -26,16 +26,16 @@ export interface Stretch {
 
 export class Logs {
   readonly #lanes = new Map<string, Lane>();
-  #producer: Lane["producer"] | null = null;
+  #producer: ProducerId | null = null;
 
-  constructor(readonly side: ClusterClient) {}
+  constructor(readonly cluster: ClusterClient) {}
 
   /** 0 if the topic does not exist. */
   async partitionCount(topic: string): Promise<number> {
-    const [found] = await this.side.lookUp([topic]);
+    const [found] = await this.cluster.lookUp([topic]);
     if (found === undefined || errorName(found.errorCode) === "UNKNOWN_TOPIC_OR_PARTITION") return 0;
-    if (found.errorCode !== 0) await this.side.anyBroker(() => this.side.refresh([topic]));
-    return this.side.partitionCount(topic);
+    if (found.errorCode !== 0) await this.cluster.anyBroker(() => this.cluster.refresh([topic]));
+    return this.cluster.partitionCount(topic);
   }
 
   offset(where: TopicPartition, which: "earliest" | "latest"): Promise<number> {
@@ -45,14 +45,14 @@ export class Logs {
   /** Whole batches, from the one that has this offset. What was deleted has no records; at the end `next` is Infinity. */
   read(where: TopicPartition, from: number): Promise<Stretch> {
     return this.#atLeader(where, async (leader) => {
-      const place = { ...where, topicId: this.side.topicId(where.topic) };
+      const place = { ...where, topicId: this.cluster.topicId(where.topic) };
       const fetched = await fetchStored(leader, place, { offset: from, maxBytes: READ_BYTES });
       const { errorCode } = fetched;
       if (errorName(errorCode) === "OFFSET_OUT_OF_RANGE") {
         const start = await offsetAt(leader, where, "earliest");
         return { from, next: from < start ? start : Infinity, records: [] };
       }
-      if (errorCode !== 0) throw errorOf(partitionKey(where), fetched, missingRight("Fetch", errorCode, where.topic));
+      if (errorCode !== 0) throw errorOf(partitionKey(where), fetched, rightTo(leader, "Fetch", where.topic));
       const stretch = stretchOf(where, from, fetched.records ?? new Uint8Array(0));
       if (stretch.next > from) return stretch;
       // A new leader serves less than what is committed at first, and then does not tell its end.
@@ -81,13 +81,9 @@ export class Logs {
     return null;
   }
 
-  async producer(): Promise<Lane["producer"]> {
-    return (this.#producer ??= await this.side.anyBroker(async (client) => {
-      const request = { transactionalId: null, transactionTimeoutMs: 0 };
-      const answer = await client.ask(InitProducerIdRequest, InitProducerIdResponse, request);
-      if (answer.errorCode !== 0) throw errorOf("cannot get a producer id; may this user write to the topic?", answer);
-      return { id: answer.producerId, epoch: answer.producerEpoch };
-    }));
+  async producer(): Promise<ProducerId> {
+    const what = "cannot get a producer id; may this user write to the topic?";
+    return (this.#producer ??= await this.cluster.anyBroker((broker) => initProducerId(broker, what)));
   }
 
   async #send(leader: KafkaClient, where: TopicPartition, lane: Lane): Promise<readonly Refused[]> {
@@ -97,7 +93,7 @@ export class Logs {
       transactionalId: null,
       acks: -1,
       timeoutMs: ACKS_MS,
-      topicData: [{ name: topic, topicId: this.side.topicId(topic), partitionData }],
+      topicData: [{ name: topic, topicId: this.cluster.topicId(topic), partitionData }],
     });
     if (answer.throttleTimeMs > 0) await leader.reach.clock.sleep(answer.throttleTimeMs);
     const result = answer.responses[0]?.partitionResponses[0];
@@ -107,7 +103,7 @@ export class Logs {
       lane.acknowledged();
       return [];
     }
-    const failure = errorOf(partitionKey(where), result, missingRight("Produce", result.errorCode, topic));
+    const failure = errorOf(partitionKey(where), result, rightTo(leader, "Produce", topic));
     const wrong = result.recordErrors.map((one) => ({ index: one.batchIndex, message: one.batchIndexErrorMessage }));
     const refused = failure instanceof Retriable ? null : lane.refused({ error, message: result.errorMessage, wrong });
     if (refused === null) throw failure;
@@ -115,17 +111,17 @@ export class Logs {
   }
 
   #atLeader<T>(where: TopicPartition, command: (leader: KafkaClient) => Promise<T>): Promise<T> {
-    let isStale = this.side.leaderOf(where) < 0;
-    return this.side.anyBroker(async () => {
-      if (isStale) await this.side.refresh([where.topic]);
+    let isStale = this.cluster.leaderOf(where) < 0;
+    return this.cluster.anyBroker(async () => {
+      if (isStale) await this.cluster.refresh([where.topic]);
       isStale = true;
-      return this.side.atLeader(where, command);
+      return this.cluster.atLeader(where, command);
     });
   }
 }
 
 async function offsetAt(leader: KafkaClient, { topic, partition }: TopicPartition, which: "earliest" | "latest") {
-  const offset = (await listOffsets(leader, topic, [partition], which)).get(partition);
+  const offset = (await listTopicOffsets(leader, topic, [partition], which)).get(partition);
   if (offset === undefined) throw new Retriable(`the response lacks ${partitionKey({ topic, partition })}`);
   return offset;
 }

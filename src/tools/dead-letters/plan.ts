@@ -1,15 +1,15 @@
 /** What a redrive will do, and what its user has to know first. */
 import { counted } from "../../platform/base/counted.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
-import { answered, UserError } from "../../client/cluster/errors.js";
-import { describeSettings, TOPIC } from "../cluster/settings.js";
-import { lookUpGroup } from "../groups/coordinator.js";
-import { ownersOf } from "../groups/members.js";
-import { allGroups } from "../groups/show.js";
-import type { ProgressLine } from "../common/operator.js";
 import { someNames } from "../../platform/format/lists.js";
+import { configValues } from "../../client/admin/configs.js";
+import { ownersOf } from "../../client/admin/groups.js";
+import { answered, UserError } from "../../client/cluster/errors.js";
 import { partitionOf } from "../../client/cluster/topic-partition.js";
-import { lettersIn, type LetterBox } from "./letter-box.js";
+import type { ProgressLine } from "../common/operator.js";
+import { readGroup } from "../groups/coordinator.js";
+import { allGroups } from "../groups/show.js";
+import { type LetterBox, lettersIn } from "./letter-box.js";
 
 const GROUPS_AT_ONCE = 8;
 
@@ -73,15 +73,15 @@ export async function planRedrive(
 
 /** A record that is put back is a new record, for everybody who reads its topic. */
 async function sideEffects(box: LetterBox, targets: readonly string[]): Promise<readonly string[]> {
-  const { side } = box.logs;
-  const { groups, silence } = await side.anyBroker(allGroups);
+  const { cluster } = box.logs;
+  const { groups, silence } = await cluster.anyBroker(allGroups);
   const limit = new Semaphore(GROUPS_AT_ONCE);
   const readers = await Promise.all(
     groups
       .filter(({ group }) => group !== box.group)
       .map(async ({ group }) => ({ group, topics: await limit.run(() => answered(topicsOf(box, group))) })),
   );
-  const policies = await side.anyBroker((client) => describeSettings(client, TOPIC, targets, ["cleanup.policy"]));
+  const policies = await cluster.anyBroker((client) => configValues(client, "topic", targets, ["cleanup.policy"]));
   const unknown = readers.filter(({ topics }) => topics === null).map(({ group }) => group);
   return [
     ...targets.flatMap((topic) => {
@@ -102,6 +102,8 @@ async function sideEffects(box: LetterBox, targets: readonly string[]): Promise<
 }
 
 async function topicsOf({ logs }: LetterBox, group: string): Promise<ReadonlySet<string>> {
-  const { membership, committed } = await logs.side.anyBroker((client) => lookUpGroup(client, group));
+  const { membership, committed } = await logs.cluster.atCoordinator(group, (coordinator) =>
+    readGroup(coordinator, group),
+  );
   return new Set([...committed.keys(), ...ownersOf(membership).keys()].map((key) => partitionOf(key).topic));
 }

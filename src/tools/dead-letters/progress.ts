@@ -1,16 +1,12 @@
 /**
- * How far a group's letters are put back: the committed offsets of a consumer group of its own, in the topic of dead letters. Before records are appended, the
- * commit's metadata notes where their partitions end. A run that was killed in between is resumed by looking there for what has arrived.
+ * How far a group's letters are put back: the committed offsets of a consumer group of its own, in the topic of dead
+ * letters. Before records are appended, the commit's metadata notes where their partitions end. A run that was killed
+ * in between is resumed by looking there for what has arrived.
  */
-import { OffsetCommitRequest, OffsetCommitResponse } from "../../protocol/wire/messages/08-offset-commit.js";
-import { OffsetFetchRequest, OffsetFetchResponse } from "../../protocol/wire/messages/09-offset-fetch.js";
-import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError } from "../../client/cluster/errors.js";
+import { commitOffsets, fetchOffsets } from "../../client/admin/committed-offsets.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-
-const SEVERAL_GROUPS = 8;
-const TOPICS_BY_NAME = 9;
+import { UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 export interface Position {
   /** The next letter. */
@@ -33,7 +29,7 @@ export class Progress {
 
   /** @param topic of dead letters */
   constructor(
-    readonly side: ClusterClient,
+    readonly cluster: ClusterClient,
     group: string,
     readonly topic: string,
   ) {
@@ -42,7 +38,7 @@ export class Progress {
 
   /** By partition. */
   async load(): Promise<ReadonlyMap<number, Position>> {
-    this.#known = await this.#atCoordinator((coordinator) => this.#fetch(coordinator));
+    this.#known = await this.cluster.atCoordinator(this.#group, (coordinator) => this.#fetch(coordinator));
     return new Map(
       [...this.#known].map(([index, { offset, metadata }]) => [index, { offset, ends: endsIn(metadata) }]),
     );
@@ -52,37 +48,18 @@ export class Progress {
   async save(partition: number, { offset, ends }: Position, run: string): Promise<void> {
     const metadata = [run, ...[...ends].map(([key, end]) => `${key}@${end}`)].join(" ");
     const commit = { offset, metadata };
-    await this.#atCoordinator(async (coordinator) => {
+    await this.cluster.atCoordinator(this.#group, async (coordinator) => {
       const stored = (await this.#fetch(coordinator)).get(partition);
       if (![this.#known.get(partition), commit].some((one) => isSame(one, stored)))
         throw new UserError("another redrive of this group is running: this one has stopped");
-      const partitions = [{ partitionIndex: partition, committedOffset: BigInt(offset), committedMetadata: metadata }];
-      const topics = [{ name: this.topic, partitions }];
-      const request = { groupId: this.#group, generationIdOrMemberEpoch: -1, memberId: "", topics };
-      const answer = await coordinator.ask(OffsetCommitRequest, OffsetCommitResponse, request, TOPICS_BY_NAME);
-      const { errorCode = -1 } = answer.topics[0]?.partitions[0] ?? {};
-      if (errorCode !== 0)
-        throw errorOf(`offsets of ${this.#group}`, { errorCode }, missingRight("OffsetCommit", errorCode, this.#group));
+      await commitOffsets(coordinator, this.#group, [{ topic: this.topic, partition, ...commit }]);
     });
     this.#known.set(partition, commit);
   }
 
   async #fetch(coordinator: KafkaClient): Promise<Map<number, Commit>> {
-    const all = { groupId: this.#group, topics: null };
-    const question = (version: number) => (version >= SEVERAL_GROUPS ? { groups: [all] } : all);
-    const answer = await coordinator.ask(OffsetFetchRequest, OffsetFetchResponse, question, TOPICS_BY_NAME);
-    const found = answer.groups[0] ?? answer;
-    if (found.errorCode !== 0)
-      throw errorOf(`offsets of ${this.#group}`, found, missingRight("OffsetFetch", found.errorCode, this.#group));
-    const commits = new Map<number, Commit>();
-    for (const { name, partitions } of found.topics)
-      for (const { partitionIndex, committedOffset, metadata } of name === this.topic ? partitions : [])
-        commits.set(partitionIndex, { offset: Number(committedOffset), metadata: metadata ?? "" });
-    return commits;
-  }
-
-  #atCoordinator<T>(run: (coordinator: KafkaClient) => Promise<T>): Promise<T> {
-    return this.side.atCoordinator(this.#group, run);
+    const commits = (await fetchOffsets(coordinator, this.#group)).filter(({ topic }) => topic === this.topic);
+    return new Map(commits.map(({ partition, offset, metadata }) => [partition, { offset, metadata: metadata ?? "" }]));
   }
 }
 

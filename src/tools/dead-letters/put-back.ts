@@ -2,10 +2,10 @@
 import { crc32c } from "../../platform/base/crc32c.js";
 import { partitionOfKey } from "../../protocol/wire/hashes.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { Line } from "../records/produce-lane.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
+import type { Line } from "../records/produce-lane.js";
 import { headerText, type Letter } from "./letter.js";
-import { lettersIn, type LetterBox, type LetterRange } from "./letter-box.js";
+import { type LetterBox, type LetterRange, lettersIn } from "./letter-box.js";
 import type { Original, Originals } from "./originals.js";
 import type { Plan } from "./plan.js";
 
@@ -140,7 +140,7 @@ export class PutBack {
       { key: REDRIVE_HEADERS.group, value: Buffer.from(box.group) },
       { key: REDRIVE_HEADERS.letter, value: Buffer.from(this.#markOf(String(offset))) },
     ];
-    const timestamp = box.logs.side.first.reach.clock.wallMs(); // or retention might delete it at once
+    const timestamp = box.logs.cluster.clock.wallMs(); // or retention might delete it at once
     const record = { key: copy(original.key), value: copy(original.value), headers, timestamp };
     const topic = to ?? source.topic;
     this.run.targets.add(topic);

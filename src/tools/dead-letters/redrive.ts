@@ -1,18 +1,18 @@
 /** `kontiki dead-letters redrive`: appends the records of a group's dead letters to their topics again, or to another one. */
 import { counted, thousands } from "../../platform/base/counted.js";
-import { commandOn } from "../common/advice.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { answered, UserError } from "../../client/cluster/errors.js";
+import { someNames } from "../../platform/format/lists.js";
+import { describeShareGroupOffsets } from "../../client/admin/share-groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
-import { sharePositions } from "../groups/share-offsets.js";
+import { answered, UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { commandOn } from "../common/advice.js";
 import type { Ask, ProgressLine } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
-import { someNames } from "../../platform/format/lists.js";
-import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { dismiss } from "./dismiss.js";
 import { withLetterBox } from "./letter-box.js";
 import { Originals } from "./originals.js";
-import { planRedrive, type Choice } from "./plan.js";
+import { type Choice, planRedrive } from "./plan.js";
 import { PutBack, Tally } from "./put-back.js";
 
 export interface RedriveOptions extends Choice {
@@ -32,7 +32,9 @@ export async function redrive(
 ): Promise<CommandResult> {
   const { from, to, max = Infinity, dryRun } = options;
   // Before the letters are looked at, so that all that are counted here are among them.
-  const before = dryRun ? null : await answered(withCoordinator(client, group, (at) => sharePositions(at, group)));
+  const before = dryRun
+    ? null
+    : await answered(withCoordinator(client, group, (at) => describeShareGroupOffsets(at, group)));
   return withLetterBox(client, { group, from }, async (box) => {
     const plan = await planRedrive(box, options, line);
     const { warnings } = plan;
@@ -59,7 +61,7 @@ export async function redrive(
     try {
       for (const range of box.ranges) if (total > 0 && tally.putBack < max) await new PutBack(run, range).all();
     } catch (error) {
-      if (error instanceof UserError && !dryRun) error.message += "\nRun it again to continue where it has stopped.";
+      if (error instanceof UserError && !dryRun) error.append("\nRun it again to continue where it has stopped.");
       throw error;
     }
     const left = Math.max(0, total - tally.letters);

@@ -1,15 +1,15 @@
 /** From the facts of a group to findings: first what keeps it from its records, then what keeps its members from working, then how fast they work. */
 import { counted, thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import type { Finding } from "../../protocol/reports/explanation.js";
-import { commandOn } from "../common/advice.js";
 import { someNames } from "../../platform/format/lists.js";
+import type { Finding } from "../../protocol/reports/explanation.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { commandOn } from "../common/advice.js";
 import { diagnoseMembers, lagLines, lagOf, totalLag } from "./diagnose-members.js";
 import { damage, diagnosePartition, noQuorum, openTransaction, unreadable } from "./diagnose-partition.js";
+import { diagnoseQueue, givenUp } from "./diagnose-queue.js";
 import { frequentRebalances, lastRebalance, rebalanceNow, stopsAll } from "./diagnose-rebalances.js";
 import { concerns } from "./diagnose-replica.js";
-import { diagnoseQueue, givenUp } from "./diagnose-queue.js";
 import { type GroupFacts, PATIENCE_MS, type Reading } from "./facts.js";
 import { ago, gravestFirst, pastEvent, records, remedy, someLines, sumOf } from "./words.js";
 

@@ -1,11 +1,11 @@
 /** From the facts of a partition to findings. */
 import { counted, thousands } from "../../platform/base/counted.js";
-import type { Cause, Finding, Remedy, Severity } from "../../protocol/reports/explanation.js";
-import { commandOn } from "../common/advice.js";
-import { damageReason } from "../cluster/health.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named } from "../../platform/format/lists.js";
+import type { Cause, Finding, Remedy, Severity } from "../../protocol/reports/explanation.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { damageReason } from "../cluster/health.js";
+import { adviserFor, commandOn } from "../common/advice.js";
 import { concerns, replicaTrouble, type Trouble } from "./diagnose-replica.js";
 import { type ClusterFacts, type PartitionFacts, PATIENCE_MS } from "./facts.js";
 import { gravestFirst, pastEvent, records, remedy } from "./words.js";
@@ -145,13 +145,15 @@ function notYet(summary: string, evidence: readonly string[]): Finding {
 }
 
 /** Steps in a sentence, and no command to copy. Nothing can be given up while a replica's broker is down and still registered. */
-function giveUp({ brokers }: ClusterFacts, { topic, partition, replicas }: PartitionFacts): Remedy {
+function giveUp({ brokers, bootstrap }: ClusterFacts, { topic, partition, replicas }: PartitionFacts): Remedy {
   const down = replicas.filter((id) => brokers.get(id)?.isFenced === true || brokers.get(id)?.reach === "refused");
+  const { offer } = adviserFor(bootstrap ?? null);
   const steps = [
     ...down.map(
-      (id) => `if broker ${id} will never come back, "kontiki brokers unregister ${id}" removes it from the cluster`,
+      (id) =>
+        `if broker ${id} will never come back, ${offer(`kontiki brokers unregister ${id}`)} removes it from the cluster`,
     ),
-    `"${commandOn("topics give-up", `${topic}:${partition}`, "--dry-run")}" shows what is lost`,
+    `${offer(commandOn("topics give-up", `${topic}:${partition}`, "--dry-run"))} shows what is lost`,
     "the same without --dry-run gives it up",
   ];
   return remedy(

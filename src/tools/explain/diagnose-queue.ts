@@ -1,19 +1,19 @@
 /** What holds up a share group: dead letters that cannot be written, records that fail, records that are held for long. And what it has given up on. */
 import { thousands } from "../../platform/base/counted.js";
-import { openGivenUp } from "../../protocol/wire/internal/given-up.js";
+import { durationText } from "../../platform/format/durations.js";
 import type { Finding, Remedy } from "../../protocol/reports/explanation.js";
+import { type HeldRange, openGivenUp } from "../../client/admin/share-groups.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/advice.js";
 import { givenUpText, sumGivenUp } from "../groups/given-up.js";
-import { durationText } from "../../platform/format/durations.js";
-import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { lagLines, overdueOf, totalLag } from "./diagnose-members.js";
-import { type GroupFacts, type InFlight, PATIENCE_MS, type Reading } from "./facts.js";
+import { type GroupFacts, PATIENCE_MS, type Reading } from "./facts.js";
 import { ago, records, remedy, someLines, sumOf } from "./words.js";
 
 /** One failure is what retries are for. */
 const FAILURES_LEAST = 2;
 
-type Range = InFlight["ranges"][number] & { readonly of: Reading };
+type Range = HeldRange & { readonly of: Reading };
 
 export function diagnoseQueue(facts: GroupFacts, readings: readonly Reading[]): readonly (Finding | null)[] {
   const ranges = readings.flatMap((of) => of.inFlight?.ranges.map((one) => ({ ...one, of })) ?? []);
@@ -113,7 +113,9 @@ function failing({ group }: GroupFacts, ranges: readonly Range[]): Finding | nul
 
 function held({ group }: GroupFacts, ranges: readonly Range[]): Finding | null {
   const long = ranges
-    .flatMap((one) => (one.holder !== null && one.holder.heldMs >= PATIENCE_MS ? [{ ...one, ...one.holder }] : []))
+    .flatMap(({ heldMs, lockLeftMs, ...range }) =>
+      heldMs === null || heldMs < PATIENCE_MS ? [] : [{ ...range, heldMs, lockLeftMs: lockLeftMs ?? 0 }],
+    )
     .sort((a, b) => b.heldMs - a.heldMs);
   const [worst] = long;
   if (worst === undefined) return null;

@@ -1,11 +1,11 @@
 /** A rebalance that lasts, and rebalances that keep coming. */
 import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import type { Finding, Remedy } from "../../protocol/reports/explanation.js";
-import type { MemberActivity, Rebalance, RebalanceReason } from "../../protocol/reports/rebalances.js";
-import type { Membership } from "../groups/members.js";
 import { durationText } from "../../platform/format/durations.js";
 import { someNames } from "../../platform/format/lists.js";
+import type { Finding, Remedy } from "../../protocol/reports/explanation.js";
+import type { MemberActivity, Rebalance, RebalanceReason } from "../../protocol/reports/rebalances.js";
+import type { GroupDescription } from "../../client/admin/groups.js";
 import { type GroupFacts, PATIENCE_MS } from "./facts.js";
 import { AWAITED_TEXTS } from "./rebalances.js";
 import { ago, remedy, someLines } from "./words.js";
@@ -30,7 +30,7 @@ const REMEDIES: { readonly [reason in RebalanceReason]?: Remedy } = {
 };
 
 /** In a rebalance of the classic protocol the coordinator knows no assignment. */
-export const stopsAll = ({ state }: Membership): boolean =>
+export const stopsAll = ({ state }: GroupDescription): boolean =>
   state === "PreparingRebalance" || state === "CompletingRebalance";
 
 /** For longer than any heartbeat interval that its session allows. */
@@ -52,10 +52,7 @@ export function rebalanceText({ causes, causesLeftOut, tookMs, members, waitedFo
     later.length === 0
       ? ""
       : `; then ${more === 0 ? "" : `${counted(more, "more change")}, `}${later.slice(-2).join(", ")}`;
-  const took =
-    tookMs === null
-      ? "it still lasts"
-      : `took ${tookMs < 10_000 ? `${(tookMs / 1_000).toFixed(1)} s` : durationText(tookMs)}`;
+  const took = tookMs === null ? "it still lasts" : `took ${durationText(tookMs)}`;
   return `${first ?? ""}${then} (${took}${waitedFor === null ? "" : `, waiting for ${waitedFor}`}; ${counted(members, "member")})`;
 }
 

@@ -1,10 +1,10 @@
 /** What is wrong with one replica of a partition, and so with its broker. A cause is named only where two sources agree on it, or the broker says so itself. */
 import type { ClusterEvent, NodeEvent, PartitionEvent } from "../../platform/base/events.js";
-import type { Cause, Remedy } from "../../protocol/reports/explanation.js";
-import { diskAdvice, diskProblems } from "../cluster/disk-status.js";
 import { durationText } from "../../platform/format/durations.js";
 import { sizeText } from "../../platform/format/sizes.js";
+import type { Cause, Remedy } from "../../protocol/reports/explanation.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
+import { diskAdvice, diskProblems } from "../cluster/disk-status.js";
 import type { BrokerFacts, ClusterFacts, PartitionFacts } from "./facts.js";
 import { pastEvent, remedy } from "./words.js";
 
@@ -129,7 +129,7 @@ function unanswered(replica: Replica): Trouble {
   };
 }
 
-function startAgain({ revive }: ClusterFacts, id: number): Remedy {
+function startAgain({ revive = null }: ClusterFacts, id: number): Remedy {
   return remedy(`start broker ${id} again, on its disk; if it has crashed, the last line of its log says why`, revive);
 }
 

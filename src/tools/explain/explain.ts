@@ -5,21 +5,27 @@
  *   ask, with short deadlines   plain data    pure; claim no more than the facts show
  */
 import { counted } from "../../platform/base/counted.js";
-import { errorName } from "../../protocol/wire/errors.js";
-import type { Explanation, LagReason } from "../../protocol/reports/explanation.js";
+import { addressText } from "../../platform/world/address.js";
+import type { Explanation, Finding, LagReason, Subject } from "../../protocol/reports/explanation.js";
 import type { Rebalances } from "../../protocol/reports/rebalances.js";
-import { refusalOf } from "../../client/cluster/missing-right.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { answered, UnknownTopic } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
-import { withCoordinator } from "../../client/cluster/cluster-client.js";
-import { unknownGroup } from "../groups/show.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { refusalOf, rightTo } from "../../client/cluster/refusals.js";
+import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
+import { aimedAt } from "../common/advice.js";
+import { reviveAdvice } from "../common/revive.js";
+import { UnknownGroup } from "../groups/coordinator.js";
+import { unknownGroup } from "../groups/show.js";
+import { describeMetadata } from "../../client/admin/topics.js";
 import { diagnoseGroup } from "./diagnose-group.js";
 import { lagOf } from "./diagnose-members.js";
 import { diagnosePartition } from "./diagnose-partition.js";
-import { groupFacts, UnknownGroup } from "./gather-group.js";
+import type { ExplainOptions } from "./facts.js";
+import { groupFacts } from "./gather-group.js";
 import { inspect, locate } from "./gather-partitions.js";
 import { rebalancesAt } from "./rebalances.js";
 import { Survey } from "./survey.js";
@@ -29,29 +35,45 @@ const LAG_REASONS_MAX = 5;
 /** Partitions of a group whose events are shown. */
 const TIMELINE_PARTITIONS_MAX = 100;
 
-export interface ExplainOptions {
-  /** The command that brings back a broker, where `kontiki dev` runs the cluster. */
-  readonly revive?: string | null;
+/**
+ * An explanation as people get it, in a terminal or in the console: its commands are for the cluster that was asked.
+ *
+ * @throws UnknownTopic, UnknownGroup, UserError
+ */
+export async function advised(
+  client: KafkaClient,
+  subject: Subject,
+  bootstrap = addressText(client.address),
+): Promise<Explanation> {
+  const options = { revive: await reviveAdvice(bootstrap), bootstrap };
+  const found = await (subject.kind === "group"
+    ? explainGroup(client, subject.group, options)
+    : explainPartition(client, subject, options));
+  const aimed = <Found extends Finding>(finding: Found): Found => ({
+    ...finding,
+    remedies: finding.remedies.map(({ text, command }) => ({ text, command: command && aimedAt(bootstrap, command) })),
+  });
+  return { ...aimed(found), also: found.also.map(aimed) };
 }
 
 /** @throws UnknownTopic, also for a partition that the topic does not have; UserError */
 export async function explainPartition(
   client: KafkaClient,
   { topic, partition }: TopicPartition,
-  { revive = null }: ExplainOptions = {},
+  options: ExplainOptions = {},
 ): Promise<Explanation> {
-  const survey = await Survey.open(client);
-  const metadata = await survey.ask("guide", (guide) => guide.metadata([topic], "with-rights"));
+  const survey = await Survey.open(client, options);
+  const metadata = await survey.ask("metadata", (broker) => describeMetadata(broker, [topic], "with-rights"));
   const [described] = metadata.topics;
-  const error = errorName(described?.errorCode ?? 0);
+  const error = described?.error;
   if (described === undefined || error === "UNKNOWN_TOPIC_OR_PARTITION" || error === "INVALID_TOPIC_EXCEPTION") {
     const near = await didYouMeanTopic(client, topic);
     throw new UnknownTopic(`topic ${topic} does not exist${near || ";"} "kontiki topics list" shows all topics`);
   }
-  if (error !== "NONE") throw refusalOf(topic, described, "Metadata", topic);
+  if (error !== "NONE") throw refusalOf(topic, described, rightTo(client, "Metadata", topic));
   const located = await locate(survey, metadata, (one) => one.partition === partition);
   const events = located.map(() => ({ topic, partition }));
-  const { cluster, partitions } = await inspect(survey, { metadata, partitions: located, events, revive });
+  const { cluster, partitions } = await inspect(survey, { metadata, partitions: located, events });
   const [facts] = partitions;
   if (facts === undefined) {
     const { length } = described.partitions;
@@ -69,10 +91,10 @@ export async function explainPartition(
 export async function explainGroup(
   client: KafkaClient,
   group: string,
-  { revive = null }: ExplainOptions = {},
+  options: ExplainOptions = {},
 ): Promise<Explanation> {
-  const survey = await Survey.open(client);
-  const facts = await groupFacts(survey, group, { revive, withTimeline: true }).catch(async (error: unknown) => {
+  const survey = await Survey.open(client, options);
+  const facts = await groupFacts(survey, group, { withTimeline: true }).catch(async (error: unknown) => {
     if (!(error instanceof UnknownGroup) || !survey.isWhole) throw error;
     throw new UnknownGroup((await unknownGroup(client, group)).message);
   });
@@ -107,7 +129,7 @@ export async function lagReasons(
   if (groups.length === 0) return new Map();
   const survey = await Survey.open(client);
   const found = await gather(groups.slice(0, LAG_REASONS_MAX), async (group) => {
-    const facts = await answered(groupFacts(survey, group, { revive: null, withTimeline: false }));
+    const facts = await answered(groupFacts(survey, group, { withTimeline: false }));
     if (facts === null) return [];
     const [{ cause, severity, summary, brief }] = diagnoseGroup(facts);
     return [[group, { cause, severity, summary, brief }] as const];

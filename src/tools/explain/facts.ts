@@ -1,11 +1,11 @@
 /** What is gathered before anything is concluded: plain data, in which null stands for unknown. */
-import type { GivenUp } from "../../protocol/wire/internal/given-up.js";
 import type { ClusterEvent, EventSource } from "../../platform/base/events.js";
 import type { Rebalances } from "../../protocol/reports/rebalances.js";
+import type { GroupDescription, GroupMember } from "../../client/admin/groups.js";
+import type { GivenUp, HeldPartition } from "../../client/admin/share-groups.js";
 import type { ReportedState } from "../../client/cluster/kafka-client.js";
-import type { DiskStatus, ReplicaTrouble } from "../cluster/disk-status.js";
-import type { Member, Membership } from "../groups/members.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
+import type { DiskStatus, ReplicaTrouble } from "../cluster/disk-status.js";
 
 /** Twice the interval at which clients commit by default: a record or transaction that is younger has not waited. */
 export const PATIENCE_MS = 10_000;
@@ -23,7 +23,15 @@ export interface BrokerFacts {
   readonly disks: readonly DiskStatus[];
 }
 
-export interface ClusterFacts {
+/** Where the user is, which decides the commands that are advised. */
+export interface ExplainOptions {
+  /** The command that brings back a broker, where `kontiki dev` runs the cluster. */
+  readonly revive?: string | null;
+  /** Commands within sentences are aimed at this cluster. */
+  readonly bootstrap?: string;
+}
+
+export interface ClusterFacts extends ExplainOptions {
   readonly nowMs: number;
   readonly brokers: ReadonlyMap<number, BrokerFacts>;
   /** Why there is no active controller; null if there is one, as far as is known. */
@@ -31,8 +39,6 @@ export interface ClusterFacts {
   readonly isOnZooKeeper: boolean;
   /** The oldest first. */
   readonly events: readonly ClusterEvent[];
-  /** The command that brings back a broker, where `kontiki dev` runs the cluster. */
-  readonly revive: string | null;
 }
 
 export interface Offsets {
@@ -71,40 +77,34 @@ export interface PartitionFacts extends TopicPartition {
   readonly transaction: TransactionFacts | null;
 }
 
+export interface LocatedPartition extends PartitionFacts {
+  /** What this user may do with its topic. */
+  readonly rights: number;
+  readonly isInternal: boolean;
+}
+
 /** A partition as a group reads it. */
 export interface Reading extends PartitionFacts {
   /** Of a share group: its start offset. */
   readonly committed: number | null;
   readonly lag: number | null;
-  readonly owner: Member | null;
+  readonly owner: GroupMember | null;
   /** The first record that is younger than PATIENCE_MS by its timestamp, or the end. */
   readonly recentFrom: number | null;
   /** Records a second: by these timestamps, or where none is that young, by watching the end for a moment. */
   readonly arriving: number;
   /** False if no producer of transactions has written here, whose markers count as lag. */
   readonly mayHaveMarkers: boolean;
-  readonly inFlight: InFlight | null;
-  /** Of a share group. */
+  /** Only a share group has these two. */
+  readonly inFlight: HeldPartition | null;
   readonly givenUp?: GivenUp | null;
-}
-
-/** Of a share group. */
-export interface InFlight {
-  readonly deliveryLimit: number;
-  readonly deadLetterObstacle: string | null;
-  readonly ranges: readonly {
-    readonly first: number;
-    readonly last: number;
-    readonly failures: number;
-    readonly holder: { readonly member: string; readonly heldMs: number; readonly lockLeftMs: number } | null;
-  }[];
 }
 
 export interface GroupFacts {
   readonly group: string;
   readonly cluster: ClusterFacts;
   /** Null where no coordinator has answered. */
-  readonly membership: Membership | null;
+  readonly membership: GroupDescription | null;
   /** Why none has, and the partition of __consumer_offsets that has the group. */
   readonly noCoordinator: { readonly why: string; readonly partition: PartitionFacts | null } | null;
   readonly history: Rebalances | null;

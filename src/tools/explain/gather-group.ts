@@ -1,27 +1,26 @@
 /** The facts of a group: members, offsets and history from its coordinator, the rest from the leaders of its partitions. */
 import { counted } from "../../platform/base/counted.js";
+import type { EventFilter } from "../../platform/base/events.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { coordinatorPartition } from "../../protocol/wire/hashes.js";
-import { DescribeHeldRequest, DescribeHeldResponse } from "../../protocol/wire/internal/describe-held.js";
-import {
-  DescribeProducersRequest,
-  DescribeProducersResponse,
-} from "../../protocol/wire/messages/61-describe-producers.js";
-import type { EventFilter } from "../../platform/base/events.js";
+import { fetchOffsets } from "../../client/admin/committed-offsets.js";
+import { describeGroup, type GroupMember, isAbsent, ownersOf } from "../../client/admin/groups.js";
+import { listKnownOffsets } from "../../client/admin/offsets.js";
+import { describeProducers } from "../../client/admin/producers.js";
+import { describeHeld, describeShareGroupOffsets, type ShareOffset } from "../../client/admin/share-groups.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
+import { Retriable } from "../../client/cluster/errors.js";
+import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError, Retriable } from "../../client/cluster/errors.js";
+import { coordinatorOf } from "../../client/cluster/lookups.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
-import { committedOffsets } from "../groups/coordinator.js";
-import { coordinatorOf } from "../../client/cluster/lookups.js";
-import { isAbsent, type Member, memberName, membershipOf, ownersOf } from "../groups/members.js";
-import { type SharePosition, sharePositions } from "../groups/share-offsets.js";
-import { progress } from "../groups/show.js";
-import { gather } from "../../client/cluster/gather.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
-import { type GroupFacts, type InFlight, PATIENCE_MS, type Reading } from "./facts.js";
-import { inspect, LATEST, locate, type Located, offsetsAt } from "./gather-partitions.js";
+import { UnknownGroup } from "../groups/coordinator.js";
+import { progress } from "../groups/lag.js";
+import { describeMetadata } from "../../client/admin/topics.js";
+import { type GroupFacts, type LocatedPartition, PATIENCE_MS, type Reading } from "./facts.js";
+import { inspect, locate } from "./gather-partitions.js";
 import { rebalancesAt } from "./rebalances.js";
 import type { Survey } from "./survey.js";
 
@@ -34,11 +33,8 @@ const INSPECTED_MAX = 100;
 const EVENT_TOPICS_MAX = 3;
 const WATCH_MS = 1_000;
 
-export class UnknownGroup extends UserError {}
-
 export interface GroupOptions {
-  readonly revive: string | null;
-  /** False: events only where a partition has no leader that answers. */
+  /** Without it, events are only read where a partition has no leader that answers. */
   readonly withTimeline: boolean;
 }
 
@@ -51,27 +47,27 @@ export async function groupFacts(survey: Survey, group: string, options: GroupOp
     },
   );
   const [found] = await Promise.all([asked, survey.noQuorum()]);
-  if (found instanceof Retriable) return withoutCoordinator(survey, group, found.message, options);
+  if (found instanceof Retriable) return withoutCoordinator(survey, group, found.message);
   const { membership, positions, history } = found;
   const owners = ownersOf(membership);
   const keys = new Set([...positions.keys(), ...owners.keys()]);
   if (keys.size === 0 && isAbsent(membership)) throw new UnknownGroup(`group ${group} does not exist`);
-  if (history === null && survey.guide.state !== null)
+  if (history === null && survey.metadataBroker.state !== null)
     survey.unknown.add("the coordinator tells no rebalances, heartbeats or commits: it may run an older build");
 
-  const metadata = await survey.ask("guide", async (guide) => {
+  const metadata = await survey.ask("metadata", async (broker) => {
     // Members name all their topics, also those that this user may not see.
     const [stored, all] = [topicsOf(positions.keys()), topicsOf(keys)];
-    const visible = all.size === stored.size ? [...all] : (await visibleTopics(guide)).filter((name) => all.has(name));
-    return guide.metadata(visible, "with-rights");
+    const visible = all.size === stored.size ? [...all] : (await visibleTopics(broker)).filter((name) => all.has(name));
+    return describeMetadata(broker, visible, "with-rights");
   });
   const located = await locate(survey, metadata, (place) => keys.has(partitionKey(place)));
-  const progressOf = (one: Located) => {
+  const progressOf = (one: LocatedPartition) => {
     const { offset = null, lag = null } = positions.get(partitionKey(one)) ?? {};
     const logLag = progress(offset, one.offsets).lag;
     return { committed: offset, lag: logLag === null ? null : Math.min(logLag, lag ?? logLag) };
   };
-  const weight = (one: Located) => {
+  const weight = (one: LocatedPartition) => {
     const { committed, lag } = progressOf(one);
     if (one.offsets === null) return Number.MAX_SAFE_INTEGER;
     return committed === null
@@ -91,7 +87,7 @@ export async function groupFacts(survey: Survey, group: string, options: GroupOp
   const hasRates = history?.members.some(({ recordsPerSecond }) => recordsPerSecond !== null) === true;
   const nowMs = history?.nowMs ?? survey.first.reach.clock.wallMs();
   const [inspected, read] = await Promise.all([
-    inspect(survey, { ...options, metadata, partitions: troubled.slice(0, INSPECTED_MAX), events }),
+    inspect(survey, { metadata, partitions: troubled.slice(0, INSPECTED_MAX), events }),
     gather(
       groupBy(troubled.slice(0, TIMED_MAX), (one) => one.leader),
       async ([leader, led]) => {
@@ -125,17 +121,14 @@ export async function groupFacts(survey: Survey, group: string, options: GroupOp
 const topicsOf = (keys: Iterable<string>) => new Set(Array.from(keys, (key) => partitionOf(key).topic));
 
 async function fromCoordinator(survey: Survey, group: string) {
-  const { nodeId } = await survey.ask("guide", (guide) => coordinatorOf(guide, group));
+  const { nodeId } = await survey.ask("metadata", (broker) => coordinatorOf(broker, group));
   return survey.ask(nodeId, async (at) => {
-    const membership = await membershipOf(at, group);
-    const positions = new Map<string, Pick<SharePosition, "offset"> & Partial<SharePosition>>(
+    const membership = await describeGroup(at, group);
+    const offsets: readonly (Pick<ShareOffset, "topic" | "partition" | "offset"> & Partial<ShareOffset>)[] =
       membership.type === "share"
-        ? (await sharePositions(at, group)).map((one) => [partitionKey(one), one])
-        : [...(await committedOffsets(at, group))].map(([key, offset]) => [
-            key,
-            { offset: offset < 0 ? null : offset },
-          ]),
-    );
+        ? await describeShareGroupOffsets(at, group)
+        : (await fetchOffsets(at, group)).map((one) => ({ ...one, offset: one.offset < 0 ? null : one.offset }));
+    const positions = new Map(offsets.map((position) => [partitionKey(position), position]));
     const history = await rebalancesAt(at, group);
     const nameOf = distinctNames(membership.members);
     return {
@@ -153,23 +146,18 @@ async function fromCoordinator(survey: Survey, group: string) {
 }
 
 /** Members with the same client id on one machine are told apart by the end of their member id, which their logs show. */
-function distinctNames(members: readonly Member[]): (memberId: string, name: string) => string {
+function distinctNames(members: readonly GroupMember[]): (memberId: string, name: string) => string {
   const alike = groupBy(members, ({ name }) => name);
   return (memberId, name) => ((alike.get(name)?.length ?? 0) > 1 ? `${name} (…${memberId.slice(-6)})` : name);
 }
 
-async function withoutCoordinator(
-  survey: Survey,
-  group: string,
-  why: string,
-  { revive }: GroupOptions,
-): Promise<GroupFacts> {
+async function withoutCoordinator(survey: Survey, group: string, why: string): Promise<GroupFacts> {
   const names = survey.maySeeCluster ? [OFFSETS_TOPIC] : [];
-  const metadata = await survey.ask("guide", (guide) => guide.metadata(names, "with-rights"));
+  const metadata = await survey.ask("metadata", (broker) => describeMetadata(broker, names, "with-rights"));
   const count = metadata.topics[0]?.partitions.length ?? 0;
   const partitions = await locate(survey, metadata, (one) => one.partition === coordinatorPartition(group, count));
   const events = partitions.map(({ topic, partition }): EventFilter => ({ topic, partition }));
-  const { cluster, partitions: inspected } = await inspect(survey, { revive, metadata, partitions, events });
+  const { cluster, partitions: inspected } = await inspect(survey, { metadata, partitions, events });
   const partition = inspected[0] ?? null;
   return { group, cluster, membership: null, noCoordinator: { why, partition }, history: null, readings: [] };
 }
@@ -177,7 +165,7 @@ async function withoutCoordinator(
 interface LeaderQuestion {
   readonly nowMs: number;
   /** Partitions whose lag may be the marker of a transaction. */
-  readonly nearEnd: readonly Located[];
+  readonly nearEnd: readonly LocatedPartition[];
   /** The group, if it is a share group. */
   readonly shared: string | null;
   /** The rates of members are known, so that those of producers matter. */
@@ -186,68 +174,43 @@ interface LeaderQuestion {
 
 async function fromLeader(
   leader: KafkaClient,
-  led: readonly Located[],
+  led: readonly LocatedPartition[],
   { nowMs, nearEnd, shared, hasRates }: LeaderQuestion,
 ) {
-  const recent = await offsetsAt(leader, led, nowMs - PATIENCE_MS);
+  const recent = await listKnownOffsets(leader, led, nowMs - PATIENCE_MS);
   const old = led.filter((one) => hasRates && recent.get(partitionKey(one)) === -1);
   const watched = old.length === 0 ? null : await growthOf(leader, old);
   const plain = await withoutTransactions(leader, nearEnd);
-  const held = shared === null ? null : await inFlightAt(leader, shared);
+  const inFlight = shared === null ? null : await describeHeld(leader, shared);
+  const held = new Map(inFlight?.map((partition) => [partitionKey(partition), partition]));
   return led.map((one) => {
     const key = partitionKey(one);
     const [from, end] = [recent.get(key), one.offsets?.end];
     const recentFrom = from === undefined || end === undefined ? null : from < 0 ? end : Math.min(from, end);
     const arriving = watched?.get(key) ?? (((end ?? 0) - (recentFrom ?? end ?? 0)) * 1_000) / PATIENCE_MS;
-    return [key, { recentFrom, arriving, mayHaveMarkers: !plain.has(key), inFlight: held?.get(key) ?? null }] as const;
+    return [key, { recentFrom, arriving, mayHaveMarkers: !plain.has(key), inFlight: held.get(key) ?? null }] as const;
   });
 }
 
 /** Records a second. For producers that write old timestamps, as in a replay. */
-async function growthOf(leader: KafkaClient, partitions: readonly Located[]): Promise<ReadonlyMap<string, number>> {
-  const before = await offsetsAt(leader, partitions, LATEST);
+async function growthOf(
+  leader: KafkaClient,
+  partitions: readonly LocatedPartition[],
+): Promise<ReadonlyMap<string, number>> {
+  const before = await listKnownOffsets(leader, partitions, "latest");
   await leader.reach.clock.sleep(WATCH_MS);
-  const after = await offsetsAt(leader, partitions, LATEST);
+  const after = await listKnownOffsets(leader, partitions, "latest");
   return new Map([...after].map(([key, end]) => [key, ((end - (before.get(key) ?? end)) * 1_000) / WATCH_MS]));
 }
 
 /** Those of which no producer has ended a transaction. */
-async function withoutTransactions(leader: KafkaClient, partitions: readonly Located[]): Promise<ReadonlySet<string>> {
+async function withoutTransactions(
+  leader: KafkaClient,
+  partitions: readonly LocatedPartition[],
+): Promise<ReadonlySet<string>> {
   const readable = partitions.filter(({ rights }) => isAuthorized(rights, "read"));
-  if (readable.length === 0 || !leader.speaks(DescribeProducersRequest)) return new Set();
-  const { topics } = await leader.ask(DescribeProducersRequest, DescribeProducersResponse, {
-    topics: [...groupBy(readable, (one) => one.topic)].map(([name, some]) => ({
-      name,
-      partitionIndexes: some.map((one) => one.partition),
-    })),
-  });
-  return new Set(
-    topics.flatMap(({ name: topic, partitions: described }) =>
-      described
-        .filter(
-          (one) => one.errorCode === 0 && one.activeProducers.every(({ coordinatorEpoch }) => coordinatorEpoch < 0),
-        )
-        .map((one) => partitionKey({ topic, partition: one.partitionIndex })),
-    ),
+  const plain = (await describeProducers(leader, readable)).filter(
+    ({ error, producers }) => error === "NONE" && producers.every(({ coordinatorEpoch }) => coordinatorEpoch < 0),
   );
-}
-
-async function inFlightAt(leader: KafkaClient, groupId: string): Promise<ReadonlyMap<string, InFlight>> {
-  const isKontiki = leader.broker.greeting.state !== null;
-  const answer = isKontiki ? await leader.askOwn(DescribeHeldRequest, DescribeHeldResponse, { groupId }) : null;
-  return new Map(
-    answer?.partitions.map(({ deliveryLimit, deadLetterObstacle, ...one }) => {
-      const ranges = one.ranges.map(({ firstOffset, lastOffset, state, deliveryCount, heldMs, lockLeftMs, ...by }) => {
-        const member = memberName({ clientId: by.clientId, clientHost: by.host });
-        const holder = state === "held" ? { member, heldMs, lockLeftMs } : null;
-        return {
-          first: Number(firstOffset),
-          last: Number(lastOffset),
-          failures: deliveryCount - (holder ? 1 : 0),
-          holder,
-        };
-      });
-      return [partitionKey(one), { deliveryLimit, deadLetterObstacle, ranges }];
-    }),
-  );
+  return new Set(plain.map(partitionKey));
 }

@@ -1,19 +1,19 @@
 /** Whose transaction holds the last stable offset of a partition, and since when. */
 import { groupBy } from "../../platform/base/group-by.js";
+import { isOpen, listTransactions } from "../../client/admin/transactions.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { withConnections } from "../../client/cluster/cluster-client.js";
 import { gather } from "../../client/cluster/gather.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { describeTransactions, isOpen, transactionsAt } from "../transactions/coordinated.js";
+import { describeTransactions } from "../transactions/coordinated.js";
 import { hangingTransactions, type OpenTransaction, openTransactions } from "../transactions/open-in-partitions.js";
-import { type TransactionFacts } from "./facts.js";
-import type { Located } from "./gather-partitions.js";
+import type { LocatedPartition, TransactionFacts } from "./facts.js";
 import type { Survey } from "./survey.js";
 
 /** By partition. */
 export async function holdingTransactions(
   survey: Survey,
-  partitions: readonly Located[],
+  partitions: readonly LocatedPartition[],
 ): Promise<ReadonlyMap<string, TransactionFacts>> {
   const held = partitions.filter(({ offsets }) => offsets !== null && offsets.stable < offsets.end);
   const readable = held.filter(({ rights }) => isAuthorized(rights, "read"));
@@ -29,8 +29,8 @@ export async function holdingTransactions(
   const producerId = [...new Set(oldest.map((one) => one.producerId))];
   const coordinated = await gather(survey.probes.keys(), async (id) => {
     const found = await survey.at(id, async (at) => {
-      const listed = await transactionsAt(at, id, { producerId });
-      return describeTransactions(new Map([[id, at]]), listed.filter(isOpen));
+      const { transactions } = await listTransactions(at, id, { producerId });
+      return describeTransactions(new Map([[id, at]]), transactions.filter(isOpen));
     });
     return found ?? [];
   });
@@ -60,8 +60,8 @@ export async function holdingTransactions(
 /** Only for an administrator, and if all brokers answer: coordinators leave out the transactions that a user may not see. */
 async function hangingAmong(survey: Survey, suspects: readonly OpenTransaction[]): Promise<ReadonlySet<string>> {
   if (suspects.length === 0 || !survey.isWhole || !(await survey.first.may("alter"))) return new Set();
-  const found = await survey.at("guide", (guide) =>
-    withConnections(guide, (connections) => hangingTransactions(guide, connections, suspects)),
+  const found = await survey.at("metadata", (broker) =>
+    withConnections(broker, (connections) => hangingTransactions(broker, connections, suspects)),
   );
   return new Set(found?.map(partitionKey));
 }

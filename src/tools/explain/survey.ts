@@ -1,12 +1,15 @@
-/** Reaches the brokers of a cluster that may be in trouble. Every step has a short deadline, and a connection of its own, so that one that hangs delays no other. */
-import { DescribeQuorumRequest } from "../../protocol/wire/messages/55-describe-quorum.js";
+/**
+ * Reaches the brokers of a cluster that may be in trouble. Every step has a short deadline and a connection of its
+ * own, so that one that hangs delays no other.
+ */
 import { NetworkFault } from "../../platform/world/network.js";
-import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
-import { answered, refusalIn, Retriable } from "../../client/cluster/errors.js";
-import { waitForElection } from "../voters/election.js";
+import { hasQuorum } from "../../client/admin/quorum.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { answered, refusalIn, Retriable } from "../../client/cluster/errors.js";
+import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
 import { canDescribeCluster, describeCluster } from "../../client/cluster/lookups.js";
-import type { BrokerFacts } from "./facts.js";
+import { waitForElection } from "../voters/election.js";
+import type { BrokerFacts, ExplainOptions } from "./facts.js";
 
 const PROBE_MS = 1_500;
 const KNOCK_MS = 500;
@@ -23,37 +26,38 @@ export class Survey {
   readonly #cluster: ClusterClient;
   #noQuorum: Promise<string | null> | null = null;
 
-  /** @param guide the broker whose metadata counts */
+  /** @param metadataBroker the most reliable one, whose metadata counts */
   private constructor(
     readonly first: KafkaClient,
     readonly probes: ReadonlyMap<number, Probe>,
-    readonly guide: Probe,
+    readonly metadataBroker: Probe,
     readonly maySeeCluster: boolean,
+    readonly options: ExplainOptions,
   ) {
     this.#cluster = new ClusterClient(first, { requestMs: REQUEST_MS });
   }
 
   /** @throws Retriable */
-  static async open(first: KafkaClient): Promise<Survey> {
+  static async open(first: KafkaClient, options: ExplainOptions = {}): Promise<Survey> {
     const [listed, maySeeCluster] = await Promise.all([brokersOf(first), first.may("describe")]);
     const probes = await Promise.all(
       listed.map(async (one): Promise<Probe> => ({ ...one, ...(await probe(first.reach, one)) })),
     );
     const { state } = first.broker.greeting;
     const given: Probe = { id: state?.nodeId ?? -1, address: first.address, isFenced: false, reach: "answered", state };
-    const guide = [...probes, given].toSorted((a, b) => doubt(a) - doubt(b))[0] ?? given;
-    return new Survey(first, new Map(probes.map((one) => [one.id, one])), guide, maySeeCluster);
+    const best = [...probes, given].toSorted((a, b) => unreliability(a) - unreliability(b))[0] ?? given;
+    return new Survey(first, new Map(probes.map((one) => [one.id, one])), best, maySeeCluster, options);
   }
 
   /** @throws UserError; Retriable at once for a broker that has not answered before */
-  async ask<T>(broker: number | "guide", run: (client: KafkaClient) => Promise<T>): Promise<T> {
-    const found = broker === "guide" ? this.guide : this.probes.get(broker);
+  async ask<T>(broker: number | "metadata", run: (client: KafkaClient) => Promise<T>): Promise<T> {
+    const found = broker === "metadata" ? this.metadataBroker : this.probes.get(broker);
     if (found?.reach !== "answered") throw new Retriable(`broker ${broker} does not answer`);
     return this.#cluster.atAddress(found.address, run);
   }
 
   /** Null where that fails. */
-  at<T>(broker: number | "guide", run: (client: KafkaClient) => Promise<T>): Promise<T | null> {
+  at<T>(broker: number | "metadata", run: (client: KafkaClient) => Promise<T>): Promise<T | null> {
     return answered(this.ask(broker, run));
   }
 
@@ -63,7 +67,7 @@ export class Survey {
   }
 
   get isOnZooKeeper(): boolean {
-    return this.guide.state !== null && !this.first.speaks(DescribeQuorumRequest);
+    return this.metadataBroker.state !== null && !hasQuorum(this.first);
   }
 
   /** Why the cluster has no active controller; null if it has one, or does not say. */
@@ -72,13 +76,13 @@ export class Survey {
   }
 
   async #askQuorum(): Promise<string | null> {
-    const { state } = this.guide;
+    const { state } = this.metadataBroker;
     // A broker without ZooKeeper still names the last controller.
     const lost = state?.troubles.find((text) => text.includes("ZooKeeper"));
     if (lost !== undefined) return lost;
     const hasNone = state !== null && state.controllerId < 0;
     if (state !== null && !hasNone && this.isWhole) return null;
-    const answer = await this.at("guide", (guide) => waitForElection(guide, () => undefined));
+    const answer = await this.at("metadata", (broker) => waitForElection(broker, () => undefined));
     if (answer?.kind === "leaderless") return answer.why;
     if (answer?.kind === "led" || !hasNone) return null;
     return state.troubles[0] ?? "no broker that answers knows an active controller";
@@ -86,14 +90,14 @@ export class Survey {
 }
 
 /** A broker without a controller has old metadata. */
-function doubt({ reach, state, isFenced }: Probe): number {
+function unreliability({ reach, state, isFenced }: Probe): number {
   if (reach !== "answered" || state?.isServing === false) return Infinity;
   return ((state?.controllerId ?? 0) < 0 ? 4 : 0) + (state?.troubles.length ? 2 : 0) + (isFenced ? 1 : 0);
 }
 
-type Listed = Pick<Probe, "id" | "address" | "isFenced">;
+type ListedBroker = Pick<Probe, "id" | "address" | "isFenced">;
 
-async function brokersOf(client: KafkaClient): Promise<readonly Listed[]> {
+async function brokersOf(client: KafkaClient): Promise<readonly ListedBroker[]> {
   const cluster = await describeCluster(client).then(
     (description) => description.cluster,
     (error: unknown) => {
@@ -107,7 +111,7 @@ async function brokersOf(client: KafkaClient): Promise<readonly Listed[]> {
   return brokers.map(({ nodeId: id, host, port }) => ({ id, address: { host, port }, isFenced: false }));
 }
 
-async function probe(reach: Reach, { id, address }: Listed): Promise<Pick<Probe, "reach" | "state">> {
+async function probe(reach: Reach, { id, address }: ListedBroker): Promise<Pick<Probe, "reach" | "state">> {
   const begunMs = reach.clock.nowMs();
   const client = await answered(KafkaClient.connect(reach, [address], PROBE_MS));
   client?.close();

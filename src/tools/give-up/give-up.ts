@@ -14,7 +14,8 @@ import type { Ask } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 import { lookUpGroup } from "../groups/coordinator.js";
 import { allGroups } from "../groups/show.js";
-import { describeTransactions, isOpen, listTransactions } from "../transactions/coordinated.js";
+import { describeTransactions, listTransactions } from "../transactions/coordinated.js";
+import { isOpen } from "../../client/admin/transactions.js";
 import { type Facts, type Plan, planGiveUp } from "./plan.js";
 import { doneText, hangingLines, planText } from "./text.js";
 

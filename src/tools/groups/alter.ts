@@ -1,10 +1,10 @@
 /** `kontiki groups alter`: changes the settings of a group, which need not exist yet. Values are read as in a cluster's file. */
 import { table } from "../../platform/base/table.js";
+import { UsageError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { readSetting } from "../cluster-file/settings.js";
 import { amountText } from "../cluster-file/units.js";
 import { attempt, Mistake } from "../cluster-file/yaml.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError, UsageError } from "../../client/cluster/errors.js";
 import type { CommandResult } from "../common/result.js";
 import { changeSettings, ownSettings } from "./settings.js";
 
@@ -27,7 +27,7 @@ export async function alterGroup(
   const { settings, refused } = await ownSettings(client, [group]);
   for (const refusal of refused.values()) throw refusal;
   const refusal = await changeSettings(client, group, changes);
-  if (refusal !== null) throw new UserError(refusal);
+  if (refusal !== null) throw refusal;
   return settingsResult(group, new Map([...(settings.get(group) ?? []), ...changes]));
 }
 

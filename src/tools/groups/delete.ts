@@ -1,15 +1,12 @@
 /** `kontiki groups delete`: deletes groups without members, and their committed offsets. */
 import { counted } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
-import { errorName } from "../../protocol/wire/errors.js";
-import { DeleteGroupsRequest, DeleteGroupsResponse } from "../../protocol/wire/messages/42-delete-groups.js";
-import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
+import { deleteGroup, isAbsent } from "../../client/admin/groups.js";
+import { withCoordinator } from "../../client/cluster/cluster-client.js";
+import { refusalIn, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError } from "../../client/cluster/errors.js";
 import type { CommandResult } from "../common/result.js";
 import { lookUpGroup } from "./coordinator.js";
-import { withCoordinator } from "../../client/cluster/cluster-client.js";
-import { isAbsent } from "./members.js";
 import { refuseMembers } from "./reset.js";
 import { unknownGroup } from "./show.js";
 
@@ -38,15 +35,13 @@ export async function deleteGroups(
   return { text: `${shown}\ndeleted ${many}`, data: { groups, deleted: true } };
 }
 
+/** @param done ends the message of an error */
 async function deleteOne(client: KafkaClient, group: string, done: string): Promise<void> {
-  await withCoordinator(client, group, async (coordinator) => {
-    const { results } = await coordinator.ask(DeleteGroupsRequest, DeleteGroupsResponse, { groupsNames: [group] });
-    const [result = { errorCode: 0 }] = results;
-    const error = errorName(result.errorCode);
-    if (error === "NONE" || error === "GROUP_ID_NOT_FOUND") return; // deleted by an earlier attempt, or by another client
-    if (error === "NON_EMPTY_GROUP")
-      throw new UserError(`group ${group} is not deleted, since a member has joined: stop its consumers first${done}`);
-    const right = missingRight("DeleteGroups", result.errorCode, group);
-    throw errorOf(`cannot delete group ${group}`, result, `${right}${done}`);
-  });
+  try {
+    await withCoordinator(client, group, (coordinator) => deleteGroup(coordinator, group));
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    const joined = `group ${group} is not deleted, since a member has joined: stop its consumers first`;
+    throw (refusalIn(error)?.error === "NON_EMPTY_GROUP" ? new UserError(joined, error.fault) : error).append(done);
+  }
 }

@@ -1,12 +1,12 @@
 /** What a share group has given up on and nobody has dealt with, in sum and in words. */
 import { counted, thousands } from "../../platform/base/counted.js";
-import { type GivenUp, openGivenUp } from "../../protocol/wire/internal/given-up.js";
+import { type GivenUp, openGivenUp } from "../../client/admin/share-groups.js";
 
 export type OpenGivenUp = ReturnType<typeof openGivenUp>;
 
 export function sumGivenUp(partitions: readonly { readonly givenUp?: GivenUp | null }[]): OpenGivenUp {
   const open = partitions.map(({ givenUp }) => openGivenUp(givenUp ?? undefined));
-  const sum = (of: keyof OpenGivenUp) => open.reduce((total, one) => total + one[of], 0);
+  const sum = (of: keyof OpenGivenUp) => open.reduce((total, counts) => total + counts[of], 0);
   return { lettered: sum("lettered"), dropped: sum("dropped"), count: sum("count") };
 }
 

@@ -1,8 +1,8 @@
-/** First and last offsets of the partitions of a topic, and the offset for a time, from their leaders. */
+/** The lag of a group in a partition, and the offsets of the partition's log that it is measured against. */
 import { groupBy } from "../../platform/base/group-by.js";
+import { listTopicOffsets } from "../../client/admin/offsets.js";
 import { answered } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { listOffsets } from "../../client/cluster/list-offsets.js";
 import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 
@@ -11,6 +11,24 @@ export interface Bounds {
   readonly end: number;
   /** The first record of `sinceMs` or later; the end offset where there is none, or no time is given. */
   readonly since: number;
+}
+
+export interface Progress {
+  readonly committed: number | null;
+  readonly start: number | null;
+  readonly end: number | null;
+  /** Records that are not consumed yet, without those that were deleted. */
+  readonly lag: number | null;
+  /** True where the partition does not have the committed offset: its log starts after it, or ends before it. */
+  readonly outOfRange: boolean;
+}
+
+export function progress(committed: number | null, bounds: Pick<Bounds, "start" | "end"> | null): Progress {
+  const { start, end } = bounds ?? { start: null, end: null };
+  if (start === null || end === null || committed === null)
+    return { committed, start, end, lag: null, outOfRange: false };
+  const lag = Math.max(0, end - Math.max(committed, start));
+  return { committed, start, end, lag, outOfRange: committed < start || committed > end };
 }
 
 /**
@@ -28,12 +46,12 @@ export async function boundsOf(
   try {
     await leaders.refresh();
     const found = new Map<number, Bounds>();
-    const wanted = leaders.partitions.map((one) => one.index).filter((index) => partitions?.includes(index) ?? true);
+    const wanted = leaders.partitions.map(({ index }) => index).filter((index) => partitions?.includes(index) ?? true);
     for (const [leader, led] of leaders.byLeader(wanted, (index) => index)) {
       const at = await leaders.client(leader);
-      const starts = await listOffsets(at, topic, led, "earliest");
-      const since = sinceMs === null ? null : await listOffsets(at, topic, led, sinceMs);
-      const ends = await listOffsets(at, topic, led, "latest"); // last, so that no other offset is beyond it
+      const starts = await listTopicOffsets(at, topic, led, "earliest");
+      const since = sinceMs === null ? null : await listTopicOffsets(at, topic, led, sinceMs);
+      const ends = await listTopicOffsets(at, topic, led, "latest"); // last, so that no other offset is beyond it
       for (const [partition, end] of ends) {
         const first = since?.get(partition) ?? -1;
         found.set(partition, { start: Math.min(starts.get(partition) ?? 0, end), end, since: first < 0 ? end : first });
@@ -48,11 +66,11 @@ export async function boundsOf(
 /** Partitions whose leader does not answer are left out. */
 export async function knownBounds(
   client: KafkaClient,
-  places: readonly TopicPartition[],
+  wanted: readonly TopicPartition[],
 ): Promise<ReadonlyMap<string, Bounds>> {
   const found = new Map<string, Bounds>();
-  for (const [topic, ones] of groupBy(places, (one) => one.topic)) {
-    const partitions = ones.map((one) => one.partition);
+  for (const [topic, ofTopic] of groupBy(wanted, ({ topic }) => topic)) {
+    const partitions = ofTopic.map(({ partition }) => partition);
     for (const [partition, bounds] of (await answered(boundsOf(client, topic, partitions))) ?? [])
       found.set(partitionKey({ topic, partition }), bounds);
   }

@@ -1,27 +1,26 @@
-/** `kontiki groups reset`: changes the committed offsets of a group, or the start offsets of a share group. It must have no members, which would commit their own offsets over these. */
-import { groupBy } from "../../platform/base/group-by.js";
+/**
+ * `kontiki groups reset`: changes the committed offsets of a group, or the start offsets of a share group. The group
+ * must have no members, which would commit their own offsets over these.
+ */
 import { counted } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
-import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
-import { OffsetCommitRequest, OffsetCommitResponse } from "../../protocol/wire/messages/08-offset-commit.js";
-import { OffsetDeleteRequest, OffsetDeleteResponse } from "../../protocol/wire/messages/47-offset-delete.js";
-import type { Infer } from "../../protocol/wire/schema.js";
-import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
-import type { Refusal } from "../../client/cluster/refusals.js";
-import { commandOn } from "../common/advice.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UnknownTopic, UserError } from "../../client/cluster/errors.js";
 import { timeOf, timeText } from "../../platform/format/times.js";
+import type { ErrorName } from "../../protocol/wire/errors.js";
+import { commitOffsets, deleteOffsets } from "../../client/admin/committed-offsets.js";
+import { type GroupDescription, isAbsent } from "../../client/admin/groups.js";
+import { alterShareGroupOffsets, deleteShareGroupOffsets, memberHasJoined } from "../../client/admin/share-groups.js";
+import { withCoordinator } from "../../client/cluster/cluster-client.js";
+import { isRefusedWith, UnknownTopic, UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
+import { commandOn } from "../common/advice.js";
 import type { StartAt } from "../common/input-values.js";
 import type { Ask } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
-import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
-import { boundsOf, type Bounds } from "./lag.js";
 import { lookUpGroup } from "./coordinator.js";
-import { withCoordinator } from "../../client/cluster/cluster-client.js";
-import { isAbsent, type Membership } from "./members.js";
-import { askedOffset, resetOffset, type Change, type Goal, type TopicChoice, type Wanted } from "./reset-plan.js";
-import { deleteStartOffsets, setStartOffsets } from "./share-offsets.js";
+import { type Bounds, boundsOf } from "./lag.js";
+import { askedOffset, type Change, type Goal, resetOffset, type TopicChoice, type Wanted } from "./reset-plan.js";
 import { unknownGroup } from "./show.js";
 
 export interface ResetOptions {
@@ -74,7 +73,7 @@ export async function resetGroup(client: KafkaClient, group: string, options: Re
 }
 
 /** @throws UserError */
-export function refuseMembers(group: string, { members }: Membership, after: string): void {
+export function refuseMembers(group: string, { members }: GroupDescription, after: string): void {
   if (members.length === 0) return;
   const named = [...new Set(members.map(({ name }) => name))].slice(0, 5).join(", ");
   throw new UserError(
@@ -175,67 +174,37 @@ function forgottenTopics(changes: readonly Change[], committed: ReadonlyMap<stri
   );
 }
 
+const offsetsAfter = (changes: readonly Change[]) =>
+  changes.flatMap(({ topic, partition, after }) => (after === null ? [] : { topic, partition, offset: after }));
+
 function restart(client: KafkaClient, group: string, changes: readonly Change[], forgotten: readonly string[]) {
-  const offsets = changes.flatMap(({ topic, partition, after }) =>
-    after === null ? [] : { topic, partition, offset: after },
-  );
+  const offsets = offsetsAfter(changes);
   return withCoordinator(client, group, async (coordinator) => {
-    if (forgotten.length > 0) await deleteStartOffsets(coordinator, group, forgotten);
-    if (offsets.length > 0) await setStartOffsets(coordinator, group, offsets);
+    if (forgotten.length > 0) await deleteShareGroupOffsets(coordinator, group, forgotten);
+    if (offsets.length > 0) await alterShareGroupOffsets(coordinator, group, offsets);
   });
 }
 
-/** Errors of a coordinator whose group has members. */
-const JOINED: ReadonlySet<ErrorName> = new Set<ErrorName>([
+/** A coordinator whose group has members refuses with one of these. */
+const JOINED: readonly ErrorName[] = [
   "UNKNOWN_MEMBER_ID",
   "ILLEGAL_GENERATION",
   "STALE_MEMBER_EPOCH",
   "REBALANCE_IN_PROGRESS",
   "NON_EMPTY_GROUP",
   "GROUP_SUBSCRIBED_TO_TOPIC",
-]);
-const TOPICS_BY_NAME = 9; // the last version that has names
+];
 
 async function commit(client: KafkaClient, group: string, changes: readonly Change[]): Promise<void> {
-  const byTopic = <P>(ones: readonly Change[], partitionOf: (one: Change) => P) =>
-    [...groupBy(ones, (one) => one.topic)].map(([name, some]) => ({ name, partitions: some.map(partitionOf) }));
-  const kept = changes.filter((one) => one.after !== null);
-  const deleted = changes.filter((one) => one.after === null && one.before !== null);
-  await withCoordinator(client, group, async (coordinator) => {
-    if (kept.length > 0) {
-      const topics = byTopic(kept, (one) => ({
-        partitionIndex: one.partition,
-        committedOffset: BigInt(one.after ?? 0),
-      }));
-      const answer = await coordinator.ask(
-        OffsetCommitRequest,
-        OffsetCommitResponse,
-        { groupId: group, generationIdOrMemberEpoch: -1, memberId: "", topics },
-        TOPICS_BY_NAME,
-      );
-      refuseErrors(group, "OffsetCommit", answer.topics);
-    }
-    if (deleted.length === 0) return;
-    const topics = byTopic(deleted, (one) => ({ partitionIndex: one.partition }));
-    const answer = await coordinator.ask(OffsetDeleteRequest, OffsetDeleteResponse, { groupId: group, topics });
-    if (answer.errorCode !== 0) throw refusal(group, "OffsetDelete", answer, group);
-    refuseErrors(group, "OffsetDelete", answer.topics);
-  });
-}
-
-type Api = "OffsetCommit" | "OffsetDelete";
-
-function refuseErrors(group: string, api: Api, topics: Infer<typeof OffsetDeleteResponse>["topics"]): void {
-  for (const { name, partitions } of topics)
-    for (const one of partitions)
-      if (one.errorCode !== 0) throw refusal(group, api, one, `${name}-${one.partitionIndex}`, name);
-}
-
-function refusal(group: string, api: Api, { errorCode }: Refusal, what: string, topic = ""): UserError {
-  if (JOINED.has(errorName(errorCode)))
-    return new UserError(
-      `the offsets of group ${group} are unchanged, since a member has joined: stop its consumers first`,
-    );
-  const right = missingRight("Fetch", errorCode, topic) + missingRight(api, errorCode, group); // at most one of them
-  return errorOf(`cannot reset ${what}`, { errorCode }, right);
+  const offsets = offsetsAfter(changes);
+  const deleted = changes.filter(({ before, after }) => after === null && before !== null);
+  const what = (name: string) => `cannot reset ${name}`;
+  try {
+    await withCoordinator(client, group, async (coordinator) => {
+      if (offsets.length > 0) await commitOffsets(coordinator, group, offsets, what);
+      if (deleted.length > 0) await deleteOffsets(coordinator, group, deleted, what);
+    });
+  } catch (error) {
+    throw isRefusedWith(error, ...JOINED) ? memberHasJoined(group, error) : error;
+  }
 }

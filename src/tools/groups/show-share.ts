@@ -1,33 +1,34 @@
 /** `kontiki groups describe` for a share group: its progress from the coordinator, and what is in flight from the partitions' leaders. */
 import { counted } from "../../platform/base/counted.js";
 import { type Cell, table } from "../../platform/base/table.js";
-import { DescribeHeldRequest, DescribeHeldResponse } from "../../protocol/wire/internal/describe-held.js";
-import { openGivenUp } from "../../protocol/wire/internal/given-up.js";
-import { commandOn } from "../common/advice.js";
-import { answered } from "../../client/cluster/errors.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { gather } from "../../client/cluster/gather.js";
-import type { CommandResult } from "../common/result.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named, someNames } from "../../platform/format/lists.js";
-import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
-import { knownBounds } from "./lag.js";
+import { type GroupDescription, ownersOf } from "../../client/admin/groups.js";
+import {
+  describeHeld,
+  describeShareGroupOffsets,
+  type HeldRange,
+  openGivenUp,
+} from "../../client/admin/share-groups.js";
 import { withConnections, withCoordinator } from "../../client/cluster/cluster-client.js";
+import { answered } from "../../client/cluster/errors.js";
+import { gather } from "../../client/cluster/gather.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
+import { commandOn } from "../common/advice.js";
+import type { CommandResult } from "../common/result.js";
 import { givenUpText, type OpenGivenUp, sumGivenUp } from "./given-up.js";
-import { type Membership, memberName, ownersOf } from "./members.js";
-import { sharePositions } from "./share-offsets.js";
+import { knownBounds } from "./lag.js";
 
 /** Rows of the second table; --json has all. */
 const RANGES_SHOWN = 20;
 
-type Held = DescribeHeldResponse["partitions"][number];
-
 export async function describeShareGroup(
   client: KafkaClient,
   group: string,
-  membership: Membership,
+  membership: GroupDescription,
 ): Promise<CommandResult> {
-  const stored = await withCoordinator(client, group, (at) => sharePositions(at, group));
+  const stored = await withCoordinator(client, group, (at) => describeShareGroupOffsets(at, group));
   const positions = new Map(stored.map((one) => [partitionKey(one), one]));
   const owners = ownersOf(membership);
   const places = [...new Set([...positions.keys(), ...owners.keys()])].map(partitionOf).sort(byPartition);
@@ -35,12 +36,12 @@ export async function describeShareGroup(
   const partitions = places.map((place) => {
     const key = partitionKey(place);
     const [position, held, log] = [positions.get(key), inFlight.partitions.get(key), bounds.get(key)];
-    const ranges = held?.ranges.map(rangeOf) ?? (inFlight.unknown === null ? [] : null);
+    const ranges = held?.ranges ?? (inFlight.unknown === null ? [] : null);
     const isUnloaded = held === undefined && ranges !== null && (position?.lag ?? 0) > 0; // nothing is held, but some may have failed
     const count = (...states: readonly string[]) =>
       ranges?.reduce((sum, one) => sum + (states.includes(one.state) ? one.last - one.first + 1 : 0), 0) ?? null;
-    const startOffset = held === undefined ? (position?.offset ?? null) : Number(held.startOffset);
-    const lag = held === undefined ? (position?.lag ?? null) : Number(held.lag);
+    const startOffset = held?.startOffset ?? position?.offset ?? null;
+    const lag = held?.lag ?? position?.lag ?? null;
     return {
       ...place,
       startOffset,
@@ -97,36 +98,20 @@ function givenUpNotes(group: string, open: OpenGivenUp): readonly string[] {
   return [`the group has given up on ${givenUpText(open)}; ${advice}`];
 }
 
-export function rangeOf(one: Held["ranges"][number]) {
-  const isHeld = one.state === "held";
-  return {
-    first: Number(one.firstOffset),
-    last: Number(one.lastOffset),
-    state: one.state,
-    deliveryCount: one.deliveryCount,
-    failures: one.deliveryCount - (isHeld ? 1 : 0),
-    memberId: isHeld ? one.memberId : null,
-    member: isHeld ? memberName({ clientId: one.clientId, clientHost: one.host }) : null,
-    heldMs: isHeld ? one.heldMs : null,
-    lockLeftMs: isHeld ? one.lockLeftMs : null,
-  };
-}
-
-interface Shown {
+interface PartitionRanges {
   readonly topic: string;
   readonly partition: number;
   readonly deliveryLimit: number | null;
-  readonly ranges: readonly ReturnType<typeof rangeOf>[] | null;
+  readonly ranges: readonly HeldRange[] | null;
 }
 
 /** What has failed most, and then what is held longest, comes first. */
-function rangesText(partitions: readonly Shown[]): readonly string[] {
+function rangesText(partitions: readonly PartitionRanges[]): readonly string[] {
   const all = partitions
     .flatMap((of) => (of.ranges ?? []).map((one) => ({ of, ...one })))
     .sort((a, b) => b.failures - a.failures || (b.heldMs ?? 0) - (a.heldMs ?? 0));
   if (all.length === 0) return [];
-  const time = (ms: number | null): Cell =>
-    ms === null ? "-" : { figure: ms < 10_000 ? `${(ms / 1_000).toFixed(1)} s` : durationText(ms) };
+  const time = (ms: number | null): Cell => (ms === null ? "-" : { figure: durationText(ms) });
   const rows = all
     .slice(0, RANGES_SHOWN)
     .map(({ of, first, last, ...one }) => [
@@ -140,15 +125,14 @@ function rangesText(partitions: readonly Shown[]): readonly string[] {
 }
 
 /** `unknown`: why a partition that is left out may hold something all the same. */
-function heldAtLeaders(client: KafkaClient, groupId: string) {
+function heldAtLeaders(client: KafkaClient, group: string) {
   return withConnections(client, async ({ clients, cluster }) => {
     const isKontiki = [...clients.values()].some(({ broker }) => broker.greeting.state !== null);
     const silent = new Set(cluster.brokers.filter((one) => !one.isFenced).map((one) => one.brokerId));
-    const found = await gather(isKontiki ? clients : [], async ([id, broker]) => {
-      const answer = await answered(broker.askOwn(DescribeHeldRequest, DescribeHeldResponse, { groupId }));
-      if (answer === null || answer.errorCode !== 0) return [];
-      silent.delete(id);
-      return answer.partitions;
+    const found = await gather(clients, async ([id, broker]) => {
+      const held = await answered(describeHeld(broker, group));
+      if (held !== null) silent.delete(id);
+      return held ?? [];
     });
     const unknown = !isKontiki
       ? "only Kontiki's brokers tell what is held"

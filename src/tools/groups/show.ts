@@ -1,24 +1,21 @@
 /** `kontiki groups list|describe`: groups, their members and their lag. */
 import { counted } from "../../platform/base/counted.js";
-import { table } from "../../platform/base/table.js";
 import { didYouMean } from "../../platform/base/similar-names.js";
-import { DescribeGroupsRequest, DescribeGroupsResponse } from "../../protocol/wire/messages/15-describe-groups.js";
-import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/wire/messages/16-list-groups.js";
-import { errorOf } from "../../client/cluster/missing-right.js";
-import { commandOn } from "../common/advice.js";
-import { silenceText } from "../../client/cluster/fault-text.js";
-import { isAuthorized, UNKNOWN_RIGHTS } from "../../client/cluster/authorized-operations.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { answered, UserError } from "../../client/cluster/errors.js";
-import { visibleTopics } from "../../client/cluster/similar-names.js";
-import { gather } from "../../client/cluster/gather.js";
-import type { CommandResult } from "../common/result.js";
-import { byPartition, partitionKey, partitionOf, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { settingsResult } from "./alter.js";
-import { type Bounds, knownBounds } from "./lag.js";
-import { lookUpGroup } from "./coordinator.js";
+import { table } from "../../platform/base/table.js";
+import { describeGroupRights, isAbsent, listGroups as listGroupsAt, ownersOf } from "../../client/admin/groups.js";
+import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { withAllBrokers, withCoordinator } from "../../client/cluster/cluster-client.js";
-import { isAbsent, ownersOf } from "./members.js";
+import { answered, UserError } from "../../client/cluster/errors.js";
+import { silenceText } from "../../client/cluster/fault-text.js";
+import { gather } from "../../client/cluster/gather.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { visibleTopics } from "../../client/cluster/similar-names.js";
+import { byPartition, partitionKey, partitionOf, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { commandOn } from "../common/advice.js";
+import type { CommandResult } from "../common/result.js";
+import { settingsResult } from "./alter.js";
+import { lookUpGroup } from "./coordinator.js";
+import { knownBounds, type Progress, progress } from "./lag.js";
 import { type GroupSettings, ownSettings } from "./settings.js";
 import { describeShareGroup } from "./show-share.js";
 
@@ -36,19 +33,14 @@ export async function listGroups(
 
 export function allGroups(client: KafkaClient) {
   return withAllBrokers(client, async (connections) => {
-    const found = await gather(connections.clients, async ([coordinator, one]) => {
-      const answer = await one.ask(ListGroupsRequest, ListGroupsResponse, {});
-      if (answer.errorCode !== 0) throw errorOf(`groups of broker ${coordinator}`, answer);
-      return answer.groups.map(({ groupId: group, groupState: state, groupType }) => {
-        return { group, state, coordinator, type: typeOf(groupType) };
-      });
+    const found = await gather(connections.clients, async ([coordinator, broker]) => {
+      const listed = await listGroupsAt(broker, `groups of broker ${coordinator}`);
+      return listed.map(({ group, state, type }) => ({ group, state, coordinator, type }));
     });
     const silence = silenceText(connections, "and may coordinate groups that are not listed");
     return { groups: [...found].sort((a, b) => (a.group < b.group ? -1 : 1)), silence };
   });
 }
-
-export const typeOf = (type: string): string => (type === "" ? "classic" : type.toLowerCase());
 
 /** For a group that does not exist. */
 export async function unknownGroup(client: KafkaClient, group: string): Promise<UserError> {
@@ -63,15 +55,14 @@ export async function unknownGroup(client: KafkaClient, group: string): Promise<
   );
 }
 
-/** The last version that tells a user's rights on a group that does not exist. */
-const RIGHTS_WITHOUT_GROUP = 5;
-
-/** None where they cannot be read. The right is checked first, or a misspelt name would be a refusal in the audit log. */
+/**
+ * The right is checked first, or a misspelt name would be a refusal in the audit log.
+ *
+ * @returns no settings where they cannot be read
+ */
 async function settingsOf(client: KafkaClient, group: string): Promise<GroupSettings> {
-  const request = (version: number) => ({ groups: [group], includeAuthorizedOperations: version >= 3 });
-  const reading = withCoordinator(client, group, async (at) => {
-    const [found] = (await at.ask(DescribeGroupsRequest, DescribeGroupsResponse, request, RIGHTS_WITHOUT_GROUP)).groups;
-    if (!isAuthorized(found?.authorizedOperations ?? UNKNOWN_RIGHTS, "describe-configs")) return undefined;
+  const reading = withCoordinator(client, group, async (coordinator) => {
+    if (!isAuthorized(await describeGroupRights(coordinator, group), "describe-configs")) return undefined;
     return (await ownSettings(client, [group])).settings.get(group);
   });
   return (await answered(reading)) ?? new Map<string, string>();
@@ -122,24 +113,6 @@ export async function describeGroup(client: KafkaClient, group: string): Promise
   return { text, data: { group, type, state, partitions, ...(type === "streams" && { members: tasks }) } };
 }
 
-interface Progress {
-  readonly committed: number | null;
-  readonly start: number | null;
-  readonly end: number | null;
-  /** Records that are not consumed yet, without those that were deleted. */
-  readonly lag: number | null;
-  /** True where the partition does not have the committed offset: its log starts after it, or ends before it. */
-  readonly outOfRange: boolean;
-}
-
-export function progress(committed: number | null, bounds: Pick<Bounds, "start" | "end"> | null): Progress {
-  const { start, end } = bounds ?? { start: null, end: null };
-  if (start === null || end === null || committed === null)
-    return { committed, start, end, lag: null, outOfRange: false };
-  const lag = Math.max(0, end - Math.max(committed, start));
-  return { committed, start, end, lag, outOfRange: committed < start || committed > end };
-}
-
 const NAMED = 3;
 
 /** Where consumers of such a group continue is up to their own setting, which brokers do not know. */
@@ -158,8 +131,8 @@ function outOfRangeNotes(group: string, partitions: readonly (TopicPartition & P
   ];
 }
 
-/** Members name all their topics, also those that this user may not see: such topics are left out, since requests about them would fail. */
-export async function visible(
+/** Leaves out the topics that members name and this user may not see, since requests about them would fail. */
+async function visible(
   client: KafkaClient,
   places: readonly TopicPartition[],
   committed: ReadonlyMap<string, number>,

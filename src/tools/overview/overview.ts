@@ -1,21 +1,21 @@
 /** The cluster at a glance. */
 import { SPANS } from "../../platform/base/history.js";
-import { DescribeQuorumRequest } from "../../protocol/wire/messages/55-describe-quorum.js";
-import type { Coordination, NodeRow, Overview, OverviewQuery } from "../../protocol/reports/overview.js";
 import { addressText } from "../../platform/world/address.js";
+import type { Coordination, NodeRow, Overview, OverviewQuery } from "../../protocol/reports/overview.js";
+import { hasQuorum } from "../../client/admin/quorum.js";
 import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
 import { askQuorum } from "../voters/election.js";
 import { refusedBrokers } from "../cluster/broker-states.js";
 import { diagnose, outsideProblem, settingFindings, unhealthyText } from "../cluster/diagnosis.js";
 import { activeController } from "../cluster/status-text.js";
-import { reviveAdvice } from "../../cli/dev/revive.js";
+import { reviveAdvice } from "../common/revive.js";
 import { activityText, type QuorumInfo } from "../voters/members.js";
-import { groupLags, undoneOf } from "./activity/lags.js";
+import { adviserFor } from "../common/advice.js";
 import type { ViewMemory } from "./activity/memory.js";
-import { withReasons } from "./activity/reasons.js";
 import { survey, type Survey } from "./activity/survey.js";
 import { rounded, trafficOf } from "./activity/traffic.js";
 import { type Visit, visiting } from "./activity/visit.js";
+import { groupLags, undoneOf, withReasons } from "./group-lag.js";
 import { largest, pageOf, ROW_COST_MS } from "./paging.js";
 
 const LAGGING_MAX = 5;
@@ -27,6 +27,7 @@ export async function overview(
   client: KafkaClient,
   memory: ViewMemory,
   { span = "1h", quick = false }: OverviewQuery = {},
+  adviser = adviserFor(null),
 ): Promise<Overview> {
   const { state } = client.broker.greeting;
   if (state?.isServing === false) return outsideCluster(client, state);
@@ -42,7 +43,7 @@ export async function overview(
     const states = new Map<number, ReportedState>();
     for (const [id, { broker }] of clients) if (broker.greeting.state !== null) states.set(id, broker.greeting.state);
     const key = JSON.stringify([await visit.key(), assessment.brokers.length, assessment.internal]);
-    const settings = await visit.kept(memory.settings, null, key, async () => {
+    const settings = await visit.cached(memory.settings, null, key, async () => {
       const value = await settingFindings(clients, assessment);
       return { value, costMs: 0, isPartial: [...clients.values()].some(({ ended }) => ended) };
     });
@@ -52,6 +53,7 @@ export async function overview(
       refused,
       settings,
       revive,
+      adviser,
     });
     const groups = await groupLags(visit);
     const lagging = groups.filter(({ row }) => (undoneOf(row) ?? 0) > 0);
@@ -113,7 +115,7 @@ function coordinationOf(visit: Visit, { quorum }: Survey, states: ReadonlyMap<nu
     const { leader, term } = quorum.quorum;
     return { kind: "quorum", leader, term, text: `node ${leader} leads the quorum in term ${term}` };
   }
-  if (visit.client.speaks(DescribeQuorumRequest)) return UNKNOWN;
+  if (hasQuorum(visit.client)) return UNKNOWN;
   const leader = activeController(visit.cluster.controllerId, states);
   return leader < 0
     ? { kind: "zookeeper", leader: null, term: null, text: "no broker is the controller" }
@@ -131,7 +133,7 @@ function nodeRows(seen: Survey, quorum: QuorumInfo | null, { kind, leader }: Coo
       const answer = seen.answers.answers.get(id);
       const disks = answer?.disks.filter(({ state }) => state !== "failed") ?? [];
       const bytes = (of: "totalBytes" | "freeBytes") => disks.reduce((sum, one) => sum + one[of], 0);
-      const rates = answer?.traffic[0]?.rates[0];
+      const rates = answer?.traffic?.rates ?? undefined;
       return {
         id,
         state: broker?.state ?? null,

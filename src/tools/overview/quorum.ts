@@ -1,14 +1,13 @@
-/** The coordinator of a live cluster. One broker asks the controllers or ZooKeeper, and every other broker reports on itself; no leader is needed for either. */
-import { errorName } from "../../protocol/wire/errors.js";
-import {
-  DescribeCoordinationRequest,
-  DescribeCoordinationResponse,
-} from "../../protocol/wire/internal/describe-coordination.js";
-import { joinBrokers } from "../../console/drawings/join-reports.js";
+/**
+ * The coordinator of a live cluster. One broker asks the controllers or ZooKeeper, and every other broker reports on
+ * itself. Neither needs a leader.
+ */
 import type { BrokerReport } from "../../protocol/reports/coordinator-report.js";
 import type { QuorumView } from "../../protocol/reports/quorum.js";
+import { describeCoordination } from "../../client/admin/quorum.js";
+import { answered } from "../../client/cluster/errors.js";
 import { type Address, KafkaClient } from "../../client/cluster/kafka-client.js";
-import { answered, UserError } from "../../client/cluster/errors.js";
+import { joinBrokers } from "../../console/drawings/join-reports.js";
 
 /** For each other broker, which responds from memory. */
 const BROKER_MS = 700;
@@ -26,7 +25,7 @@ export async function quorumView(client: KafkaClient): Promise<QuorumView> {
   const own = (await client.reportedState())?.nodeId;
   const asked = brokers.toSorted((a, b) => a.nodeId - b.nodeId).slice(0, BROKERS_MAX);
   const [first, others] = await Promise.all([
-    ask(client, true),
+    describeCoordination(client, { asksCoordinator: true }),
     Promise.all(
       asked
         .filter(({ nodeId }) => nodeId !== own)
@@ -49,15 +48,9 @@ export async function quorumView(client: KafkaClient): Promise<QuorumView> {
   return { atMs: clock.wallMs(), moment, lanes, notes };
 }
 
-/** Null from an older build. */
-async function ask(client: KafkaClient, asksCoordinator: boolean): Promise<BrokerReport | null> {
-  const answer = await client.askOwn(DescribeCoordinationRequest, DescribeCoordinationResponse, { asksCoordinator });
-  if (answer !== null && answer.errorCode !== 0)
-    throw new UserError(`cannot describe the coordinator: ${errorName(answer.errorCode)}`);
-  return answer?.report == null ? null : (JSON.parse(Buffer.from(answer.report).toString()) as BrokerReport); // a broker of ours wrote it
-}
-
 async function askOther({ reach }: KafkaClient, address: Address): Promise<BrokerReport | null> {
   const broker = await answered(KafkaClient.connect(reach, [address], BROKER_MS));
-  return broker === null ? null : answered(ask(broker, false)).finally(() => broker.close());
+  return broker === null
+    ? null
+    : answered(describeCoordination(broker, { asksCoordinator: false })).finally(() => broker.close());
 }

@@ -9,17 +9,17 @@
 import { Semaphore } from "../../platform/base/semaphore.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import type { Direction, NewRecords, RecordsQuery, RecordsStep, ShownRecord } from "../../protocol/reports/records.js";
+import { UsageError, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError, UsageError } from "../../client/cluster/errors.js";
 import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
 import { INT32_MOST, startAt, wholeNumber } from "../common/input-values.js";
+import { typed } from "./forms.js";
 import { type Cursor, cursorText, type Place, readCursor } from "./records/cursor.js";
 import { beginnings, type Extent, extentsOf, heldNotes, withBounds } from "./records/extents.js";
 import { Merge } from "./records/merge.js";
 import { searchOf } from "./records/search.js";
 import { IN_LIST, shownRecord, WHOLE } from "./records/shown.js";
-import { LATEST, TopicReader } from "./records/topic-reader.js";
-import { typed } from "./typed.js";
+import { TopicReader } from "./records/topic-reader.js";
 
 export const RECORDS_MAX = 100;
 /** Between looks for new records; a millisecond for each partition where that is longer. */
@@ -97,7 +97,7 @@ export async function newRecords(
     const cursor = readCursor(options.cursor, reader.leaders.topicId);
     const lookMs = Math.max(LOOK_MS, partitions.length);
     for (const untilMs = clock.nowMs() + options.waitMs; clock.nowMs() < untilMs; await clock.sleep(lookMs)) {
-      const ends = await reader.offsets(partitions, LATEST);
+      const ends = await reader.offsets(partitions, "latest");
       if ([...ends].some(([partition, { offset }]) => offset !== cursor.places[partition]?.at)) break;
       if (reader.failed.size > 0) {
         await clock.sleep(lookMs); // the next call finds the new leaders

@@ -1,11 +1,32 @@
-/** The list of topics. */
-import type { TopicRow, TopicSort, TopicsQuery, TopicsView } from "../../protocol/reports/topics.js";
+/** The views of topics: the list, and one topic with its partitions, traffic, settings and readers. */
+import { SPANS } from "../../platform/base/history.js";
+import type {
+  PartitionRow,
+  PartitionSort,
+  SettingRow,
+  TopicQuery,
+  TopicRow,
+  TopicSort,
+  TopicsQuery,
+  TopicsView,
+  TopicView,
+} from "../../protocol/reports/topics.js";
+import { describeConfigs } from "../../client/admin/configs.js";
+import { hasFailed } from "../../client/admin/results.js";
+import { describeTopic } from "../../client/admin/topics.js";
+import { isAuthorized } from "../../client/cluster/authorized-operations.js";
+import { UnknownTopic } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { refusalOf, rightTo } from "../../client/cluster/refusals.js";
+import { deletedEarlyNotesFor } from "../cluster/deleted-early.js";
+import { healthOf } from "../cluster/health.js";
 import type { TopicLayout } from "../cluster/layout.js";
-import { loadLogs, NO_TOTALS, type TopicTotals } from "./activity/logs.js";
-import type { ViewMemory } from "./activity/memory.js";
-import { type Census, HEALTHS, survey } from "./activity/survey.js";
-import { visiting } from "./activity/visit.js";
+import { loadLogs, logsIn, NO_TOTALS } from "./activity/logs.js";
+import type { Census, TopicTotals, ViewMemory } from "./activity/memory.js";
+import { HEALTHS, survey } from "./activity/survey.js";
+import { trafficOf } from "./activity/traffic.js";
+import { COSTS, type Visit, visiting } from "./activity/visit.js";
+import { groupLags } from "./group-lag.js";
 import { largest, matcher, pageOf, ROW_COST_MS, type SortKey } from "./paging.js";
 
 export const TOPIC_SORTS: { readonly [sort in TopicSort]: SortKey<TopicRow> } = {
@@ -21,7 +42,7 @@ export const TOPIC_SORTS: { readonly [sort in TopicSort]: SortKey<TopicRow> } = 
 export function topicsView(client: KafkaClient, memory: ViewMemory, query: TopicsQuery = {}): Promise<TopicsView> {
   return visiting(client, memory, async (visit) => {
     const census = await survey(visit, null);
-    const totals = await visit.kept(memory.totals, "sizes and traffic are", await visit.key(), async () => {
+    const totals = await visit.cached(memory.totals, "sizes and traffic are", await visit.key(), async () => {
       const logs = await loadLogs(visit, null);
       return { ...logs, value: new Map(Array.from(logs.value, ([name, one]) => [name, one.totals()])) };
     });
@@ -36,7 +57,7 @@ export function topicsView(client: KafkaClient, memory: ViewMemory, query: Topic
   });
 }
 
-export function topicRow(
+function topicRow(
   { name, isInternal, partitions }: TopicLayout,
   census: Census,
   { records, bytes, rates }: TopicTotals = NO_TOTALS,
@@ -54,4 +75,91 @@ export function topicRow(
     bytes,
     rates,
   };
+}
+
+export const PARTITION_SORTS: { readonly [sort in PartitionSort]: SortKey<PartitionRow> } = {
+  health: ({ health }) => -HEALTHS.indexOf(health),
+  partition: ({ partition }) => partition,
+  leader: ({ leader }) => leader,
+  records: ({ start, end }) => (start === null || end === null ? null : start - end),
+  bytes: ({ bytes }) => largest(bytes),
+};
+
+/** @throws UnknownTopic; UserError without the right to describe it */
+export async function topicView(
+  client: KafkaClient,
+  memory: ViewMemory,
+  name: string,
+  query: TopicQuery = {},
+): Promise<TopicView> {
+  const rights = await rightsOn(client, name);
+  const { span = "1h" } = query;
+  return visiting(client, memory, async (visit) => {
+    const settings = isAuthorized(rights, "describe-configs") ? await settingsOf(client, name) : null;
+    const seen = await survey(visit, name, { wantsLogs: true, wantsTraffic: true, span });
+    const [layout] = seen.assessment.layout;
+    if (layout === undefined) throw unknown(name);
+    const logs = (await logsIn(visit, seen.answers, [name])).value.get(name);
+    const reasons = new Map(seen.assessment.unhealthy.map(({ partition, reason }) => [partition, reason]));
+    const rows = layout.partitions.map(({ leaderId, replicaNodes, isrNodes }, partition): PartitionRow => {
+      const reason = reasons.get(partition) ?? null;
+      return {
+        partition,
+        leader: leaderId < 0 ? null : leaderId,
+        replicas: replicaNodes,
+        isr: isrNodes,
+        health: reason === null ? "healthy" : healthOf(reason),
+        reason,
+        ...(logs?.bounds(partition) ?? { start: null, end: null }),
+        bytes: logs?.bytes[partition] ?? null,
+      };
+    });
+    visit.spend(3 * COSTS.request + rows.length * COSTS.row);
+    const deletedEarly = seen.assessment.disks.deletedEarly.filter(({ topic }) => topic === name);
+    const listed = query.unhealthy === true ? rows.filter(({ reason }) => reason !== null) : rows;
+    return {
+      topic: topicRow(layout, seen, logs?.totals()),
+      notes: deletedEarlyNotesFor(client, deletedEarly),
+      partitions: pageOf(listed, PARTITION_SORTS[query.sort ?? "health"], query),
+      traffic: trafficOf(visit, seen.answers, SPANS[span]),
+      settings,
+      groups: await readersOf(visit, name),
+      may: {
+        read: isAuthorized(rights, "read"),
+        write: isAuthorized(rights, "write"),
+        alter: isAuthorized(rights, "alter"),
+        alterConfigs: isAuthorized(rights, "alter-configs"),
+        delete: isAuthorized(rights, "delete"),
+      },
+    };
+  });
+}
+
+const unknown = (name: string) => new UnknownTopic(`topic ${name} does not exist`);
+
+async function rightsOn(client: KafkaClient, name: string): Promise<number> {
+  const topic = await describeTopic(client, name, "with-rights");
+  if (topic.error === "UNKNOWN_TOPIC_OR_PARTITION" || topic.error === "INVALID_TOPIC_EXCEPTION") throw unknown(name);
+  if (hasFailed(topic)) throw refusalOf(`topic ${name}`, topic, rightTo(client, "Metadata", name));
+  return topic.rights;
+}
+
+async function settingsOf(client: KafkaClient, topic: string): Promise<readonly SettingRow[]> {
+  const [{ configs }] = await describeConfigs(client, "topic", [topic], { withSynonyms: true });
+  const rows = configs.map(({ name, value, source, synonyms }): SettingRow => {
+    const from = synonyms[0]?.name ?? name;
+    const shown = source === "other" || source === "group" ? "default" : source;
+    return { name, value, source: shown, from: from === name ? null : from };
+  });
+  const rank = ({ source }: SettingRow) => (source === "topic" ? 0 : source === "default" ? 2 : 1);
+  return rows.sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
+}
+
+async function readersOf(visit: Visit, topic: string) {
+  const groups = await groupLags(visit);
+  visit.spend(groups.length * ROW_COST_MS);
+  const readers = groups.flatMap(({ row, topics }) =>
+    topics.filter(({ name }) => name === topic).map(({ lag }) => ({ ...row, lag })),
+  );
+  return pageOf(readers, ({ lag }) => largest(lag), {}).rows;
 }

@@ -1,18 +1,18 @@
 /** `kontiki consume`: the records of a topic from any place on, then new ones, also while leaders move. */
-import { errorName } from "../../protocol/wire/errors.js";
-import { FetchRequest, FetchResponse } from "../../protocol/wire/messages/01-fetch.js";
+import { timeOf, timeText } from "../../platform/format/times.js";
+import { AbortedRecords, type AbortedTransaction } from "../../protocol/records/aborted.js";
 import { isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { eachRecord, type RecordView } from "../../protocol/records/record.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { FetchRequest, FetchResponse } from "../../protocol/wire/messages/01-fetch.js";
+import { listTopicOffsets } from "../../client/admin/offsets.js";
+import { Retriable, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError, Retriable } from "../../client/cluster/errors.js";
-import { AbortedRecords, type AbortedTransaction } from "../../protocol/records/aborted.js";
-import { listOffsets } from "../../client/cluster/list-offsets.js";
-import { timeOf, timeText } from "../../platform/format/times.js";
-import type { StartAt } from "../common/input-values.js";
-import type { PartitionLeader } from "../../client/connection/cluster-metadata.js";
+import { errorOf, rightTo } from "../../client/cluster/refusals.js";
 import { PAUSE_MS, TopicLeaders } from "../../client/cluster/topic-leaders.js";
-import { errorOf, missingRight } from "../../client/cluster/missing-right.js";
+import type { PartitionLeader } from "../../client/connection/cluster-metadata.js";
+import type { StartAt } from "../common/input-values.js";
 
 export interface ConsumeOptions {
   /** An offset applies to every partition; where it does not exist, the nearest one does. */
@@ -84,7 +84,7 @@ async function startOf(leaders: TopicLeaders, from: StartAt): Promise<Start> {
   if (sinceMs === null) return from;
   const partitions = leaders.partitions.map((one) => one.index);
   for (const [leader, led] of leaders.byLeader(partitions, (index) => index)) {
-    const ends = await listOffsets(await leaders.client(leader), leaders.topic, led, "latest");
+    const ends = await listTopicOffsets(await leaders.client(leader), leaders.topic, led, "latest");
     if ([...ends.values()].some((end) => end >= from)) return from;
   }
   const note = `no partition has offset ${from}, so it is read as a time: starting at ${timeText(sinceMs)}`;
@@ -168,7 +168,7 @@ class Reader {
       }
     } catch (error) {
       if (!(error instanceof Retriable)) throw error;
-      this.#fault = `broker ${leader}, which leads partition ${ones.map((one) => one.index).join(", ")}: ${error.message.split("\n").at(-1)?.trim()}`;
+      this.#fault = `broker ${leader}, which leads partition ${ones.map((one) => one.index).join(", ")}: ${error.message}`;
       this.#untilMs = 0;
     }
   }
@@ -179,9 +179,9 @@ class Reader {
     const { topic } = this.leaders;
     const { follow, committed = false } = this.options;
     const from = this.start;
-    const starts = await listOffsets(client, topic, partitions, "earliest");
-    const ends = await listOffsets(client, topic, partitions, committed ? "latest-stable" : "latest");
-    const since = typeof from === "object" ? await listOffsets(client, topic, partitions, from.sinceMs) : null;
+    const starts = await listTopicOffsets(client, topic, partitions, "earliest");
+    const ends = await listTopicOffsets(client, topic, partitions, "latest", { committed });
+    const since = typeof from === "object" ? await listTopicOffsets(client, topic, partitions, from.sinceMs) : null;
     for (const partition of partitions) {
       const [start = 0, end = 0] = [starts.get(partition), ends.get(partition)];
       const before = this.#positions.get(partition);
@@ -201,7 +201,7 @@ class Reader {
 
   /** Notes open transactions: no committed records behind them are shown, and a transaction may hang. */
   async #noteOpenTransactions(client: KafkaClient, stable: ReadonlyMap<number, number>): Promise<void> {
-    const ends = await listOffsets(client, this.leaders.topic, [...stable.keys()], "latest");
+    const ends = await listTopicOffsets(client, this.leaders.topic, [...stable.keys()], "latest");
     for (const [partition, end] of ends) {
       const from = stable.get(partition) ?? end;
       if (from < end && !this.#held.has(partition))
@@ -259,7 +259,7 @@ class Reader {
     for (const one of found) {
       const what = `partition ${one.partitionIndex} of ${topic}`;
       if (errorName(one.errorCode) === "OFFSET_OUT_OF_RANGE") await this.#locate(client, [one.partitionIndex]);
-      else if (one.errorCode !== 0) throw errorOf(what, one, missingRight("Fetch", one.errorCode, topic));
+      else if (one.errorCode !== 0) throw errorOf(what, one, rightTo(client, "Fetch", topic));
     }
   }
 

@@ -1,8 +1,7 @@
 /** Limits of a topic, from its settings: a record that the topic would refuse is reported before later ones are written. */
-import { DescribeConfigsRequest } from "../../protocol/wire/messages/32-describe-configs.js";
 import { buildBatch, type NewRecord } from "../../protocol/records/builder.js";
+import { canDescribeConfigs, configValues } from "../../client/admin/configs.js";
 import type { TopicLeaders } from "../../client/cluster/topic-leaders.js";
-import { describeSettings, TOPIC } from "../cluster/settings.js";
 
 /** The default limit of Kafka's clients, for users that may not read settings. */
 const USUAL_BYTES = 1_000_000;
@@ -21,9 +20,9 @@ export interface TopicLimits {
 /** @param leaders whose metadata was read */
 export async function topicLimits(leaders: TopicLeaders): Promise<TopicLimits> {
   const { first: client, topic } = leaders;
-  const isReadable = client.speaks(DescribeConfigsRequest) && leaders.may("describe-configs");
+  const isReadable = canDescribeConfigs(client) && leaders.may("describe-configs");
   const names = ["max.message.bytes", "segment.bytes", "cleanup.policy"];
-  const values = (await describeSettings(client, TOPIC, isReadable ? [topic] : [], names)).get(topic);
+  const values = (await configValues(client, "topic", isReadable ? [topic] : [], names)).get(topic);
   const least = Math.min(
     Number(values?.get("max.message.bytes") ?? Infinity),
     Number(values?.get("segment.bytes") ?? Infinity),

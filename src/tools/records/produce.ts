@@ -1,22 +1,22 @@
 /** `kontiki produce`: writes each line, or each file, as a record, exactly once and acknowledged by all in-sync replicas. */
+import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { partitionOfKey } from "../../protocol/wire/hashes.js";
 import { ProduceRequest, ProduceResponse } from "../../protocol/wire/messages/00-produce.js";
-import { InitProducerIdRequest, InitProducerIdResponse } from "../../protocol/wire/messages/22-init-producer-id.js";
-import { counted } from "../../platform/base/counted.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError, Retriable } from "../../client/cluster/errors.js";
+import { initProducerId, type ProducerId } from "../../client/admin/producers.js";
 import { retryWhileMoving } from "../../client/cluster/cluster-client.js";
-import { Lane, type Line, type Refused } from "./produce-lane.js";
-import { violationOf, topicLimits, type TopicLimits } from "./produce-rules.js";
-import { readAhead } from "./read-ahead.js";
-import { isLegacyEncoding, linesOf, LineTooLong, asUtf8Lines } from "./record-input.js";
-import { spansOf, Tally } from "./produce-tally.js";
-import { Stopping } from "./stopping.js";
+import { refusalIn, Retriable, UserError } from "../../client/cluster/errors.js";
+import { faultText } from "../../client/cluster/fault-text.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { errorOf, grantAdvice, refusalOf, rightTo } from "../../client/cluster/refusals.js";
 import { PAUSE_MS, TopicLeaders } from "../../client/cluster/topic-leaders.js";
 import type { CommandResult } from "../common/result.js";
-import { allowedBy, errorOf, missingRight } from "../../client/cluster/missing-right.js";
+import { Lane, type Line, type Refused } from "./produce-lane.js";
+import { topicLimits, type TopicLimits, violationOf } from "./produce-rules.js";
+import { spansOf, Tally } from "./produce-tally.js";
+import { readAhead, Stopping } from "./read-ahead.js";
+import { asUtf8Lines, isLegacyEncoding, linesOf, LineTooLong } from "./record-input.js";
 
 const ALL_IN_SYNC = -1;
 const ACKS_MS = 8_000;
@@ -89,7 +89,7 @@ export async function produce(
         throw new UserError(
           `line ${tally.through + 1} is too large: ${topic} accepts at most ${rules.lineMaxBytes} bytes (max.message.bytes, segment.bytes)\n  ${tally.text()}`,
         );
-      throw error instanceof UserError ? new UserError(`${error.message}\n  ${tally.text()}`) : error;
+      throw error instanceof UserError ? new UserError(`${error.message}\n  ${tally.text()}`, error.fault) : error;
     }
     if (!isKeyed && tally.through > 0)
       note(`no line contains the key separator ${JSON.stringify(options.keySeparator)}: the records have no keys`);
@@ -152,22 +152,16 @@ async function* untilStopped(
   }
 }
 
-type ProducerId = Lane["producer"];
-
 /** @throws Retriable for a moment after the cluster has started, UserError */
-async function producerOf(client: KafkaClient, topic: string): Promise<ProducerId> {
-  const answer = await client.ask(InitProducerIdRequest, InitProducerIdResponse, {
-    transactionalId: null,
-    transactionTimeoutMs: 0,
+function producerOf(client: KafkaClient, topic: string): Promise<ProducerId> {
+  const what =
+    'cannot get a producer id from the metadata quorum, which needs a majority of its voters ("kontiki status" shows them)';
+  return initProducerId(client, what).catch((error: unknown) => {
+    const refusal = refusalIn(error);
+    if (refusal?.error !== "CLUSTER_AUTHORIZATION_FAILED") throw error;
+    const advice = grantAdvice(rightTo(client, "Produce", topic));
+    throw refusalOf("this user may not write to any topic", refusal).append(advice);
   });
-  if (errorName(answer.errorCode) === "CLUSTER_AUTHORIZATION_FAILED")
-    throw errorOf("this user may not write to any topic", answer, allowedBy(`--topic ${topic} --operation write`));
-  if (answer.errorCode !== 0)
-    throw errorOf(
-      'cannot get a producer id from the metadata quorum, which needs a majority of its voters ("kontiki status" shows them)',
-      answer,
-    );
-  return { id: answer.producerId, epoch: answer.producerEpoch };
 }
 
 /** What the command shares with its producer. */
@@ -181,7 +175,8 @@ interface Context {
 class Producer {
   readonly #lanes = new Map<number, Lane>();
   #turn = 0;
-  #fault = "";
+  /** Why a partition was not written in this attempt. */
+  #fault: UserError | null = null;
   #notedFault = "";
 
   readonly #stopping: Stopping;
@@ -203,12 +198,14 @@ class Producer {
     const refused: Refused[] = [];
     try {
       while (this.#open.length > 0) {
-        this.#fault = "";
         refused.push(...(await this.#stopping.during(() => this.#attempt())));
-        if (this.#fault === "") continue;
-        this.#noteFault(untilMs - clock.nowMs());
+        if (this.#fault === null) continue;
+        this.#noteFault(this.#fault, untilMs - clock.nowMs());
         if (clock.nowMs() >= untilMs)
-          throw new UserError(`not acknowledged within ${GIVE_UP_MS / 1000} s: ${this.#fault}`);
+          throw new UserError(
+            `not acknowledged within ${GIVE_UP_MS / 1000} s: ${this.#fault.message}`,
+            this.#fault.fault,
+          );
         await clock.sleep(PAUSE_MS);
         await this.#stopping.during(() => this.leaders.refresh().catch((error: unknown) => this.#retryAfter(error)));
       }
@@ -223,11 +220,13 @@ class Producer {
   }
 
   /** Notes an error that lasts, since the user may be waiting. */
-  #noteFault(leftMs: number): void {
-    const fault = this.#fault.split("\n").at(-1)?.trim() ?? "";
-    if (leftMs > GIVE_UP_MS - NOTE_MS || fault === this.#notedFault) return;
-    this.#notedFault = fault;
-    this.context.note(`${fault}: trying again for ${Math.ceil(leftMs / 1000)} s`);
+  #noteFault({ message: whole, fault }: UserError, leftMs: number): void {
+    const lastAttempt = fault?.code === "no-broker" ? fault.attempts.at(-1) : undefined;
+    const { reach, aim } = this.leaders.first;
+    const message = lastAttempt === undefined ? whole : (reach.wording ?? faultText)(lastAttempt, aim);
+    if (leftMs > GIVE_UP_MS - NOTE_MS || message === this.#notedFault) return;
+    this.#notedFault = message;
+    this.context.note(`${message}: trying again for ${Math.ceil(leftMs / 1000)} s`);
   }
 
   get #open(): readonly Lane[] {
@@ -252,8 +251,8 @@ class Producer {
   async #attempt(): Promise<readonly Refused[]> {
     const open = this.#open;
     const groups = [...this.leaders.byLeader(open, (one) => one.partition)];
-    if (groups.reduce((sum, [, lanes]) => sum + lanes.length, 0) < open.length)
-      this.#fault = "a partition has no leader";
+    const areAllLed = groups.reduce((sum, [, lanes]) => sum + lanes.length, 0) === open.length;
+    this.#fault = areAllLed ? null : new Retriable("a partition has no leader");
     const answers = await Promise.allSettled(groups.map(([leader, lanes]) => this.#ask(leader, lanes)));
     for (const one of answers) if (one.status === "rejected") this.#retryAfter(one.reason); // after all responses, so that as few lines as possible have an unknown outcome
     return answers.flatMap((one) => (one.status === "fulfilled" ? one.value : []));
@@ -282,8 +281,7 @@ class Producer {
         for (const line of lane.acknowledged()) this.context.tally.acknowledged.add(line);
         return [];
       }
-      const right = missingRight("Produce", one.errorCode, topic);
-      const fault = errorOf(`partition ${lane.partition} of ${topic}`, one, right);
+      const fault = errorOf(`partition ${lane.partition} of ${topic}`, one, rightTo(client, "Produce", topic));
       if (!(fault instanceof Retriable) && error !== "UNKNOWN_SERVER_ERROR") {
         // after UNKNOWN_SERVER_ERROR the batch may be in the log
         const wrong = one.recordErrors.map(({ batchIndex: index, batchIndexErrorMessage: message }) => ({
@@ -303,6 +301,6 @@ class Producer {
   /** Remembers an error that may pass. @throws errors that no retry can solve */
   #retryAfter(error: unknown): void {
     if (!(error instanceof Retriable)) throw error;
-    this.#fault = error.message;
+    this.#fault = error;
   }
 }

@@ -1,8 +1,9 @@
-/** Reads input while earlier lines are being sent, so that a file is sent in few large rounds, and a typed line at once. */
+/** The waits of `kontiki produce`: for input, which is read while earlier lines are sent, and for the user's Ctrl-C. */
+import { UserError } from "../../client/cluster/errors.js";
 
 const AHEAD_MAX_BYTES = 1 << 20;
 
-/** The same bytes in order: all that arrived since the last chunk in one piece. */
+/** Yields all that has arrived since the last chunk, so that a file takes few rounds, and a typed line goes at once. */
 export async function* readAhead(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
   let ready: Uint8Array[] = [];
   let bytes = 0;
@@ -42,5 +43,32 @@ export async function* readAhead(input: AsyncIterable<Uint8Array>): AsyncGenerat
   } finally {
     over = true; // the consumer has stopped
     onRoom();
+  }
+}
+
+/** Ends a wait when the user stops the command. */
+export class Stopping {
+  #isStopped = false;
+  #wake = () => undefined as void;
+
+  /** @param stop left out: never */
+  constructor(stop: Promise<void> | undefined) {
+    void stop?.then(() => {
+      this.#isStopped = true;
+      this.#wake();
+    });
+  }
+
+  /**
+   * One wait at a time. Promise.race() would leak memory, since `stop` outlives each wait.
+   *
+   * @throws UserError once it is stopped; the work continues, and its outcome is ignored
+   */
+  during<T>(work: () => Promise<T>, why = "stopped"): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#wake = () => reject(new UserError(why));
+      if (this.#isStopped) this.#wake();
+      else work().then(resolve, reject);
+    });
   }
 }

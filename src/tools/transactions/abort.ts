@@ -1,21 +1,19 @@
 /**
- * `kontiki transactions abort`. By id: the coordinator fences the producer and aborts its transaction, as after a timeout. By partition and offset: the leader gets the
- * abort marker that no coordinator will send.
+ * `kontiki transactions abort`. Given an id, the coordinator fences the producer and aborts its transaction, as after
+ * a timeout. Given a partition and an offset, the leader gets the abort marker that no coordinator will send.
  */
-import { errorName } from "../../protocol/wire/errors.js";
-import { InitProducerIdRequest, InitProducerIdResponse } from "../../protocol/wire/messages/22-init-producer-id.js";
-import { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from "../../protocol/wire/messages/27-write-txn-markers.js";
 import { counted } from "../../platform/base/counted.js";
+import { durationText } from "../../platform/format/durations.js";
+import { initProducerId } from "../../client/admin/producers.js";
+import { writeAbortMarker } from "../../client/admin/transactions.js";
+import { type ClusterConnections, withAllBrokers } from "../../client/cluster/cluster-client.js";
+import { isRefusedWith, Retriable, UserError } from "../../client/cluster/errors.js";
 import { CHECK_ADVICE } from "../../client/cluster/fault-text.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { UserError, Retriable } from "../../client/cluster/errors.js";
-import { errorOf } from "../../client/cluster/missing-right.js";
-import { withAllBrokers } from "../../client/cluster/cluster-client.js";
-import { PAUSE_MS } from "../../client/cluster/topic-leaders.js";
-import type { Ask } from "../common/operator.js";
-import { durationText } from "../../platform/format/durations.js";
-import type { CommandResult } from "../common/result.js";
+import { SHORT } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import type { Ask } from "../common/operator.js";
+import type { CommandResult } from "../common/result.js";
 import { findTransaction } from "./coordinated.js";
 import { hangingTransactions, openTransactions, partitionsOf } from "./open-in-partitions.js";
 
@@ -47,17 +45,20 @@ export async function abortById(client: KafkaClient, transactionalId: string, as
 /** InitProducerId aborts the transaction of an earlier producer with this id. The new producer id is not used. */
 async function fence(client: KafkaClient, transactionalId: string, coordinator: number, timeoutMs: number) {
   const { clock } = client.reach;
-  for (const untilMs = clock.nowMs() + ABORTED_MS; clock.nowMs() < untilMs; await clock.sleep(PAUSE_MS)) {
-    const answer = await withAllBrokers(client, async ({ clients }) => {
-      const value = { transactionalId, transactionTimeoutMs: timeoutMs };
-      const found = await clients.get(coordinator)?.ask(InitProducerIdRequest, InitProducerIdResponse, value);
-      if (found !== undefined) return found;
+  const attempt = async ({ clients }: ClusterConnections) => {
+    const broker = clients.get(coordinator);
+    if (broker === undefined)
       throw new Retriable(`broker ${coordinator}, its coordinator, does not answer; ${CHECK_ADVICE}`);
-    });
-    if (answer.errorCode === 0) return;
-    if (errorName(answer.errorCode) !== "CONCURRENT_TRANSACTIONS")
-      throw errorOf(`cannot abort ${transactionalId}`, answer);
-  }
+    try {
+      await initProducerId(broker, `cannot abort ${transactionalId}`, { transactionalId, timeoutMs });
+      return true;
+    } catch (error) {
+      if (isRefusedWith(error, "CONCURRENT_TRANSACTIONS")) return false;
+      throw error;
+    }
+  };
+  for (const untilMs = clock.nowMs() + ABORTED_MS; clock.nowMs() < untilMs; await clock.sleep(SHORT.everyMs))
+    if (await withAllBrokers(client, attempt)) return;
   throw new UserError(
     `${transactionalId} is being aborted, and markers are still missing; "kontiki transactions describe ${transactionalId}" shows where`,
   );
@@ -94,22 +95,12 @@ export async function abortHanging(
   );
   if (!isConfirmed) throw new UserError(NOTHING);
   await withAllBrokers(client, async ({ clients }) => {
-    const { producerId, producerEpoch, coordinatorEpoch, leader } = found;
-    const answer = await clients.get(leader)?.ask(WriteTxnMarkersRequest, WriteTxnMarkersResponse, {
-      markers: [
-        {
-          producerId: BigInt(producerId),
-          producerEpoch,
-          coordinatorEpoch: Math.max(0, coordinatorEpoch),
-          transactionResult: false,
-          topics: [{ name: place.topic, partitionIndexes: [place.partition] }],
-        },
-      ],
-    });
-    const marked = answer?.markers[0]?.topics[0]?.partitions[0];
-    if (marked === undefined)
-      throw new Retriable(`broker ${leader}, which leads ${partitionKey(place)}, does not answer; ${CHECK_ADVICE}`);
-    if (marked.errorCode !== 0) throw errorOf(`cannot abort the transaction in ${where}`, marked);
+    const leader = clients.get(found.leader);
+    if (leader === undefined)
+      throw new Retriable(
+        `broker ${found.leader}, which leads ${partitionKey(place)}, does not answer; ${CHECK_ADVICE}`,
+      );
+    await writeAbortMarker(leader, found, `cannot abort the transaction in ${where}`);
   });
   return {
     text: `aborted the transaction in ${where}`,

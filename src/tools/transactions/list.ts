@@ -1,24 +1,18 @@
 /** `kontiki transactions list|describe`: transactional ids, their open transactions, and hanging ones. */
 import { counted } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { durationText } from "../../platform/format/durations.js";
+import { timeText } from "../../platform/format/times.js";
+import { isOpen, type TransactionDescription, type TransactionFilters } from "../../client/admin/transactions.js";
 import { type ClusterConnections, withAllBrokers } from "../../client/cluster/cluster-client.js";
 import { gather } from "../../client/cluster/gather.js";
-import { timeText } from "../../platform/format/times.js";
-import { durationText } from "../../platform/format/durations.js";
-import type { CommandResult } from "../common/result.js";
-import {
-  describeTransactions,
-  type Described,
-  type Filters,
-  findTransaction,
-  isOpen,
-  listTransactions,
-} from "./coordinated.js";
-import { hangingTransactions, openTransactions, type OpenTransaction, partitionsOf } from "./open-in-partitions.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
+import type { CommandResult } from "../common/result.js";
+import { describeTransactions, findTransaction, listTransactions } from "./coordinated.js";
+import { hangingTransactions, type OpenTransaction, openTransactions, partitionsOf } from "./open-in-partitions.js";
 
-export function listAll(client: KafkaClient, filters: Filters): Promise<CommandResult> {
+export function listAll(client: KafkaClient, filters: TransactionFilters): Promise<CommandResult> {
   return withAllBrokers(client, async (connections) => {
     const listed = await listTransactions(connections, filters);
     const described = await describeTransactions(connections.clients, listed.filter(isOpen));
@@ -51,7 +45,7 @@ export function listAll(client: KafkaClient, filters: Filters): Promise<CommandR
 async function hangingOnes(
   client: KafkaClient,
   connections: ClusterConnections,
-  { state, producerId, openFor, pattern }: Filters,
+  { state, producerId, openFor, pattern }: TransactionFilters,
 ): Promise<readonly OpenTransaction[]> {
   if (state !== undefined || pattern !== undefined) return [];
   const untilMs = openFor === undefined ? Infinity : client.reach.clock.wallMs() - openFor;
@@ -100,7 +94,7 @@ export function describeOne(client: KafkaClient, transactionalId: string): Promi
 async function startOffsets(
   client: KafkaClient,
   { clients }: ClusterConnections,
-  { partitions, producerId }: Described,
+  { partitions, producerId }: TransactionDescription,
 ): Promise<ReadonlyMap<string, number>> {
   const wanted = new Set(partitions.map(partitionKey));
   const all = await gather(new Set(partitions.map((one) => one.topic)), (topic) => partitionsOf(client, topic));

@@ -1,45 +1,28 @@
 /**
- * Open transactions in partitions: by producer, with the first offset. A transaction hangs if it is open in a partition but unknown to every coordinator: no marker will
- * end it, and read_committed consumers wait for ever.
+ * Open transactions in partitions. A transaction hangs if it is open in a partition but unknown to every coordinator:
+ * no marker will end it, and read_committed consumers wait for ever.
  */
 import { groupBy } from "../../platform/base/group-by.js";
-import {
-  DescribeProducersRequest,
-  DescribeProducersResponse,
-} from "../../protocol/wire/messages/61-describe-producers.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
+import { describeProducers, type ProducerState } from "../../client/admin/producers.js";
+import { describeTopic, describeTopics } from "../../client/admin/topics.js";
+import { isOpen } from "../../client/admin/transactions.js";
+import type { ClusterConnections, LedPartition } from "../../client/cluster/cluster-client.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
-import { byPartition, partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { describeTransactions, isOpen, listTransactions } from "./coordinated.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { byPartition, partitionKey } from "../../client/cluster/topic-partition.js";
+import { describeTransactions, listTransactions } from "./coordinated.js";
 
-export interface OpenTransaction extends TopicPartition {
+export interface OpenTransaction extends LedPartition, ProducerState {
   readonly startOffset: number;
-  readonly producerId: number;
-  readonly producerEpoch: number;
-  /** -1 where no coordinator has written a marker yet. */
-  readonly coordinatorEpoch: number;
-  readonly lastWriteMs: number;
-  readonly leader: number;
-}
-
-interface LedPartition extends TopicPartition {
-  readonly leader: number;
 }
 
 const STATE_TOPIC = "__transaction_state";
-/** Partitions in one request: the response has all their producers. */
-const PARTITIONS_AT_ONCE = 1_000;
 
 /** All partitions that have a leader, of all topics or of one. */
 export async function partitionsOf(client: KafkaClient, topic: string | null): Promise<readonly LedPartition[]> {
-  const { topics } = await client.metadata(topic === null ? null : [topic]);
-  return topics.flatMap((one) =>
-    one.partitions
-      .filter(({ leaderId }) => leaderId >= 0)
-      .map(({ partitionIndex, leaderId }) => ({ topic: one.name ?? "", partition: partitionIndex, leader: leaderId })),
-  );
+  const topics = await describeTopics(client, topic === null ? null : [topic]);
+  return topics.flatMap(({ partitions }) => partitions.filter(({ leader }) => leader >= 0));
 }
 
 /** Partitions whose leader returns an error are left out. */
@@ -47,38 +30,22 @@ export async function openTransactions(
   clients: ReadonlyMap<number, KafkaClient>,
   partitions: readonly LedPartition[],
 ): Promise<readonly OpenTransaction[]> {
-  const byLeader = groupBy(partitions, (one) => one.leader);
+  const byLeader = groupBy(partitions, ({ leader }) => leader);
   const found = await gather(byLeader, async ([leader, led]) => {
     const client = clients.get(leader);
-    const open: OpenTransaction[] = [];
-    if (!client?.speaks(DescribeProducersRequest)) return open;
-    for (let at = 0; at < led.length; at += PARTITIONS_AT_ONCE) {
-      const asked = groupBy(led.slice(at, at + PARTITIONS_AT_ONCE), (one) => one.topic);
-      const answer = await client.ask(DescribeProducersRequest, DescribeProducersResponse, {
-        topics: [...asked].map(([name, ones]) => ({ name, partitionIndexes: ones.map((one) => one.partition) })),
-      });
-      for (const { name: topic, partitions: answered } of answer.topics)
-        for (const { partitionIndex: partition, errorCode, activeProducers } of answered)
-          for (const one of errorCode === 0 ? activeProducers : [])
-            if (one.currentTxnStartOffset >= 0n)
-              open.push({
-                topic,
-                partition,
-                startOffset: Number(one.currentTxnStartOffset),
-                producerId: Number(one.producerId),
-                producerEpoch: one.producerEpoch,
-                coordinatorEpoch: one.coordinatorEpoch,
-                lastWriteMs: Number(one.lastTimestamp),
-                leader,
-              });
-    }
-    return open;
+    const described = client === undefined ? [] : await describeProducers(client, led);
+    return described.flatMap(({ topic, partition, error, producers }) =>
+      producers.flatMap(({ startOffset, ...producer }) =>
+        error !== "NONE" || startOffset === null ? [] : { topic, partition, startOffset, ...producer, leader },
+      ),
+    );
   });
   return [...found].sort((a, b) => byPartition(a, b) || a.startOffset - b.startOffset);
 }
 
 /**
- * Asks the partitions before the coordinators and again after them: a transaction that ends in between is missing in the second answer, or known to its coordinator.
+ * Asks the partitions before the coordinators and again after them: a transaction that ends in between is missing in
+ * the second answer, or known to its coordinator.
  *
  * @throws Retriable where a broker that may coordinate transactions does not answer, or another one takes over
  */
@@ -110,12 +77,9 @@ export async function hangingTransactions(
 
 /** A text that changes whenever a coordinator moves. */
 async function coordinatorsOf(client: KafkaClient): Promise<string> {
-  const partitions = (await client.metadata([STATE_TOPIC])).topics.flatMap((one) => one.partitions);
-  if (partitions.some((one) => one.leaderId < 0)) throw new Retriable("some transactions have no coordinator");
-  return partitions
-    .map((one) => `${one.partitionIndex}:${one.leaderId}:${one.leaderEpoch}`)
-    .sort()
-    .join();
+  const { partitions } = await describeTopic(client, STATE_TOPIC);
+  if (partitions.some(({ leader }) => leader < 0)) throw new Retriable("some transactions have no coordinator");
+  return partitions.map(({ leader, epoch }) => `${leader}:${epoch}`).join();
 }
 
 const keyOf = (one: OpenTransaction): string => `${one.producerId} ${partitionKey(one)} ${one.startOffset}`;

@@ -11,7 +11,7 @@ import { addAcls } from "../../../src/tools/access/acls.js";
 import { deleteUser } from "../../../src/tools/access/users.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { addresses } from "../../../src/tools/common/input-values.js";
-import { FAILURES_MAX, LoginLimits } from "../../../src/console/server/login-limits.js";
+import { FAILURES_MAX, LoginLimits } from "../../../src/console/server/login.js";
 import type { Routes } from "../../../src/console/server/route.js";
 import { SESSION_IDLE_MS, SESSION_MAX_MS, SESSIONS_MAX } from "../../../src/console/server/sessions.js";
 import { makeClientWorld } from "../../../src/platform/host/client-world.js";

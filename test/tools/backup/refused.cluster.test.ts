@@ -2,7 +2,6 @@
 import { writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { addAcls } from "../../../src/tools/access/acls.js";
-import { adviceFor } from "../../../src/client/cluster/missing-right.js";
 import { rulesOf } from "../../../src/tools/access/rules.js";
 import { describeUserScramCredentials } from "../../../src/client/admin/users.js";
 import { backup } from "../../../src/tools/backup/backup.js";
@@ -117,7 +116,7 @@ test("the ACLs that refusals name, one after the other, lead to a whole backup",
   for (;;) {
     const refusal = await backup(saver, store, { topics: null }, silentLine()).then(() => null, String);
     if (refusal === null) break;
-    const command = commandIn(adviceFor("saver", refusal));
+    const command = commandIn(refusal);
     expect(followed, refusal).not.toContain(command);
     followed.push(command);
     expect(await typed(`${command} --command-config ${file}`, kafka), refusal).toMatchObject({ code: 0 });

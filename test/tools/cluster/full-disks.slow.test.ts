@@ -10,7 +10,7 @@ import { consume } from "../../../src/tools/records/consume.js";
 import { produce } from "../../../src/tools/records/produce.js";
 import { ViewMemory } from "../../../src/tools/overview/activity/memory.js";
 import { overview } from "../../../src/tools/overview/overview.js";
-import { topicView } from "../../../src/tools/overview/topic.js";
+import { topicView } from "../../../src/tools/overview/topics.js";
 import type * as Founding from "../../../src/controller/coordination/decide/founding.js";
 import { UNDER_PRESSURE, UNDER_PRESSURE_DEFAULT } from "../../../src/controller/metadata/setting-layers.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { expect, onTestFinished, vi } from "vitest";
 import { answered } from "../../../src/client/cluster/errors.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
-import { listOffsets } from "../../../src/client/cluster/list-offsets.js";
+import { listTopicOffsets } from "../../../src/client/admin/offsets.js";
 import { explainGroup, explainPartition } from "../../../src/tools/explain/explain.js";
 import { rebalancesAt } from "../../../src/tools/explain/rebalances.js";
 import { explanationText } from "../../../src/tools/explain/text.js";
@@ -226,7 +226,7 @@ export class Member {
 
   async #work(at: Pick<KafkaClient, "ask">): Promise<void> {
     for (const [partition, position] of this.positions) {
-      const read = (leader: KafkaClient) => listOffsets(leader, this.topic, [partition], "latest-stable");
+      const read = (leader: KafkaClient) => listTopicOffsets(leader, this.topic, [partition], "latest", { committed: true });
       const ends = await answered(this.stage.withClient(this.stage.leaderOf(this.topic, partition) ?? 1, read));
       this.positions.set(
         partition,

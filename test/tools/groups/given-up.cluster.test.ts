@@ -9,7 +9,7 @@ import { alterGroup } from "../../../src/tools/groups/alter.js";
 import { describeGroup } from "../../../src/tools/groups/show.js";
 import { clusterPage, groupPage, groupsPage } from "../../../src/cli/top/pages.js";
 import { ViewMemory } from "../../../src/tools/overview/activity/memory.js";
-import { groupView } from "../../../src/tools/overview/group.js";
+import { groupView } from "../../../src/tools/overview/groups.js";
 import { groupsView } from "../../../src/tools/overview/groups.js";
 import { overview } from "../../../src/tools/overview/overview.js";
 import type { Job } from "../../../src/queue.js";

@@ -8,7 +8,8 @@ import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { deleteGroups } from "../../../src/tools/groups/delete.js";
 import { readPlan, resetOffset, topicChoice, type Change } from "../../../src/tools/groups/reset-plan.js";
 import { resetGroup, type ResetOptions } from "../../../src/tools/groups/reset.js";
-import { describeGroup, listGroups, progress } from "../../../src/tools/groups/show.js";
+import { describeGroup, listGroups } from "../../../src/tools/groups/show.js";
+import { progress } from "../../../src/tools/groups/lag.js";
 import { produce } from "../../../src/tools/records/produce.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import {

@@ -42,7 +42,7 @@ test("describe shows what is held, by whom and how often it failed; reset and de
   const { text, data } = await described(kafka, group);
   const ranges = [{ first: 1, last: 1, state: "held", failures: 1 }];
   expect(data).toMatchObject({ type: "share", partitions: [{ startOffset: 1, end: 5, lag: 3, held: 1, ranges }] });
-  expect(text).toMatch(/ 1 +held +1 of 5 +[\d.]+ s +\d+ s +kontiki-queue \S*127\.0\.0\.1/);
+  expect(text).toMatch(/ 1 +held +1 of 5 +[\d.]+ m?s +\d+ s +kontiki-queue \S*127\.0\.0\.1/);
   await expect(reset(kafka, group, { goal: { to: "latest" } })).rejects.toThrow("has 1 member");
   await stop();
 

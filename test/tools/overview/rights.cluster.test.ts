@@ -10,10 +10,10 @@ import { status } from "../../../src/tools/cluster/status.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { addresses } from "../../../src/tools/common/input-values.js";
 import { ViewMemory } from "../../../src/tools/overview/activity/memory.js";
-import { groupView } from "../../../src/tools/overview/group.js";
+import { groupView } from "../../../src/tools/overview/groups.js";
 import { groupsView } from "../../../src/tools/overview/groups.js";
 import { overview } from "../../../src/tools/overview/overview.js";
-import { topicView } from "../../../src/tools/overview/topic.js";
+import { topicView } from "../../../src/tools/overview/topics.js";
 import { topicsView } from "../../../src/tools/overview/topics.js";
 import {
   DescribeActivityRequest,

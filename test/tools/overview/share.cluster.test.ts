@@ -1,7 +1,7 @@
 /** Views of groups whose progress is not in plain commits. */
 import { expect, test } from "vitest";
 import { ViewMemory } from "../../../src/tools/overview/activity/memory.js";
-import { groupView } from "../../../src/tools/overview/group.js";
+import { groupView } from "../../../src/tools/overview/groups.js";
 import { groupsView } from "../../../src/tools/overview/groups.js";
 import {
   DescribeActivityRequest,

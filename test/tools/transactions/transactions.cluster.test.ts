@@ -5,7 +5,7 @@ import { startCluster, type Cluster } from "../../../src/node/cluster.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { abortById, abortHanging } from "../../../src/tools/transactions/abort.js";
-import type { Filters } from "../../../src/tools/transactions/coordinated.js";
+import type { TransactionFilters } from "../../../src/client/admin/transactions.js";
 import { durationText } from "../../../src/platform/format/durations.js";
 import { describeOne, listAll } from "../../../src/tools/transactions/list.js";
 import { NO_UUID } from "../../../src/platform/base/ids.js";
@@ -78,7 +78,7 @@ test("an open transaction is listed, described, and aborted after a confirmation
 });
 
 test("the broker filters, and an unknown state is refused", async () => {
-  const ids = async (filters: Filters) => {
+  const ids = async (filters: TransactionFilters) => {
     const { data } = await run((client) => listAll(client, filters));
     return (data as { transactions: readonly { transactionalId: string }[] }).transactions.map(
       (one) => one.transactionalId,

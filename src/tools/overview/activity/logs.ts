@@ -1,26 +1,22 @@
 /** Offsets and sizes of partitions, from their leaders. */
-import type { DescribeActivityResponse } from "../../../protocol/wire/internal/describe-activity.js";
-import { ListOffsetsRequest, ListOffsetsResponse } from "../../../protocol/wire/messages/02-list-offsets.js";
+import { groupBy } from "../../../platform/base/group-by.js";
 import type { Flows } from "../../../protocol/reports/live.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { LedLogs } from "../../../client/admin/activity.js";
+import { listKnownOffsets, listOffsets } from "../../../client/admin/offsets.js";
+import { describeTopics } from "../../../client/admin/topics.js";
 import { gather } from "../../../client/cluster/gather.js";
-import type { Loaded } from "./kept.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import { partitionKey } from "../../../client/cluster/topic-partition.js";
+import type { Loaded } from "./cache.js";
+import type { TopicTotals } from "./memory.js";
 import { flows } from "./traffic.js";
-import { type Answers, COSTS, type Visit } from "./visit.js";
+import { type BrokerActivities, COSTS, type Visit } from "./visit.js";
 
 /** For more, all are asked for. */
 const NAMED_TOPICS_MAX = 1_000;
-const TIMESTAMPS = { start: -2n, end: -1n } as const;
 
-type Sent = DescribeActivityResponse["logs"][number];
 /** A broker that is not Kontiki tells only the offsets. */
-type Led = Sent | Pick<Sent, "name" | "partitions" | "starts" | "ends">;
-
-export interface TopicTotals {
-  readonly records: number | null;
-  readonly bytes: number | null;
-  readonly rates: Flows<number> | null;
-}
+type Led = LedLogs | Pick<LedLogs, "name" | "partitions" | "starts" | "ends">;
 
 export const NO_TOTALS: TopicTotals = { records: null, bytes: null, rates: null };
 
@@ -72,7 +68,11 @@ export async function loadLogs(visit: Visit, names: readonly string[] | null): P
 }
 
 /** From answers to `wantsLogs`; the other brokers are asked here. */
-export async function logsIn(visit: Visit, asked: Answers, topics: readonly string[] | null): Promise<Loaded<Logs>> {
+export async function logsIn(
+  visit: Visit,
+  asked: BrokerActivities,
+  topics: readonly string[] | null,
+): Promise<Loaded<Logs>> {
   const listed = await gather(asked.others, async ([id, one]) => (await visit.at(id, listLed(one, id, topics))) ?? []);
   const logs = new Map<string, TopicLogs>();
   for (const some of [listed, ...Array.from(asked.answers.values(), (one) => one.logs)])
@@ -86,35 +86,18 @@ export async function logsIn(visit: Visit, asked: Answers, topics: readonly stri
 }
 
 async function listLed(leader: KafkaClient, id: number, names: readonly string[] | null): Promise<readonly Led[]> {
-  const topics = (await leader.metadata(names)).topics
-    .filter(({ errorCode }) => errorCode === 0)
-    .map(({ name, partitions }) => ({ name: name ?? "", led: partitions.filter(({ leaderId }) => leaderId === id) }));
-  const offsetsAt = async (timestamp: bigint) => {
-    const answer = await leader.ask(ListOffsetsRequest, ListOffsetsResponse, {
-      replicaId: -1,
-      topics: topics
-        .filter(({ led }) => led.length > 0)
-        .map(({ name, led }) => ({
-          name,
-          partitions: led.map(({ partitionIndex }) => ({ partitionIndex, timestamp })),
-        })),
-      timeoutMs: leader.timeoutMs,
-    });
-    return new Map(
-      answer.topics.map(({ name, partitions }) => {
-        const found = partitions.filter(({ errorCode }) => errorCode === 0);
-        return [name, new Map(found.map((one) => [one.partitionIndex, Number(one.offset)]))];
-      }),
-    );
-  };
-  const [starts, ends] = [await offsetsAt(TIMESTAMPS.start), await offsetsAt(TIMESTAMPS.end)];
+  const topics = (await describeTopics(leader, names)).filter(({ error }) => error === "NONE");
+  const led = topics.flatMap(({ partitions }) => partitions.filter((partition) => partition.leader === id));
+  const starts = await listKnownOffsets(leader, led, "earliest");
+  const known = (await listOffsets(leader, led, "latest")).filter(({ error }) => error === "NONE");
+  const endsByTopic = groupBy(known, ({ topic }) => topic);
   return topics.map(({ name }) => {
-    const found = [...(ends.get(name) ?? [])];
+    const ends = endsByTopic.get(name) ?? [];
     return {
       name,
-      partitions: found.map(([partition]) => partition),
-      starts: found.map(([partition, end]) => starts.get(name)?.get(partition) ?? end),
-      ends: found.map(([, end]) => end),
+      partitions: ends.map(({ partition }) => partition),
+      starts: ends.map((end) => starts.get(partitionKey(end)) ?? end.offset),
+      ends: ends.map(({ offset }) => offset),
     };
   });
 }

@@ -1,18 +1,18 @@
-/** The health of all partitions, or of one topic's. The facts come from summaries where brokers have them; the judgement is that of `kontiki status`. */
-import type { LogDir } from "../../../client/admin/log-dirs.js";
+/** The health of all partitions or of one topic's, as `kontiki status` judges it, from the brokers' summaries. */
 import { groupBy } from "../../../platform/base/group-by.js";
-import type { DescribeActivityResponse } from "../../../protocol/wire/internal/describe-activity.js";
-import type { Trouble } from "../../../protocol/reports/overview.js";
 import type { PartitionHealth } from "../../../protocol/reports/topics.js";
+import type { LogDir } from "../../../client/admin/log-dirs.js";
+import type { ActivityQuery, TopicSummary } from "../../../client/admin/activity.js";
 import { Retriable } from "../../../client/cluster/errors.js";
+import { gather } from "../../../client/cluster/gather.js";
 import { askQuorum, type QuorumAnswer } from "../../voters/election.js";
 import { assess, type Assessment, type DiskFindings, diskFindings } from "../../cluster/diagnosis.js";
 import { disksOf } from "../../cluster/disk-usage.js";
 import { healthOf } from "../../cluster/health.js";
-import { type Layout, type Placement, readLayout } from "../../cluster/layout.js";
-import { gather } from "../../../client/cluster/gather.js";
-import type { Loaded } from "./kept.js";
-import { answeredWithin, type Answers, COSTS, type Question, type Visit } from "./visit.js";
+import { type Layout, readLayout, type TopicLayout } from "../../cluster/layout.js";
+import type { Loaded } from "./cache.js";
+import type { Census, KnownLayout } from "./memory.js";
+import { answeredWithin, type BrokerActivities, COSTS, type Visit } from "./visit.js";
 
 /** Brokers answer DescribeQuorum within 900 ms. */
 const QUORUM_MS = 2_000;
@@ -23,24 +23,14 @@ const NAMED_PARTITIONS = 5;
 /** The best first. */
 export const HEALTHS: readonly PartitionHealth[] = ["healthy", "degraded", "impaired", "offline"];
 
-export interface Census {
-  readonly assessment: Assessment;
-  /** The worst first. */
-  readonly troubles: readonly Trouble[];
-  /** Those with partitions that are not healthy. */
-  readonly topics: ReadonlyMap<string, { readonly health: PartitionHealth; readonly unhealthy: number }>;
-  /** How many partitions each broker leads. */
-  readonly leaders: ReadonlyMap<number, number>;
-}
-
 export interface Survey extends Census {
   readonly quorum: QuorumAnswer;
   /** With the disks, and what else was asked. */
-  readonly answers: Answers;
+  readonly answers: BrokerActivities;
 }
 
 /** @param topic null: all. @param also asked of each broker in the same request */
-export async function survey(visit: Visit, topic: string | null, also: Question = {}): Promise<Survey> {
+export async function survey(visit: Visit, topic: string | null, also: ActivityQuery = {}): Promise<Survey> {
   const { client, memory, cluster } = visit;
   visit.spend(2 * COSTS.request);
   const [told, answers] = await Promise.all([
@@ -67,16 +57,11 @@ async function layoutOf(visit: Visit, topic: string | null): Promise<Layout> {
   if (topic === null) {
     const key = JSON.stringify(visit.cluster.brokers);
     const what = "the states of partitions are";
-    return (await visit.kept(visit.memory.layout, what, key, (before) => loadLayout(visit, null, before))).topics;
+    return (await visit.cached(visit.memory.layout, what, key, (before) => loadLayout(visit, null, before))).topics;
   }
   const { value, costMs } = await loadLayout(visit, [topic], null);
   visit.spend(costMs);
   return value.topics;
-}
-
-interface KnownLayout {
-  readonly position: bigint;
-  readonly topics: Layout;
 }
 
 /** From the client's own broker if it can be, like the list of brokers. */
@@ -91,33 +76,27 @@ async function loadLayout(
   const asked = await visit.ask({ wantsLayout: true, topics, knownPosition: before?.position ?? -1n }, to);
   if (asked.isPartial) throw new Retriable(`broker ${to.join()} does not answer`);
   const [answer] = asked.answers.values();
-  const [sent] = answer?.layout ?? [];
-  if (answer !== undefined && sent === undefined && before !== null) return { value: before, costMs: 0 };
-  const layout = sent === undefined ? (await readLayout(visit.client, topics)).layout : unpacked(sent);
+  const sent = answer?.layout ?? null;
+  if (answer !== undefined && sent === null && before !== null) return { value: before, costMs: 0 };
+  const layout = sent === null ? (await readLayout(visit.client, topics)).layout : sent.topics.map(withMoves);
   const partitions = layout.reduce((sum, one) => sum + one.partitions.length, 0);
   return {
     value: { position: sent?.position ?? -1n, topics: layout },
-    costMs: layout.length * COSTS.row + partitions * PARTITION_COSTS[sent === undefined ? "listed" : "summary"],
+    costMs: layout.length * COSTS.row + partitions * PARTITION_COSTS[sent === null ? "listed" : "summary"],
   };
 }
 
-function unpacked({ topics, placements }: DescribeActivityResponse["layout"][number]): Layout {
-  return topics.map(({ name, isInternal, minIsr, partitions }) => ({
-    name,
-    isInternal,
-    minIsr,
-    moving: partitions.reduce((sum, index) => sum + (placements[index]?.isMoving === true ? 1 : 0), 0),
-    partitions: partitions.map((index) => placements[index] as Placement), // the broker has numbered them
-  }));
+function withMoves(topic: TopicSummary): TopicLayout {
+  return { ...topic, moving: topic.partitions.reduce((sum, { isMoving }) => sum + (isMoving ? 1 : 0), 0) };
 }
 
 const WELL = diskFindings(new Map());
 
 /** Only a broker whose disks have something to tell is asked for the list of its replicas. */
-async function disksOfCluster(visit: Visit, { answers, others }: Answers): Promise<DiskFindings> {
+async function disksOfCluster(visit: Visit, { answers, others }: BrokerActivities): Promise<DiskFindings> {
   const { memory } = visit;
   const shown = [...answers].filter(([, { disks }]) => disks.length > 0).map(([id]) => id);
-  const noted = await visit.kept(memory.diskNotes, null, shown.join(), async () => {
+  const noted = await visit.cached(memory.diskNotes, null, shown.join(), async () => {
     const checked = await visit.ask({ wantsDisks: true, checksDisks: true }, shown);
     const value = [...checked.answers].filter(([, one]) => one.hasDiskNotes).map(([id]) => id);
     return { value, costMs: checked.costMs * 2 }; // with the names in its folders
@@ -129,7 +108,7 @@ async function disksOfCluster(visit: Visit, { answers, others }: Answers): Promi
   ].sort((a, b) => a - b);
   if (ids.length === 0) return WELL;
   const { clients } = await visit.connections;
-  return visit.kept(memory.disks, null, JSON.stringify(ids.map((id) => [id, statesOf(id)])), async () => {
+  return visit.cached(memory.disks, null, JSON.stringify(ids.map((id) => [id, statesOf(id)])), async () => {
     const asked = [...clients].filter(([id]) => ids.includes(id)).sort(([a], [b]) => a - b);
     const found = await gather(asked, async (one) => [...((await visit.at(one[0], disksOf(new Map([one])))) ?? [])]);
     const replicas = found.reduce((sum, [, answer]) => sum + replicasIn(answer), 0);

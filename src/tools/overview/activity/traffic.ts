@@ -1,11 +1,8 @@
 /** The traffic of all brokers together. */
-import { SPANS, spanStartMs, type Span } from "../../../platform/base/history.js";
-import type { DescribeActivityResponse } from "../../../protocol/wire/internal/describe-activity.js";
-import type { Flows, Traffic } from "../../../protocol/reports/live.js";
+import { type Span, SPANS, spanStartMs } from "../../../platform/base/history.js";
 import { named } from "../../../platform/format/lists.js";
-import type { Answers, Visit } from "./visit.js";
-
-type Sent = DescribeActivityResponse["traffic"][number];
+import type { Flows, Traffic } from "../../../protocol/reports/live.js";
+import type { BrokerActivities, Visit } from "./visit.js";
 
 export const flows = <T>(of: (flow: keyof Flows<T>) => T): Flows<T> => ({
   bytesIn: of("bytesIn"),
@@ -29,21 +26,23 @@ export function sumOfSteps(all: readonly Steps[], span: Span, nowMs: number): re
 }
 
 /** One kind of amount in the answers to `wantsTraffic`. */
-export function stepsOf({ answers }: Answers, kind: keyof Flows<number> | "markers"): readonly Steps[] {
-  return [...answers.values()].flatMap(({ nowMs, traffic }) => traffic.map((one) => ({ nowMs, values: one[kind] })));
+export function stepsOf({ answers }: BrokerActivities, kind: keyof Flows<number> | "markers"): readonly Steps[] {
+  return [...answers.values()].flatMap(({ nowMs, traffic }) =>
+    traffic === null ? [] : { nowMs, values: traffic[kind] },
+  );
 }
 
 /** Null if no broker reports it. */
-export function trafficOf(visit: Visit, asked: Answers, span: Span): Traffic | null {
+export function trafficOf(visit: Visit, asked: BrokerActivities, span: Span): Traffic | null {
   const answers = [...asked.answers.values()];
-  const sent: readonly Sent[] = answers.flatMap(({ traffic }) => traffic);
+  const sent = answers.flatMap(({ traffic }) => traffic ?? []);
   if (sent.length === 0) return null;
   if (asked.others.size > 0)
     visit.note(`traffic and sizes at ${named("broker", [...asked.others.keys()])} are missing until an upgrade`);
   const nowMs = Math.max(...answers.map((one) => one.nowMs));
   const sinceMs = Math.min(...sent.map((one) => one.sinceMs));
   const [startMs, { stepMs }] = [spanStartMs(span, nowMs), span];
-  const now = flows((flow) => rounded(sent.reduce((sum, { rates }) => sum + (rates[0]?.[flow] ?? 0), 0)));
+  const now = flows((flow) => rounded(sent.reduce((sum, { rates }) => sum + (rates?.[flow] ?? 0), 0)));
   const history = flows((flow) => {
     const values = sumOfSteps(stepsOf(asked, flow), span, nowMs).map((amount, i) => {
       const [fromMs, toMs] = [startMs + i * stepMs, startMs + (i + 1) * stepMs];

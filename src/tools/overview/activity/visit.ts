@@ -1,54 +1,56 @@
-/** The requests for one view: connections to the brokers that answer in time, and what is missing because of the others. */
-import {
-  DescribeActivityRequest,
-  DescribeActivityResponse,
-} from "../../../protocol/wire/internal/describe-activity.js";
-import type { Input } from "../../../protocol/wire/schema.js";
-import type { Live } from "../../../protocol/reports/live.js";
+/** The requests for one view: connections to the brokers that answer in time, and notes of what is missing. */
+import { durationText } from "../../../platform/format/durations.js";
+import { named } from "../../../platform/format/lists.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import { within } from "../../../platform/world/within.js";
-import { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import type { Live } from "../../../protocol/reports/live.js";
+import { type Activity, type ActivityQuery, describeActivity } from "../../../client/admin/activity.js";
 import {
   type ClusterClient,
   type ClusterConnections,
   withClusterClient,
 } from "../../../client/cluster/cluster-client.js";
 import { answered, Retriable } from "../../../client/cluster/errors.js";
-import { durationText } from "../../../platform/format/durations.js";
-import { named } from "../../../platform/format/lists.js";
+import { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import type { ClusterDescription } from "../../../client/cluster/lookups.js";
-import type { Kept, Loaded } from "./kept.js";
+import type { CostCache, Loaded } from "./cache.js";
 import type { ViewMemory } from "./memory.js";
 
-/** How much longer than the fastest broker another may take to accept a connection; twice the time of the fastest is added. */
+/** How much longer than three times the fastest broker another may take to accept a connection. */
 const GRACE_MS = 700;
-/** For the first connection, and for each request. */
+/** The deadline of the first connection, and of each request. */
 const ANSWER_MS = 5_000;
-const OLDER_MS = 60_000;
+/** A broker that does not know DescribeActivity is not asked again for so long. */
+const OLDER_BUILD_MS = 60_000;
 /** In a large cluster, the rare large requests need most of what the console may cost. */
 const POLL_MIN_MS = { small: 2_000, large: 10_000 } as const;
 const LARGE_PARTITIONS = 10_000;
-/** Of a core, for what is asked at each poll. */
+/** The share of a core that polling may use. */
 const POLL_SHARE = 0.003;
-/** A kept result that is older is a gap. */
-const OLD_MS = 10_000;
+/** A view warns of a cached result that is older than this. */
+const STALE_MS = 10_000;
 
-/** Estimates of CPU time in ms, for code that runs too seldom to be optimised. `visit`: of a replica or offset on a broker. `row`: a topic or group, sent and read. */
-export const COSTS = { request: 1, visit: 0.001, row: 0.008 } as const;
+/** Estimates of CPU time in ms, for code that runs too seldom to be optimised. */
+export const COSTS = {
+  request: 1,
+  /** A broker looks at one replica or offset. */
+  visit: 0.001,
+  /** One topic or group is sent and read. */
+  row: 0.008,
+} as const;
 
-export type Question = Input<typeof DescribeActivityRequest>;
-
-export interface Answers {
-  /** By broker. */
-  readonly answers: ReadonlyMap<number, DescribeActivityResponse>;
-  /** Brokers that do not know the API: Kafka's have to do. */
+export interface BrokerActivities {
+  /** By the broker's id. */
+  readonly answers: ReadonlyMap<number, Activity>;
+  /** These brokers do not know DescribeActivity, and have to be asked by Kafka's APIs. */
   readonly others: ReadonlyMap<number, KafkaClient>;
-  /** Without that of the requests themselves. */
+  /** It does not include the fixed cost of each request. */
   readonly costMs: number;
+  /** A broker has failed to answer. */
   readonly isPartial: boolean;
 }
 
-/** Null if it takes longer, or the broker does not answer. */
+/** @returns null if it takes longer, or the broker does not answer */
 export function answeredWithin<T>(clock: Clock, limitMs: number, work: Promise<T>): Promise<T | null> {
   return within(clock, limitMs, answered(work, Retriable), null);
 }
@@ -63,7 +65,7 @@ export class Visit {
   readonly #reconnects = new Map<number, Promise<KafkaClient | null>>();
   readonly #gaps = new Set<string>();
   readonly #silent = new Set<number>();
-  /** Begins with the browser's request, the first connection and DescribeCluster. */
+  /** It begins with the browser's request, the first connection and DescribeCluster. */
   #costMs = 4 * COSTS.request;
   readonly #brokers: ClusterClient;
 
@@ -80,29 +82,31 @@ export class Visit {
     this.connections = this.#connectAll(description);
   }
 
-  /** Changes when a broker begins or ceases to answer. */
+  /** A key for caches, which changes when a broker begins or ceases to answer. */
   async key(): Promise<string> {
     return [...(await this.connections).clients.keys()].sort((a, b) => a - b).join();
   }
 
-  /** @param to brokers; all that answer unless given */
-  async ask(question: Question, to?: readonly number[]): Promise<Answers> {
+  /** @param to the ids of the brokers to ask; all that answer unless given */
+  async ask(query: ActivityQuery, to?: readonly number[]): Promise<BrokerActivities> {
     const { clients } = await this.connections;
     const asked = [...clients].filter(([id]) => to?.includes(id) ?? true).sort(([a], [b]) => a - b);
-    const found = await Promise.all(asked.map(async ([id, one]) => [id, await this.#ask(id, one, question)] as const));
-    const [answers, others] = [new Map<number, DescribeActivityResponse>(), new Map<number, KafkaClient>()];
+    const found = await Promise.all(
+      asked.map(async ([id, client]) => [id, await this.#ask(id, client, query)] as const),
+    );
+    const [answers, others] = [new Map<number, Activity>(), new Map<number, KafkaClient>()];
     let costMs = 0;
-    for (const [id, one] of found) {
-      if (one instanceof KafkaClient) others.set(id, one);
-      else if (one !== null) {
-        answers.set(id, one);
-        costMs += one.visited * COSTS.visit + (one.logs.length + one.groups.length) * COSTS.row;
+    for (const [id, answer] of found) {
+      if (answer instanceof KafkaClient) others.set(id, answer);
+      else if (answer !== null) {
+        answers.set(id, answer);
+        costMs += answer.visited * COSTS.visit + (answer.logs.length + answer.groups.length) * COSTS.row;
       }
     }
     return { answers, others, costMs, isPartial: answers.size + others.size < asked.length };
   }
 
-  /** Requests to one broker. Null if it does not answer in time. */
+  /** Awaits requests to one broker. @returns null if it does not answer in time */
   async at<T>(id: number, work: Promise<T>): Promise<T | null> {
     this.#spendRequest(id);
     const result = await answeredWithin(this.clock, ANSWER_MS, work);
@@ -110,15 +114,20 @@ export class Visit {
     return result;
   }
 
-  /** @param what is old if the result is, with its verb; null: not worth a word */
-  async kept<T>(kept: Kept<T>, what: string | null, key: string, load: (before: T | null) => Promise<Loaded<T>>) {
-    const { value, ageMs } = await kept.get(this.clock.nowMs(), key, load);
-    if (what !== null && ageMs > OLD_MS)
-      this.note(`${what} ${durationText(ageMs)} old: a cluster of this size is asked less often`);
+  /** @param subject of the staleness warning, with its verb: "the lags are". Null for no warning */
+  async cached<T>(
+    cache: CostCache<T>,
+    subject: string | null,
+    key: string,
+    load: (before: T | null) => Promise<Loaded<T>>,
+  ) {
+    const { value, ageMs } = await cache.get(this.clock.nowMs(), key, load);
+    if (subject !== null && ageMs > STALE_MS)
+      this.note(`${subject} ${durationText(ageMs)} old: a cluster of this size is asked less often`);
     return value;
   }
 
-  /** For work that is done at each poll. */
+  /** Counts work that is done at each poll. The more there is, the later the next poll comes. */
   spend(costMs: number): void {
     this.#costMs += costMs;
   }
@@ -139,7 +148,7 @@ export class Visit {
     };
   }
 
-  /** The console runs in its own broker's process, which so does both halves of a request. */
+  /** The console runs in its own broker's process, so that process pays for both halves of a request. */
   #spendRequest(id: number): void {
     this.spend(id === this.client.broker.greeting.state?.nodeId ? COSTS.request : COSTS.request / 2);
   }
@@ -157,27 +166,23 @@ export class Visit {
   }
 
   /** @returns a connection where the broker does not know the API */
-  async #ask(id: number, client: KafkaClient, question: Question) {
+  async #ask(id: number, client: KafkaClient, query: ActivityQuery) {
     const isOlder = (this.memory.olderUntilMs.get(id) ?? -Infinity) > this.clock.nowMs();
     if (isOlder || client.broker.greeting.state === null) return client;
-    const asking = client.askOwn(DescribeActivityRequest, DescribeActivityResponse, question);
-    const result = await this.at(
-      id,
-      asking.then(async (answer) => answer ?? (await this.#reconnect(id))),
-    );
-    return result instanceof KafkaClient || result?.errorCode === 0 ? result : null;
+    const asking = describeActivity(client, query).then(async (activity) => activity ?? this.#reconnect(id));
+    return this.at<Activity | KafkaClient | null>(id, asking);
   }
 
   /** An older build has closed the connection, or the broker has just died. */
   #reconnect(id: number): Promise<KafkaClient | null> {
     const again =
       this.#reconnects.get(id) ??
-      answered(this.#brokers.connection(id)).then((one) => {
+      answered(this.#brokers.connection(id)).then((client) => {
         this.#spendRequest(id);
-        if (one === null) return null;
-        this.#clients.set(id, one);
-        this.memory.olderUntilMs.set(id, this.clock.nowMs() + OLDER_MS);
-        return one;
+        if (client === null) return null;
+        this.#clients.set(id, client);
+        this.memory.olderUntilMs.set(id, this.clock.nowMs() + OLDER_BUILD_MS);
+        return client;
       });
     this.#reconnects.set(id, again);
     return again;

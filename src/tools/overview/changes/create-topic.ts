@@ -1,14 +1,15 @@
 /** Creates a topic. The controller checks the request for the preview, and fills in the cluster's defaults. */
 import { counted } from "../../../platform/base/counted.js";
-import { amountOf } from "../../cluster-file/units.js";
-import { errorName } from "../../../protocol/wire/errors.js";
-import { CreateTopicsRequest, CreateTopicsResponse } from "../../../protocol/wire/messages/19-create-topics.js";
 import type { Applied, CreateTopic, Preview } from "../../../protocol/reports/changes.js";
+import { hasFailed } from "../../../client/admin/results.js";
+import { createTopics } from "../../../client/admin/topics.js";
+import { UsageError, UserError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { accepted, createTopic } from "../../cluster/topics.js";
-import { UserError, UsageError } from "../../../client/cluster/errors.js";
+import { refusalOf, rightTo } from "../../../client/cluster/refusals.js";
+import { amountOf } from "../../cluster-file/units.js";
+import { createTopic } from "../../cluster/topics.js";
 import { INT16_MOST, INT32_MOST, wholeNumber } from "../../common/input-values.js";
-import { typed } from "../typed.js";
+import { typed } from "../forms.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";
 
 const DEFAULT = -1;
@@ -47,23 +48,18 @@ async function planOf(client: KafkaClient, form: CreateTopic) {
   const configs = form.settings
     .split("\n")
     .flatMap((line) => typed("settings", line, (text) => [settingOf(text)]) ?? []);
-  const settings = configs.map(([key, value]) => ({ name: key, value }));
-  const { topics } = await client.ask(CreateTopicsRequest, CreateTopicsResponse, {
-    topics: [{ name, numPartitions: partitions, replicationFactor: replicas, configs: settings }],
-    timeoutMs: client.timeoutMs,
-    validateOnly: true,
-  });
-  if (errorName(topics[0]?.errorCode ?? 0) === "TOPIC_ALREADY_EXISTS")
-    throw new UserError(`topic ${name} exists already`);
-  const { errorCode = 0, errorMessage = null } = topics[0] ?? {};
-  if (errorName(errorCode).startsWith("INVALID_") && errorMessage)
-    throw new UserError(`cannot create topic ${name}: ${errorMessage}`);
-  const checked = await accepted(client, name, `cannot create topic ${name}`, topics[0], "CreateTopics");
+  const topic = { name, partitions, replicas, configs };
+  const [checked] = await createTopics(client, [topic], { validateOnly: true, timeoutMs: client.timeoutMs });
+  if (checked.error === "TOPIC_ALREADY_EXISTS") throw new UserError(`topic ${name} exists already`);
+  if (checked.error.startsWith("INVALID_") && checked.message)
+    throw new UserError(`cannot create topic ${name}: ${checked.message}`);
+  if (hasFailed(checked))
+    throw refusalOf(`cannot create topic ${name}`, checked, rightTo(client, "CreateTopics", name));
   // The answer has the counts only for users who may describe the topic's settings.
   return {
     ...{ name, configs },
-    partitions: Math.max(partitions, checked.numPartitions),
-    replicas: Math.max(replicas, checked.replicationFactor),
+    partitions: Math.max(partitions, checked.partitions),
+    replicas: Math.max(replicas, checked.replicas),
   };
 }
 

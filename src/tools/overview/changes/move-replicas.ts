@@ -1,16 +1,16 @@
 /** Moves the replicas of a topic, or of one partition, as `kontiki topics move --no-wait` does. */
 import { counted } from "../../../platform/base/counted.js";
-import type { Applied, MoveReplicas, MoveTarget, Preview } from "../../../protocol/reports/changes.js";
-import { allowedBy } from "../../../client/cluster/missing-right.js";
-import { type ClusterClient, withClusterClient } from "../../../client/cluster/cluster-client.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { accepted } from "../../cluster/topics.js";
-import { UserError, UsageError } from "../../../client/cluster/errors.js";
-import { byteCount, INT16_MOST, INT32_MOST, nodeIds, wholeNumber } from "../../common/input-values.js";
 import { sizeText } from "../../../platform/format/sizes.js";
+import type { Applied, MoveReplicas, MoveTarget, Preview } from "../../../protocol/reports/changes.js";
+import { type ClusterClient, withClusterClient } from "../../../client/cluster/cluster-client.js";
+import { UsageError } from "../../../client/cluster/errors.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import { rightOn } from "../../../client/cluster/refusals.js";
+import { accepted } from "../../cluster/topics.js";
+import { byteCount, INT16_MOST, INT32_MOST, nodeIds, wholeNumber } from "../../common/input-values.js";
 import { minIsrWarning, plannedMoves } from "../../reassign/move-topic.js";
 import { reassign, toMove } from "../../reassign/reassign.js";
-import { typed } from "../typed.js";
+import { denial, typed } from "../forms.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";
 
 export async function moveTargets(client: KafkaClient): Promise<readonly MoveTarget[]> {
@@ -75,10 +75,7 @@ async function planOf(cluster: ClusterClient, form: MoveReplicas) {
   const replicas = typed("replicas", form.replicas, (text) => wholeNumber(text, [1, INT16_MOST]));
   const throttle = typed("throttle", form.throttle, byteCount);
   await accepted(client, topic, `cannot move topic ${topic}`, (await client.metadata([topic])).topics[0], "Metadata");
-  if (!(await client.may("alter")))
-    throw new UserError(
-      `you may not move replicas (CLUSTER_AUTHORIZATION_FAILED)${allowedBy("--cluster --operation alter")}`,
-    );
+  if (!(await client.may("alter"))) throw denial("you may not move replicas", rightOn(client, "cluster", "alter"));
   const moves = await plannedMoves(cluster, topic, {
     to,
     replicas,

@@ -1,14 +1,14 @@
 /** Resets the offsets of a group. The plan holds the very offsets of the preview, since "latest" and "-1h" move on while somebody reads it. */
 import { counted, thousands } from "../../../platform/base/counted.js";
 import type { Applied, Preview, ResetOffsets } from "../../../protocol/reports/changes.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import { lookUpGroup } from "../../groups/coordinator.js";
-import { type Change, topicChoice, type Wanted } from "../../groups/reset-plan.js";
-import { resetGroup, type ResetOptions } from "../../groups/reset.js";
-import { startAt } from "../../common/input-values.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
-import { typed } from "../typed.js";
+import { startAt } from "../../common/input-values.js";
+import { lookUpGroup } from "../../groups/coordinator.js";
+import { resetGroup, type ResetOptions } from "../../groups/reset.js";
+import { type Change, topicChoice, type Wanted } from "../../groups/reset-plan.js";
+import { typed } from "../forms.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";
 
 const UNDO_FILE = "reset.json";

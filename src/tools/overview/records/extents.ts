@@ -1,12 +1,12 @@
 /** The offsets that the partitions of a topic have, and where a query begins in them. */
 import { counted } from "../../../platform/base/counted.js";
-import type { Direction } from "../../../protocol/reports/records.js";
-import { timeOf } from "../../../platform/format/times.js";
-import type { StartAt } from "../../common/input-values.js";
 import { someNames } from "../../../platform/format/lists.js";
+import { timeOf } from "../../../platform/format/times.js";
+import type { Direction } from "../../../protocol/reports/records.js";
+import type { StartAt } from "../../common/input-values.js";
 import type { Place } from "./cursor.js";
 import { rankOf } from "./scan-batch.js";
-import { EARLIEST, LATEST, MAX_TIMESTAMP, type TopicReader } from "./topic-reader.js";
+import type { TopicReader } from "./topic-reader.js";
 
 /** So many partitions are simply fetched to learn whose turn it is. */
 const FEW_PARTITIONS = 32;
@@ -22,9 +22,9 @@ export type Extents = ReadonlyMap<number, Extent>;
 
 /** Without the partitions that have failed. */
 export async function extentsOf(reader: TopicReader, partitions: readonly number[]): Promise<Extents> {
-  const starts = await reader.offsets(partitions, EARLIEST);
-  const ends = await reader.offsets(partitions, LATEST);
-  const all = reader.isCommitted ? await reader.offsets(partitions, LATEST, { isCommitted: false }) : ends;
+  const starts = await reader.offsets(partitions, "earliest");
+  const ends = await reader.offsets(partitions, "latest");
+  const all = reader.isCommitted ? await reader.offsets(partitions, "latest", { isCommitted: false }) : ends;
   const extents = new Map<number, Extent>();
   for (const partition of partitions) {
     const [start, end, last] = [starts, ends, all].map((found) => found.get(partition)?.offset);
@@ -38,7 +38,7 @@ export async function extentsOf(reader: TopicReader, partitions: readonly number
 export async function heldNotes(reader: TopicReader, extents: Extents): Promise<readonly string[]> {
   const suspects = [...extents].filter(([, { held }]) => held > 0);
   const partitions = suspects.map(([partition]) => partition);
-  const ends = await reader.offsets(partitions, LATEST, { isOptional: true });
+  const ends = await reader.offsets(partitions, "latest", { isOptional: true });
   const held = suspects.filter(([partition, { end }]) => ends.get(partition)?.offset === end);
   if (held.length === 0) return [];
   const count = held.reduce((sum, [, one]) => sum + one.held, 0);
@@ -58,7 +58,7 @@ export async function beginnings(reader: TopicReader, extents: Extents, from: St
     sinceMs = [...extents.values()].some(({ end }) => end >= from) ? null : timeOf(from);
     if (sinceMs === null) return each(() => from);
   } else sinceMs = "agoMs" in from ? clock.wallMs() - from.agoMs : from.sinceMs;
-  const found = await reader.offsets([...extents.keys()], Math.max(0, Math.floor(sinceMs)));
+  const found = await reader.offsets([...extents.keys()], sinceMs);
   return each(({ end }, partition) => {
     const offset = found.get(partition)?.offset ?? -1;
     return offset < 0 ? end : offset;
@@ -79,7 +79,7 @@ export async function withBounds(
   });
   if (unknown.length <= FEW_PARTITIONS) return places;
   const partitions = unknown.map(([partition]) => partition);
-  const found = await reader.offsets(partitions, isOlder ? MAX_TIMESTAMP : 0, { isOptional: true });
+  const found = await reader.offsets(partitions, isOlder ? "max-timestamp" : 0, { isOptional: true });
   const bounded = unknown.map(([partition, { at }]): [number, Place] => {
     return [partition, { at, bound: rankOf(direction, found.get(partition)?.timestamp ?? -1) }];
   });

@@ -1,29 +1,20 @@
 /** Asks the leaders of a topic about many partitions at once. A partition that cannot be read is noted and left out, and spoils no other. */
 import { groupBy } from "../../../platform/base/group-by.js";
-import { errorName } from "../../../protocol/wire/errors.js";
-import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
-import { ListOffsetsRequest, ListOffsetsResponse } from "../../../protocol/wire/messages/02-list-offsets.js";
-import { splitBatches } from "../../../protocol/records/batch.js";
-import { missingRight } from "../../../client/cluster/missing-right.js";
-import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { UserError, Retriable } from "../../../client/cluster/errors.js";
-import type { TopicLeaders } from "../../../client/cluster/topic-leaders.js";
 import { someNames } from "../../../platform/format/lists.js";
+import { splitBatches } from "../../../protocol/records/batch.js";
+import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
+import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
+import { type ListedOffset, listOffsets, type OffsetSpec } from "../../../client/admin/offsets.js";
+import { Retriable, UserError } from "../../../client/cluster/errors.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import { rightTo } from "../../../client/cluster/refusals.js";
+import type { TopicLeaders } from "../../../client/cluster/topic-leaders.js";
+import { denial } from "../forms.js";
 import type { Answer } from "./partition-scan.js";
 
-/** Kafka's special timestamps. */
-export const LATEST = -1;
-export const EARLIEST = -2;
-export const MAX_TIMESTAMP = -3;
 const RESPONSE_MAX_BYTES = 4 << 20;
 /** In one request: each reads from the log, and the broker serves its other clients in between. */
 const LOOKUPS_BY_TIME = 50;
-
-export interface Found {
-  /** -1: there is no such record. */
-  readonly offset: number;
-  readonly timestamp: number;
-}
 
 export interface Wanted {
   readonly partition: number;
@@ -44,27 +35,17 @@ export class TopicReader {
   /** @param options `isOptional`: a partition that fails is only missing in the result */
   async offsets(
     partitions: readonly number[],
-    timestamp: number,
+    spec: OffsetSpec,
     { isCommitted = this.isCommitted, isOptional = false } = {},
-  ): Promise<ReadonlyMap<number, Found>> {
-    const found = new Map<number, Found>();
-    const portion = timestamp === LATEST || timestamp === EARLIEST ? partitions.length : LOOKUPS_BY_TIME;
-    const asked = partitions.map((partition) => ({ partition }));
-    await this.#atLeaders(asked, async (leader, ones) => {
-      for (let i = 0; i < ones.length; i += portion) {
-        const wanted = ones
-          .slice(i, i + portion)
-          .map((one) => ({ partitionIndex: one.partition, timestamp: BigInt(timestamp) }));
-        const answer = await leader.ask(ListOffsetsRequest, ListOffsetsResponse, {
-          replicaId: -1,
-          isolationLevel: isCommitted ? 1 : 0,
-          topics: [{ name: this.leaders.topic, partitions: wanted }],
-          timeoutMs: leader.timeoutMs,
-        });
-        for (const { partitionIndex: partition, errorCode, ...one } of answer.topics[0]?.partitions ?? [])
-          if (errorCode === 0) found.set(partition, { offset: Number(one.offset), timestamp: Number(one.timestamp) });
-          else if (!isOptional) this.#onError(partition, errorCode);
-      }
+  ): Promise<ReadonlyMap<number, ListedOffset>> {
+    const found = new Map<number, ListedOffset>();
+    const portion = spec === "latest" || spec === "earliest" ? partitions.length : LOOKUPS_BY_TIME;
+    const asked = partitions.map((partition) => ({ topic: this.leaders.topic, partition }));
+    await this.#atLeaders(asked, async (leader, led) => {
+      for (let i = 0; i < led.length; i += portion)
+        for (const listed of await listOffsets(leader, led.slice(i, i + portion), spec, { committed: isCommitted }))
+          if (listed.error === "NONE") found.set(listed.partition, listed);
+          else if (!isOptional) this.#onError(listed.partition, listed.error);
     });
     return found;
   }
@@ -90,7 +71,7 @@ export class TopicReader {
         const bytes = one?.records ?? new Uint8Array(0);
         const errorCode = one === undefined ? answer.errorCode || -1 : one.errorCode;
         if (errorName(errorCode) === "CORRUPT_MESSAGE" || isGarbled(bytes)) answers.set(partition, "damaged");
-        else if (one === undefined || errorCode !== 0) this.#onError(partition, errorCode);
+        else if (one === undefined || errorCode !== 0) this.#onError(partition, errorName(errorCode));
         else if (Number(this.isCommitted ? one.lastStableOffset : one.highWatermark) < end)
           this.failed.set(partition, "the leader has just changed");
         else answers.set(partition, { bytes, aborted: one.abortedTransactions ?? [], maxBytes, isFirst: i === 0 });
@@ -129,10 +110,10 @@ export class TopicReader {
   }
 
   /** @throws UserError for a missing right */
-  #onError(partition: number, errorCode: number): void {
-    const { topic } = this.leaders;
-    const [error, advice] = [errorName(errorCode), missingRight("Fetch", errorCode, topic)];
-    if (advice !== "") throw new UserError(`you may see topic ${topic}, but not read its records (${error})${advice}`);
+  #onError(partition: number, error: ErrorName): void {
+    const { topic, first } = this.leaders;
+    if (error === "TOPIC_AUTHORIZATION_FAILED")
+      throw denial(`you may see topic ${topic}, but not read its records`, rightTo(first, "Fetch", topic));
     const isDeleted = error === "OFFSET_OUT_OF_RANGE";
     this.failed.set(partition, isDeleted ? "records were deleted meanwhile" : `the leader answers ${error}`);
   }

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { startCluster, type Cluster } from "../../../../src/node/cluster.js";
 import { NO_UUID } from "../../../../src/platform/base/ids.js";
 import type { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
-import { listOffsets } from "../../../../src/client/cluster/list-offsets.js";
+import { listTopicOffsets } from "../../../../src/client/admin/offsets.js";
 import { errorName } from "../../../../src/protocol/wire/errors.js";
 import { ProduceRequest, ProduceResponse } from "../../../../src/protocol/wire/messages/00-produce.js";
 import { FetchRequest, FetchResponse } from "../../../../src/protocol/wire/messages/01-fetch.js";
@@ -36,7 +36,7 @@ beforeAll(async () => {
   cluster = await startCluster({ settings: { "quota.window.num": 2, "controller.quota.window.num": 2 } });
   port = portOf(cluster);
   await createTopics(port, [{ name: TOPIC, configs: [] }]);
-  await withClient(port, (client) => vi.waitFor(() => listOffsets(client, TOPIC, [0], "latest"))); // the broker leads it
+  await withClient(port, (client) => vi.waitFor(() => listTopicOffsets(client, TOPIC, [0], "latest"))); // the broker leads it
 });
 afterAll(() => cluster.close());
 

@@ -66,7 +66,7 @@ export class ShareSim extends LiveCluster {
 
   /** Resolves when all brokers know. */
   async admin<Name extends ApiName>(api: Name, value: Input<Messages<Name>["request"]> & object) {
-    const answer = await this.logs.side.anyBroker((client) => ask(client, api, value));
+    const answer = await this.logs.cluster.anyBroker((client) => ask(client, api, value));
     await this.sim.sleep(100);
     return answer;
   }
@@ -120,10 +120,10 @@ export class ShareSim extends LiveCluster {
     type: number,
     reason: string | null = null,
   ): Promise<number[]> {
-    const { side } = this.logs;
+    const { cluster } = this.logs;
     const memberId = "bWVtYmVybWVtYmVybWVtYg";
     let memberEpoch = 0;
-    await side.anyBroker((client) =>
+    await cluster.anyBroker((client) =>
       withCoordinator(client, groupId, async (coordinator) => {
         const subscribedTopicNames = [topic];
         const answer = await ask(coordinator, "ShareGroupHeartbeat", {

@@ -1,6 +1,9 @@
-/** A group's lag over time. Nobody measures it while nobody looks: lag then = lag now − offsets appended since + offsets committed since. */
-import { SPANS, spanStartMs, type Span } from "../../../platform/base/history.js";
-import type { Series } from "../../../protocol/reports/live.js";
+/**
+ * A group's lag over time. It is not measured while no view is open, but worked out afterwards:
+ * lag then = lag now − offsets appended since + offsets committed since.
+ */
+import { type Span, SPANS, spanStartMs } from "../../platform/base/history.js";
+import type { Series } from "../../protocol/reports/live.js";
 
 /** By step. */
 export interface Moves {

@@ -1,0 +1,23 @@
+/** Groups: their lag, their members, and why they are as they are. */
+import { advised, groupRebalances } from "../../../tools/explain/explain.js";
+import { ViewMemory } from "../../../tools/overview/activity/memory.js";
+import { GROUP_PARTITION_SORTS, GROUP_SORTS, groupsView, groupView } from "../../../tools/overview/groups.js";
+import { sortsOf } from "../../../tools/overview/paging.js";
+import type { Routes } from "../route.js";
+
+export const GROUP_ROUTES: Routes = {
+  groups: {
+    get: ({ client, kept, query }) => groupsView(client, kept(ViewMemory), query.list(sortsOf(GROUP_SORTS))),
+  },
+  group: {
+    get: ({ client, kept, query }) =>
+      groupView(client, kept(ViewMemory), query.required("name"), {
+        ...query.list(sortsOf(GROUP_PARTITION_SORTS)),
+        span: query.span(),
+      }),
+  },
+  "explain-group": { get: ({ client, query }) => advised(client, { kind: "group", group: query.required("group") }) },
+  rebalances: {
+    get: async ({ client, query }) => ({ rebalances: await groupRebalances(client, query.required("group")) }),
+  },
+};

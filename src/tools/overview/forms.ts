@@ -1,0 +1,25 @@
+/** What the console's forms share: their fields are read as the options of commands are, and their refusals. */
+import { UsageError, UserError } from "../../client/cluster/errors.js";
+import type { Right } from "../../client/cluster/faults.js";
+import { grantAdvice } from "../../client/cluster/refusals.js";
+
+/** @returns null for an empty field. @throws UsageError that names the field */
+export function typed<T>(field: string, text: string, read: (text: string) => T): T | null {
+  try {
+    return text.trim() === "" ? null : read(text.trim());
+  } catch (error) {
+    throw error instanceof UsageError ? error.prepend(`${field}: `) : error;
+  }
+}
+
+/** @param sentence says what the user may not do */
+export function denial(sentence: string, right: Right): UserError {
+  const error = DENIALS[right.resource];
+  return new UserError(`${sentence} (${error})${grantAdvice(right)}`, { code: "refused", error, detail: null, right });
+}
+
+const DENIALS = {
+  topic: "TOPIC_AUTHORIZATION_FAILED",
+  group: "GROUP_AUTHORIZATION_FAILED",
+  cluster: "CLUSTER_AUTHORIZATION_FAILED",
+} as const;

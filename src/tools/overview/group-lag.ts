@@ -1,0 +1,150 @@
+/**
+ * The lag of every group, for the console and `kontiki top`, and why the worst ones lag. Offsets come from the
+ * coordinators first, and then the ends from the leaders, so that no lag is too small.
+ */
+import { counted } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import type { GroupRow, GroupType } from "../../protocol/reports/groups.js";
+import type { LaggingGroup } from "../../protocol/reports/overview.js";
+import type { GroupSummary } from "../../client/admin/activity.js";
+import { describeGroup, listGroups } from "../../client/admin/groups.js";
+import { answered } from "../../client/cluster/errors.js";
+import { gather } from "../../client/cluster/gather.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { lagReasons } from "../explain/explain.js";
+import { offsetsOfGroup } from "../groups/coordinator.js";
+import { progress } from "../groups/lag.js";
+import type { Loaded } from "./activity/cache.js";
+import { loadLogs, type Logs } from "./activity/logs.js";
+import type { GroupLag } from "./activity/memory.js";
+import { answeredWithin, COSTS, type Visit } from "./activity/visit.js";
+
+export const NAMED_TOPICS = 3;
+/** At a broker that has no summary each group takes several requests, so only this many are asked for. */
+const ASKED_GROUPS_MAX = 200;
+const REQUESTS_PER_GROUP = 3;
+/** Finding a reason may take a second of watching. */
+const REASONS_WAIT_MS = 1_500;
+/** A view that has taken so long, as with a frozen broker, shows the reasons that it has. */
+const LATE_MS = 600;
+const REQUESTS_PER_REASON = 15;
+const PARTITION_COST_MS = 0.05;
+
+type GroupOffsets = Omit<GroupSummary, "progress" | "progressSinceMs">;
+
+export async function groupLags(visit: Visit): Promise<readonly GroupLag[]> {
+  return visit.cached(visit.memory.lags, "the lags are", await visit.key(), () => load(visit));
+}
+
+/** Records that the group has not done: those that wait, and those that it has given up on. */
+export const undoneOf = ({ lag, givenUp }: GroupRow): number | null =>
+  givenUp === undefined ? lag : (lag ?? 0) + givenUp;
+
+/** Null if none is known. */
+export function sumOfKnown(values: readonly (number | null)[]): number | null {
+  return values.reduce<number | null>((sum, value) => (value === null ? sum : (sum ?? 0) + value), null);
+}
+
+async function load(visit: Visit): Promise<Loaded<readonly GroupLag[]>> {
+  const { answers, others, costMs, isPartial } = await visit.ask({ wantsGroups: true });
+  const listed = await gather(others, async ([coordinator, one]) =>
+    ((await visit.at(coordinator, summariesAt(visit, one))) ?? []).map((summary) => ({ coordinator, summary })),
+  );
+  const all = [
+    ...listed,
+    ...[...answers].flatMap(([coordinator, one]) => one.groups.map((summary) => ({ coordinator, summary }))),
+  ];
+  const logs = await loadLogs(visit, [
+    ...new Set(all.flatMap(({ summary }) => summary.topics.map(({ name }) => name))),
+  ]);
+  const value = [...groupBy(all, ({ summary }) => summary.name)].flatMap(([name, parts]) => {
+    const own = parts.find(({ summary }) => summary.type !== null);
+    if (own === undefined) return [];
+    const offsets = parts.flatMap(({ summary }) => summary.topics);
+    const topics = Array.from(
+      groupBy(offsets, (one) => one.name),
+      ([topic, some]) => ({ name: topic, lag: sumOfKnown(some.map((one) => lagOf(one, logs.value))) }),
+    );
+    const { coordinator, summary } = own;
+    const givenUp = parts.reduce((sum, one) => sum + one.summary.givenUp, 0);
+    const row: GroupRow = {
+      name,
+      type: summary.type as GroupType, // or that of a newer broker, which is only shown
+      state: summary.state,
+      coordinator,
+      members: summary.members,
+      topics: topics.slice(0, NAMED_TOPICS).map((one) => one.name),
+      topicCount: topics.length,
+      lag: sumOfKnown(topics.map(({ lag }) => lag)),
+      ...(givenUp > 0 && { givenUp }),
+    };
+    return [{ row, topics, partitions: offsets.reduce((sum, one) => sum + one.partitions.length, 0) }];
+  });
+  return {
+    value: value.sort((a, b) => (a.row.name < b.row.name ? -1 : 1)),
+    costMs: costMs + logs.costMs + all.length * COSTS.row + listed.length * REQUESTS_PER_GROUP * COSTS.request,
+    isPartial: isPartial || logs.isPartial === true,
+  };
+}
+
+function lagOf({ name, partitions, offsets }: GroupOffsets["topics"][number], logs: Logs): number | null {
+  const log = logs.get(name);
+  return sumOfKnown(
+    partitions.map((partition, i) => {
+      const offset = offsets[i] ?? -1;
+      return progress(offset < 0 ? null : offset, log?.bounds(partition) ?? null).lag;
+    }),
+  );
+}
+
+/** Asks a broker that has no summaries by Kafka's APIs. */
+async function summariesAt(visit: Visit, coordinator: KafkaClient): Promise<readonly GroupOffsets[]> {
+  const groups = await listGroups(coordinator, "groups");
+  if (groups.length > ASKED_GROUPS_MAX)
+    visit.note(`members and lag are known only for ${ASKED_GROUPS_MAX} groups of each broker that is not Kontiki`);
+  return Promise.all(
+    groups.map(async ({ group: name, state, type }, i) => {
+      const details = i < ASKED_GROUPS_MAX ? await answered(detailsOf(coordinator, name, type)) : null;
+      return { name, type, state, members: 0, givenUp: 0, topics: [], ...details };
+    }),
+  );
+}
+
+async function detailsOf(coordinator: KafkaClient, group: string, type: GroupType) {
+  const committed = await offsetsOfGroup(coordinator, group, type);
+  const topics = Array.from(
+    groupBy(committed, ({ topic }) => topic),
+    ([name, some]) => ({ name, partitions: some.map((one) => one.partition), offsets: some.map((one) => one.offset) }),
+  );
+  return { topics, members: (await answered(describeGroup(coordinator, group)))?.members.length ?? 0 };
+}
+
+/** Adds in a few words what `kontiki explain` finds, as far as the overview can wait for it. */
+export async function withReasons(
+  visit: Visit,
+  groups: readonly GroupLag[],
+  { quick }: { readonly quick: boolean },
+): Promise<readonly LaggingGroup[]> {
+  const isLate = quick || visit.clock.nowMs() - visit.beganMs > LATE_MS;
+  const reasons = groups.length === 0 || isLate ? visit.memory.reasons.last : await reasonsOf(visit, groups);
+  return groups.map(({ row }) => {
+    const found = reasons?.get(row.name);
+    if (row.givenUp === undefined) return { ...row, reason: found?.brief ?? (row.members === 0 ? "no members" : null) };
+    const other =
+      found === undefined || ["healthy", "records-given-up"].includes(found.cause) ? "" : `; ${found.brief}`;
+    return { ...row, reason: `${counted(row.givenUp, "record")} given up${other}` };
+  });
+}
+
+function reasonsOf(visit: Visit, groups: readonly GroupLag[]) {
+  const { client, clock, memory } = visit;
+  return visit.cached(memory.reasons, null, "", async () => {
+    const names = groups.map(({ row }) => row.name);
+    const found = await answeredWithin(clock, REASONS_WAIT_MS, answered(lagReasons(client, names)));
+    const partitions = groups.reduce((sum, one) => sum + one.partitions, 0);
+    return {
+      value: found ?? new Map(),
+      costMs: groups.length * REQUESTS_PER_REASON * COSTS.request + partitions * PARTITION_COST_MS,
+    };
+  });
+}
