@@ -68,8 +68,7 @@ const KNOWN = /^(UserError|UsageError|SettingsError|IdentityError|LogDirectoryRe
 
 /** An error code does not say what to do. This is for a missing right that the error does not name. */
 function generalAdvice(error: Error): string {
-  const isUnnamed =
-    isDenied(error) && refusalIn(error)?.right === null && !error.message.includes('"kontiki acls add ');
+  const isUnnamed = isDenied(error) && refusalIn(error)?.right === null;
   return isUnnamed ? '; an administrator can allow it with "kontiki acls add"' : "";
 }
 

@@ -21,7 +21,9 @@ test("the advice for a refused user names the first right of its kind that broke
   }
   const refusal = (error: "TOPIC_AUTHORIZATION_FAILED" | "INVALID_REQUEST") =>
     refusalOf("t", { error }, rightTo({ user: null }, "DeleteTopics", "t")).message;
-  expect(refusal("TOPIC_AUTHORIZATION_FAILED")).toContain('"kontiki acls add --allow USER --topic t --operation delete"');
+  expect(refusal("TOPIC_AUTHORIZATION_FAILED")).toContain(
+    '"kontiki acls add --allow USER --topic t --operation delete"',
+  );
   expect(refusal("INVALID_REQUEST")).toBe("t: INVALID_REQUEST");
   const advice = (user: string) => `"${rightOn({ user }, "cluster", "alter").command}"`;
   expect(advice("alice")).toContain('"kontiki acls add --allow alice --cluster --operation alter"');

@@ -46,7 +46,5 @@ export function applyCommands(program: Command): void {
       "Print the topics, groups, users, ACLs, quotas and settings of a cluster, as a file for kontiki apply.",
     )
     .examples("kontiki export > cluster.yaml")
-    .onCluster("read", async (client) =>
-      (await import("../../tools/apply/export.js")).exportCluster(client, note),
-    );
+    .onCluster("read", async (client) => (await import("../../tools/apply/export.js")).exportCluster(client, note));
 }

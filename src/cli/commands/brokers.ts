@@ -16,9 +16,7 @@ export function brokersCommands(program: Command): void {
     .command("list", { isDefault: true })
     .description("List brokers, with their state and number of replicas")
     .examples("kontiki brokers list")
-    .onCluster("read", async (client) =>
-      (await import("../../tools/cluster/brokers.js")).listBrokers(client, note),
-    );
+    .onCluster("read", async (client) => (await import("../../tools/cluster/brokers.js")).listBrokers(client, note));
 
   brokers
     .command("alter")

@@ -1,5 +1,15 @@
 /** `kontiki perf`. */
-import { type Command, count, integerBetween, offering, Option, parsed, repeated, replicaCount, timeOption } from "../command-line.js";
+import {
+  type Command,
+  count,
+  integerBetween,
+  offering,
+  Option,
+  parsed,
+  repeated,
+  replicaCount,
+  timeOption,
+} from "../command-line.js";
 import type { ClusterOptions } from "../run-command.js";
 import { positiveDuration } from "../options.js";
 import { byteCount, oneOf } from "../../tools/common/input-values.js";

@@ -36,10 +36,8 @@ export function topicsCommands(program: Command): void {
     .option("--internal", "Include internal topics")
     .option("--size", "Show the bytes on disk, the largest topic first")
     .examples("kontiki topics list", "kontiki topics list --size", "kontiki topics list --internal --json")
-    .onCluster(
-      "read",
-      async (client, { internal = false, size = false }: { internal?: boolean; size?: boolean }) =>
-        (await import("../../tools/cluster/topics.js")).listTopics(client, { internal, size }),
+    .onCluster("read", async (client, { internal = false, size = false }: { internal?: boolean; size?: boolean }) =>
+      (await import("../../tools/cluster/topics.js")).listTopics(client, { internal, size }),
     );
 
   topics

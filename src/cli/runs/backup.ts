@@ -33,8 +33,7 @@ export const online = (
   location: string,
   given: Given & ClusterOptions,
   run: (client: KafkaClient, store: Store, line: Line) => Promise<CommandResult>,
-) =>
-  withStore(location, given, (store, line) => withCluster(given, "read", (one) => run(one, store, line), inWorld));
+) => withStore(location, given, (store, line) => withCluster(given, "read", (one) => run(one, store, line), inWorld));
 
 export function runBackup(given: Given & ClusterOptions & BackupOptions & Keep & { to: string; verify?: boolean }) {
   return online(given.to, given, async (client, store, line) => {

@@ -10,7 +10,8 @@ export type Settings = ReadonlyMap<string, string | null>;
 
 /** Some of a broker's own settings, with their sources; none if it does not answer. */
 export async function brokerConfigs(cluster: ClusterClient, id: number, keys: readonly string[]) {
-  const describe = (broker: KafkaClient) => describeConfigs(broker, "broker", [String(id)], { keys, withSynonyms: true });
+  const describe = (broker: KafkaClient) =>
+    describeConfigs(broker, "broker", [String(id)], { keys, withSynonyms: true });
   return (await cluster.tryBroker(id, describe))?.[0].configs ?? [];
 }
 

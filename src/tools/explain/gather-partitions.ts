@@ -27,7 +27,15 @@ export async function locate(
   const placed = topics.flatMap(({ isInternal, rights, partitions }) =>
     partitions
       .filter(isWanted)
-      .map(({ topic, partition, leader, isr, replicas }) => ({ topic, partition, leader, isr, replicas, rights, isInternal })),
+      .map(({ topic, partition, leader, isr, replicas }) => ({
+        topic,
+        partition,
+        leader,
+        isr,
+        replicas,
+        rights,
+        isInternal,
+      })),
   );
   const details = { elr: [], adding: [], minIsr: null, damagedFrom: null, diskTroubles: new Map(), transaction: null };
   return gather(
@@ -126,10 +134,7 @@ async function eventsOf(survey: Survey, filters: readonly EventFilter[]): Promis
   return views;
 }
 
-async function directoriesOf(
-  survey: Survey,
-  partitions: readonly LocatedPartition[],
-): Promise<ClusterDisks> {
+async function directoriesOf(survey: Survey, partitions: readonly LocatedPartition[]): Promise<ClusterDisks> {
   if (partitions.length === 0) return new Map();
   if (!survey.maySeeCluster) {
     survey.unknown.add("disks, damaged records and the events of nodes are not shown without DESCRIBE on the cluster");

@@ -1,5 +1,4 @@
 /** Settings of groups. They are kept by name, also for a group that does not exist yet. */
-import { errorName } from "../../protocol/wire/errors.js";
 import {
   type ConfigChange,
   describeConfigs,
@@ -9,7 +8,7 @@ import {
 import { hasFailed } from "../../client/admin/results.js";
 import type { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { grantAdvice, refusalOf, rightOn } from "../../client/cluster/refusals.js";
+import { refusalOf, rightOn } from "../../client/cluster/refusals.js";
 
 export type GroupSettings = ReadonlyMap<string, string>;
 
@@ -43,9 +42,4 @@ export async function changeSettings(client: KafkaClient, group: string, configs
   const [result] = await incrementalAlterConfigs(client, [{ type: "group", name: group, configs }]);
   const right = rightOn(client, { group }, "alter-configs");
   return hasFailed(result) ? refusalOf(`cannot change the settings of group ${group}`, result, right) : null;
-}
-
-export function groupRight(operation: "describe-configs" | "alter-configs", group: string, errorCode: number): string {
-  const isRefused = errorName(errorCode) === "GROUP_AUTHORIZATION_FAILED";
-  return isRefused ? grantAdvice(rightOn({ user: null }, { group }, operation)) : "";
 }

@@ -7,7 +7,7 @@ import type { QuorumView } from "../../protocol/reports/quorum.js";
 import { describeCoordination } from "../../client/admin/quorum.js";
 import { answered } from "../../client/cluster/errors.js";
 import { type Address, KafkaClient } from "../../client/cluster/kafka-client.js";
-import { joinBrokers } from "../../console/drawings/join-reports.js";
+import { joinBrokers } from "../../protocol/reports/join-reports.js";
 
 /** For each other broker, which responds from memory. */
 const BROKER_MS = 700;

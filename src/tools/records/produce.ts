@@ -159,8 +159,9 @@ function producerOf(client: KafkaClient, topic: string): Promise<ProducerId> {
   return initProducerId(client, what).catch((error: unknown) => {
     const refusal = refusalIn(error);
     if (refusal?.error !== "CLUSTER_AUTHORIZATION_FAILED") throw error;
-    const advice = grantAdvice(rightTo(client, "Produce", topic));
-    throw refusalOf("this user may not write to any topic", refusal).append(advice);
+    const right = rightTo(client, "Produce", topic);
+    const { message } = refusalOf("this user may not write to any topic", refusal);
+    throw new UserError(message + grantAdvice(right), { ...refusal, right });
   });
 }
 

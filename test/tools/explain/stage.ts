@@ -226,7 +226,8 @@ export class Member {
 
   async #work(at: Pick<KafkaClient, "ask">): Promise<void> {
     for (const [partition, position] of this.positions) {
-      const read = (leader: KafkaClient) => listTopicOffsets(leader, this.topic, [partition], "latest", { committed: true });
+      const read = (leader: KafkaClient) =>
+        listTopicOffsets(leader, this.topic, [partition], "latest", { committed: true });
       const ends = await answered(this.stage.withClient(this.stage.leaderOf(this.topic, partition) ?? 1, read));
       this.positions.set(
         partition,

@@ -1,5 +1,5 @@
 /** Asks nodes and ZooKeeper servers for their state before a fault and after the failover, and never while it is timed. */
-import { joinBrokers } from "../../../../console/drawings/join-reports.js";
+import { joinBrokers } from "../../../../protocol/reports/join-reports.js";
 import type { Lane, Moment, Span, ZooKeeperServer } from "../../../../protocol/reports/quorum.js";
 import { halvesOf } from "../../../../controller/zookeeper/coordination/report.js";
 import type { ZooKeeperServerProcess } from "../../zookeeper-server.js";

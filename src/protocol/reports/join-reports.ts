@@ -1,6 +1,6 @@
 /** One moment from the reports of several brokers, for the console and for comparisons. */
-import type { BrokerReport, ZooKeeperReport } from "../../protocol/reports/coordinator-report.js";
-import type { Broker, Lane, Moment } from "../../protocol/reports/quorum.js";
+import type { BrokerReport, ZooKeeperReport } from "./coordinator-report.js";
+import type { Broker, Lane, Moment } from "./quorum.js";
 
 /**
  * @param first   the broker that has asked the coordinator
