@@ -1,6 +1,7 @@
 /** `kontiki/queue` on a healthy cluster. With KONTIKI_QUEUE_KAFKA=host:port on that one: Apache Kafka with group.share.min.record.lock.duration.ms=1000. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { HeldLocks } from "../../../src/client/queue/held.js";
 import { type Cluster, startCluster } from "../../../src/node/cluster.js";
 import { resetGroup } from "../../../src/tools/groups/reset.js";
 import type { Job } from "../../../src/queue.js";
@@ -84,11 +85,14 @@ test("a quick worker that meets a slow job gives back what it has fetched ahead"
 });
 
 test("where locks may not be renewed the signal says that one is lost, and other answers still count", async () => {
-  const settings = { ...SHORT_LOCK, "share.renew.acknowledge.enable": "false" };
+  const settings = { "share.record.lock.duration.ms": "6000", "share.renew.acknowledge.enable": "false" };
+  const responses = vi.spyOn(HeldLocks.prototype, "acknowledged");
+  onTestFinished(() => responses.mockRestore());
   const { take } = await jobs(cluster, numbers(2), { settings });
   const { next } = take({ concurrency: 2 });
   const [late, inTime] = [await next(), await next()];
-  await sleep(550);
+  const wasRenewalRefused = () => responses.mock.calls.some(([sent]) => sent.renewed.size > 0);
+  await expect.poll(wasRenewalRefused, { timeout: 30_000 }).toBe(true);
   expect(await inTime.done()).toBe(true);
   expect((await aborted(late)).code).toBe("lock-lost");
   const again = await next();

@@ -1,5 +1,6 @@
 /** Users, ACLs, quotas and settings through a backup, and who may use its APIs. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { CommitHolds, HOLD_MAX_MS } from "../../../src/broker/transactions/commit-holds.js";
 import { addAcls, listAcls } from "../../../src/tools/access/acls.js";
 import { alterQuotas, quotasOf } from "../../../src/tools/access/quotas.js";
 import { filtersOf, rulesOf } from "../../../src/tools/access/rules.js";
@@ -71,18 +72,22 @@ test("a commit waits for a hold, which ends with its connection or its time", as
   const transaction = await producer.transaction();
   await transaction.send({ topic: "orders", messages: [{ value: "a" }] });
   const { committing } = await withClient(kafka, async (one) => {
+    const begin = vi.spyOn(CommitHolds.prototype, "begin");
+    onTestFinished(() => begin.mockRestore());
     expect(await errorOf(held(one, 1))).toBe("NONE");
     await clock.sleep(50);
     expect(await errorOf(held(one, 0))).toBe("REQUEST_TIMED_OUT");
-    expect(await errorOf(held(one, 10_000))).toBe("NONE");
+    // From here on the broker's long timers take an hour, so that only the end of the connection frees the commit.
+    const brokerClock = (begin.mock.contexts[0] as CommitHolds).clock;
+    const after = brokerClock.after.bind(brokerClock);
+    vi.spyOn(brokerClock, "after").mockImplementation((ms, then) => after(ms > HOLD_MAX_MS / 2 ? 3_600_000 : ms, then));
+    expect(await errorOf(held(one, HOLD_MAX_MS))).toBe("NONE");
     const committing = transaction.commit();
     await clock.sleep(100);
     expect(await valuesOf(kafka)).toEqual([]);
     return { committing };
   });
-  const beganMs = clock.nowMs();
   await committing;
-  expect(clock.nowMs() - beganMs).toBeLessThan(8_000);
 });
 
 test("the rights that the manual lists are enough", async () => {
