@@ -14,8 +14,11 @@ import {
   checkOpaque,
   checkPackages,
   checkReach,
+  checkSilence,
   checkSpeakers,
   checkTimers,
+  FOLDERS,
+  INWARD,
   silentSpeakers,
   SIM_OUTSIDE,
 } from "./architecture/rules.js";
@@ -67,6 +70,18 @@ describe("the source tree", () => {
   const sources = readSources("src");
 
   test("is there to be read", () => expect(sources.length).toBeGreaterThan(30));
+  test("has ten folders, of which none may import a later one", () => {
+    const folders = fs
+      .readdirSync(path.join(root, "src"), { withFileTypes: true })
+      .filter((entry) => entry.isDirectory());
+    expect(folders.map(({ name }) => name).sort()).toEqual(FOLDERS.toSorted());
+    const rank = (part: string) => FOLDERS.indexOf(part.split("/")[0] ?? "");
+    const outward = Object.entries(INWARD).flatMap(([from, all]) =>
+      all.filter((to) => rank(to) > rank(from)).map((to) => `${from} → ${to}`),
+    );
+    expect(outward).toEqual([]);
+  });
+  test("has tools that print nothing", () => expect(checkSilence(sources)).toEqual([]));
   test("imports inward only", () => expect(checkDirections(sources)).toEqual([]));
   test("knows Kafka's messages in broker/ and in clients only", () => {
     expect(checkSpeakers(sources)).toEqual([]);
@@ -105,6 +120,7 @@ describe("the rules themselves", () => {
     ["src/broker/server/api/00-produce.ts", 'const x = await import("../../log/segment.js");'],
     ["src/controller/metadata/a.ts", 'type X = import("../quorum/decide.js").X;'],
     ["src/node/a.ts", 'import { main } from "../main.js";'],
+    ["src/console/server/a.ts", 'import { x } from "../../cli/options.js";'],
     ["src/elsewhere/a.ts", 'import { x } from "../platform/base/assert.js";'],
   ])("see an import that points outward: %s, %s", (where, text) =>
     expect(checkDirections(one(text, where))).toHaveLength(1),
@@ -129,13 +145,15 @@ describe("the rules themselves", () => {
     ["src/broker/replication/follower/fetcher.ts", 1],
     ["src/broker/replication/follower/fetch-messages.ts", 0],
     ["src/tools/perf/a.ts", 0],
+    ["src/tools/backup/a.ts", 1],
+    ["src/cli/a.ts", 1],
   ])("see who knows Kafka's messages: %s", (where, complaints) => {
     const text = 'import type { HeartbeatRequest } from "../protocol/wire/messages/12-heartbeat.js";';
     const path = "../".repeat(where.split("/").length - 2);
     expect(checkSpeakers(one(text.replace("../", path), where))).toHaveLength(complaints);
   });
 
-  test("see a cycle, through any number of files, and not one of types alone", () => {
+  test("see a cycle, through any number of files, and one of types too", () => {
     const [a, b, c] = [
       'import { b } from "./b.js";',
       'import { c } from "../log/c.js";',
@@ -154,7 +172,7 @@ describe("the rules themselves", () => {
         source("src/broker/log/a.ts", a ?? ""),
         source("src/broker/log/b.ts", 'import type { A } from "./a.js"; import { type B } from "./a.js";'),
       ]),
-    ).toEqual([]);
+    ).toContain("src/broker/log/a.ts → src/broker/log/b.ts → src/broker/log/a.ts");
   });
 
   test.each([
@@ -317,6 +335,12 @@ describe("the rules themselves", () => {
     ];
     expect(checkReach(files, "src/node/a.ts", ["controller/raft"])).toEqual([]);
     expect(checkReach(files, "src/node/a.ts", ["controller/quorum"])).toHaveLength(1);
+  });
+
+  test("see a tool that prints", () => {
+    const text = 'import { environment, printError } from "../../platform/host/process/process.js";';
+    expect(checkSilence(one(text, "src/tools/backup/a.ts"))).toHaveLength(1);
+    expect(checkSilence(one(text, "src/cli/runs/a.ts"))).toEqual([]);
   });
 
   test("see a file that has grown", () => {

@@ -70,23 +70,12 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
 
   // The file of `kontiki apply`.
   "tools/cluster-file": [...PLAIN, HOST, SECURITY, "controller/metadata", "node"],
-  tools: [
-    ...WIRE,
-    HOST,
-    RECORDS,
-    SECURITY,
-    REPORTS,
-    ...CLIENT,
-    "node",
-    "tools/cluster-file",
-    "console/drawings",
-    "cli",
-  ],
+  tools: [...WIRE, HOST, RECORDS, SECURITY, REPORTS, ...CLIENT, "node", "tools/cluster-file"],
 
   "console/drawings": [...PLAIN, REPORTS],
   "console/page": [...PLAIN, REPORTS, "console/drawings"], // runs in a browser
   // A client of the cluster, on a thread of its own: nothing imports it.
-  "console/server": [...WIRE, HOST, SECURITY, REPORTS, ...CLIENT, "node", "tools", "cli"],
+  "console/server": [...WIRE, HOST, SECURITY, REPORTS, ...CLIENT, "node", "tools"],
 
   "testing/sim-host": WIRE, // the twin of host/: the protocol for the size of a frame alone
   // It looks into everything.
@@ -172,7 +161,12 @@ const SPEAKS_KAFKA = [
   "src/broker/replication/follower/fetch-messages.ts",
   "src/broker/replication/follower/replica-client.ts",
   "src/node/probe-listener.ts", // a client of other brokers
-  "src/tools/",
+  // Tools talk through client/admin, except where they move raw batches.
+  "src/tools/perf/",
+  "src/tools/copy/requests.ts",
+  "src/tools/records/",
+  "src/tools/dead-letters/logs.ts",
+  "src/tools/overview/records/",
   "src/testing/simulator/",
   "src/testing/kit/",
   "src/testing/lab/",
@@ -184,6 +178,17 @@ export function checkSpeakers(sources: readonly Source[]): string[] {
     .map(({ from, module }) => `${from} imports ${module}: messages begin and end in broker/`);
 }
 
+const PRINTS = /^(print|printBytes|printError|overwriteLine|standardInput|exit)$/;
+
+/** A tool returns what it has found, and its caller shows it: the command line, the console or a test. */
+export function checkSilence(sources: readonly Source[]): string[] {
+  return sources
+    .filter(({ path }) => /^src\/(tools|client)\//.test(path))
+    .flatMap(importsOf)
+    .filter(({ module }) => module.startsWith("src/platform/host/"))
+    .flatMap(({ from, names }) => names.filter((name) => PRINTS.test(name)).map((name) => `${from} takes ${name}`));
+}
+
 /** Those that the rule lets through for nothing. */
 export function silentSpeakers(sources: readonly Source[]): readonly string[] {
   const imports = messageImports(sources);
@@ -191,19 +196,18 @@ export function silentSpeakers(sources: readonly Source[]): readonly string[] {
 }
 
 function messageImports(sources: readonly Source[]) {
-  return sources.flatMap(importsOf).filter(({ module }) => module.startsWith("src/protocol/wire/messages/"));
+  return sources
+    .flatMap(importsOf)
+    .filter(
+      ({ from, module }) =>
+        module.startsWith("src/protocol/wire/messages/") ||
+        (from.startsWith("src/tools/") && module.startsWith("src/protocol/wire/internal/")),
+    );
 }
 
-/** Cycles between files, through what exists at run time. (Types may refer to each other: they are gone by then.) */
+/** Cycles between files, also those that only types close. */
 export function checkCycles(sources: readonly Source[]): string[] {
-  const edges = new Map(
-    sources.map((file) => [
-      moduleOf(file),
-      importsOf(file)
-        .filter((one) => !one.typesOnly)
-        .map((one) => one.module),
-    ]),
-  );
+  const edges = new Map(sources.map((file) => [moduleOf(file), importsOf(file).map(({ module }) => module)]));
   const state = new Map<string, "open" | "done">();
   const complaints: string[] = [];
   const visit = (path: string, trail: readonly string[]) => {

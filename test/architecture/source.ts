@@ -24,7 +24,16 @@ export function source(path: string, text: string): Source {
 /** As imports name a file: they do not say whether it has JSX. */
 export const moduleOf = (file: Source) => file.path.replace(/\.tsx$/, ".ts");
 
+/** Several rules ask for the imports of each file. */
+const importsByFile = new WeakMap<Source, readonly Import[]>();
+
 export function importsOf(file: Source): readonly Import[] {
+  const imports = importsByFile.get(file) ?? readImports(file);
+  importsByFile.set(file, imports);
+  return imports;
+}
+
+function readImports(file: Source): readonly Import[] {
   const found: Import[] = [];
   const add = (module: string, names: readonly string[], typesOnly: boolean) =>
     void found.push({ from: file.path, module: resolve(file.path, module), names, typesOnly });
