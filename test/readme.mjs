@@ -61,7 +61,8 @@ function kindOf({ language, lines }) {
   if (body === "npm test") return "test";
   if (body.includes("kontiki is ready: ")) return "started";
   if (lines[0].startsWith("$ ")) return "session";
-  if (lines.every((line) => /^[a-z.]+=\S*$/.test(line))) return "settings";
+  if (lines.every((line) => /^[a-z.]+=\S*$/.test(line)))
+    return lines.some((line) => line.startsWith("kontiki.http.listener=")) ? "settings" : "shown";
   return null;
 }
 const the = (kind) => blocks.find((block) => kindOf(block) === kind);
@@ -319,6 +320,7 @@ function checkCommand(words) {
       if (!helpOf(paths[0]).commands.has(name)) throw new Error(`there is no command ${[...paths[0], name].join(" ")}`);
     paths = names.map((name) => [...paths[0], name]);
   }
+  if (paths[0].join(" ") === "backup") paths = [["backup", "create"]]; // Its help says that it is short for that.
   for (const option of rest.filter((word) => word.startsWith("--"))) {
     for (const path of paths)
       if (!helpOf(path).options.has(option)) throw new Error(`${path.join(" ")} has no option ${option}`);
