@@ -18,7 +18,7 @@ import { addresses } from "../tools/common/input-values.js";
 import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../tools/voters/election.js";
 import { note } from "./output/note.js";
 import type { CommandResult } from "../tools/common/result.js";
-import { UserError, traceOf } from "../client/cluster/errors.js";
+import { traceOf } from "../client/cluster/errors.js";
 import { commandWording, USUAL_OPTIONS } from "./connect/wording.js";
 
 const TIMEOUT_MS = 30_000;

@@ -6,7 +6,6 @@ import fc from "fast-check";
 import { afterAll, describe, expect, test } from "vitest";
 import { ACCESS } from "../broker/server/access-table.js";
 import { FIRST_RIGHTS, refusalOf, rightOn, rightTo } from "../../src/client/cluster/refusals.js";
-import { errorCode } from "../../src/protocol/wire/errors.js";
 import { newPassword, typedTwice } from "../../src/cli/new-password.js";
 import { filtersOf, operations, rulesOf, type RuleWords } from "../../src/tools/access/rules.js";
 import { UsageError } from "../../src/client/cluster/errors.js";

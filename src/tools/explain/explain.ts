@@ -8,7 +8,6 @@ import { counted } from "../../platform/base/counted.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Explanation, Finding, LagReason, Subject } from "../../protocol/reports/explanation.js";
 import type { Rebalances } from "../../protocol/reports/rebalances.js";
-import { errorName } from "../../protocol/wire/errors.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { answered, UnknownTopic } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
