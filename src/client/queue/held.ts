@@ -167,7 +167,7 @@ function confirm(lock: Lock, { askedMs }: Grant): void {
   lock.lose("it was sent after its lock had ended");
 }
 
-/** About a lock with an answer the broker decides. */
+/** A lock whose record is acknowledged does not expire locally: the broker decides. */
 export function expireIfDue(lock: Lock, nowMs: number): void {
   if (lock.dueAnswer === null && lock.expiresAtMs <= nowMs)
     lock.lose(
