@@ -5,6 +5,7 @@ import { sizeText } from "../../platform/format/sizes.js";
 import type { Cause, Remedy } from "../../protocol/reports/explanation.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { diskAdvice, diskProblems } from "../cluster/disk-status.js";
+import { adviserFor } from "../common/advice.js";
 import type { BrokerFacts, ClusterFacts, PartitionFacts } from "./facts.js";
 import { pastEvent, remedy } from "./words.js";
 
@@ -133,7 +134,7 @@ function startAgain({ revive = null }: ClusterFacts, id: number): Remedy {
   return remedy(`start broker ${id} again, on its disk; if it has crashed, the last line of its log says why`, revive);
 }
 
-function diskTrouble({ broker: { id, disks }, partition }: Replica): Trouble | null {
+function diskTrouble({ cluster, broker: { id, disks }, partition }: Replica): Trouble | null {
   const trouble = partition.diskTroubles.get(id);
   if (trouble === undefined) return null;
   const isFull = trouble === "no-room";
@@ -146,7 +147,7 @@ function diskTrouble({ broker: { id, disks }, partition }: Replica): Trouble | n
     cause: isFull ? "disk-full" : "disk-failed",
     clause: `the disk of broker ${id} ${isFull ? "is full" : "has failed"}`,
     evidence: [...diskProblems(meant), ...(isFull ? sizes : [])],
-    remedies: diskAdvice(meant).map((text) => remedy(text)),
+    remedies: diskAdvice(meant, adviserFor(cluster.bootstrap ?? null)).map((text) => remedy(text)),
   };
 }
 

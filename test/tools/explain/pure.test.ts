@@ -58,3 +58,17 @@ test("the only replica is down: starting it comes first, and the last resort is 
     /^the last resort.*brokers unregister 2".*then "kontiki topics give-up t:3 --dry-run/,
   );
 });
+
+test.each([
+  ["failed", "failed-disk", '"kontiki disks replace 2 /data --bootstrap far:9092"'],
+  ["none", "no-room", '"kontiki topics list --size --bootstrap far:9092"'],
+] as const)("advice for a disk in state %s is aimed at the cluster that was asked", (state, trouble, command) => {
+  const sizes = { freeBytes: 0, totalBytes: 100, reserveBytes: 5, logBytes: 100, topics: [{ name: "t", bytes: 100 }] };
+  const disk = { broker: 2, folder: "/data", state, failure: null, deletedEarly: [], ...sizes };
+  const brokers = new Map([1, 2].map((id) => [id, { ...broker(id), disks: id === 2 ? [disk] : [] }]));
+  const cluster = { nowMs: 0, brokers, noQuorum: null, isOnZooKeeper: false, events: [], bootstrap: "far:9092" };
+  const place = { topic: "t", partition: 0, leader: 1, isr: [1], replicas: [1, 2], elr: [], adding: [], minIsr: 1 };
+  const log = { offsets: { start: 0, stable: 9, end: 9 }, damagedFrom: null, transaction: null };
+  const [{ remedies }] = diagnosePartition(cluster, { ...place, ...log, diskTroubles: new Map([[2, trouble]]) });
+  expect(remedies.map(({ text }) => text).join()).toContain(command);
+});
