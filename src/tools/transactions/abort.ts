@@ -7,7 +7,7 @@ import { durationText } from "../../platform/format/durations.js";
 import { initProducerId } from "../../client/admin/producers.js";
 import { writeAbortMarker } from "../../client/admin/transactions.js";
 import { type ClusterConnections, withAllBrokers } from "../../client/cluster/cluster-client.js";
-import { isRefusedWith, Retriable, UserError } from "../../client/cluster/errors.js";
+import { refusalIn, Retriable, UserError } from "../../client/cluster/errors.js";
 import { CHECK_ADVICE } from "../../client/cluster/fault-text.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { SHORT } from "../../client/cluster/retry.js";
@@ -51,14 +51,18 @@ async function fence(client: KafkaClient, transactionalId: string, coordinator: 
       throw new Retriable(`broker ${coordinator}, its coordinator, does not answer; ${CHECK_ADVICE}`);
     try {
       await initProducerId(broker, `cannot abort ${transactionalId}`, { transactionalId, timeoutMs });
-      return true;
+      return null;
     } catch (error) {
-      if (isRefusedWith(error, "CONCURRENT_TRANSACTIONS")) return false;
+      // A refusal is returned, so that it is not retried: each request may fence a producer that has started since.
+      if (error instanceof UserError && refusalIn(error) !== null) return error;
       throw error;
     }
   };
-  for (const untilMs = clock.nowMs() + ABORTED_MS; clock.nowMs() < untilMs; await clock.sleep(SHORT.everyMs))
-    if (await withAllBrokers(client, attempt)) return;
+  for (const untilMs = clock.nowMs() + ABORTED_MS; clock.nowMs() < untilMs; await clock.sleep(SHORT.everyMs)) {
+    const refusal = await withAllBrokers(client, attempt);
+    if (refusal === null) return;
+    if (refusalIn(refusal)?.error !== "CONCURRENT_TRANSACTIONS") throw refusal;
+  }
   throw new UserError(
     `${transactionalId} is being aborted, and markers are still missing; "kontiki transactions describe ${transactionalId}" shows where`,
   );
