@@ -28,7 +28,7 @@ export async function runCopy(from: ClusterOptions, to: ClusterOptions, options:
       onStopSignal(() => {
         if (isStopped) exit(1);
         isStopped = true;
-        line.warn("stopping after the offsets of groups; Ctrl-C again stops inCluster once, which loses nothing");
+        line.warn("stopping after the offsets of groups; Ctrl-C again stops at once, which loses nothing");
       });
       return copy(clients, { ...options, isStopped: () => isStopped }, line);
     });
