@@ -210,7 +210,7 @@ function offsets(from: number, end: number): string {
     : `offsets ${thousands(from)} to ${thousands(end - 1)} were`;
 }
 
-/** `40 ms`, `0.7 s`, `4 s`, `5 min`. */
+/** Of a newer build. */
 function kindOf(event: { readonly kind: string }): string {
   return event.kind.replaceAll("-", " ");
 }

@@ -144,7 +144,7 @@ export function summarize(members: readonly QuorumMember[]): readonly string[] {
   ];
 }
 
-/** Why each learner has no vote, and how it gets member. */
+/** Why each learner has no vote, and how it gets one. */
 export function learnerNotes(members: readonly QuorumMember[], { offer } = adviserFor(null)): readonly string[] {
   return members
     .filter((member) => member.role === "learner")
