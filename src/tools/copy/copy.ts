@@ -99,7 +99,7 @@ export async function copy(
     const shared = groups.filter(({ type }) => type === "share").map(({ group }) => group);
     if (shared.length > 0)
       line.warn(
-        `of share group ${someNames(shared)} only the start offsets are copied: records beyond them come again, and "kontiki export" and "kontiki apply" bring the settings`,
+        `of share group ${someNames(shared)} only the start offsets are copied: records beyond them come again, and "${source.aim("kontiki export")}" and "${target.aim("kontiki apply")}" bring the settings`,
       );
     const found = {
       hiddenGroups: hidden,
