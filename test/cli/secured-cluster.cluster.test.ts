@@ -128,7 +128,7 @@ test("what a user may not do is refused by Kafka's name, until a rule allows it"
       createTopic(client, "orders", { partitions: 1, replicas: 1, configs: [] }),
     );
   await expect(create()).rejects.toThrow(
-    /^cannot create topic orders: TOPIC_AUTHORIZATION_FAILED.*; an administrator can allow it with "kontiki acls add --allow USER --topic orders --operation create"$/,
+    /^cannot create topic orders: TOPIC_AUTHORIZATION_FAILED.*; an administrator can allow it with "kontiki acls add --allow dave --topic orders --operation create"$/,
   );
   const list = (run: (client: KafkaClient) => Promise<unknown>) => as("dave", "one", "SCRAM-SHA-512", run);
   await expect(list(listUsers)).rejects.toThrow(/"kontiki acls add --allow USER --cluster --operation describe"$/);

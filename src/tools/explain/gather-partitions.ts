@@ -25,17 +25,15 @@ export async function locate(
   isWanted: (place: TopicPartition) => boolean,
 ): Promise<readonly LocatedPartition[]> {
   const placed = topics.flatMap(({ isInternal, rights, partitions }) =>
-    partitions
-      .filter(isWanted)
-      .map(({ topic, partition, leader, isr, replicas }) => ({
-        topic,
-        partition,
-        leader,
-        isr,
-        replicas,
-        rights,
-        isInternal,
-      })),
+    partitions.filter(isWanted).map(({ topic, partition, leader, isr, replicas }) => ({
+      topic,
+      partition,
+      leader,
+      isr,
+      replicas,
+      rights,
+      isInternal,
+    })),
   );
   const details = { elr: [], adding: [], minIsr: null, damagedFrom: null, diskTroubles: new Map(), transaction: null };
   return gather(

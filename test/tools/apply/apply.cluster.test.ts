@@ -10,6 +10,7 @@ import { loadClusterFile } from "../../../src/tools/cluster-file/load.js";
 import { startTestCluster, type TestCluster } from "../../../src/testing.js";
 import { clientWorld } from "../../broker/server/client.js";
 import { SAMPLE } from "../cluster-file/sample.js";
+import { commandWording } from "../../../src/cli/connect/wording.js";
 
 const world = clientWorld();
 let kafka: TestCluster;
@@ -20,7 +21,8 @@ afterAll(() => world.halt("done"));
 async function connected<T>(run: (client: KafkaClient) => Promise<T>, as = login): Promise<T> {
   const { network, clock, random } = world;
   const sasl = as && ({ mechanism: "SCRAM-SHA-512", user: as[0], password: as[1] } as const);
-  const reach = { network, clock, random, security: { file: "test", tls: null, sasl } };
+  const security = { file: "test", tls: null, sasl };
+  const reach = { network, clock, random, security, wording: commandWording(security) };
   const client = await KafkaClient.connect(reach, addresses(kafka.bootstrapServers), 10_000);
   return run(client).finally(() => client.close());
 }
