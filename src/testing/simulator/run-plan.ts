@@ -76,7 +76,8 @@ const QUIET_MAX_MS = 90_000;
 const CORE_DWELL_MS = 5_000; // the core has to stay healthy for so long
 const SERVERS_SETTLE_MS = 5_000; // until brokers have closed what the clients left
 const REST_MAX_MS = 60_000;
-const REMOVALS_MAX_MS = 61_000; // file.delete.delay.ms at its longest
+/** Compaction goes on until tombstones have expired, and its last files then wait for file.delete.delay.ms. */
+const REMOVALS_MAX_MS = REST_MAX_MS + 61_000;
 const CONNECTIONS_MAX_MS = 610_000; // one whose peer vanished without FIN stays open for connections.max.idle.ms, until the next check for idle ones
 const MAX_EVENTS = 20_000_000;
 const MAX_REAL_MS = 600_000;
