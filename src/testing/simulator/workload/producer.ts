@@ -189,24 +189,24 @@ export class Producer implements Actor {
   #pump(lane: Lane): void {
     if (lane.pumping) return;
     lane.pumping = true;
-    const sending = this.#send(lane).finally(() => (lane.pumping = false));
-    this.body.world.own(sending, "sending batches");
+    this.body.world.own(this.#send(lane), "sending batches");
   }
 
   /** Sends what may go now, in order. */
   async #send(lane: Lane): Promise<void> {
     const { world, draws } = this.body;
     for (;;) {
-      if (this.#next(lane) === null) return;
+      if (this.#next(lane) === null) break;
       const leader = this.#view.leader(lane.partition);
       const link = leader === null ? null : await this.#view.live(leader.id);
       const flight = this.#next(lane); // time has passed
-      if (flight === null) return;
+      if (flight === null) break;
       if (leader === null || link === null) {
         await this.#view.refresh();
         await world.clock.sleep(draws.between(RETRY_MS / 2, RETRY_MS));
       } else this.#write(lane, flight, leader, link);
     }
+    lane.pumping = false; // This may not wait for a promise: the next answer may be handled before it settles.
   }
 
   #next(lane: Lane): Flight | null {
