@@ -131,7 +131,7 @@ test("what a user may not do is refused by Kafka's name, until a rule allows it"
     /^cannot create topic orders: TOPIC_AUTHORIZATION_FAILED.*; an administrator can allow it with "kontiki acls add --allow dave --topic orders --operation create"$/,
   );
   const list = (run: (client: KafkaClient) => Promise<unknown>) => as("dave", "one", "SCRAM-SHA-512", run);
-  await expect(list(listUsers)).rejects.toThrow(/"kontiki acls add --allow USER --cluster --operation describe"$/);
+  await expect(list(listUsers)).rejects.toThrow(/"kontiki acls add --allow dave --cluster --operation describe"$/);
   await expect(list(listQuotas)).rejects.toThrow(/--cluster --operation describe-configs"$/);
   await asAdmin((client) => addAcls(client, rulesOf({ allow: ["dave"], producer: true, topic: ["orders"] })));
   expect((await create()).text).toBe("created orders");

@@ -57,6 +57,8 @@ test.each([
   ["a broker gets ready although it cannot dial the node that leads the quorum", "leader-refuses-one-voter"],
   ["others lead for a killed broker while its node's next process is heard as a voter", "voter-heard-broker-dead"],
   ["a marker is written for a committed decision in the very turn in which its node halts", "marker-as-the-node-halts"],
+  ["files of a compaction after the last client are no leak", "tombstones-expire-at-rest"],
+  ["a simulated producer sends its last batch after answers that arrive together", "answers-arrive-together"],
 ])("%s", async (_, name) => {
   expect((await runPlan(kept(name), PARTS)).violations).toEqual([]);
 });
