@@ -1,8 +1,8 @@
 /** `kontiki transactions` with a client's open transaction, and with one that no coordinator knows. */
 import { Kafka, logLevel } from "kafkajs";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/cluster.js";
-import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { abortById, abortHanging } from "../../../src/tools/transactions/abort.js";
 import type { TransactionFilters } from "../../../src/client/admin/transactions.js";
@@ -16,6 +16,7 @@ import {
 } from "../../../src/protocol/wire/messages/22-init-producer-id.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { withClient } from "../../broker/server/client.js";
+import { errorCode } from "../../../src/protocol/wire/errors.js";
 
 let cluster: Cluster;
 beforeAll(async () => {
@@ -129,6 +130,25 @@ test("a transaction that no coordinator knows is shown as hanging, with the comm
     `aborted the transaction in orders-0 from offset ${startOffset}`,
   );
   expect((await run((client) => listAll(client, {}))).data).toMatchObject({ hanging: [] });
+});
+
+test("an abort that the coordinator refuses is not repeated, since it could fence a later producer", async () => {
+  const kafka = new Kafka({ brokers: [...cluster.bootstrap], logLevel: logLevel.NOTHING, retry: { retries: 20 } });
+  const producer = kafka.producer({ transactionalId: "copy-3", maxInFlightRequests: 1, idempotent: true });
+  await producer.connect();
+  onTestFinished(() => producer.disconnect());
+  await (await producer.transaction()).send({ topic: "orders", messages: [{ partition: 1, value: "c" }] });
+
+  const ask = Reflect.get(KafkaClient.prototype, "ask") as (...words: unknown[]) => Promise<unknown>;
+  let attempts = 0;
+  const spy = vi.spyOn(KafkaClient.prototype, "ask").mockImplementation(function (this: KafkaClient, ...words) {
+    if (words[0].key !== InitProducerIdRequest.key) return ask.apply(this, words);
+    attempts++;
+    return Promise.resolve({ errorCode: errorCode("NOT_COORDINATOR") });
+  });
+  onTestFinished(() => spy.mockRestore());
+  await expect(run((client) => abortById(client, "copy-3", person(true).ask))).rejects.toThrow("NOT_COORDINATOR");
+  expect(attempts).toBe(1);
 });
 
 test("durations are shown in the largest unit that fits twice", () => {
