@@ -33,7 +33,11 @@ export function becomeLeader(raft: Raft, out: Out): void {
   raft.leader = raft.key;
   trackMembers(raft, role, nowMs);
   const before = role.progress.get(raft.heardFrom ?? "");
-  if (before !== undefined && silentSinceMs > -Infinity) before.heardMs = before.signMs = silentSinceMs; // the previous leader was silent before this election
+  if (before !== undefined && silentSinceMs > -Infinity) {
+    // The previous leader was silent before this election, unless it has asked for votes itself.
+    before.heardMs = silentSinceMs;
+    before.signMs = Math.max(silentSinceMs, raft.signMs);
+  }
   raft.heardFrom = null;
   appendOwn(raft, role, { kind: "noop", payload: new Uint8Array(0) }, out);
 }

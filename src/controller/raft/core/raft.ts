@@ -94,6 +94,7 @@ export function step(raft: Raft, event: Event, nowMs: number): readonly Effect[]
 function onMessage(raft: Raft, from: MemberKey, message: Message, out: Out): void {
   const progress = raft.role.name === "leader" ? raft.role.progress.get(from) : undefined;
   if (progress !== undefined) progress.signMs = out.nowMs;
+  if (from === raft.heardFrom) raft.signMs = out.nowMs;
   if (message.kind === "pre-vote") return void onPreVote(raft, from, message, out);
   if (message.kind === "vote") return onVote(raft, from, message, out);
   if (!settleTerm(raft, from, message, out)) return;

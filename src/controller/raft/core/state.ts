@@ -35,6 +35,8 @@ export interface Raft {
   heardMs: number;
   /** The sender of that message; null once this member has led itself. */
   heardFrom: MemberKey | null;
+  /** The last message of any kind from that member, which may have stepped down since. */
+  signMs: number;
   /** When this log last had all that the leader had committed; -Infinity if never. */
   caughtUpMs: number;
   electionAtMs: number;
@@ -157,6 +159,7 @@ export function makeRaft(self: Member, restored: Restored, timing: Timing, draw:
     leader: null,
     heardMs: -Infinity,
     heardFrom: null,
+    signMs: -Infinity,
     caughtUpMs: -Infinity,
     electionAtMs: nowMs + timing.electionMs * (0.3 + draw() * 0.7), // pre-votes do not disturb a leader, so the first one need not wait long
     earlyPreVote: null,
