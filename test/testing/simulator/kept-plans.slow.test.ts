@@ -58,6 +58,8 @@ test.each([
   ["others lead for a killed broker while its node's next process is heard as a voter", "voter-heard-broker-dead"],
   ["a marker is written for a committed decision in the very turn in which its node halts", "marker-as-the-node-halts"],
   ["files of a compaction after the last client are no leak", "tombstones-expire-at-rest"],
+  ["a broker keeps its partitions while its voter, the last leader, asks for votes", "old-leader-asks-for-votes"],
+  ["a batch whose offset a power loss has torn off is cut at the start", "offset-torn-off-a-batch"],
   ["a simulated producer sends its last batch after answers that arrive together", "answers-arrive-together"],
 ])("%s", async (_, name) => {
   expect((await runPlan(kept(name), PARTS)).violations).toEqual([]);

@@ -2,7 +2,7 @@
 import { HEADER_BYTES, isIntact, MAGIC, readBatchHeader } from "../../../protocol/records/batch.js";
 import { readControlRecord } from "../../../protocol/records/control.js";
 import { eachRecord } from "../../../protocol/records/record.js";
-import type { FileContent } from "../../sim-host/file-content.js";
+import { type FileContent, PAGE_BYTES } from "../../sim-host/file-content.js";
 import type { TreeNode } from "../../sim-host/file-tree.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
 import { DirectoryView, numbered, RecordFolder, type View } from "./record-folder.js";
@@ -232,6 +232,7 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
     const end = at + size;
     if (size < HEADER_BYTES || end > bytes.length || header.magic !== MAGIC) return null;
     if (!isIntact(bytes, at, size)) return null; // torn or incomplete
+    if (before !== null && base <= before.last && lacksFirstPage(bytes, at)) return null;
     const epoch = stated >>> 0 < EPOCHS_MAX ? stated : (this.facts.at(base).at(-1)?.epoch ?? stated); // compaction copies flipped bits
     const known = this.facts.of(base, epoch);
     if (known !== null && known.crc === crc && known.bytes === size) return { record: known, at, end };
@@ -351,4 +352,10 @@ function lowerBound(list: readonly Placed<BatchFact>[], offset: number): number 
     else high = middle;
   }
   return low;
+}
+
+/** A power loss may drop the page that has only the offset of a batch. The checksum of that torn batch is right. */
+function lacksFirstPage(bytes: Buffer, at: number): boolean {
+  const inPage = PAGE_BYTES - (at % PAGE_BYTES);
+  return inPage < HEADER_BYTES && bytes.subarray(at, at + inPage).every((byte) => byte === 0);
 }
