@@ -47,6 +47,8 @@ export interface ApiCall {
   readonly from: string;
   /** Nobody between the browser and here can read it. */
   readonly isConfidential: boolean;
+  /** The browser is on the node's own machine. */
+  readonly isLocal: boolean;
   readonly acceptsGzip: boolean;
   /** Null while the node starts. */
   readonly cluster: ClusterAccess | null;

@@ -54,9 +54,14 @@ export function isHttps(site: Site, request: Request): boolean {
 
 /** May it carry a password or a session? */
 export function isConfidential(site: Site, request: Request): boolean {
+  return isHttps(site, request) || isLocal(request);
+}
+
+/** Is the browser on this machine, or at a forwarded port, with no proxy between them? */
+export function isLocal(request: Request): boolean {
   const { origin } = request.headers;
   const names = [hostName(request), ...(origin === undefined ? [] : [nameIn(origin)])];
-  return isHttps(site, request) || (isLocalName(request.from) && names.every(isLocalName) && !isProxied(request));
+  return isLocalName(request.from) && names.every(isLocalName) && !isProxied(request);
 }
 
 /** For logs and limits, never for rights: a declared proxy adds its own client to the end of the header. */

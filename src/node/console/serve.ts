@@ -18,7 +18,7 @@ import {
 import type { TlsIdentity } from "../../platform/world/tls.js";
 import type { Address } from "../addresses.js";
 import { type Api, type ApiResponse, type ClusterAccess, failure } from "./api-call.js";
-import { browserAddress, hostRefusal, isConfidential, isHttps, originRefusal, type Site } from "./guard.js";
+import { browserAddress, hostRefusal, isConfidential, isHttps, isLocal, originRefusal, type Site } from "./guard.js";
 
 export interface ConsoleOptions extends Omit<Site, "hasTls"> {
   readonly at: Address;
@@ -128,6 +128,7 @@ async function callApi(
       session,
       from: browserAddress(site, request),
       isConfidential: isConfidential(site, request),
+      isLocal: isLocal(request),
       acceptsGzip: accepts(request, "gzip"),
       cluster: site.cluster(),
     },
