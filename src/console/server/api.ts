@@ -22,7 +22,7 @@ import { type ClientWorld, Dialler } from "./dialler.js";
 import { hostRuleRefusal, logIn, loginKinds, LoginLimits, readLogin } from "./login.js";
 import { Query } from "./query.js";
 import { errorResponse, Refusal, viewResponse } from "./responses.js";
-import { type Call, type ChangeCall, NotFound, type Routes } from "./route.js";
+import { type Call, type ChangeCall, NotFound, type Route, type Routes } from "./route.js";
 import { Sessions } from "./sessions.js";
 
 /** At once. Without logins all browsers are one user, and only the first limit holds. */
@@ -32,6 +32,9 @@ const LOGGED_LENGTH = 500;
 
 const NOT_CONFIDENTIAL =
   "no login over plain HTTP: open the console by https://, or at localhost; behind a proxy with TLS, set kontiki.console.url, and let the header X-Forwarded-Proto begin with https";
+
+const NOT_LOCAL =
+  "this console has no logins, so it changes users, ACLs, quotas and brokers' settings only for a browser on its own machine: open it at localhost, or use the command";
 
 export class ConsoleApi implements Api {
   readonly sessions: Sessions;
@@ -100,7 +103,7 @@ export class ConsoleApi implements Api {
       const query = new Query(new URLSearchParams(call.query));
       return view(`${name}?${call.query}`, (common) => get({ ...common, query }));
     }
-    if (method === "POST" && post !== undefined) return this.#change(call, account, cluster, post);
+    if (method === "POST" && post !== undefined) return this.#change(call, account, cluster, { ...route, post });
     if (method === "GET" || read === undefined) throw new Refusal(405, `${name} takes no ${method}`);
     const body = objectIn(call.body);
     return view(`${name} ${call.body}`, (common) => read({ ...common, body }));
@@ -111,12 +114,13 @@ export class ConsoleApi implements Api {
     call: ApiCall,
     account: Account,
     cluster: ClusterAccess,
-    post: (call: ChangeCall) => Promise<object>,
+    { post, logged, administers = false }: Route & Required<Pick<Route, "post">>,
   ): Promise<object> {
     if (!this.settings.allowsChanges)
       throw new Refusal(403, "changes are switched off in this console (kontiki.console.changes=false)");
+    if (administers && !mayAdminister(call, account)) throw new Refusal(403, NOT_LOCAL);
     const body = objectIn(call.body);
-    const request = call.body.slice(0, LOGGED_LENGTH);
+    const request = (logged === undefined ? call.body : JSON.stringify(body, [...logged])).slice(0, LOGGED_LENGTH);
     const fields = { user: account.user, client: call.from, route: call.name, request };
     try {
       const result = await this.#limited(account, () => account.run(cluster, (common) => post({ ...common, body })));
@@ -169,6 +173,7 @@ export class ConsoleApi implements Api {
       logins: loginKinds(this.settings),
       loginRefusal: account === null && !call.isConfidential ? NOT_CONFIDENTIAL : null,
       allowsChanges,
+      allowsAdministration: allowsChanges && mayAdminister(call, account),
       hasCluster,
       version: VERSION,
     };
@@ -200,6 +205,8 @@ export class ConsoleApi implements Api {
       this.log({ level, message, fields: { ...fields, client: from, ...(leftOut > 0 && { leftOut }) } });
   }
 }
+
+const mayAdminister = (call: ApiCall, account: Account | null): boolean => account?.user != null || call.isLocal;
 
 function own<T>(table: { readonly [name: string]: T }, name: string): T | undefined {
   return Object.hasOwn(table, name) ? table[name] : undefined;

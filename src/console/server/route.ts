@@ -36,6 +36,10 @@ export interface Route {
   readonly get?: (call: ViewCall) => Promise<object>;
   /** Refused where changes are switched off. */
   readonly post?: (call: ChangeCall) => Promise<object>;
+  /** The fields of a change that the node's log may have, where others hold a password or a record. Left out: all. */
+  readonly logged?: readonly string[];
+  /** It changes who may use the cluster, or how brokers run: without logins, only for a browser on the node's own machine. */
+  readonly administers?: boolean;
   /** In place of `post`: a view that is asked for by POST, since its question is too long for an address. It must change nothing. */
   readonly read?: (call: ChangeCall) => Promise<object>;
 }

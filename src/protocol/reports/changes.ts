@@ -46,6 +46,8 @@ export interface Preview {
   readonly command: string;
   /** Applies exactly this, or nothing if the cluster has changed meanwhile. Null: there is nothing to change. */
   readonly plan: string | null;
+  /** The change cannot be undone: the page asks its user to type this name first. */
+  readonly confirm?: string;
 }
 
 export interface Applied {

@@ -17,6 +17,8 @@ export interface SessionView {
   readonly loginRefusal: string | null;
   /** False: changes are switched off. The cluster's rules decide about each of them in any case. */
   readonly allowsChanges: boolean;
+  /** The same for users, ACLs, quotas and brokers' settings. Without logins it needs a browser on the node's own machine. */
+  readonly allowsAdministration: boolean;
   /** False where the console only plays a recorded simulation. */
   readonly hasCluster: boolean;
   /** Kontiki's. */

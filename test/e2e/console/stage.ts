@@ -137,7 +137,7 @@ export class Stage {
   }
 }
 
-export async function logIn(page: Page, user: "admin" | "alice", password = `${user}-secret`): Promise<void> {
+export async function logIn(page: Page, user: string, password = `${user}-secret`): Promise<void> {
   await page.getByLabel("User").fill(user);
   await page.getByLabel("Password").fill(password);
   await page.keyboard.press("Enter");
@@ -148,7 +148,9 @@ function startNodes(ports: readonly number[]): Promise<ProcessCluster> {
   const common = {
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
     "inter.broker.listener.name": "PLAINTEXT",
-    "sasl.enabled.mechanisms": "PLAIN",
+    "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512",
+    "listener.name.users.scram-sha-512.sasl.jaas.config":
+      "org.apache.kafka.common.security.scram.ScramLoginModule required;",
     "listener.name.users.plain.sasl.jaas.config":
       'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="alice-secret" user_admin="admin-secret";',
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

@@ -5,10 +5,12 @@ import type { Applied, Changes, Preview } from "../../../protocol/reports/change
 import { post, read } from "../kit/api.js";
 import { Confirm } from "../kit/confirm.js";
 import { count } from "../kit/format.js";
-import { Command, Notice } from "../kit/parts.js";
+import { Command, Field, Notice } from "../kit/parts.js";
 import { useSession } from "../kit/session.js";
 import { Table } from "../kit/table.js";
 import { save } from "../records/download.js";
+
+export const AS_TYPED = { autocomplete: "off", autocapitalize: "off", spellcheck: false } as const;
 
 interface OpenerProps {
   label: ComponentChildren;
@@ -36,30 +38,42 @@ export function useForm<Form extends { readonly [name in keyof Form]: string }>(
   const set = (name: keyof Form, value: string) => setForm((before) => ({ ...before, [name]: value }));
   const control = (name: keyof Form) => ({
     value: form[name],
-    autocomplete: "off",
-    autocapitalize: "off" as const,
-    spellcheck: false,
+    ...AS_TYPED,
     onInput: (event: { currentTarget: { value: string } }) => set(name, event.currentTarget.value),
   });
   return [form, control] as const;
 }
 
-interface ChangeProps<Name extends keyof Changes> {
+/** @typeParam Forms the form of each change, by the name of its route */
+interface ChangeProps<Forms, Name extends keyof Forms> {
   name: Name;
-  form: Changes[Name];
+  form: Forms[Name];
   title: string;
   action: string;
   danger?: boolean;
   /** In place of the last step. */
   onApplied?: () => void;
   onClose: () => void;
-  children: ComponentChildren;
+  /** The fields of the form. Without any, the dialog begins with the preview. */
+  children?: ComponentChildren;
 }
 
-export function Change<Name extends keyof Changes>(props: ChangeProps<Name>) {
+export function Change<Name extends keyof Changes>(props: ChangeProps<Changes, Name>) {
+  return <ChangeOf<Changes, Name> {...props} />;
+}
+
+/** For changes that another table than `Changes` lists. */
+export function ChangeOf<Forms, Name extends keyof Forms & string>(props: ChangeProps<Forms, Name>) {
   const { name, form, title, action, danger = false, onApplied, onClose, children } = props;
-  const [previewed, setPreviewed] = useState<{ readonly form: Changes[Name]; readonly preview: Preview } | null>(null);
+  const [previewed, setPreviewed] = useState<{ readonly form: Forms[Name]; readonly preview: Preview } | null>(null);
   const [applied, setApplied] = useState<Applied | null>(null);
+  const [typedName, setTypedName] = useState("");
+  const hasForm = children !== undefined;
+  const confirm = previewed?.preview.confirm;
+  const back = () => {
+    setPreviewed(null);
+    setTypedName("");
+  };
   const next = async () => {
     if (applied !== null) return true;
     if (previewed === null) {
@@ -76,18 +90,26 @@ export function Change<Name extends keyof Changes>(props: ChangeProps<Name>) {
     <Confirm
       title={title}
       action={{ form: "Preview", preview: action, applied: "Close" }[step]}
-      danger={danger && step === "preview"}
-      disabled={previewed?.preview.plan === null}
+      danger={(danger || confirm !== undefined) && step === "preview"}
+      disabled={previewed?.preview.plan === null || (confirm !== undefined && typedName.trim() !== confirm.trim())}
+      confirmsItself={!hasForm && step === "form"}
       step={step}
       isDone={step === "applied"}
       onConfirm={next}
       onClose={onClose}
     >
-      <Step key={step}>
+      <Step key={step} isForm={step === "form"}>
         {applied !== null ? (
           <Outcome applied={applied} />
         ) : previewed !== null ? (
-          <Plan preview={previewed.preview} onBack={() => setPreviewed(null)} />
+          <>
+            <Plan preview={previewed.preview} back={hasForm ? "Edit" : "Refresh"} onBack={back} />
+            {confirm !== undefined && (
+              <Field label={`This cannot be undone. Type ${confirm} to confirm`}>
+                <input {...AS_TYPED} value={typedName} onInput={(event) => setTypedName(event.currentTarget.value)} />
+              </Field>
+            )}
+          </>
         ) : (
           children
         )}
@@ -97,9 +119,10 @@ export function Change<Name extends keyof Changes>(props: ChangeProps<Name>) {
 }
 
 /** Takes the focus, so that a screen reader begins here, and a second Enter confirms nothing unread. */
-function Step({ children }: { children: ComponentChildren }) {
+function Step({ isForm, children }: { isForm: boolean; children: ComponentChildren }) {
   const step = useRef<HTMLDivElement>(null);
-  const focus = () => (step.current?.querySelector<HTMLElement>("input, select") ?? step.current)?.focus();
+  const field = () => (isForm ? step.current?.querySelector<HTMLElement>("input, select, textarea") : null);
+  const focus = () => (field() ?? step.current)?.focus();
   useLayoutEffect(() => queueMicrotask(focus), []); // the dialog opens after the effects of its children
   return (
     <div class="stack change-step" ref={step} tabIndex={-1}>
@@ -108,14 +131,14 @@ function Step({ children }: { children: ComponentChildren }) {
   );
 }
 
-function Plan({ preview, onBack }: { preview: Preview; onBack: () => void }) {
+function Plan({ preview, back, onBack }: { preview: Preview; back: string; onBack: () => void }) {
   const { summary, columns, rows, moreRows, notes, command } = preview;
   return (
     <>
       <p>
         <strong>{summary}</strong>{" "}
         <button type="button" class="quiet" onClick={onBack}>
-          Edit
+          {back}
         </button>
       </p>
       {rows.length > 0 && (

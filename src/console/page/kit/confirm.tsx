@@ -13,6 +13,8 @@ interface ConfirmProps {
   step?: string;
   /** The change is made: there is nothing to cancel. */
   isDone?: boolean;
+  /** This step has nothing to ask: it goes ahead at once. */
+  confirmsItself?: boolean;
   /** Its error is shown in the dialog. @returns false to stay open, for a next step */
   onConfirm: () => Promise<unknown>;
   onClose: () => void;
@@ -41,6 +43,7 @@ export function Confirm(props: ConfirmProps) {
       setBusy(false);
     }
   };
+  useLayoutEffect(() => void (props.confirmsItself === true && submit()), [step]);
   return (
     <dialog ref={dialog} aria-labelledby={id} onClose={onClose} onCancel={(event) => isBusy && event.preventDefault()}>
       <form

@@ -6,7 +6,7 @@ import { useParam } from "../kit/route.js";
 import { type Column, Table } from "../kit/table.js";
 import { Advice, None } from "../kit/words.js";
 
-const SOURCES = {
+export const SOURCES = {
   topic: "this topic",
   broker: "one broker",
   cluster: "the cluster",
@@ -51,7 +51,7 @@ export function Settings({ topic, settings }: { topic: string; settings: readonl
   );
 }
 
-function Value({ name, value }: SettingRow) {
+export function Value({ name, value }: Pick<SettingRow, "name" | "value">) {
   if (value === null || value === "") return <None />;
   const said = inWords(name, Number(value));
   return (

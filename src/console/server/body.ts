@@ -1,0 +1,22 @@
+/** The fields of a request's JSON body. A wrong one is a UsageError that names it. */
+import { UsageError } from "../../client/cluster/errors.js";
+import type { ChangeCall } from "./route.js";
+
+export type Body = ChangeCall["body"];
+
+/** Empty where it is left out. */
+export function text(body: Body, name: string): string {
+  const value = body[name] ?? "";
+  if (typeof value === "string" || typeof value === "number") return String(value);
+  throw new UsageError(`${name}: must be text`);
+}
+
+export function required(body: Body, name: string): string {
+  const value = text(body, name);
+  if (value === "") throw new UsageError(`${name} is missing`);
+  return value;
+}
+
+export function texts<Name extends string>(body: Body, ...names: readonly Name[]): Record<Name, string> {
+  return Object.fromEntries(names.map((name) => [name, text(body, name)])) as Record<Name, string>; // has each name
+}

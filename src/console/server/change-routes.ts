@@ -1,0 +1,30 @@
+/** The two routes of a change: `preview-NAME` changes nothing and returns a plan, `NAME` takes the same form with that plan. */
+import { addressText } from "../../platform/world/address.js";
+import type { Applied, Preview } from "../../protocol/reports/changes.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { aimedAt } from "../../tools/common/advice.js";
+import { type Body, required } from "./body.js";
+import type { Route, Routes } from "./route.js";
+
+interface ChangeSteps<Form> extends Pick<Route, "logged" | "administers"> {
+  readonly formOf: (body: Body) => Form;
+  readonly preview: (client: KafkaClient, form: Form) => Promise<Preview>;
+  readonly apply: (client: KafkaClient, form: Form, plan: string) => Promise<Applied>;
+}
+
+export function changeRoutes<Form>(name: string, { formOf, preview, apply, ...rest }: ChangeSteps<Form>): Routes {
+  return {
+    [`preview-${name}`]: { read: async ({ client, body }) => aimed(client, await preview(client, formOf(body))) },
+    [name]: {
+      ...rest,
+      post: async ({ client, body }) => {
+        const { undo, ...applied } = await apply(client, formOf(body), required(body, "plan"));
+        return { ...applied, ...(undo !== undefined && { undo: aimed(client, undo) }) };
+      },
+    },
+  };
+}
+
+function aimed<One extends { readonly command: string }>(client: KafkaClient, one: One): One {
+  return { ...one, command: aimedAt(addressText(client.address), one.command) };
+}
