@@ -1,5 +1,6 @@
 /** `kontiki brokers`. */
-import type { AlterOptions } from "../../tools/cluster/topics.js";
+import { UsageError } from "../../client/cluster/errors.js";
+import type { BrokerChange } from "../../tools/cluster/broker-alter.js";
 import { type Command, numberFromZero, parsed, repeatable, runOnCluster, throttleOption } from "../command-line.js";
 import type { ClusterOptions } from "../run-command.js";
 import { nodeIds } from "../../tools/common/input-values.js";
@@ -7,7 +8,12 @@ import { withProgress } from "../output/live-line.js";
 import { note } from "../output/note.js";
 import type { BalanceOptions } from "../../tools/reassign/balance.js";
 import type { DrainOptions } from "../../tools/reassign/drain.js";
-import { settings } from "./topics.js";
+import { type CautionGiven, cautionOf, settings } from "./topics.js";
+
+const brokerId = parsed((text) => {
+  if (/^\d{1,9}$/.test(text.trim())) return Number(text);
+  throw new UsageError('must be the id of a broker; --name TEXT finds settings, and "brokers alter" changes them');
+});
 
 export function brokersCommands(program: Command): void {
   const brokers = program.command("brokers").description("List, configure, drain, balance and unregister brokers");
@@ -19,16 +25,38 @@ export function brokersCommands(program: Command): void {
     .onCluster("read", async (client) => (await import("../../tools/cluster/brokers.js")).listBrokers(client, note));
 
   brokers
-    .command("alter")
-    .summary("Change settings of all brokers while they run")
+    .command("config")
+    .summary("Show the settings of brokers, and where each comes from")
     .description(
-      "Change settings of all brokers while they run. The cluster stores them, and they override the nodes' files.",
+      "Show the settings of brokers that do not have their default: the value, where it comes from, and whether a change needs a restart. Secrets are hidden.",
+    )
+    .argument("[broker]", "Id of the broker (default: all)", brokerId)
+    .option("--all", "Include settings that have their default")
+    .option("--name <text>", "Only settings with this in their name, also those that have their default")
+    .examples("kontiki brokers config", "kontiki brokers config 2 --all", "kontiki brokers config --name retention")
+    .onCluster("read", async (client, broker: number | undefined, given: { all?: boolean; name?: string }) => {
+      const { showBrokerSettings } = await import("../../tools/cluster/broker-config.js");
+      return showBrokerSettings(client, { broker: broker ?? null, all: given.all ?? false, name: given.name ?? null });
+    });
+
+  brokers
+    .command("alter")
+    .summary("Change settings of brokers while they run")
+    .description(
+      "Change settings of all brokers, or of one, while they run. The cluster stores them, and they override the nodes' files.",
     )
     .option("--config <name=value>", "Setting to change; repeatable", settings)
     .option("--remove-config <name>", "Setting to reset to its default; repeatable", repeatable)
-    .examples("kontiki brokers alter --config kontiki.retention.under.pressure=keep")
-    .onCluster("write", async (client, options: AlterOptions) =>
-      (await import("../../tools/cluster/brokers.js")).alterBrokers(client, options),
+    .option("--broker <id>", "Only for this broker, where it overrides the value of all (default: all)", numberFromZero)
+    .option("--dry-run", "Show the changes and the records that they delete, and change nothing")
+    .option("--yes", "Do not ask before a retention or a cleanup policy deletes records")
+    .examples(
+      "kontiki brokers alter --config kontiki.retention.under.pressure=keep",
+      "kontiki brokers alter --config log.retention.ms=3d --dry-run",
+      "kontiki brokers alter --broker 2 --config log.segment.bytes=256MiB",
+    )
+    .onCluster("write", async (client, given: BrokerChange & CautionGiven) =>
+      (await import("../../tools/cluster/broker-alter.js")).alterBrokersAfterAsking(client, given, cautionOf(given)),
     );
 
   brokers

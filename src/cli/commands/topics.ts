@@ -3,6 +3,8 @@ import type { AlterOptions } from "../../tools/cluster/topics.js";
 import { type Command, count, parsed, repeatable, repeated, replicaCount, throttleOption } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { numberRanges } from "../../platform/format/lists.js";
+import type { Moment } from "../../platform/format/times.js";
+import { offsetOrTime as readOffsetOrTime } from "../../tools/cluster/empty-plan.js";
 import { nodeIds } from "../../tools/common/input-values.js";
 import { confirmationOnTerminal } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
@@ -24,11 +26,13 @@ const partitionList = parsed((text) => {
   return numbers;
 });
 
+const offsetOrTime = parsed(readOffsetOrTime);
+
 export function topicsCommands(program: Command): void {
   const topics = program
     .command("topics")
     .summary("Create, list, change, move and delete topics")
-    .description("Create, list, describe, alter, move and delete topics");
+    .description("Create, list, describe, alter, empty, move and delete topics");
 
   topics
     .command("list")
@@ -50,7 +54,7 @@ export function topicsCommands(program: Command): void {
       replicaCount,
     )
     .option("--config <name=value>", "Setting of the topic; repeatable", settings)
-    .examples("kontiki topics create orders --partitions 6 --config retention.ms=86400000")
+    .examples("kontiki topics create orders --partitions 6 --config retention.ms=7d")
     .onCluster("write", async (client, name: string, options: CreateGiven) => {
       const { partitions = -1, replicas = -1, config: configs = [] } = options;
       return (await import("../../tools/cluster/topics.js")).createTopic(client, name, {
@@ -78,6 +82,31 @@ export function topicsCommands(program: Command): void {
     .onCluster("write", async (client, name: string, given: CautionGiven) =>
       (await import("../../tools/apply/one-topic.js")).deleteAfterAsking(client, name, cautionOf(given)),
     );
+
+  topics
+    .command("empty <name>")
+    .summary("Delete the records of a topic, and keep the topic")
+    .description(
+      "Delete the records of a topic, or those before an offset or a time. The topic keeps its settings, and its offsets go on. On a terminal it shows how many records go, and asks first.",
+    )
+    .option("--partition <numbers>", "Only these partitions, such as 0,3-5 (default: all)", partitionList)
+    .option(
+      "--before <offset|time>",
+      "Keep the records from this offset on, or from a time such as 2026-12-31T23:59 or -7d (default: keep none)",
+      offsetOrTime,
+    )
+    .option("--dry-run", "Show what would be deleted, and delete nothing")
+    .option("--yes", "Do not ask for confirmation")
+    .examples(
+      "kontiki topics empty orders",
+      "kontiki topics empty orders --before -7d --dry-run",
+      "kontiki topics empty orders --partition 2 --before 1500 --yes",
+    )
+    .onCluster("leaders", async (client, name: string, given: EmptyGiven) => {
+      const { partition: partitions = null, before = null } = given;
+      const { emptyAfterAsking } = await import("../../tools/cluster/empty.js");
+      return emptyAfterAsking(client, name, { partitions, before }, cautionOf(given));
+    });
 
   topics
     .command("alter <name>")
@@ -140,12 +169,17 @@ export function topicsCommands(program: Command): void {
   giveUpCommand(topics);
 }
 
-interface CautionGiven {
+export interface CautionGiven {
   readonly dryRun?: boolean;
   readonly yes?: boolean;
 }
 
-const cautionOf = ({ dryRun = false, yes }: CautionGiven) => ({ dryRun, ask: confirmationOnTerminal(yes) });
+export const cautionOf = ({ dryRun = false, yes }: CautionGiven) => ({ dryRun, ask: confirmationOnTerminal(yes) });
+
+interface EmptyGiven extends CautionGiven {
+  readonly partition?: readonly number[];
+  readonly before?: number | Moment;
+}
 
 interface CreateGiven {
   readonly partitions?: number;

@@ -6,12 +6,13 @@ import { answered, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { SHORT } from "../../client/cluster/retry.js";
 import type { ClusterFile } from "../cluster-file/cluster-file.js";
-import { RETENTION, risksOf } from "../cluster-file/data-loss.js";
+import { changesDefaultRetention, RETENTION, risksOf } from "../cluster-file/data-loss.js";
 import type { Change } from "../cluster-file/plan.js";
 import { accepted, type AlterOptions, alterTopic, deleteTopic, existingTopic } from "../cluster/topics.js";
 import { countRecords, lossTable, lossText } from "../common/loss.js";
 import type { Ask } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
+import { type SettingChange, settingChanges } from "../common/typed-settings.js";
 import { validate } from "./carry-out.js";
 import { observe } from "./observe.js";
 import { lossesOf } from "./records-at-risk.js";
@@ -52,8 +53,7 @@ export function alterAfterAsking(
   { dryRun, ask }: Caution,
 ): Promise<CommandResult> {
   return withClusterClient(client, async (cluster) => {
-    const { config = [], removeConfig = [] } = options;
-    const settings = [...config, ...removeConfig.map((key) => [key, null] as const)];
+    const settings = settingChanges(options);
     const losses = await lossesBy(cluster, name, settings);
     if (dryRun && (settings.length > 0 || options.partitions !== undefined)) {
       const changes = await alterations(client, name, settings, options.partitions);
@@ -67,7 +67,7 @@ export function alterAfterAsking(
   });
 }
 
-type Settings = readonly (readonly [name: string, value: string | null])[];
+type Settings = readonly SettingChange[];
 
 /** None where this user may change the topic's settings and not read them: that must not keep the change from being made. */
 async function lossesBy(cluster: ClusterClient, name: string, settings: Settings): Promise<readonly string[]> {
@@ -81,6 +81,19 @@ async function lossesBy(cluster: ClusterClient, name: string, settings: Settings
   const topics = [{ line: 1, name, partitions: null, replicas: null, config }];
   const file: ClusterFile = { topics, groups: [], users: [], acls: [], quotas: [], settings: [] };
   return (await lossesOf(cluster, risksOf(file, state))).map(({ message }) => message);
+}
+
+/** The same for the brokers' defaults, in all topics that have no value of their own. @param broker null: all */
+export async function lossesByDefaults(cluster: ClusterClient, changes: Settings, broker: number | null) {
+  const settings = changes.map(([name, value]) => ({ line: 1, name, value }));
+  const file: ClusterFile = { topics: [], groups: [], users: [], acls: [], quotas: [], settings };
+  if (!changesDefaultRetention(file)) return [];
+  const interest = { configsOf: () => true, users: false, acls: false, quotas: false, settings: true };
+  const state = await answered(observe(cluster.first, interest));
+  if (state === null) return ["this may delete records of topics whose settings this user may not read"];
+  // What is removed from one broker may have been set there, whatever the cluster has.
+  const before = broker === null ? state : { ...state, settings: new Map(changes) };
+  return (await lossesOf(cluster, risksOf(file, before))).map(({ message }) => message);
 }
 
 async function alterations(client: KafkaClient, name: string, settings: Settings, to: number | undefined) {

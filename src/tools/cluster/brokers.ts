@@ -1,22 +1,20 @@
-/** `kontiki brokers list|unregister|alter`: brokers with their replicas, their removal, and their common settings. */
+/** `kontiki brokers list|unregister`: brokers with their replicas, and their removal. */
 import { counted } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
 import { addressText } from "../../platform/world/address.js";
 import { canUnregisterBrokers, unregisterBroker as unregister } from "../../client/admin/brokers.js";
-import { incrementalAlterConfigs } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { type ClusterConnections, withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { silenceText } from "../../client/cluster/fault-text.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, rightOn } from "../../client/cluster/refusals.js";
+import { refusalOf } from "../../client/cluster/refusals.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { CommandResult } from "../common/result.js";
 import { askQuorum } from "../voters/election.js";
 import type { Placement } from "./layout.js";
 import { brokerSettings } from "./settings.js";
-import type { AlterOptions } from "./topics.js";
 
 export interface BrokerInfo {
   readonly id: number;
@@ -154,19 +152,4 @@ function aloneNotes(left: readonly RemainingReplicas[], id: number): readonly st
   return [
     `note: only broker ${id} has all records of ${alone.join(", ")}: start it again with its disk and move them first, or if the disk is lost see "kontiki topics give-up --help"`,
   ];
-}
-
-export async function alterBrokers(
-  client: KafkaClient,
-  { config = [], removeConfig = [] }: Omit<AlterOptions, "partitions">,
-): Promise<CommandResult> {
-  const changes = [...config, ...removeConfig.map((name) => [name, null] as const)];
-  if (changes.length === 0) throw new UserError("nothing to change: give --config name=value or --remove-config name");
-  const [result] = await incrementalAlterConfigs(client, [{ type: "broker", name: "", configs: changes }]);
-  if (hasFailed(result))
-    throw refusalOf("cannot change the settings of the brokers", result, rightOn(client, "cluster", "alter-configs"));
-  const changed = changes.map(([name, value]) =>
-    value === null ? `${name} reset to its default` : `${name}=${value}`,
-  );
-  return { text: `all brokers: ${changed.join(", ")}`, data: { changed } };
 }

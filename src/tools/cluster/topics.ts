@@ -1,6 +1,7 @@
 /** `kontiki topics list|create|describe|delete|alter`, against any Kafka bootstrap address. */
 import { counted } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
+import { valueWithAmount, withoutUnit } from "../../platform/format/amounts.js";
 import { named } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { type Config, describeConfigs, incrementalAlterConfigs, valuesOf } from "../../client/admin/configs.js";
@@ -20,6 +21,7 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { FIRST_RIGHTS, type Refusal, refusalOf, rightTo } from "../../client/cluster/refusals.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import type { CommandResult } from "../common/result.js";
+import { settingChanges, type TypedSettings } from "../common/typed-settings.js";
 import { compactionTable, topicOnDisks } from "./compaction.js";
 import { deletedEarlyNotesFor, deletedEarlyTable, sparedNotes } from "./deleted-early.js";
 import { topicSizes } from "./disk-usage.js";
@@ -68,7 +70,8 @@ export async function createTopic(
   options: Omit<NewTopic, "name">,
 ): Promise<CommandResult> {
   const what = `cannot create topic ${name}`;
-  const [topic] = await createTopics(client, [{ ...options, name }], { timeoutMs: TIMEOUT_MS });
+  const configs = Array.from(options.configs ?? [], ([key, value]) => [key, value && withoutUnit(key, value)] as const);
+  const [topic] = await createTopics(client, [{ ...options, name, configs }], { timeoutMs: TIMEOUT_MS });
   if (topic.error === "TOPIC_ALREADY_EXISTS")
     throw new TopicExists(
       `${what}: TOPIC_ALREADY_EXISTS; a client may have created it by using it (auto.create.topics.enable)`,
@@ -114,10 +117,8 @@ export async function describeTopic(client: KafkaClient, name: string): Promise<
 }
 
 /** As `kontiki topics alter` takes them. */
-export interface AlterOptions {
+export interface AlterOptions extends TypedSettings {
   readonly partitions?: number;
-  readonly config?: readonly (readonly [name: string, value: string])[];
-  readonly removeConfig?: readonly string[];
 }
 
 export async function alterTopic(
@@ -126,23 +127,26 @@ export async function alterTopic(
   { partitions, config = [], removeConfig = [] }: AlterOptions,
 ): Promise<CommandResult> {
   const done: string[] = [];
-  if (config.length + removeConfig.length > 0) {
-    const configs = [...config, ...removeConfig.map((key) => [key, null] as const)];
+  const shown: string[] = [];
+  const configs = settingChanges({ config, removeConfig });
+  if (configs.length > 0) {
     const [result] = await incrementalAlterConfigs(client, [{ type: "topic", name, configs }]);
     await accepted(client, name, `cannot change the settings of topic ${name}`, result, "IncrementalAlterConfigs");
-    for (const [key, value] of config) done.push(`${key}=${value}`);
-    for (const key of removeConfig) done.push(`${key} reset to its default`);
+    for (const [key, value] of configs) {
+      done.push(value === null ? `${key} reset to its default` : `${key}=${value}`);
+      shown.push(value === null ? `${key} reset to its default` : `${key}=${valueWithAmount(key, value)}`);
+    }
   }
   if (partitions !== undefined) {
     const [result] = await createPartitions(client, [{ name, partitions }], { timeoutMs: TIMEOUT_MS });
     await accepted(client, name, `cannot add partitions to topic ${name}`, result, "CreatePartitions");
-    done.push(counted(partitions, "partition"));
+    for (const list of [done, shown]) list.push(counted(partitions, "partition"));
   }
   if (done.length === 0)
     throw new UserError("nothing to change: give --partitions, --config name=value or --remove-config name");
   const isAsked = removeConfig.length === 0 && config.some(([key]) => key === UNDER_PRESSURE);
   const notes = isAsked ? await sparedAfter(client, name, config) : [];
-  const text = [`${name}: ${done.join(", ")}`, ...notes.map((note) => `note: ${note}`)].join("\n");
+  const text = [`${name}: ${shown.join(", ")}`, ...notes.map((note) => `note: ${note}`)].join("\n");
   return { text, data: { name, changed: done } };
 }
 

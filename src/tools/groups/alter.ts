@@ -3,7 +3,7 @@ import { table } from "../../platform/base/table.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { readSetting } from "../cluster-file/settings.js";
-import { amountText } from "../cluster-file/units.js";
+import { amountText } from "../../platform/format/amounts.js";
 import { attempt, Mistake } from "../cluster-file/yaml.js";
 import type { CommandResult } from "../common/result.js";
 import { changeSettings, ownSettings } from "./settings.js";

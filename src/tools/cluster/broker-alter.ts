@@ -1,0 +1,151 @@
+/** `kontiki brokers alter`: changes settings of all brokers, or of one, while they run. */
+import { table } from "../../platform/base/table.js";
+import { valueWithAmount } from "../../platform/format/amounts.js";
+import { named } from "../../platform/format/lists.js";
+import { incrementalAlterConfigs } from "../../client/admin/configs.js";
+import { hasFailed, type Result } from "../../client/admin/results.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { answered, UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { refusalOf, rightOn } from "../../client/cluster/refusals.js";
+import { lossesByDefaults } from "../apply/one-topic.js";
+import { HIDDEN, scrubbed } from "../bundle/secrets.js";
+import { changeableName } from "../cluster-file/settings.js";
+import type { Ask } from "../common/operator.js";
+import type { CommandResult } from "../common/result.js";
+import { type SettingChange, settingChanges, type TypedSettings } from "../common/typed-settings.js";
+import { brokerIds, type BrokerSetting, readBrokerSettings, settingValueText, sourceText } from "./broker-config.js";
+
+const NOTHING = "nothing was changed";
+
+export interface BrokerChange extends TypedSettings {
+  /** Left out or null: all brokers. */
+  readonly broker?: number | null;
+}
+
+/** Plain data without secrets. */
+export interface BrokerChangePlan {
+  readonly broker: number | null;
+  /** `from` is text for people, and null where this user may not read settings. A null `to` removes the value. */
+  readonly changes: readonly { readonly name: string; readonly from: string | null; readonly to: string | null }[];
+  /** Records that a shorter default retention deletes, a sentence for each topic. */
+  readonly losses: readonly string[];
+  /** Where the change has no effect. */
+  readonly notes: readonly string[];
+}
+
+export async function alterBrokersAfterAsking(
+  client: KafkaClient,
+  change: BrokerChange,
+  { dryRun, ask }: { readonly dryRun: boolean; readonly ask: Ask },
+): Promise<CommandResult> {
+  const { broker, changes, losses, notes } = await planBrokerChange(client, change);
+  const remarks = [...losses, ...notes.map((note) => `note: ${note}`)];
+  if (dryRun) {
+    const rows = changes.map(({ name, from, to }) => [
+      name,
+      from ?? "?",
+      to ? valueWithAmount(name, to) : (to ?? "removed"),
+    ]);
+    const text = [table(["SETTING", "NOW", "NEW"], rows), ...remarks, `${whom(broker)}: ${NOTHING}`].join("\n");
+    return { text, data: { changed: [], broker, changes, losses, notes } };
+  }
+  if (losses.length > 0 && !(await ask(losses.join("\n"))))
+    throw new UserError(`deleting records was not confirmed; ${NOTHING}`);
+  const { text, data } = await alterBrokers(client, change);
+  return { text: [text, ...remarks].join("\n"), data: { ...data, broker, changes, losses, notes } };
+}
+
+/** The cluster checks the change, and does not make it. @throws UserError as `alterBrokers` would */
+export function planBrokerChange(client: KafkaClient, change: BrokerChange): Promise<BrokerChangePlan> {
+  const { broker = null } = change;
+  return withClusterClient(client, async (cluster) => {
+    const wanted = await send(cluster, change, { validateOnly: true });
+    const mayRead = await client.may("describe-configs");
+    const now = mayRead ? await answered(readBrokerSettings(client, { broker, all: true, name: null })) : null;
+    const valuesOf = (name: string) => now?.settings.filter((setting) => setting.name === name) ?? [];
+    return {
+      broker,
+      changes: wanted.map(([name, to]) => ({ name, from: presentText(valuesOf(name)), to: to && hidden(name, to) })),
+      losses: mayRead ? await lossesByDefaults(cluster, wanted, broker) : [],
+      notes: wanted.flatMap((one) => notesOn(one, broker, valuesOf(one[0]))),
+    };
+  });
+}
+
+/** Asks nothing. @throws UserError */
+export async function alterBrokers(client: KafkaClient, change: BrokerChange) {
+  const made = await withClusterClient(client, (cluster) => send(cluster, change, { validateOnly: false }));
+  const line = (shown: (name: string, value: string) => string) =>
+    made.map(([name, value]) =>
+      value === null ? `${name} reset to its default` : `${name}=${shown(name, hidden(name, value))}`,
+    );
+  const text = `${whom(change.broker ?? null)}: ${line(valueWithAmount).join(", ")}`;
+  return { text, data: { changed: line((_, value) => value) } };
+}
+
+const whom = (broker: number | null): string => (broker === null ? "all brokers" : `broker ${broker}`);
+
+const hidden = (name: string, value: string): string =>
+  scrubbed(`${name}=x`) === `${name}=x` ? scrubbed(value) : HIDDEN;
+
+/** Apache Kafka takes a change for one broker only at that broker. */
+async function send(cluster: ClusterClient, change: BrokerChange, options: { readonly validateOnly: boolean }) {
+  const { broker = null } = change;
+  const configs = settingChanges(change);
+  if (configs.length === 0) throw new UserError("nothing to change: give --config name=value or --remove-config name");
+  const request = (at: KafkaClient) =>
+    incrementalAlterConfigs(at, [{ type: "broker", name: String(broker ?? ""), configs }], options);
+  if (broker !== null) await brokerIds(cluster, broker);
+  const [result] =
+    (broker === null ? null : await cluster.tryBroker(broker, request)) ?? (await request(cluster.first));
+  if (hasFailed(result)) throw refusal(cluster, broker, configs, result);
+  return configs;
+}
+
+/** Kontiki's brokers begin these two refusals with Kafka's words. */
+function refusal(cluster: ClusterClient, broker: number | null, configs: readonly SettingChange[], result: Result) {
+  const what = `cannot change the settings of ${broker === null ? "the brokers" : whom(broker)}`;
+  const plain = refusalOf(what, result, rightOn(cluster, "cluster", "alter-configs"));
+  const message = result.message ?? "";
+  const words = message.split(/[^\w.-]+/);
+  const [name, value] = configs.find(([key]) => words.includes(key)) ?? [];
+  const reworded = (why: string) => new UserError(`${what}: ${why}; ${NOTHING}`, plain.fault);
+  if (name === undefined) return plain;
+  if (message.includes("at default cluster level")) return reworded(`${name} is set for one broker: add --broker ID`);
+  if (!message.includes("Cannot update these configs dynamically")) return plain;
+  const live = changeableName(name);
+  if (live !== name && /^\d+$/.test(value ?? ""))
+    return reworded(
+      `${name} needs a restart, but --config ${live}=${value}${name.endsWith(".hours") ? "h" : "min"} does the same at once`,
+    );
+  const file = broker === null ? "the file of each node, and restart one after the other" : "its file, and restart it";
+  return reworded(`${name} is read only when a node starts: put it into ${file}`);
+}
+
+function presentText(values: readonly BrokerSetting[]): string | null {
+  const texts = values.map(
+    (one) =>
+      `${settingValueText(one)}, ${sourceText(one.source)}${values.length > 1 ? ` on ${one.brokers.join(",")}` : ""}`,
+  );
+  return texts.length === 0 ? null : texts.join("; ");
+}
+
+/** A broker's own value overrides the cluster's, which overrides the node's file. */
+function notesOn(
+  [name, value]: SettingChange,
+  broker: number | null,
+  now: readonly BrokerSetting[],
+): readonly string[] {
+  const from = (source: BrokerSetting["source"]) => now.flatMap((one) => (one.source === source ? one.brokers : []));
+  const own = broker === null ? from("broker") : [];
+  const stays = (where: string) => `${name} stays as it is: it is set ${where}`;
+  return [
+    ...own.map(
+      (id) =>
+        `broker ${id} keeps its own value of ${name}; "kontiki brokers alter --broker ${id} --remove-config ${name}" removes that`,
+    ),
+    ...(value === null && from("file").length > 0 ? [stays(`in the file of ${named("node", from("file"))}`)] : []),
+    ...(value === null && broker !== null && from("cluster").length > 0 ? [stays("cluster-wide")] : []),
+  ];
+}

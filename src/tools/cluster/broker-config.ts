@@ -1,0 +1,141 @@
+/** `kontiki brokers config`: the settings of brokers, each with its value and where that comes from. */
+import { groupBy } from "../../platform/base/group-by.js";
+import { table } from "../../platform/base/table.js";
+import { valueWithAmount } from "../../platform/format/amounts.js";
+import { named } from "../../platform/format/lists.js";
+import { type Config, type ConfigSource, describeConfigs } from "../../client/admin/configs.js";
+import { hasFailed } from "../../client/admin/results.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { UserError } from "../../client/cluster/errors.js";
+import { gather } from "../../client/cluster/gather.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { refusalOf, rightTo } from "../../client/cluster/refusals.js";
+import { HIDDEN, shownValue } from "../bundle/secrets.js";
+import type { CommandResult } from "../common/result.js";
+
+/** Longer values push the other columns off the screen, so they stand on a line of their own. */
+const VALUE_WIDTH_MAX = 48;
+
+export interface SettingsChoice {
+  /** Null: all brokers. */
+  readonly broker: number | null;
+  /** Also the settings that have their default. */
+  readonly all: boolean;
+  /** Only settings whose name contains this, in any case of letters, set or not. */
+  readonly name: string | null;
+}
+
+/** One value of a setting, with the brokers that have it from the same source. */
+export interface BrokerSetting {
+  readonly name: string;
+  /** Null for one that is secret or has no value. */
+  readonly value: string | null;
+  readonly source: ConfigSource;
+  readonly isSecret: boolean;
+  /** It is read when a node starts, and cannot be changed while it runs. */
+  readonly needsRestart: boolean;
+  readonly brokers: readonly number[];
+}
+
+export interface BrokerSettings {
+  /** Those that have answered, and those that have not. */
+  readonly brokers: readonly number[];
+  readonly silent: readonly number[];
+  /** By name. A setting in which brokers differ is listed once for each value. */
+  readonly settings: readonly BrokerSetting[];
+}
+
+const SOURCE_TEXTS: { readonly [source in ConfigSource]?: string } = {
+  broker: "this broker",
+  cluster: "cluster-wide",
+  file: "node's file",
+};
+
+export const sourceText = (source: ConfigSource): string => SOURCE_TEXTS[source] ?? source;
+
+/** @throws UserError */
+export function readBrokerSettings(client: KafkaClient, choice: SettingsChoice): Promise<BrokerSettings> {
+  const part = choice.name?.trim().toLowerCase().replaceAll("_", ".");
+  const isWanted = ({ name, source }: Config) =>
+    part === undefined ? choice.all || source !== "default" : name.replaceAll("_", ".").includes(part);
+  return withClusterClient(client, async (cluster) => {
+    const ids = await brokerIds(cluster, choice.broker);
+    const answers = await gather(ids, async (id) => {
+      const configs = await cluster.tryBroker(id, (broker) => configsOf(broker, id));
+      return configs === null ? [] : [{ id, configs }];
+    });
+    const brokers = answers.map(({ id }) => id);
+    const silent = ids.filter((id) => !brokers.includes(id));
+    if (brokers.length === 0)
+      throw new UserError(
+        `no answer from ${named("broker", silent)}, and only a broker itself knows its settings; "kontiki brokers list" shows which are up`,
+      );
+    const each = answers.flatMap(({ id, configs }) => configs.filter(isWanted).map((one) => ({ id, ...shown(one) })));
+    const alike = groupBy(each, ({ name, value, source }) => JSON.stringify([name, value, source]));
+    const settings = [...alike.values()].flatMap((same) =>
+      same.slice(0, 1).map(({ name, value, source, isSecret, needsRestart }) => {
+        return { name, value, source, isSecret, needsRestart, brokers: same.map(({ id }) => id) };
+      }),
+    );
+    return { brokers, silent, settings: settings.sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name)) };
+  });
+}
+
+/** All that are registered, or the one that is wanted. @throws UserError if there is no such broker */
+export async function brokerIds(cluster: ClusterClient, wanted: number | null): Promise<readonly number[]> {
+  const described = await cluster.describe(0);
+  const ids = described.cluster.brokers.map(({ brokerId }) => brokerId).sort((a, b) => a - b);
+  if (wanted === null) return ids;
+  if (ids.includes(wanted)) return [wanted];
+  const lacks = described.listsAll ? "does not exist; the brokers are" : "is down or does not exist; up are";
+  throw new UserError(`broker ${wanted} ${lacks} ${ids.join(", ")}`);
+}
+
+async function configsOf(broker: KafkaClient, id: number): Promise<readonly Config[]> {
+  const [described] = await describeConfigs(broker, "broker", [String(id)]);
+  if (!hasFailed(described)) return described.configs;
+  throw refusalOf(`cannot read the settings of broker ${id}`, described, rightTo(broker, "DescribeClusterConfigs"));
+}
+
+/** A password also ends up in a URL, which the broker does not know to be secret. */
+function shown(config: Config): Omit<BrokerSetting, "brokers"> {
+  const { name, source, isReadOnly: needsRestart } = config;
+  const text = shownValue(config);
+  const isSecret = text === HIDDEN;
+  return { name, value: isSecret || config.value === null ? null : text, source, isSecret, needsRestart };
+}
+
+export function settingValueText({ name, value, source, isSecret }: Omit<BrokerSetting, "brokers">): string {
+  if (isSecret && source !== "default") return HIDDEN;
+  return value === null || value === "" ? "-" : valueWithAmount(name, value);
+}
+
+export async function showBrokerSettings(client: KafkaClient, choice: SettingsChoice): Promise<CommandResult> {
+  const data = await readBrokerSettings(client, choice);
+  const notes = data.silent.length === 0 ? [] : [`note: without ${named("broker", data.silent)}: no answer`];
+  const none =
+    choice.name === null
+      ? "all settings have their defaults; --all shows them"
+      : `no setting has ${choice.name} in its name; --all shows all settings`;
+  return { text: [data.settings.length === 0 ? none : settingsTable(data), ...notes].join("\n"), data };
+}
+
+function settingsTable({ brokers, silent, settings }: BrokerSettings): string {
+  const several = brokers.length + silent.length > 1;
+  const values = settings.map(settingValueText);
+  const rows = settings.map((setting, i) => [
+    setting.name,
+    (values[i]?.length ?? 0) > VALUE_WIDTH_MAX ? "(below)" : (values[i] ?? ""),
+    sourceText(setting.source),
+    setting.needsRestart ? "restart" : "live",
+    ...(several ? [setting.brokers.length === brokers.length + silent.length ? "all" : setting.brokers.join(",")] : []),
+  ]);
+  const [head = "", ...lines] = table(
+    ["SETTING", "VALUE", "FROM", "CHANGE", ...(several ? ["BROKERS"] : [])],
+    rows,
+  ).split("\n");
+  const withLong = lines.map((line, i) =>
+    (values[i]?.length ?? 0) > VALUE_WIDTH_MAX ? `${line}\n  ${values[i]}` : line,
+  );
+  return [head, ...withLong].join("\n");
+}

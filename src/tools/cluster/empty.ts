@@ -1,0 +1,181 @@
+/** `kontiki topics empty`: deletes the records of a topic up to an offset or a time. The topic and its offsets stay. */
+import { counted } from "../../platform/base/counted.js";
+import { commaList, named } from "../../platform/format/lists.js";
+import { type Moment, timeText } from "../../platform/format/times.js";
+import { configValues } from "../../client/admin/configs.js";
+import { listTopicOffsets } from "../../client/admin/offsets.js";
+import { hasFailed } from "../../client/admin/results.js";
+import { deleteRecords, type TopicDescription } from "../../client/admin/topics.js";
+import { isAuthorized } from "../../client/cluster/authorized-operations.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { isRefusedWith, Retriable, UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { errorOf, refusalOf, rightOn } from "../../client/cluster/refusals.js";
+import { retryFor, SHORT } from "../../client/cluster/retry.js";
+import { commandOn } from "../common/advice.js";
+import type { Ask } from "../common/operator.js";
+import type { CommandResult } from "../common/result.js";
+import { offsetsInTopic } from "../groups/of-topic.js";
+import {
+  behindNotes,
+  cutOf,
+  cutsTable,
+  type EmptyPlan,
+  type PartitionCut,
+  sparedNotes,
+  unreadIn,
+} from "./empty-plan.js";
+import { existingTopic } from "./topics.js";
+
+const NOTHING = "nothing was deleted";
+const POLICY = "cleanup.policy";
+
+export interface EmptyChoice {
+  /** Null: all. */
+  readonly partitions: readonly number[] | null;
+  /** The first offset that stays, or the time from which records stay. Null: none stays. */
+  readonly before: number | Moment | null;
+}
+
+export async function emptyAfterAsking(
+  client: KafkaClient,
+  name: string,
+  choice: EmptyChoice,
+  { dryRun, ask }: { readonly dryRun: boolean; readonly ask: Ask },
+): Promise<CommandResult> {
+  const plan = await planEmptying(client, name, choice);
+  const shown = [cutsTable(plan.partitions), ...plan.notes.map((note) => `note: ${note}`)].join("\n");
+  const records = `${counted(plan.records, "record")} of ${name}`;
+  const result = (text: string, deleted: boolean) => ({ text, data: { ...plan, deleted } });
+  if (plan.records === 0) return result(`${shown}\n${name} has no records to delete; ${NOTHING}`, false);
+  if (dryRun) return result(`${shown}\nwould delete ${records}; ${NOTHING}`, false);
+  if (!(await ask(`${shown}\n\nThis deletes ${records} for good.`)))
+    throw new UserError(`emptying ${name} was not confirmed; ${NOTHING}`);
+  await emptyTopic(client, plan);
+  return result(`${shown}\ndeleted ${records}`, true);
+}
+
+/** Changes nothing. @throws UserError for all that would keep `emptyTopic` from carrying the plan out */
+export async function planEmptying(client: KafkaClient, name: string, choice: EmptyChoice): Promise<EmptyPlan> {
+  const topic = await existingTopic(client, name, `cannot empty topic ${name}`, "with-rights");
+  const chosen = chosenPartitions(client, topic, choice.partitions);
+  const policy = await cleanupPolicy(client, topic);
+  if (policy.includes("compact") && !policy.includes("delete")) throw compacted(name);
+  const { before } = choice;
+  const isTime = before !== null && typeof before !== "number";
+  const sinceMs = !isTime ? null : "agoMs" in before ? client.reach.clock.wallMs() - before.agoMs : before.sinceMs;
+  const partitions = await withClusterClient(client, (cluster) =>
+    retryFor(cluster.clock, SHORT, () => cutsOf(cluster, name, chosen, { offset: isTime ? null : before, sinceMs })),
+  );
+  const end = partitions.reduce((most, one) => Math.max(most, one.end), 0);
+  // Such a number is a slip or a date, and taking it for the end would delete everything.
+  if (typeof before === "number" && before > end)
+    throw new UserError(
+      `cannot empty topic ${name} before offset ${before}: it ends at ${end}; write a time as 2026-12-31T23:59, -7d or @1798761599`,
+    );
+  const records = partitions.reduce((sum, one) => sum + one.records, 0);
+  const { offsets, isComplete } = records === 0 ? NO_GROUPS : await offsetsInTopic(client, name);
+  const groups = [...offsets]
+    .map(([group, committed]) => ({ group, records: unreadIn(partitions, committed) }))
+    .filter((group) => group.records > 0);
+  const notes = [
+    ...(sinceMs === null ? [] : [`each partition is kept from its first record since ${timeText(sinceMs)} on`]),
+    ...(policy.includes("compact") && records > 0 ? ["the topic is compacted: keys lose their last value too"] : []),
+    ...sparedNotes(partitions),
+    ...behindNotes(groups),
+    ...(isComplete ? [] : ["not all groups could be asked whether they have read these records"]),
+  ];
+  return { name, id: topic.id, partitions, records, groups, notes };
+}
+
+const NO_GROUPS = { offsets: [], isComplete: true } as const;
+
+/** Returns once every live replica starts at the planned offsets. It can be repeated. @throws UserError */
+export function emptyTopic(client: KafkaClient, { name: topic, id: topicId, partitions }: EmptyPlan): Promise<void> {
+  const planned = partitions.filter(({ records }) => records > 0);
+  const left = new Map(planned.map(({ partition, before }) => [partition, { topic, partition, offset: before }]));
+  const attempt = async (cluster: ClusterClient) => {
+    await cluster.refresh([topic]);
+    // The request names the topic, and offsets mean other records in a new one of that name.
+    if (cluster.topicId(topic) !== topicId) throw new UserError(`topic ${topic} was deleted and created again`);
+    const failures = await cluster.atLeaders([...left.values()], async (leader, led) => {
+      const results = await deleteRecords(leader, led);
+      return led.flatMap(({ partition, offset }, i) => {
+        const [result, what] = [results[i], `cannot empty partition ${partition} of ${topic}`];
+        if (result !== undefined && hasFailed(result))
+          return errorOf(what, result, rightOn(client, { topic }, "delete"));
+        if ((result?.start ?? -1) < offset) return new Retriable(`${what}: it still starts before ${offset}`);
+        left.delete(partition);
+        return [];
+      });
+    });
+    const all = failures.flat();
+    const failure = all.find((error) => !(error instanceof Retriable)) ?? all[0];
+    if (failure !== undefined) throw failure;
+  };
+  return withClusterClient(client, (cluster) => cluster.withRetries({ topic, topicId }, () => attempt(cluster))).catch(
+    (error: unknown) => {
+      const cause = isRefusedWith(error, "POLICY_VIOLATION") ? compacted(topic) : error;
+      const done = planned.map(({ partition }) => partition).filter((partition) => !left.has(partition));
+      throw cause instanceof UserError && done.length > 0 ? cause.append(`; done: ${named("partition", done)}`) : cause;
+    },
+  );
+}
+
+function chosenPartitions(client: KafkaClient, topic: TopicDescription, wanted: readonly number[] | null) {
+  const { name, partitions } = topic;
+  const what = `cannot empty topic ${name}`;
+  if (topic.isInternal) throw new UserError(`${what}: the cluster keeps its own state there`);
+  if (!isAuthorized(topic.rights, "delete"))
+    throw refusalOf(what, { error: "TOPIC_AUTHORIZATION_FAILED" }, rightOn(client, { topic: name }, "delete"));
+  const missing = wanted?.find((partition) => partition >= partitions.length);
+  if (missing !== undefined)
+    throw new UserError(`${what}: it has no partition ${missing}; its last is ${partitions.length - 1}`);
+  return wanted ?? partitions.map(({ partition }) => partition);
+}
+
+/** Empty where this user may not read it. */
+async function cleanupPolicy(client: KafkaClient, { name, rights }: TopicDescription): Promise<readonly string[]> {
+  if (!isAuthorized(rights, "describe-configs")) return [];
+  return commaList((await configValues(client, "topic", [name], [POLICY])).get(name)?.get(POLICY) ?? "");
+}
+
+/** The advice lifts the retention too, which a compacted topic ignores and would then obey. */
+function compacted(name: string): UserError {
+  const settings = [`${POLICY}=compact,delete`, "retention.ms=-1", "retention.bytes=-1"];
+  const command = commandOn("topics alter", name, ...settings.map((setting) => `--config ${setting}`));
+  return new UserError(
+    `cannot empty topic ${name}: brokers delete no records on request where ${POLICY} is only compact; "${command}" allows it, and deletes nothing by itself`,
+  );
+}
+
+async function cutsOf(
+  cluster: ClusterClient,
+  topic: string,
+  chosen: readonly number[],
+  { offset, sinceMs }: { readonly offset: number | null; readonly sinceMs: number | null },
+): Promise<readonly PartitionCut[]> {
+  await cluster.refresh([topic]);
+  const places = chosen.map((partition) => ({ topic, partition }));
+  const leaderless = chosen.filter((partition) => cluster.leaderOf({ topic, partition }) < 0);
+  if (leaderless.length > 0)
+    throw new Retriable(
+      `cannot empty topic ${topic}: no leader for ${named("partition", leaderless)}; --partition chooses others; ${NOTHING}`,
+    );
+  const cuts = await cluster.atLeaders(places, async (leader, led) => {
+    const numbers = led.map(({ partition }) => partition);
+    const starts = await listTopicOffsets(leader, topic, numbers, "earliest");
+    // The end is read first: what arrives in between then lies beyond it, and is no open transaction.
+    const ends = await listTopicOffsets(leader, topic, numbers, "latest");
+    const stables = await listTopicOffsets(leader, topic, numbers, "latest", { committed: true });
+    const recent = sinceMs === null ? null : await listTopicOffsets(leader, topic, numbers, sinceMs);
+    return numbers.map((partition) => {
+      const [start, end, stable] = [starts.get(partition), ends.get(partition), stables.get(partition)];
+      const first = recent === null ? -1 : recent.get(partition);
+      if (start === undefined || end === undefined || stable === undefined || first === undefined)
+        throw new Retriable(`the leader leaves out partition ${partition} of ${topic}`);
+      return cutOf({ partition, start, stable, end }, offset ?? (first < 0 ? end : first));
+    });
+  });
+  return cuts.flat().sort((a, b) => a.partition - b.partition);
+}

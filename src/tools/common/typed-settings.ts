@@ -1,0 +1,18 @@
+/** Settings as people type them, with units, and as brokers take them. */
+import { withoutUnit } from "../../platform/format/amounts.js";
+
+/** As the options `--config` and `--remove-config` give them. */
+export interface TypedSettings {
+  readonly config?: readonly (readonly [name: string, value: string])[];
+  readonly removeConfig?: readonly string[];
+}
+
+/** A null value removes the setting. */
+export type SettingChange = readonly [name: string, value: string | null];
+
+export function settingChanges({ config = [], removeConfig = [] }: TypedSettings): readonly SettingChange[] {
+  return [
+    ...config.map(([name, value]) => [name, withoutUnit(name, value)] as const),
+    ...removeConfig.map((name) => [name, null] as const),
+  ];
+}

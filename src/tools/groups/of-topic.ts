@@ -1,0 +1,42 @@
+/** Where the groups that read a topic stand in it. */
+import { type CommittedOffset, fetchOffsetsOfGroups } from "../../client/admin/committed-offsets.js";
+import { listGroups } from "../../client/admin/groups.js";
+import { fetchStartOffsets } from "../../client/admin/share-groups.js";
+import { withConnections } from "../../client/cluster/cluster-client.js";
+import { answered, UserError } from "../../client/cluster/errors.js";
+import { silenceText } from "../../client/cluster/fault-text.js";
+import { gather } from "../../client/cluster/gather.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+
+export interface OffsetsInTopic {
+  /** By group, in the order of their names, and by partition. Only groups that this user may describe are listed. */
+  readonly offsets: ReadonlyMap<string, ReadonlyMap<number, number>>;
+  /** False where a coordinator has not answered. */
+  readonly isComplete: boolean;
+}
+
+export async function offsetsInTopic(client: KafkaClient, topic: string): Promise<OffsetsInTopic> {
+  const asking = withConnections(client, async (connections) => {
+    const found = await gather(connections.clients, async ([, broker]) => [await answered(offsetsAt(broker))]);
+    const all = found.flatMap((ofBroker) => ofBroker ?? []).sort(([a], [b]) => (a < b ? -1 : 1));
+    const offsets = all.flatMap(([group, committed]) => {
+      const own = committed?.filter((one) => one.topic === topic && one.offset >= 0) ?? [];
+      return own.length === 0 ? [] : [[group, new Map(own.map((one) => [one.partition, one.offset]))] as const];
+    });
+    const isComplete = silenceText(connections) === null && !found.includes(null) && all.every(([, some]) => some);
+    return { offsets: new Map(offsets), isComplete };
+  });
+  return (await answered(asking)) ?? { offsets: new Map(), isComplete: false };
+}
+
+/** Null stands for offsets that cannot be read. */
+async function offsetsAt(coordinator: KafkaClient) {
+  const groups = await listGroups(coordinator);
+  const names = groups.filter(({ type }) => type !== "share").map(({ group }) => group);
+  const found: (readonly [group: string, offsets: readonly CommittedOffset[] | null])[] = [];
+  for (const [group, offsets] of await fetchOffsetsOfGroups(coordinator, names))
+    found.push([group, offsets instanceof UserError ? null : offsets]);
+  for (const { group, type } of groups)
+    if (type === "share") found.push([group, await answered(fetchStartOffsets(coordinator, group))]);
+  return found;
+}
