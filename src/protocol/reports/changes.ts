@@ -27,11 +27,49 @@ export interface ResetOffsets {
   readonly shiftBy: string;
 }
 
+export interface ConfigureTopic {
+  readonly topic: string;
+  /** Of the setting. */
+  readonly name: string;
+  /** Null: the topic follows the default again. */
+  readonly value: string | null;
+}
+
+export interface AddPartitions {
+  readonly topic: string;
+  /** How many it has afterwards. */
+  readonly partitions: string;
+}
+
+export interface EmptyTopic {
+  readonly topic: string;
+  /** `0,3-5`. Empty: all. */
+  readonly partitions: string;
+  /** As `kontiki topics empty --before` takes it. Empty: the end. */
+  readonly before: string;
+}
+
+export interface DeleteTopic {
+  readonly topic: string;
+}
+
+export interface RedriveLetters {
+  readonly group: string;
+  /** The topic that gets all records. Empty: each goes where it came from. */
+  readonly to: string;
+  readonly max: string;
+}
+
 /** By the names of their routes. */
 export interface Changes {
   readonly "create-topic": CreateTopic;
   readonly "move-replicas": MoveReplicas;
   readonly "reset-offsets": ResetOffsets;
+  readonly "configure-topic": ConfigureTopic;
+  readonly "add-partitions": AddPartitions;
+  readonly "empty-topic": EmptyTopic;
+  readonly "delete-topic": DeleteTopic;
+  readonly "redrive-letters": RedriveLetters;
 }
 
 export interface Preview {

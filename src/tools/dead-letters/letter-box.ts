@@ -22,14 +22,23 @@ export interface LetterBox {
   readonly group: string;
   readonly topic: string;
   readonly ranges: readonly LetterRange[];
+  /** Letters may lie behind the ends that were asked for. */
+  readonly hasLater: boolean;
   readonly logs: Logs;
   readonly progress: Progress;
 }
 
-/** @param from the topic of dead letters, if it is not the one that the group names */
+interface BoxChoice {
+  readonly group: string;
+  /** The topic of dead letters, if it is not the one that the group names. */
+  readonly from: string | undefined;
+  /** By partition, from an earlier look: letters from there on are left for the next run. */
+  readonly ends?: ReadonlyMap<number, number> | undefined;
+}
+
 export async function withLetterBox<T>(
   client: KafkaClient,
-  { group, from }: { readonly group: string; readonly from: string | undefined },
+  { group, from, ends: until }: BoxChoice,
   run: (box: LetterBox) => Promise<T>,
 ): Promise<T> {
   await initCodecs();
@@ -45,13 +54,16 @@ export async function withLetterBox<T>(
     const progress = new Progress(cluster, group, topic);
     const positions = await progress.load();
     const ranges: LetterRange[] = [];
+    let hasLater = false;
     for (let partition = 0; partition < count; partition++) {
       const start = await logs.offset({ topic, partition }, "earliest");
-      const end = await logs.offset({ topic, partition }, "latest");
+      const latest = await logs.offset({ topic, partition }, "latest");
+      const end = until === undefined ? latest : Math.min(latest, until.get(partition) ?? 0);
+      hasLater ||= end < latest;
       const { offset = start, ends = new Map<string, number>() } = positions.get(partition) ?? {};
       ranges.push({ partition, start, end, offset: Math.min(end, Math.max(start, offset)), ends });
     }
-    return await run({ group, topic, ranges, logs, progress });
+    return await run({ group, topic, ranges, hasLater, logs, progress });
   } finally {
     cluster.close();
   }
@@ -65,14 +77,17 @@ export async function* lettersIn(
     yield* records.flatMap((record) => letterOf(group, partition, record) ?? []);
 }
 
-async function configuredTopic(client: KafkaClient, group: string): Promise<string> {
+/** Null if the group names none. @throws UserError if this user may not read the group's settings */
+export async function deadLetterTopic(client: KafkaClient, group: string): Promise<string | null> {
   const { settings, refused } = await ownSettings(client, [group]);
-  const topic = settings.get(group)?.get(TOPIC_SETTING) ?? "";
-  if (topic !== "") return topic;
-  throw (
-    refused.get(group) ??
-    new UserError(
-      `group ${group} has no dead letters, since its ${TOPIC_SETTING} is not set; "kontiki topics create dlq.NAME --config errors.deadletterqueue.group.enable=true" and then "${commandOn("groups alter", group, `--config ${TOPIC_SETTING}=dlq.NAME`)}" set it up, and --from TOPIC reads a topic that it had before`,
-    )
+  for (const refusal of refused.values()) throw refusal;
+  return settings.get(group)?.get(TOPIC_SETTING) || null;
+}
+
+async function configuredTopic(client: KafkaClient, group: string): Promise<string> {
+  const topic = await deadLetterTopic(client, group);
+  if (topic !== null) return topic;
+  throw new UserError(
+    `group ${group} has no dead letters, since its ${TOPIC_SETTING} is not set; "kontiki topics create dlq.NAME --config errors.deadletterqueue.group.enable=true" and then "${commandOn("groups alter", group, `--config ${TOPIC_SETTING}=dlq.NAME`)}" set it up, and --from TOPIC reads a topic that it had before`,
   );
 }

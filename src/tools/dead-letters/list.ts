@@ -20,12 +20,40 @@ export interface ListOptions {
   readonly max: number;
 }
 
-export function listLetters(
+export async function listLetters(
+  client: KafkaClient,
+  group: string,
+  options: ListOptions,
+  line: Pick<ProgressLine, "show">,
+): Promise<CommandResult> {
+  const { from, all = false } = options;
+  const data = await waitingLetters(client, group, options, line);
+  const { topic, total, letters } = data;
+  if (total === 0) return { text: `no dead letters of group ${group} ${all ? "are" : "wait"} in ${topic}`, data };
+  const head = ["TIME", "TOPIC", "PARTITION", "OFFSET", "DELIVERIES", ...(all ? ["STATE"] : []), "REASON"];
+  const rows = letters.map(({ timestamp, source, deliveryCount, redriven, reason, message }) => [
+    timeText(timestamp),
+    source.topic,
+    source.partition,
+    source.offset,
+    deliveryCount ?? "-",
+    ...(all ? [redriven ? "redriven" : "waiting"] : []),
+    shortened(reason ?? message ?? "-"),
+  ]);
+  const more = total > letters.length ? `, of which the oldest ${thousands(letters.length)} are shown (--max)` : "";
+  const advice = all
+    ? ""
+    : `; "${commandOn("dead-letters redrive", group, ...(from === undefined ? [] : ["--from", from]))}" puts them back`;
+  return { text: `${table(head, rows)}\n\n${counted(total, "dead letter")} in ${topic}${more}${advice}`, data };
+}
+
+/** Counts all, and returns the oldest. */
+export function waitingLetters(
   client: KafkaClient,
   group: string,
   { from, all = false, max }: ListOptions,
   line: Pick<ProgressLine, "show">,
-): Promise<CommandResult> {
+) {
   return withLetterBox(client, { group, from }, async (box) => {
     const { topic } = box;
     const letters: Shown[] = [];
@@ -39,23 +67,7 @@ export function listLetters(
       }
       letters.sort((a, b) => a.timestamp - b.timestamp).splice(max);
     }
-    const data = { group, topic, total, letters };
-    if (total === 0) return { text: `no dead letters of group ${group} ${all ? "are" : "wait"} in ${topic}`, data };
-    const head = ["TIME", "TOPIC", "PARTITION", "OFFSET", "DELIVERIES", ...(all ? ["STATE"] : []), "REASON"];
-    const rows = letters.map(({ timestamp, source, deliveryCount, redriven, reason, message }) => [
-      timeText(timestamp),
-      source.topic,
-      source.partition,
-      source.offset,
-      deliveryCount ?? "-",
-      ...(all ? [redriven ? "redriven" : "waiting"] : []),
-      shortened(reason ?? message ?? "-"),
-    ]);
-    const more = total > letters.length ? `, of which the oldest ${thousands(letters.length)} are shown (--max)` : "";
-    const advice = all
-      ? ""
-      : `; "${commandOn("dead-letters redrive", group, ...(from === undefined ? [] : ["--from", from]))}" puts them back`;
-    return { text: `${table(head, rows)}\n\n${counted(total, "dead letter")} in ${topic}${more}${advice}`, data };
+    return { group, topic, total, letters };
   });
 }
 

@@ -18,9 +18,22 @@ import { PutBack, Tally } from "./put-back.js";
 export interface RedriveOptions extends Choice {
   readonly from?: string;
   readonly max?: number;
+  /** By partition of the letters, from an earlier look: those from there on are left for the next run. */
+  readonly ends?: ReadonlyMap<number, number>;
   readonly dryRun: boolean;
   /** Only asked if there are warnings. */
   readonly ask: Ask;
+}
+
+/** What `--json` prints. */
+export interface Redriven extends Omit<Tally, "letters"> {
+  readonly group: string;
+  readonly topic: string;
+  readonly dryRun: boolean;
+  readonly targets: readonly string[];
+  /** Letters for the next run. */
+  readonly left: number;
+  readonly warnings: readonly string[];
 }
 
 /** Exits with 1 if a record is gone. */
@@ -29,13 +42,13 @@ export async function redrive(
   group: string,
   options: RedriveOptions,
   line: Pick<ProgressLine, "show" | "warn">,
-): Promise<CommandResult> {
-  const { from, to, max = Infinity, dryRun } = options;
+): Promise<CommandResult & { readonly data: Redriven }> {
+  const { from, to, ends, max = Infinity, dryRun } = options;
   // Before the letters are looked at, so that all that are counted here are among them.
   const before = dryRun
     ? null
     : await answered(withCoordinator(client, group, (at) => describeShareGroupOffsets(at, group)));
-  return withLetterBox(client, { group, from }, async (box) => {
+  return withLetterBox(client, { group, from, ends }, async (box) => {
     const plan = await planRedrive(box, options, line);
     const { warnings } = plan;
     const total = [...plan.waiting.values()].reduce((sum, count) => sum + count, 0);
@@ -65,7 +78,7 @@ export async function redrive(
       throw error;
     }
     const left = Math.max(0, total - tally.letters);
-    const isAll = left === 0 && from === undefined;
+    const isAll = left === 0 && from === undefined && !box.hasLater;
     try {
       await dismiss(client, group, before ?? [], (where, { lettered }) => ({
         lettered: isAll ? lettered : Math.min(lettered, passed.get(partitionKey(where)) ?? 0),
@@ -86,12 +99,13 @@ export async function redrive(
   });
 }
 
-function summary(
-  { putBack, fromCopy, repeated, passedOver, gone, goneRecords }: Tally,
-  targets: readonly string[],
-  dryRun: boolean,
-): string[] {
+function summary(tally: Tally, targets: readonly string[], dryRun: boolean): string[] {
   const into = targets.length === 0 ? "" : ` into ${someNames(targets)}`;
+  return [`${dryRun ? "would put" : "put"} ${counted(tally.putBack, "record")} back${into}`, ...exceptionsOf(tally)];
+}
+
+/** Says which letters are not simply put back. */
+export function exceptionsOf({ fromCopy, repeated, passedOver, gone, goneRecords }: Omit<Tally, "letters">): string[] {
   const lost = someNames(goneRecords.map((one) => `${partitionKey(one)}@${one.offset}`));
   const notes: readonly (readonly [number, string])[] = [
     [fromCopy, `${counted(fromCopy, "record")} from the letter's copy, without headers: no longer in the source topic`],
@@ -99,8 +113,5 @@ function summary(
     [passedOver, `${counted(passedOver, "letter")} of other topics passed over`],
     [gone, `${counted(gone, "record")} gone, since neither the source topic nor the letter has a copy: ${lost}`],
   ];
-  return [
-    `${dryRun ? "would put" : "put"} ${counted(putBack, "record")} back${into}`,
-    ...notes.flatMap(([count, text]) => (count > 0 ? [text] : [])),
-  ];
+  return notes.flatMap(([count, text]) => (count > 0 ? [text] : []));
 }

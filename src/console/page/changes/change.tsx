@@ -121,7 +121,8 @@ export function ChangeOf<Forms, Name extends keyof Forms & string>(props: Change
 /** Takes the focus, so that a screen reader begins here, and a second Enter confirms nothing unread. */
 function Step({ isForm, children }: { isForm: boolean; children: ComponentChildren }) {
   const step = useRef<HTMLDivElement>(null);
-  const field = () => (isForm ? step.current?.querySelector<HTMLElement>("input, select, textarea") : null);
+  const field = () =>
+    isForm ? step.current?.querySelector<HTMLElement>(":is(input, select, textarea):enabled") : null;
   const focus = () => (field() ?? step.current)?.focus();
   useLayoutEffect(() => queueMicrotask(focus), []); // the dialog opens after the effects of its children
   return (

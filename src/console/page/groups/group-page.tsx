@@ -11,6 +11,7 @@ import { Card, Loaded, Page, Tabs, Verdict } from "../kit/parts.js";
 import { groupHref, href, useParam } from "../kit/route.js";
 import { useView } from "../kit/use-view.js";
 import { Gaps, groupName } from "../kit/words.js";
+import { DeadLetters } from "./dead-letters.js";
 import { Deliveries, Offsets } from "./group-progress.js";
 import { GivenUp, State } from "./group-table.js";
 import { Members } from "./members.js";
@@ -20,6 +21,7 @@ const TABS = [
   ["Overview", undefined],
   ["Why", "why"],
   ["Rebalances", "rebalances"],
+  ["Dead letters", "dead-letters"],
 ] as const;
 
 export function GroupPage({ name, tab }: { name: string; tab: string | undefined }) {
@@ -39,6 +41,7 @@ export function GroupPage({ name, tab }: { name: string; tab: string | undefined
     { everyMs },
   );
   const group = view.data?.group;
+  const tabs = TABS.filter(([, one]) => one !== "dead-letters" || one === shown || group?.type === "share");
   return (
     <Page
       title={groupName(name)}
@@ -46,7 +49,7 @@ export function GroupPage({ name, tab }: { name: string; tab: string | undefined
       actions={view.data && <ResetOffsets group={name} topics={topicsOf(view.data)} />}
       lead={group ? <Summary {...group} /> : "\u00a0"}
     >
-      <Tabs label="Group" tabs={TABS} shown={shown} hrefOf={(one) => groupHref(name, one)} />
+      <Tabs label="Group" tabs={tabs} shown={shown} hrefOf={(one) => groupHref(name, one)} />
       {shown === undefined && why.data !== undefined && (
         <Verdict tone={toneOf(why.data)} sentence={why.data.summary}>
           {why.data.cause !== "healthy" && (
@@ -58,6 +61,7 @@ export function GroupPage({ name, tab }: { name: string; tab: string | undefined
       )}
       {shown === "why" && <Loaded view={why}>{(data) => <Explained {...data} />}</Loaded>}
       {shown === "rebalances" && <Loaded view={history}>{(data) => <RebalanceList of={data.rebalances} />}</Loaded>}
+      {shown === "dead-letters" && <DeadLetters group={name} />}
       {shown === undefined && (
         <Loaded view={view}>
           {(data) => (

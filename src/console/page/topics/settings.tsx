@@ -1,8 +1,11 @@
+import { useState } from "preact/hooks";
 import type { SettingRow } from "../../../protocol/reports/topics.js";
+import { SettingDialog } from "../changes/topic-changes.js";
 import { bytes, duration } from "../kit/format.js";
 import { Filter } from "../kit/list.js";
 import { Badge, Card, Empty } from "../kit/parts.js";
 import { useParam } from "../kit/route.js";
+import { useSession } from "../kit/session.js";
 import { type Column, Table } from "../kit/table.js";
 import { Advice, None } from "../kit/words.js";
 
@@ -18,6 +21,7 @@ const COLUMNS: readonly Column<SettingRow>[] = [
   { title: "Value", cell: (row) => <Value {...row} /> },
   {
     title: "Comes from",
+    wide: true,
     cell: ({ source, from }) =>
       source === "default" ? (
         <span class="muted">default</span>
@@ -31,6 +35,18 @@ const COLUMNS: readonly Column<SettingRow>[] = [
 
 export function Settings({ topic, settings }: { topic: string; settings: readonly SettingRow[] | null }) {
   const [search] = useParam("search");
+  const { allowsChanges } = useSession();
+  // The dialog stands outside the table: a changed setting's row moves up, and a dialog that is moved stops being modal.
+  const [chosen, choose] = useState<SettingRow | null>(null);
+  const change: Column<SettingRow> = {
+    title: "Change",
+    number: true,
+    cell: (row) => (
+      <button type="button" class="quiet" aria-haspopup="dialog" onClick={() => choose(row)}>
+        Change<span class="unseen"> {row.name}</span>
+      </button>
+    ),
+  };
   if (settings === null)
     return (
       <Card title="Settings">
@@ -39,14 +55,15 @@ export function Settings({ topic, settings }: { topic: string; settings: readonl
     );
   return (
     <Card title="Settings" actions={<Filter label="Filter by name" />}>
-      <Advice text={`change one with "kontiki topics alter ${topic} --config NAME=VALUE"`} />
+      {!allowsChanges && <Advice text={`change one with "kontiki topics alter ${topic} --config NAME=VALUE"`} />}
       <Table
         label="Settings"
         rows={settings.filter(({ name }) => name.includes(search.trim().toLowerCase()))}
         rowKey={({ name }) => name}
-        columns={COLUMNS}
+        columns={allowsChanges ? [...COLUMNS, change] : COLUMNS}
         empty={<Empty title="No setting matches" />}
       />
+      {chosen !== null && <SettingDialog topic={topic} setting={chosen} onClose={() => choose(null)} />}
     </Card>
   );
 }

@@ -1,6 +1,7 @@
 /** A topic: partitions and traffic, records, settings. */
-import type { PartitionSort, TopicView } from "../../../protocol/reports/topics.js";
+import type { PartitionSort, TopicRow, TopicView } from "../../../protocol/reports/topics.js";
 import { MoveTopic } from "../changes/move-replicas.js";
+import { AddPartitions, DeleteTopic, EmptyTopic } from "../changes/topic-changes.js";
 import { TrafficCharts } from "../cluster/traffic.js";
 import { GroupTable } from "../groups/group-table.js";
 import { bytes, count, plural } from "../kit/format.js";
@@ -28,7 +29,7 @@ export function TopicPage({ name, tab }: { name: string; tab: string | undefined
     <Page
       title={name}
       crumbs={[["Topics", href(["topics"])]]}
-      actions={view.data && <MoveTopic topic={name} />}
+      actions={view.data && <Actions {...view.data.topic} />}
       lead={view.data ? summary(view.data) : "\u00a0"}
     >
       <Tabs label="Topic" tabs={TABS} shown={shown} hrefOf={(one) => topicHref(name, one)} />
@@ -53,6 +54,19 @@ export function TopicPage({ name, tab }: { name: string; tab: string | undefined
         }}
       </Loaded>
     </Page>
+  );
+}
+
+/** The cluster's own topics can only be moved. */
+function Actions({ name, partitions, isInternal }: TopicRow) {
+  if (isInternal) return <MoveTopic topic={name} />;
+  return (
+    <>
+      <AddPartitions topic={name} partitions={partitions} />
+      <MoveTopic topic={name} />
+      <EmptyTopic topic={name} />
+      <DeleteTopic topic={name} />
+    </>
   );
 }
 

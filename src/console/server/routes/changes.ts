@@ -1,8 +1,17 @@
 /** Changes to topics, their records, and groups. */
+import {
+  applyAddPartitions,
+  applyConfigure,
+  previewAddPartitions,
+  previewConfigure,
+} from "../../../tools/overview/changes/alter-topic.js";
 import { applyCreate, previewCreate } from "../../../tools/overview/changes/create-topic.js";
+import { applyDelete, previewDelete } from "../../../tools/overview/changes/delete-topic.js";
+import { applyEmpty, previewEmpty } from "../../../tools/overview/changes/empty-topic.js";
 import { applyMove, moveTargets, previewMove } from "../../../tools/overview/changes/move-replicas.js";
+import { applyRedrive, deadLettersView, previewRedrive } from "../../../tools/overview/changes/redrive-letters.js";
 import { applyReset, previewReset } from "../../../tools/overview/changes/reset-offsets.js";
-import { required, texts } from "../body.js";
+import { required, text, texts } from "../body.js";
 import { changeRoutes } from "../change-routes.js";
 import type { Routes } from "../route.js";
 
@@ -11,6 +20,30 @@ export const CHANGE_ROUTES: Routes = {
     formOf: (body) => texts(body, "name", "partitions", "replicas", "settings"),
     preview: previewCreate,
     apply: applyCreate,
+  }),
+  ...changeRoutes("configure-topic", {
+    formOf: (body) => ({
+      topic: required(body, "topic"),
+      name: required(body, "name"),
+      value: body["value"] === null ? null : text(body, "value"),
+    }),
+    preview: previewConfigure,
+    apply: applyConfigure,
+  }),
+  ...changeRoutes("add-partitions", {
+    formOf: (body) => ({ topic: required(body, "topic"), ...texts(body, "partitions") }),
+    preview: previewAddPartitions,
+    apply: applyAddPartitions,
+  }),
+  ...changeRoutes("empty-topic", {
+    formOf: (body) => ({ topic: required(body, "topic"), ...texts(body, "partitions", "before") }),
+    preview: previewEmpty,
+    apply: applyEmpty,
+  }),
+  ...changeRoutes("delete-topic", {
+    formOf: (body) => ({ topic: required(body, "topic") }),
+    preview: previewDelete,
+    apply: applyDelete,
   }),
   "move-targets": { get: ({ client }) => moveTargets(client) },
   ...changeRoutes("move-replicas", {
@@ -22,5 +55,11 @@ export const CHANGE_ROUTES: Routes = {
     formOf: (body) => ({ group: required(body, "group"), ...texts(body, "topic", "to", "shiftBy") }),
     preview: previewReset,
     apply: applyReset,
+  }),
+  "dead-letters": { get: ({ client, query }) => deadLettersView(client, query.required("group")) },
+  ...changeRoutes("redrive-letters", {
+    formOf: (body) => ({ group: required(body, "group"), ...texts(body, "to", "max") }),
+    preview: previewRedrive,
+    apply: applyRedrive,
   }),
 };

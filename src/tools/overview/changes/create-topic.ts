@@ -1,12 +1,12 @@
 /** Creates a topic. The controller checks the request for the preview, and fills in the cluster's defaults. */
 import { counted } from "../../../platform/base/counted.js";
+import { withoutUnit } from "../../../platform/format/amounts.js";
 import type { Applied, CreateTopic, Preview } from "../../../protocol/reports/changes.js";
 import { hasFailed } from "../../../client/admin/results.js";
 import { createTopics } from "../../../client/admin/topics.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { refusalOf, rightTo } from "../../../client/cluster/refusals.js";
-import { amountOf } from "../../cluster-file/units.js";
 import { createTopic } from "../../cluster/topics.js";
 import { INT16_MOST, INT32_MOST, wholeNumber } from "../../common/input-values.js";
 import { typed } from "../forms.js";
@@ -68,5 +68,5 @@ function settingOf(line: string): readonly [name: string, value: string] {
   const cut = line.indexOf("=");
   if (cut < 1) throw new UsageError("each line must be name=value, such as retention.ms=7d");
   const [name, value] = [line.slice(0, cut).trim(), line.slice(cut + 1).trim()];
-  return [name, amountOf(name, value) ?? value];
+  return [name, withoutUnit(name, value)];
 }

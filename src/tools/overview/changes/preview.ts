@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import type { Preview } from "../../../protocol/reports/changes.js";
 import { commandOn } from "../../common/advice.js";
-import { UserError } from "../../../client/cluster/errors.js";
+import { UsageError, UserError } from "../../../client/cluster/errors.js";
 import { quoted } from "../../../platform/format/shell.js";
 
 const ROWS_MAX = 200;
@@ -33,4 +33,26 @@ export function digestOf(plan: unknown): string {
 export function checkPreviewed(plan: unknown, digest: string, subject: string): void {
   if (digestOf(plan) !== digest)
     throw new UserError(`nothing was changed, since ${subject} changed after the preview: preview it again`);
+}
+
+/** A plan that carries an offset for each partition, where a second look would find later ones. */
+export function planWith(digest: string, offsets: ReadonlyMap<number, number>): string {
+  return [digest, ...[...offsets].map(([partition, offset]) => `${partition}=${offset}`)].join(" ");
+}
+
+/** Reads what `planWith` has made. @throws UsageError */
+export function offsetsIn(plan: string): { readonly digest: string; readonly offsets: ReadonlyMap<number, number> } {
+  const [digest = "", ...rest] = plan.split(" ");
+  const entries = rest.map((one): [number, number] => {
+    const [, partition, offset] = /^(\d{1,9})=(\d{1,16})$/.exec(one) ?? [];
+    if (partition === undefined) throw new UsageError("plan: must be the one that the preview has given");
+    return [Number(partition), Number(offset)];
+  });
+  return { digest, offsets: new Map(entries) };
+}
+
+/** A note of a command, as the page shows it. Only a first word that cannot be a name gets a capital. */
+export function sentence(note: string): string {
+  const isWord = /^(a|each|every|group|it|not|other|the|these|topic) /.test(note);
+  return `${isWord ? note.charAt(0).toUpperCase() : note.charAt(0)}${note.slice(1)}.`;
 }

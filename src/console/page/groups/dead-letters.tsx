@@ -1,0 +1,76 @@
+/** What a share group has given up on. The list reads all letters that wait, so it does not poll. */
+import { quoted } from "../../../platform/format/shell.js";
+import type { DeadLettersView, LetterRow } from "../../../protocol/reports/dead-letters.js";
+import { RedriveLetters } from "../changes/redrive-letters.js";
+import { count } from "../kit/format.js";
+import { Card, Command, Empty, Loaded, Time } from "../kit/parts.js";
+import { topicHref } from "../kit/route.js";
+import { type Column, Table } from "../kit/table.js";
+import { useView } from "../kit/use-view.js";
+import { Amount, None, TopicLink } from "../kit/words.js";
+import { Text } from "../records/content.js";
+
+const COLUMNS: readonly Column<LetterRow>[] = [
+  { title: "Given up", wide: true, cell: ({ timestamp }) => <Time atMs={timestamp} /> },
+  {
+    title: "Record",
+    cell: ({ source: { topic, partition, offset } }) => (
+      <a href={topicHref(topic, "records", { partition, from: offset })}>{`${topic}-${partition} at ${offset}`}</a>
+    ),
+  },
+  { title: "Deliveries", number: true, wide: true, cell: ({ deliveryCount }) => <Amount of={deliveryCount} /> },
+  {
+    title: "Reason",
+    cell: ({ reason }) => <span class="text">{reason === null ? <None /> : <Text text={reason} />}</span>,
+  },
+];
+
+export function DeadLetters({ group }: { group: string }) {
+  const view = useView<DeadLettersView>("dead-letters", { group }, { poll: false });
+  const { topic = null, total = 0, letters = [] } = view.data ?? {};
+  const note = topic !== null && (
+    <>
+      {count(total)} waiting in <TopicLink name={topic} />
+      {total > letters.length && `, of which these are the oldest ${letters.length}`}
+    </>
+  );
+  const actions = (
+    <>
+      <button type="button" class="quiet" onClick={view.refresh}>
+        Refresh
+      </button>
+      {topic !== null && <RedriveLetters group={group} />}
+    </>
+  );
+  const empty = topic === null ? <NoTopic group={group} /> : <Empty title="No dead letters wait" />;
+  return (
+    <Card title="Dead letters" note={note} actions={actions}>
+      <Loaded view={view}>
+        {() => (
+          <Table
+            label="Dead letters"
+            rows={letters}
+            rowKey={({ partition, offset }) => `${partition} ${offset}`}
+            columns={COLUMNS}
+            empty={empty}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+function NoTopic({ group }: { group: string }) {
+  const topic = `dlq.${group.replaceAll(/[^\w.-]/g, "-").slice(0, 200)}`;
+  return (
+    <Empty title="This group keeps no dead letters">
+      <div class="stack">
+        <p>It keeps them once it has a topic for them:</p>
+        <Command text={`kontiki topics create ${topic} --config errors.deadletterqueue.group.enable=true`} />
+        <Command
+          text={`kontiki groups alter --config errors.deadletterqueue.topic.name=${topic} -- ${quoted(group)}`}
+        />
+      </div>
+    </Empty>
+  );
+}
