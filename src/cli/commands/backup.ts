@@ -26,6 +26,9 @@ export const partsOf = (parts: readonly Part[]) =>
 export function topicsOf({ topic }: { readonly topic?: readonly string[] }): readonly string[] | null {
   const names = topic?.flatMap(commaList) ?? null;
   if (names?.length === 0) throw new UsageError("--topic is empty; leave it out for all topics");
+  const pattern = names?.find((name) => /[^\w.-]/.test(name));
+  if (pattern !== undefined)
+    throw new UsageError(`--topic ${pattern}: must be a name; only "kontiki copy" takes patterns`);
   return names;
 }
 

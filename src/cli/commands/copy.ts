@@ -1,5 +1,4 @@
 /** `kontiki copy`. */
-import { commaList } from "../../platform/format/lists.js";
 import { type Command, Option, parsed, repeatable, replicaCount } from "../command-line.js";
 import type { ClusterOptions } from "../run-command.js";
 import { UsageError } from "../../client/cluster/errors.js";
@@ -9,6 +8,7 @@ interface Given extends ClusterOptions {
   readonly from: string;
   readonly fromConfig?: string;
   readonly topic?: readonly string[];
+  readonly exclude?: readonly string[];
   readonly allTopics?: boolean;
   readonly group?: readonly string[];
   readonly groups: boolean;
@@ -35,12 +35,21 @@ export function copyCommand(program: Command): void {
       parsed((text) => addresses(text) && text),
     )
     .option("--from-config <file>", "Login and TLS for the source, as --command-config has them for the target")
-    .option("--topic <name>", "A topic to copy; may be repeated, or a list with commas", repeatable)
+    .option(
+      "--topic <name>",
+      "A topic to copy, or a regular expression such as 'orders.*'; may be repeated, or a list with commas",
+      repeatable,
+    )
     .addOption(new Option("--all-topics", "Copy all topics but the internal ones").conflicts("topic"))
+    .option(
+      "--exclude <topic>",
+      "Leave out this topic, or those that match; may be repeated, or a list with commas",
+      repeatable,
+    )
     .option("--group <name>", "Copy only this group's offsets; may be repeated (default: all groups)", repeatable)
     .addOption(new Option("--no-groups", "Copy no offsets of groups").conflicts("group"))
     .option("--replicas <count>", "Replicas of the topics that are created (default: as in the source)", replicaCount)
-    .option("--follow", "Go on with new records until Ctrl-C")
+    .option("--follow", "Go on with new records, partitions and matching topics until Ctrl-C")
     .option("--final", "Exit with 1 unless the target has all records, and no transaction or group is active")
     .option("--skip-missing", "Go on where records were deleted before they were copied")
     .option("--rewind", "With --group: set its offsets back where they are further in the target")
@@ -51,12 +60,15 @@ export function copyCommand(program: Command): void {
     .option("--throttle <size>", "Bytes per second, such as 50MiB (default: no limit)", parsed(byteCount))
     .examples(
       "kontiki copy --from old:9092 --topic orders",
+      "kontiki copy --from old:9092 --topic 'shop.*' --exclude '.*-test'",
       "kontiki copy --from old:9093 --from-config old.properties --all-topics --follow",
       "kontiki copy --from old:9092 --all-topics --final",
     )
     .clusterOptions()
     .action(async (given: Given) => {
-      const named = (given.topic ?? []).flatMap(commaList);
+      const { topicWords } = await import("../../tools/copy/selection.js");
+      const named = (given.topic ?? []).flatMap(topicWords);
+      const exclude = (given.exclude ?? []).flatMap(topicWords);
       if (named.length === 0 && given.allTopics !== true) throw new UsageError("missing --topic or --all-topics");
       if (given.rewind === true && given.group === undefined) throw new UsageError("--rewind needs --group");
       const topics = given.allTopics === true ? null : named;
@@ -66,6 +78,6 @@ export function copyCommand(program: Command): void {
         ...(given.fromConfig !== undefined && { commandConfig: given.fromConfig }),
       };
       const { runCopy } = await import("../runs/copy.js");
-      await runCopy(from, given, { ...given, topics, groups });
+      await runCopy(from, given, { ...given, topics, exclude, groups });
     });
 }

@@ -1,7 +1,7 @@
 /**
  * `kontiki copy`: brings topics from another cluster with the same offsets, then the offsets of their groups. The source is only read, and nothing is stored but the target's logs.
  *
- *   topics.ts ──▶ sizes.ts ──▶ create.ts ──▶ records.ts (partition.ts, resume.ts, batches.ts, room-gate.ts) ──▶ groups.ts ──▶ report.ts
+ *   selection.ts ──▶ topics.ts ──▶ sizes.ts ──▶ create.ts ──▶ records.ts (scope.ts, partition.ts, resume.ts, batches.ts, room-gate.ts) ──▶ groups.ts ──▶ report.ts
  */
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { addressText } from "../../platform/world/address.js";
@@ -15,17 +15,22 @@ import { someNames } from "../../platform/format/lists.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { pressedTopics } from "./disk-survey.js";
 import { copyGroups } from "./groups.js";
-import { PartitionCopy } from "./partition.js";
 import { RecordsCopy } from "./records.js";
 import { arrivedText, planResult, progressText, resultOf } from "./report.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import { rightTo } from "../../client/cluster/refusals.js";
 import { needsOf, roomForCopy } from "./sizes.js";
-import { newTopics, planTopics, prepareTopics, type TopicPlan } from "./topics.js";
+import { CopyScope } from "./scope.js";
+import { TopicSelection } from "./selection.js";
+import { planTopics, prepareTopics, type TopicPlan } from "./topics.js";
+
+const LOOK_EVERY_MS = 10_000;
 
 export interface CopyOptions {
-  /** Null: all but the internal ones. */
+  /** Names and patterns; null: all but the internal ones. */
   readonly topics: readonly string[] | null;
+  /** Names and patterns of topics that are left out. */
+  readonly exclude?: readonly string[] | undefined;
   /** Null: all that have offsets in those topics. */
   readonly groups: readonly string[] | null;
   /** Of the topics that are created. */
@@ -42,6 +47,8 @@ export interface CopyOptions {
   readonly sizeCheck?: boolean | undefined;
   /** Bytes per second. */
   readonly throttle?: number | undefined;
+  /** Between two looks for leaders, and for new partitions and topics; 10 seconds if left out. */
+  readonly lookEveryMs?: number | undefined;
   readonly isStopped: () => boolean;
 }
 
@@ -56,6 +63,8 @@ export async function copy(
   line: Pick<ProgressLine, "everyMs" | "note" | "warn">,
 ): Promise<CommandResult> {
   const { follow = false, final = false, skipMissing = false, throttle = null, isStopped } = options;
+  const { replicas = null, lookEveryMs = LOOK_EVERY_MS } = options;
+  const selection = new TopicSelection(options.topics, options.exclude);
   const { clock } = clients.target.reach;
   const [source, target] = [clusterOf(clients.source, "source"), clusterOf(clients.target, "target")];
   const { warn } = line;
@@ -66,7 +75,7 @@ export async function copy(
     noteDuring(work, clock, line, () => (spentMs() < line.everyMs ? null : text()));
   try {
     await initCodecs();
-    const plans = await during(planTopics(sides, options.topics, options.replicas ?? null), () => "checking topics");
+    const plans = await during(planTopics(sides, selection, { replicas, mayGrow: follow }), () => "checking topics");
     const isChecked = options.sizeCheck !== false;
     const needs =
       isChecked || options.dryRun === true ? await during(needsOf(sides, plans), () => "looking for room") : null;
@@ -80,12 +89,11 @@ export async function copy(
         : null;
       return planResult(plans, needs, room, planned?.rewind ?? []);
     }
-    const topics = await during(prepareTopics(sides, plans), () => "creating topics");
-    const partitions = topics.flatMap((topic) =>
-      Array.from({ length: topic.partitions }, (_, partition) => new PartitionCopy(topic, partition)),
-    );
-    const records = new RecordsCopy(sides, topics, partitions, { follow, throttle, isStopped });
-    await during(records.run(), () => progressText(partitions, spentMs(), follow));
+    const prepared = await during(prepareTopics(sides, plans), () => "creating topics");
+    const scope = new CopyScope(sides, prepared, { selection, follow, replicas, lookEveryMs, isStopped });
+    const records = new RecordsCopy(sides, scope, { follow, throttle, roundMs: lookEveryMs, isStopped });
+    await during(records.run(), () => progressText(scope.partitions, spentMs(), follow));
+    const { topics, partitions } = scope;
     const ends = new Map(partitions.map(({ key, end }) => [key, end]));
     const copying = copyGroups(sides, { ...wanted, ends }).catch((error: unknown) => {
       if (error instanceof UserError) error.append(`\n  ${arrivedText(partitions)}`);
@@ -103,7 +111,8 @@ export async function copy(
       );
     const found = {
       hiddenGroups: hidden,
-      newTopics: options.topics === null ? await newTopics(source, topics) : [],
+      newTopics: (await scope.newTopics()).map(({ name }) => name),
+      outgrown: scope.outgrown.map(({ name }) => name),
       pressed: await pressedTopics(
         target,
         topics.map(({ name }) => name),

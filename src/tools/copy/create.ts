@@ -1,12 +1,12 @@
-/** Creates a topic in the target, after the target has checked its settings. */
+/** Creates a topic in the target, after the target has checked its settings, or adds partitions to one. */
 import { counted } from "../../platform/base/counted.js";
 import { commandOn } from "../common/advice.js";
-import { isRefusedWith } from "../../client/cluster/errors.js";
+import { isRefusedWith, Retriable } from "../../client/cluster/errors.js";
 import type { Settings } from "../cluster/settings.js";
 import { ABOUT_RECORDS, settingsFor, type SourceSetting } from "./settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { errorOf, rightTo } from "../../client/cluster/refusals.js";
-import { createTopics } from "../../client/admin/topics.js";
+import { errorOf, rightOn, rightTo } from "../../client/cluster/refusals.js";
+import { createPartitions, createTopics } from "../../client/admin/topics.js";
 import { hasFailed } from "../../client/admin/results.js";
 
 export interface NewTopic {
@@ -47,6 +47,16 @@ export async function shapeTopic(
 /** @returns false if it exists */
 export async function createTopic(target: ClusterClient, topic: NewTopic): Promise<boolean> {
   return (await ask(target, topic, "create")) !== null;
+}
+
+/** One attempt. @throws Retriable also if it has so many already, by an attempt whose response was lost */
+export function addPartitions(target: ClusterClient, name: string, partitions: number): Promise<void> {
+  return target.anyBroker(async (client) => {
+    const [added] = await createPartitions(client, [{ name, partitions }]);
+    if (!hasFailed(added)) return;
+    const error = errorOf(`cannot add partitions to ${name}`, added, rightOn(client, { topic: name }, "alter"));
+    throw added.error === "INVALID_PARTITIONS" ? new Retriable(error.message, error.fault) : error;
+  }, 0);
 }
 
 /** @throws UserError for a refused setting that decides which records are kept, since the default might delete some */

@@ -1,5 +1,5 @@
 /**
- * Copies the records of all partitions, in rounds. A round looks up leaders, locates the partitions that need it, and runs a lane for each broker of the source:
+ * Copies the records of all partitions, in rounds. A round looks up leaders, takes in what the source has gained (scope.ts), locates the partitions that need it, and runs a lane for each broker of the source:
  *
  *   fetch ──▶ pieces (batches.ts) ──▶ append at the target's leaders, while the next fetch is under way
  *
@@ -8,17 +8,17 @@
 import { groupBy } from "../../platform/base/group-by.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
 import type { Clock } from "../../platform/world/clock.js";
-import { UserError, Retriable } from "../../client/cluster/errors.js";
+import { refusalIn, UserError, Retriable } from "../../client/cluster/errors.js";
 import { durationText } from "../../platform/format/durations.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { pieceOf, type Piece, skip } from "./batches.js";
 import { emptyTailEnd, noRecordsText } from "./empty-tail.js";
 import type { PartitionCopy, Sides } from "./partition.js";
-import { appendCopied, fetchCommitted, fetchError, type Fetched, NoRoom } from "./requests.js";
+import { appendCopied, fetchCommitted, fetchError, type Fetched, largestBatchBytes, NoRoom } from "./requests.js";
 import { RoomGate, Stopped } from "./room-gate.js";
-import { checkUnchanged, type CopiedTopic } from "./topics.js";
+import type { CopyScope } from "./scope.js";
+import { SizeLimits } from "./size-limit.js";
 
-const ROUND_MS = 10_000;
 const RETRY_MS = 200;
 const FETCH_WAIT_MS = 250;
 const NOTE_MS = 5_000;
@@ -31,6 +31,8 @@ export interface RecordsOptions {
   readonly isStopped: () => boolean;
   /** Bytes per second, of all partitions together. */
   readonly throttle: number | null;
+  /** The longest time that a round fetches. */
+  readonly roundMs: number;
 }
 
 type Sent = { readonly one: PartitionCopy; readonly piece: Piece };
@@ -38,6 +40,7 @@ type Sent = { readonly one: PartitionCopy; readonly piece: Piece };
 export class RecordsCopy {
   readonly #clock: Clock;
   readonly #gate: RoomGate;
+  readonly #limits: SizeLimits;
   #untilMs = 0;
   /** A disk has held back an append in this round. */
   #isWaiting = false;
@@ -49,19 +52,27 @@ export class RecordsCopy {
 
   constructor(
     readonly sides: Sides,
-    readonly topics: readonly CopiedTopic[],
-    readonly partitions: readonly PartitionCopy[],
+    readonly scope: CopyScope,
     readonly options: RecordsOptions,
   ) {
     this.#clock = sides.target.first.reach.clock;
     this.#gate = new RoomGate(sides.target, { warn: sides.warn, isStopped: options.isStopped });
+    this.#limits = new SizeLimits(sides);
+  }
+
+  get partitions(): readonly PartitionCopy[] {
+    return this.scope.partitions;
   }
 
   /** Until each partition has reached its goal, or it is stopped. Then looks at both sides once more. @throws UserError */
-  async run(): Promise<void> {
+  run(): Promise<void> {
+    return this.#run().finally(() => this.#limits.setBack());
+  }
+
+  async #run(): Promise<void> {
     const { follow, isStopped } = this.options;
     const isOpen = (one: PartitionCopy) => follow || !one.isLocated || one.end < one.goal;
-    await this.#rounds(() => !isStopped() && this.partitions.some(isOpen), isOpen);
+    await this.#rounds(() => !isStopped() && (follow || this.partitions.some(isOpen)), isOpen);
     // A full disk may not take the offsets of groups either, and they would be retried for minutes.
     if (isStopped() && this.partitions.some((one) => one.waitsFor > 0))
       throw new Stopped(
@@ -96,18 +107,13 @@ export class RecordsCopy {
   }
 
   async #round(isOpen: (one: PartitionCopy) => boolean): Promise<void> {
-    const { source, target } = this.sides;
+    const { source } = this.sides;
     [this.#fault, this.#untilMs, this.#isWaiting] = [null, Infinity, false];
-    await this.#attempt([], async () => {
-      const names = this.topics.map(({ name }) => name);
-      await Promise.all([source.refresh(names, 0), target.refresh(names, 0)]);
-      checkUnchanged(this.sides, this.topics);
-    });
+    await this.#attempt([], () => this.scope.refresh());
     if (this.#failure !== null || this.#untilMs < Infinity) return;
-    const locating = new Semaphore(LOCATING_MAX);
-    const lost = this.partitions.filter((one) => !one.isLocated);
-    await Promise.all(lost.map((one) => locating.run(() => this.#attempt([one], () => one.locate(this.sides)))));
-    this.#untilMs = Math.min(this.#untilMs, this.#clock.nowMs() + ROUND_MS);
+    await this.#locate(this.partitions);
+    await this.#locate((await this.#attempt([], () => this.scope.grow())) ?? []);
+    this.#untilMs = Math.min(this.#untilMs, this.#clock.nowMs() + this.options.roundMs);
     const waiting = new Set<PartitionCopy>(); // these are not fetched again until there is room
     for (const one of this.partitions.filter((some) => some.waitsFor > 0 && isOpen(some))) {
       const refusal = await this.#attempt([], () => this.#gate.check(one, one.waitsFor));
@@ -120,6 +126,13 @@ export class RecordsCopy {
       (one) => source.leaderOf(one),
     );
     await Promise.all([...lanes].map(([leader, ones]) => this.#lane(leader, ones, isOpen)));
+    if (this.partitions.length === 0) await this.#clock.sleep(RETRY_MS);
+  }
+
+  async #locate(all: readonly PartitionCopy[]): Promise<void> {
+    const locating = new Semaphore(LOCATING_MAX);
+    const lost = all.filter((one) => !one.isLocated);
+    await Promise.all(lost.map((one) => locating.run(() => this.#attempt([one], () => one.locate(this.sides)))));
   }
 
   /** Fetches once at least, so that a partition with a lasting error does not stop the others. */
@@ -218,9 +231,15 @@ export class RecordsCopy {
       const outcome = outcomes?.[i];
       one.waitsFor = 0;
       if (outcome instanceof NoRoom) this.#hold({ one, piece }, outcome);
-      else if (outcome instanceof UserError) this.#fail([one], outcome);
+      else if (outcome instanceof UserError) await this.#refused({ one, piece }, outcome);
       else if (outcome !== undefined) one.confirm(outcome.end);
     }
+  }
+
+  async #refused({ one, piece }: Sent, refusal: UserError): Promise<void> {
+    const raise = () => this.#limits.raise(one.topic, largestBatchBytes(piece.batches), refusal);
+    const error = refusalIn(refusal)?.error === "MESSAGE_TOO_LARGE" ? await this.#attempt([one], raise) : refusal;
+    if (error !== null) this.#fail([one], error);
   }
 
   async #throttle(sent: readonly Sent[]): Promise<void> {

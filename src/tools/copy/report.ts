@@ -26,6 +26,8 @@ export function progressText(all: readonly PartitionCopy[], spentMs: number, fol
   const done = sum(all, (one) => one.end - (one.from ?? 0));
   const left = sum(all, (one) => Math.max(0, one.goal - one.end));
   if (done === 0) return copied;
+  if (all.some((one) => one.waitsFor > 0))
+    return `${Math.floor((100 * done) / (done + left))} %: ${copied}; waiting for a disk`;
   return `${Math.floor((100 * done) / (done + left))} %: ${copied}; ${durationText((spentMs * left) / done)} left`;
 }
 
@@ -43,8 +45,10 @@ export interface Outcome {
   readonly groups: readonly CopiedGroup[];
   readonly rewind: readonly OffsetChange[];
   readonly hiddenGroups: readonly string[];
-  /** Of --all-topics: the source has got them since the copy began. */
+  /** Of --all-topics or a pattern: the source has them, and the copy does not. */
   readonly newTopics: readonly string[];
+  /** Topics that have more partitions in the source. */
+  readonly outgrown: readonly string[];
   /** Copied topics on a disk that is so full that it deletes them under pressure. */
   readonly pressed: readonly string[];
   readonly skipMissing: boolean;
@@ -128,7 +132,8 @@ function rewindText(changes: readonly OffsetChange[], verb: string): readonly st
   return [`${table(["GROUP", "TOPIC", "PARTITION", "OLD", "NEW"], rows)}\n${count} ${verb}`];
 }
 
-function leftToDo({ topics, partitions, groups, newTopics, pressed, skipMissing }: Outcome): readonly string[] {
+function leftToDo(outcome: Outcome): readonly string[] {
+  const { topics, partitions, groups, newTopics, outgrown, pressed, skipMissing } = outcome;
   const keys = (holds: (one: PartitionCopy) => boolean) => partitions.filter(holds).map(({ key }) => key);
   const named = (state: CopiedGroup["state"]) => groups.filter((one) => one.state === state).map((one) => one.group);
   const losses = [
@@ -149,11 +154,12 @@ function leftToDo({ topics, partitions, groups, newTopics, pressed, skipMissing 
     ["the source has more records in", keys((one) => one.end < one.sourceStable)],
     ["an open transaction holds back records in", keys((one) => one.sourceStable < one.sourceEnd)],
     ["the source has new topics:", newTopics],
+    ["the source has more partitions in", outgrown],
     ...(skipMissing ? [] : losses),
     ["consumers still read from the source in", named("active")],
     ["the source has later offsets for", named("behind")],
     [
-      "these groups would skip records, since they are further in the target; set them back with --group and --rewind, or name only the others with --group:",
+      "these groups would skip records, because they are further in the target; set them back with --group and --rewind, or name only the others with --group:",
       named("ahead"),
     ],
   ] as const;

@@ -152,9 +152,11 @@ async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<r
   });
 }
 
+export const largestBatchBytes = (batches: Uint8Array): number =>
+  splitBatches(batches).spans.reduce((most, { bytes }) => Math.max(most, bytes), 0);
+
 function sizeAdvice({ aim }: KafkaClient, error: string, { topic, records }: Sent): string {
   if ((error !== "MESSAGE_TOO_LARGE" && error !== "RECORD_LIST_TOO_LARGE") || records === null) return "";
-  const largest = splitBatches(records).spans.reduce((most, { bytes }) => Math.max(most, bytes), 0);
   const setting = error === "MESSAGE_TOO_LARGE" ? "max.message.bytes" : "segment.bytes";
-  return `; raise it with "${aim(commandOn("topics alter", topic, `--config ${setting}=${largest}`))}", and run this again`;
+  return `; raise it with "${aim(commandOn("topics alter", topic, `--config ${setting}=${largestBatchBytes(records)}`))}", and run this again`;
 }

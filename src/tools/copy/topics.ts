@@ -11,6 +11,7 @@ import { originOf } from "./batches.js";
 import { createTopic, shapeTopic } from "./create.js";
 import { isOfCoordinator } from "./disk-survey.js";
 import { appendCopied, AppendUnanswered } from "./requests.js";
+import type { TopicSelection } from "./selection.js";
 import { differences, type Retention, retentionOf, shorterRetention, type SourceSetting } from "./settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { errorOf, rightTo } from "../../client/cluster/refusals.js";
@@ -46,33 +47,51 @@ interface Both {
   readonly warn: (text: string) => void;
 }
 
-/** Those of coordinators, and of other distributions' own services. */
-const isInternal = (name: string) => /^(__|_confluent)/.test(name);
+export interface Chosen {
+  readonly name: string;
+  readonly partitions: number;
+  readonly replicas: number;
+}
 
-/** Changes nothing. @param names null: all but the internal ones. @param replicas null: as in the source, and no fewer than the target's default */
+interface PlanOptions {
+  /** Null: as in the source, and no fewer than the target's default. */
+  readonly replicas: number | null;
+  /** The copy follows the source: the target may have fewer partitions as yet, and a pattern no topic. */
+  readonly mayGrow: boolean;
+}
+
+/** Changes nothing. */
 export async function planTopics(
   both: Both,
-  names: readonly string[] | null,
-  replicas: number | null,
+  selection: TopicSelection,
+  options: PlanOptions,
 ): Promise<readonly TopicPlan[]> {
   const { source, target } = both;
-  const chosen = await chooseTopics(source, names);
+  const chosen = await chooseTopics(both, selection, options);
   const existing = new Set((await target.lookUp(null)).map(({ name }) => name));
   if (source.clusterId !== null && source.clusterId === target.clusterId)
     throw new UserError(`--from and --bootstrap name the same cluster, ${source.clusterId}`);
   await checkTarget(target);
   const plans: TopicPlan[] = [];
-  for (const topic of chosen) {
-    const settings = await settingsOf(source, topic.name);
-    const shaped = existing.has(topic.name) ? null : await shapeTopic(both, { ...topic, settings }, replicas);
-    if (shaped === null && !existing.has(topic.name)) await target.anyBroker(() => target.refresh([topic.name]));
-    plans.push(
-      shaped === null
-        ? await planExisting(both, topic, settings)
-        : { ...topic, replicas: shaped.replicas, settings: shaped.settings, ...keeping(settings, shaped.inForce) },
-    );
-  }
+  for (const topic of chosen)
+    plans.push(await planTopic(both, topic, { ...options, exists: existing.has(topic.name) }));
   return plans;
+}
+
+/** Changes nothing. @param options.exists by the target's last lookup */
+export async function planTopic(
+  both: Both,
+  topic: Chosen,
+  { replicas, mayGrow, exists }: PlanOptions & { readonly exists: boolean },
+): Promise<TopicPlan> {
+  const { source, target } = both;
+  const settings = await settingsOf(source, topic.name);
+  const shaped = exists ? null : await shapeTopic(both, { ...topic, settings }, replicas);
+  if (shaped !== null)
+    return { ...topic, replicas: shaped.replicas, settings: shaped.settings, ...keeping(settings, shaped.inForce) };
+  if (!exists) await target.anyBroker(() => target.refresh([topic.name]));
+  const partitions = mayGrow ? Math.min(topic.partitions, target.partitionCount(topic.name)) : topic.partitions;
+  return planExisting(both, { ...topic, partitions }, settings);
 }
 
 /** Creates those that the target lacks. */
@@ -93,27 +112,7 @@ export async function prepareTopics(both: Both, plans: readonly TopicPlan[]): Pr
   });
 }
 
-/** Those that --all-topics would choose now, and has not. */
-export async function newTopics(source: ClusterClient, known: readonly TopicPlan[]): Promise<readonly string[]> {
-  const names = new Set(known.map(({ name }) => name));
-  return (await source.lookUp(null)).flatMap(({ name }) =>
-    name === null || isInternal(name) || names.has(name) ? [] : name,
-  );
-}
-
-/** After a refresh of both sides. @throws UserError */
-export function checkUnchanged({ source, target }: Both, topics: readonly CopiedTopic[]): void {
-  for (const { name, partitions, sourceId, targetId } of topics) {
-    if (source.topicId(name) !== sourceId)
-      throw new UserError(`topic ${name} was deleted during the copy`).inCluster("source");
-    if (target.topicId(name) !== targetId)
-      throw new UserError(`topic ${name} was deleted during the copy`).inCluster("target");
-    if (source.partitionCount(name) > partitions)
-      throw otherCount(target, name, source.partitionCount(name), partitions);
-  }
-}
-
-function otherCount({ aim }: ClusterClient, name: string, source: number, target: number): UserError {
+export function otherCount({ aim }: ClusterClient, name: string, source: number, target: number): UserError {
   const advice =
     target < source
       ? `run "${aim(commandOn("topics alter", name, `--partitions ${source}`))}", and this again`
@@ -121,29 +120,51 @@ function otherCount({ aim }: ClusterClient, name: string, source: number, target
   return new UserError(`${name} has ${counted(source, "partition")} in the source, ${target} in the target: ${advice}`);
 }
 
-interface Chosen {
-  readonly name: string;
-  readonly partitions: number;
-  readonly replicas: number;
+/** Those of the source's present topics that the selection includes. @param forMs 0: one attempt */
+export async function listChosen(
+  source: ClusterClient,
+  selection: TopicSelection,
+  forMs?: number,
+): Promise<readonly Chosen[]> {
+  return (await source.lookUp(null, forMs)).map(chosenOf).filter(({ name }) => selection.includes(name));
 }
 
-async function chooseTopics(source: ClusterClient, names: readonly string[] | null): Promise<readonly Chosen[]> {
-  const internal = names?.find(isOfCoordinator);
+function chosenOf({ name, partitions }: Awaited<ReturnType<ClusterClient["lookUp"]>>[number]): Chosen {
+  return { name: name ?? "", partitions: partitions.length, replicas: partitions[0]?.replicaNodes.length ?? 1 };
+}
+
+async function chooseTopics(
+  { source, warn }: Both,
+  selection: TopicSelection,
+  { mayGrow }: PlanOptions,
+): Promise<readonly Chosen[]> {
+  const internal = selection.names.find(isOfCoordinator);
   if (internal !== undefined)
     throw new UserError(`${internal} is an internal topic: the offsets of groups come with the topics that they read`);
+  const existing = (await source.lookUp(null)).map(({ name }) => name ?? "");
+  const unmatched = selection.unmatched(existing);
+  if (unmatched.length > 0 && !mayGrow) throw new UserError(unmatched.join("\n  ")).inCluster("source");
+  for (const text of [...unmatched, ...selection.doubts(existing)]) warn(`source: ${text}`);
+  const names = new Set([...selection.names, ...existing.filter((name) => selection.includes(name))]);
   const chosen: Chosen[] = [];
-  for (const { name: given, errorCode, partitions } of await source.lookUp(names && [...new Set(names)])) {
-    const name = given ?? "";
-    if (names === null && isInternal(name)) continue;
-    if (errorName(errorCode) === "UNKNOWN_TOPIC_OR_PARTITION")
+  for (const topic of await source.lookUp([...names])) {
+    const name = topic.name ?? "";
+    if (errorName(topic.errorCode) === "UNKNOWN_TOPIC_OR_PARTITION")
       throw new UserError(
         `topic ${name} does not exist${await source.anyBroker((one) => didYouMeanTopic(one, name))}`,
       ).inCluster("source");
-    if (errorCode !== 0) throw errorOf(name, { errorCode }, rightTo(source, "Metadata", name)).inCluster("source");
-    chosen.push({ name, partitions: partitions.length, replicas: partitions[0]?.replicaNodes.length ?? 1 });
+    if (topic.errorCode !== 0) throw errorOf(name, topic, rightTo(source, "Metadata", name)).inCluster("source");
+    chosen.push(chosenOf(topic));
   }
-  if (chosen.length === 0) throw new UserError("there are no topics that this user may describe").inCluster("source");
-  return chosen.sort((a, b) => (a.name < b.name ? -1 : 1));
+  if (chosen.length > 0) return chosen.sort((a, b) => (a.name < b.name ? -1 : 1));
+  if (unmatched.length === 0)
+    throw new UserError(
+      selection.excludesAny(existing)
+        ? "--exclude leaves no topic to copy"
+        : "there are no topics that this user may describe",
+    ).inCluster("source");
+  warn("there is nothing to copy yet: waiting for a topic that matches");
+  return [];
 }
 
 /** A broker that answers the handshake and closes the connection at our request, twice in a row, does not know it. */
@@ -168,7 +189,7 @@ export async function checkTarget(target: ClusterClient): Promise<void> {
   });
 }
 
-function settingsOf(side: ClusterClient, name: string): Promise<readonly SourceSetting[]> {
+export function settingsOf(side: ClusterClient, name: string): Promise<readonly SourceSetting[]> {
   return side.anyBroker(async (client) => {
     const [topic] = await describeConfigs(client, "topic", [name]);
     if (hasFailed(topic)) throw errorOf(`settings of ${name}`, topic, rightTo(client, "DescribeTopicConfigs", name));

@@ -1,0 +1,148 @@
+/**
+ * The topics and partitions of a running copy. With --follow it grows with the source: by added partitions, and by new topics that the selection includes.
+ * A new topic that cannot be copied does not end the others: it is named once, tried again at each look, and keeps the copy from being complete.
+ */
+import { counted } from "../../platform/base/counted.js";
+import { answered, Retriable, UserError } from "../../client/cluster/errors.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { addPartitions } from "./create.js";
+import { PartitionCopy, type Sides } from "./partition.js";
+import type { TopicSelection } from "./selection.js";
+import { type Chosen, type CopiedTopic, listChosen, otherCount, planTopic, prepareTopics } from "./topics.js";
+
+export interface ScopeOptions {
+  readonly selection: TopicSelection;
+  readonly follow: boolean;
+  readonly replicas: number | null;
+  /** The least time between two lists of all the source's topics. */
+  readonly lookEveryMs: number;
+  readonly isStopped: () => boolean;
+}
+
+export class CopyScope {
+  readonly #byTopic = new Map<CopiedTopic, readonly PartitionCopy[]>();
+  /** Of topics that are left out: all that was said about them. */
+  readonly #said = new Map<string, Set<string>>();
+  #lookedMs: number;
+
+  constructor(
+    readonly sides: Sides,
+    topics: readonly CopiedTopic[],
+    readonly options: ScopeOptions,
+  ) {
+    for (const topic of topics) this.#byTopic.set(topic, partitionsOf(topic, 0, topic.partitions));
+    this.#lookedMs = sides.source.clock.nowMs();
+  }
+
+  get topics(): readonly CopiedTopic[] {
+    return [...this.#byTopic.keys()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  get partitions(): readonly PartitionCopy[] {
+    return [...this.#byTopic.values()].flat();
+  }
+
+  /** Topics that had more partitions in the source at the last refresh. */
+  get outgrown(): readonly CopiedTopic[] {
+    return this.topics.filter((topic) => this.sides.source.partitionCount(topic.name) > this.#of(topic).length);
+  }
+
+  /** Those that the selection would choose now, and has not. */
+  async newTopics(forMs?: number): Promise<readonly Chosen[]> {
+    const { selection } = this.options;
+    const known = new Set(this.topics.map(({ name }) => name));
+    const all = selection.isOpen ? await listChosen(this.sides.source, selection, forMs) : [];
+    return all.filter(({ name }) => !known.has(name));
+  }
+
+  /** Looks up the leaders on both sides. @throws UserError if a topic is no longer the same, Retriable */
+  async refresh(): Promise<void> {
+    const { source, target } = this.sides;
+    if (this.options.follow && this.options.selection.isOpen) await this.#dropDeleted();
+    const names = this.topics.map(({ name }) => name);
+    await Promise.all([source.refresh(names, 0), target.refresh(names, 0)]);
+    for (const { name, sourceId, targetId } of this.topics) {
+      if (source.topicId(name) !== sourceId)
+        throw new UserError(`topic ${name} was deleted during the copy`).inCluster("source");
+      if (target.topicId(name) !== targetId)
+        throw new UserError(`topic ${name} was deleted during the copy`).inCluster("target");
+    }
+    const [more] = this.options.follow ? [] : this.outgrown;
+    if (more !== undefined) throw otherCount(target, more.name, source.partitionCount(more.name), more.partitions);
+  }
+
+  /** After a refresh. @returns the partitions that have joined. @throws UserError, Retriable */
+  async grow(): Promise<readonly PartitionCopy[]> {
+    const { follow, lookEveryMs, isStopped } = this.options;
+    if (!follow) return [];
+    const before = new Set(this.partitions);
+    const { clock } = this.sides.source;
+    // Partitions cannot be removed again, so the target's must first have proved to be copies.
+    for (const topic of this.outgrown) if (this.#of(topic).every(({ from }) => from !== null)) await this.#widen(topic);
+    if (!isStopped() && clock.nowMs() - this.#lookedMs >= lookEveryMs) {
+      for (const topic of await this.newTopics(0)) if (!isStopped()) await this.#adopt(topic);
+      this.#lookedMs = clock.nowMs();
+    }
+    return this.partitions.filter((one) => !before.has(one));
+  }
+
+  #of(topic: CopiedTopic): readonly PartitionCopy[] {
+    return this.#byTopic.get(topic) ?? [];
+  }
+
+  /** A broker that is behind may not know a topic yet. Then the next look finds it again, and its copy goes on. */
+  async #dropDeleted(): Promise<void> {
+    const { source, warn } = this.sides;
+    const matched = this.topics.filter(({ name }) => !this.options.selection.names.includes(name));
+    const names = matched.map(({ name }) => name);
+    const found = new Map((await source.lookUp(names, 0)).map(({ name, errorCode }) => [name, errorName(errorCode)]));
+    for (const topic of matched) {
+      const isSame = source.topicId(topic.name) === topic.sourceId;
+      if (isSame && found.get(topic.name) !== "UNKNOWN_TOPIC_OR_PARTITION") continue;
+      this.#byTopic.delete(topic);
+      warn(`${topic.name} was deleted in the source; the target keeps what was copied`);
+    }
+  }
+
+  async #widen(topic: CopiedTopic): Promise<void> {
+    const { source, target, warn } = this.sides;
+    const [own, count] = [this.#of(topic), source.partitionCount(topic.name)];
+    const there = target.partitionCount(topic.name);
+    if (there > count) throw otherCount(target, topic.name, count, there);
+    if (there < count) await addPartitions(target, topic.name, count);
+    await target.refresh([topic.name], 0);
+    this.#byTopic.set(topic, [...own, ...partitionsOf(topic, own.length, count)]);
+    warn(`${topic.name} has ${counted(count, "partition")} in the source now, and so in the target`);
+  }
+
+  async #adopt(chosen: Chosen): Promise<void> {
+    const { name } = chosen;
+    const said = this.#said.get(name) ?? new Set();
+    const warn = (text: string) => {
+      if (!said.has(text)) this.sides.warn(text);
+      said.add(text);
+    };
+    const sides = { ...this.sides, warn };
+    try {
+      const [there] = await sides.target.lookUp([name], 0);
+      const { replicas } = this.options;
+      const plan = await planTopic(sides, chosen, { exists: there?.errorCode === 0, replicas, mayGrow: true });
+      for (const topic of await prepareTopics(sides, [plan])) {
+        const partitions = partitionsOf(topic, 0, topic.partitions);
+        // The target's topic may hold other records, which is found out here.
+        if (!topic.isCreated) for (const one of partitions) await answered(one.locate(sides), Retriable);
+        this.#byTopic.set(topic, partitions);
+      }
+      this.#said.delete(name);
+      warn(`${name} is new in the source, and is copied too`);
+    } catch (error) {
+      if (!(error instanceof UserError)) throw error;
+      this.#said.set(name, said);
+      warn(`${name} is new in the source, and is left out for now: ${error.message}`);
+    }
+  }
+}
+
+function partitionsOf(topic: CopiedTopic, first: number, end: number): readonly PartitionCopy[] {
+  return Array.from({ length: end - first }, (_, i) => new PartitionCopy(topic, first + i));
+}

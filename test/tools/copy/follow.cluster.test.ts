@@ -1,0 +1,86 @@
+/** A copy of topics that match, while the source changes. */
+import { expect, onTestFinished, test } from "vitest";
+import { commitOffsets } from "../../../src/client/admin/committed-offsets.js";
+import { incrementalAlterConfigs } from "../../../src/client/admin/configs.js";
+import { createPartitions, deleteTopics } from "../../../src/client/admin/topics.js";
+import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
+import type { CopyOptions } from "../../../src/tools/copy/copy.js";
+import type { TestCluster } from "../../../src/testing.js";
+import { withClient } from "../../broker/server/client.js";
+import { client, cluster, producerOf, until } from "../../testing/kit/stage.js";
+import { bounds, copied, expectEqual, type Pair } from "./stage.js";
+
+function following(both: Pair, options: Partial<CopyOptions>) {
+  let isStopped = false;
+  const warnings: string[] = [];
+  const copying = copied(both, { follow: true, lookEveryMs: 50, isStopped: () => isStopped, ...options }, warnings);
+  const stop = () => ((isStopped = true), copying);
+  copying.catch((error: Error) => warnings.push(`ended: ${error.message}`));
+  onTestFinished(async () => void (await stop().catch(() => undefined)));
+  return { stop, says: (text: string) => until(() => expect(warnings.join("\n")).toContain(text)) };
+}
+
+async function send(kafka: TestCluster, topic: string, partition = 0, value = "a") {
+  await (await producerOf(client(kafka))).producer.send({ topic, messages: [{ partition, value }] });
+}
+
+const grow = (kafka: TestCluster, name: string, partitions: number) =>
+  withClient(kafka, (one) => createPartitions(one, [{ name, partitions }]));
+
+test("added partitions and new topics that match are copied with their groups, and a deleted one ends nothing", async () => {
+  const both = { source: await cluster({ topics: { other: {} } }), target: await cluster({ topics: {} }) };
+  const selection = { topics: ["g.*"], exclude: [".*-test"] };
+  await expect(copied(both, selection)).rejects.toThrow("source: --topic 'g.*' matches no topic");
+  const { says, stop } = following(both, { ...selection, final: true });
+  await says("waiting for a topic that matches");
+  await both.source.createTopics({ g1: {}, gone: {}, "g-test": {} });
+  await says("g1 is new in the source, and is copied too");
+  await says("gone is new in the source, and is copied too");
+
+  await withClient(both.source, (one) => deleteTopics(one, ["gone"]));
+  await says("gone was deleted in the source");
+  await grow(both.source, "g1", 3);
+  await says("g1 has 3 partitions");
+  await send(both.source, "g1", 2);
+  const offsets = [{ topic: "g1", partition: 2, offset: 1 }];
+  await withClient(both.source, (one) =>
+    withCoordinator(one, "billing", (at) => commitOffsets(at, "billing", offsets)),
+  );
+  await until(async () => expect(await expectEqual(both, "g1")).toHaveLength(1));
+  expect(await stop()).toMatchObject({
+    exitCode: 0,
+    data: { topics: [{ topic: "g1" }], groups: [{ state: "copied", offsets: [{ partition: 2, target: 1 }] }] },
+  });
+  const names = await withClient(both.target, async (one) => (await one.metadata(null)).topics.map(({ name }) => name));
+  expect(names.filter((name) => !name?.startsWith("__")).sort()).toEqual(["g1", "gone"]);
+});
+
+test("a target's topic with other records is neither filled nor widened, and the copy is not complete", async () => {
+  const both = { source: await cluster({ topics: { g1: {} } }), target: await cluster({ topics: { g1: {}, g2: {} } }) };
+  await send(both.target, "g2", 0, "foreign");
+  await grow(both.source, "g1", 2);
+  const { says, stop } = following(both, { topics: ["g.*"], final: true });
+  await says("g1 has 2 partitions");
+  await both.source.createTopics({ g2: { partitions: 2 } });
+  await send(both.source, "g2");
+  await says("g2 is new in the source, and is left out for now: g2-0: the target's offset 0 was not copied");
+  await send(both.source, "g1", 1);
+  await until(async () => expect(await expectEqual(both, "g1")).toHaveLength(1));
+  expect(await stop()).toMatchObject({ exitCode: 1, data: { newTopics: ["g2"] } });
+  await expect(copied(both, { topics: ["g2"], follow: true })).rejects.toThrow("was not copied from this source");
+  expect(await bounds(both.target, "g2")).toEqual([{ start: 0, end: 1 }]);
+});
+
+test("a batch from before the limit was lowered arrives, and the target ends with the source's limit", async () => {
+  const both = { source: await cluster(), target: await cluster({ topics: {} }) };
+  await send(both.source, "orders", 0, "x".repeat(5_000));
+  const configs = [["max.message.bytes", "1000"]] as const;
+  await withClient(both.source, (one) => incrementalAlterConfigs(one, [{ type: "topic", name: "orders", configs }]));
+  await until(async () => expect(await both.source.settings("orders")).toMatchObject({ "max.message.bytes": "1000" }));
+  expect(await copied(both, { final: true })).toMatchObject({
+    exitCode: 0,
+    warnings: [expect.stringContaining("above its max.message.bytes=1000: the target's is raised until the copy ends")],
+  });
+  expect(await expectEqual(both)).toHaveLength(1);
+  await until(async () => expect(await both.target.settings("orders")).toMatchObject({ "max.message.bytes": "1000" }));
+});
