@@ -1,5 +1,7 @@
 /** The processes of `kontiki dev`: the nodes, and a ZooKeeper server if they need one. They start together, and again after a crash; the server stops last. */
 import { OWN_TICK_MS } from "../../node/dev-settings.js";
+import { OWN_ZOOKEEPER } from "../../node/folders.js";
+import { hideFromGit } from "../../platform/host/disk/hide-from-git.js";
 import { startNodeProcess, type Child } from "../../platform/host/process/child.js";
 import type { NodeEvents } from "../../platform/host/process/node-events.js";
 import { pathBeside, pause, print, uptimeMs } from "../../platform/host/process/process.js";
@@ -65,6 +67,7 @@ export class DevProcesses {
   startZooKeeper(at: { readonly host: string; readonly port: number }, data: string): void {
     const place = ["--host", at.host, "--port", String(at.port), "--data", data, "--tick", String(OWN_TICK_MS)];
     this.#add(null, () => {
+      hideFromGit(`${data}/${OWN_ZOOKEEPER}`);
       const child = startNodeProcess({ script: MAIN, arguments: ["zookeeper", ...place] });
       child.onErrorLine((line) => this.events.line("zookeeper", line)); // its log
       return child;
@@ -78,7 +81,9 @@ export class DevProcesses {
       const environment = Object.fromEntries(
         [...own].map(([name, value]) => [`KAFKA_${name.toUpperCase().replaceAll(".", "_")}`, value]),
       );
+      const folder = own.get("log.dirs");
       this.#add(id, () => {
+        if (folder !== undefined) hideFromGit(folder); // not its parent, which may hold files of the project
         const child = startNodeProcess({ script: MAIN, arguments: ["node"], environment });
         child.onLine((line) => this.events.line(id, line));
         child.onErrorLine((line) => print(`node ${id}: ${line}\n`));

@@ -1,0 +1,56 @@
+/** `kontiki dev` in a project that git looks after. */
+import { execFileSync, spawn } from "node:child_process";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { devNull, tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { freeRow, until } from "./cluster.js";
+
+const MAIN = join(__dirname, "../../dist/main.js");
+
+async function project() {
+  const cwd = mkdtempSync(join(tmpdir(), "kontiki-project-"));
+  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+  const port = String(await freeRow(1));
+  const env = { PATH: process.env["PATH"], GIT_CONFIG_GLOBAL: devNull };
+  const git = (...words: string[]) => execFileSync("git", words, { cwd, env, encoding: "utf8" });
+  git("init", "--quiet");
+  const kontiki = (words: string[], input = "") =>
+    execFileSync(process.execPath, [MAIN, ...words, "--bootstrap", `127.0.0.1:${port}`], { cwd, input }).toString();
+  async function duringDev(options: string[], work: () => void) {
+    const words = ["dev", "--nodes", "1", "--port", port, "--no-console", ...options];
+    const child = spawn(process.execPath, [MAIN, ...words], { cwd, stdio: ["ignore", "pipe", "inherit"] });
+    const ended = new Promise((resolve) => child.on("close", resolve));
+    let said = "";
+    child.stdout.setEncoding("utf8").on("data", (text: string) => (said += text));
+    try {
+      await until(60_000, "dev is ready", () => said.includes("Ctrl-C stops it."));
+      work();
+    } finally {
+      child.kill("SIGINT");
+      await ended;
+    }
+  }
+  return { cwd, git, kontiki, duringDev, status: () => git("status", "--porcelain", "--untracked-files=all") };
+}
+
+test("git sees the project's own files in ./data and none of the nodes', also of data that was not hidden", async () => {
+  const { cwd, git, kontiki, duringDev, status } = await project();
+  mkdirSync(join(cwd, "data"));
+  for (const name of ["tracked.csv", "untracked.csv"]) writeFileSync(join(cwd, "data", name), "a\n");
+  git("add", "data/tracked.csv");
+  const own = "A  data/tracked.csv\n?? data/untracked.csv\n";
+  await duringDev([], () => kontiki(["produce", "orders", "--create"], "kept\n"));
+  expect(status()).toBe(own);
+
+  rmSync(join(cwd, "data/node-1/.gitignore")); // as earlier builds left it
+  expect(status()).toContain("data/node-1/meta.properties");
+  await duringDev([], () => expect(kontiki(["consume", "orders", "--no-follow"])).toBe("kept\n"));
+  expect(status()).toBe(own);
+});
+
+test("nor does it see those of the ZooKeeper server", async () => {
+  const { duringDev, status } = await project();
+  await duringDev(["--coordination", "zookeeper"], () => expect(status()).toBe(""));
+  expect(status()).toBe("");
+});
