@@ -54,12 +54,12 @@ export async function rulesThatMatch(
   return [...found].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, rule]) => rule);
 }
 
-function orderOf({ type, pattern, name, principal, permission, host, operation }: Acl): string {
+export function orderOf({ type, pattern, name, principal, permission, host, operation }: Acl): string {
   return [type, name, pattern, principal, permission, host, operation].join("\0");
 }
 
 /** Rules that differ only in the operation share a line. */
-function rulesTable(rules: readonly Acl[]): string {
+export function byLine(rules: readonly Acl[]): readonly { readonly rule: Acl; readonly operations: string[] }[] {
   const rows = new Map<string, { readonly rule: Acl; readonly operations: string[] }>();
   for (const rule of rules) {
     const key = orderOf({ ...rule, operation: "all" });
@@ -67,9 +67,13 @@ function rulesTable(rules: readonly Acl[]): string {
     row.operations.push(rule.operation);
     rows.set(key, row);
   }
+  return [...rows.values()];
+}
+
+function rulesTable(rules: readonly Acl[]): string {
   return table(
     ["PRINCIPAL", "PERMISSION", "OPERATIONS", "RESOURCE", "HOST"],
-    [...rows.values()].map(({ rule, operations }) => [
+    byLine(rules).map(({ rule, operations }) => [
       rule.principal,
       rule.permission,
       operations.join(", "),

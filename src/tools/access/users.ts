@@ -34,14 +34,23 @@ interface PasswordOptions {
   readonly password: () => Promise<string>;
 }
 
-export async function setPassword(client: KafkaClient, name: string, options: PasswordOptions): Promise<CommandResult> {
+/** @returns the mechanisms that `setPassword` sets. @throws UserError */
+export async function passwordMechanisms(
+  client: KafkaClient,
+  name: string,
+  { user, mechanism: only }: Pick<PasswordOptions, "user" | "mechanism">,
+): Promise<readonly ScramMechanism[]> {
   const [known] = await describeUserScramCredentials(client, [name]);
-  if (options.user === "new" && known !== undefined)
+  if (user === "new" && known !== undefined)
     throw new UserError(`user ${name} exists; "kontiki users password ${name}" changes the password`);
-  if (options.user === "known" && known === undefined)
+  if (user === "known" && known === undefined)
     throw await unknownUser(client, name, `"kontiki users add ${name}" adds one`);
-  const { mechanism: only, iterations } = options;
-  const mechanisms = only === null ? SCRAM_MECHANISMS.filter((mechanism) => isKept(mechanism, known)) : [only];
+  return only === null ? SCRAM_MECHANISMS.filter((mechanism) => isKept(mechanism, known)) : [only];
+}
+
+export async function setPassword(client: KafkaClient, name: string, options: PasswordOptions): Promise<CommandResult> {
+  const { iterations } = options;
+  const mechanisms = await passwordMechanisms(client, name, options);
   const password = await options.password();
   await alterEach(
     client,
