@@ -29,7 +29,7 @@ test("dev and status name the command that brings a killed node back, and it doe
   const command = `revive --bootstrap 127.0.0.1:${port}`;
   kill(1);
   await says(`${command}" brings it back`);
-  const advice = `broker 1 is down: "kontiki ${command}" brings it back now`;
+  const advice = `"kontiki ${command}" brings broker 1 back now`;
   await until(30_000, "status knows", () => kontiki("status").stdout.includes(advice));
   expect(kontiki("revive 4")).toMatchObject({ status: 1, stderr: expect.stringContaining("has nodes 1 to 3") });
 

@@ -55,12 +55,12 @@ export function missingBrokerNotes(
     const unregister = lastResort(`kontiki brokers unregister ${id}`);
     if (state === "not answering")
       return [
-        `broker ${id} does not answer at ${address}: ${offer("kontiki check")} shows whether it is down or clients get a wrong address`,
+        `${offer("kontiki check")} shows whether broker ${id} has stopped, or clients get a wrong address for it (${address})`,
       ];
-    if (state === "down" && revive !== null) return [`broker ${id} is down: ${offer(revive)} brings it back now`];
+    if (state === "down" && revive !== null) return [`${offer(revive)} brings broker ${id} back now`];
     if (state === "down")
       return [
-        `broker ${id} is down: start it again; if it runs, its log says what keeps it from the others, such as a certificate or a missing setting. Only where its disk is lost, start it with an empty one, which loses records that no other broker has; if it is gone for good, ${unregister} removes it`,
+        `start broker ${id} again; if it runs, its log says what keeps it from the others, such as a certificate or a missing setting. Only where its disk is lost, start it with an empty one, which loses records that no other broker has; if it is gone for good, ${unregister} removes it`,
       ];
     if (state !== "unregistered") return [];
     const [first, ...more] = remainingReplicas(topics, id);
