@@ -1,5 +1,6 @@
 /** Settings by Kafka's names. They are validated at the start: an invalid one stops the node, with a message that says how to fix it. */
 import { nearestOf } from "../platform/base/similar-names.js";
+import { withoutUnit } from "../platform/format/amounts.js";
 import { BROKER_SETTINGS, isFor, isUnsupportedGuard } from "../controller/metadata/broker-settings.js";
 import type { BrokerSetting, Coordinator } from "../controller/metadata/setting-layers.js";
 import { brokenRelations, adjustedDefaults } from "../controller/metadata/setting-relations.js";
@@ -136,7 +137,7 @@ export function readSettings(
       warnings.push(`${name}: has no meaning here, ignored${at(name)}`);
       continue;
     }
-    const reading = readValue(setting, value);
+    const reading = readValue(setting, setting.type === "password" ? value : withoutUnit(setting.name, value));
     const shown = setting.type === "password" || secret.has(name) ? "[hidden]" : value.trim();
     if (!reading.ok) problems.push(`${name}=${shown}: ${reading.wrong}${slipIn(value)}${at(name)}`);
     else if (isUnsupportedGuard(setting, reading.text)) problems.push(`${name}: ${NOT_BUILT}${at(name)}`);

@@ -111,11 +111,19 @@ describe("slips that would cost data", () => {
     ],
     ["log.dirs=", "log.dirs=: is empty"],
     ["log.dirs=C:\\\\data\\new", "control character"],
-    ["log.retention.ms=7d", "without a unit"],
+    ["log.retention.ms=6M", "must be a whole number of milliseconds"],
+    ["log.retention.hours=90min", "must be a whole number of hours"],
     ["num.partitions=3 # three", "put the comment on its own line"],
     ['num.partitions="3"', "remove the quotes"],
   ])("%s is refused", (line, wrong) => {
     expect(() => node(`${FILE}${line}\n`)).toThrow(wrong);
+  });
+
+  test("a time or a size may have a unit, in the file and in the environment", () => {
+    const file = `${FILE}log.retention.ms=7d\nlog.retention.hours=3d\nlog.cleaner.dedupe.buffer.size=64MiB\n`;
+    const { settings } = load(file, { KAFKA_LOG_SEGMENT_BYTES: "1GiB" });
+    const names = ["log.retention.ms", "log.retention.hours", "log.cleaner.dedupe.buffer.size", "log.segment.bytes"];
+    expect(names.map((name) => settings.text(name))).toEqual(["604800000", "72", "67108864", "1073741824"]);
   });
 
   test("a value with the line end of a secret is the value", () => {

@@ -1,6 +1,9 @@
 /** One rule a setting, and one place where a text becomes its value: files, the environment, clients and stored metadata are all read here, as Kafka reads them. */
+import { amountOf, unitOf } from "../../platform/format/amounts.js";
 
 export interface ValueRule {
+  /** The setting's name, which says what a number counts. */
+  readonly name?: string;
   readonly type: "int" | "long" | "short" | "double" | "boolean" | "string" | "list" | "class" | "password";
   readonly min?: number;
   readonly max?: number;
@@ -32,7 +35,7 @@ export function readValue(rule: ValueRule, given: string): Reading {
     case "short":
     case "int":
     case "long": {
-      if (!/^[+-]?\d+$/.test(text)) return no(unitIn(text) ?? "must be a whole number");
+      if (!/^[+-]?\d+$/.test(text)) return no(unitIn(rule, text) ?? "must be a whole number");
       if (text.length > 40) return no("has too many digits");
       const n = BigInt(text.replace("+", ""));
       const [min, max] = RANGES[rule.type];
@@ -93,11 +96,11 @@ function no(wrong: string): Reading {
   return { ok: false, wrong };
 }
 
-/** People write units where a setting's name has one already. */
-function unitIn(text: string): string | null {
-  return /^\d+\s*(ms|s|m|min|h|d|w|b|kb|mb|gb|kib|mib|gib|k|g)$/i.test(text)
-    ? "must be a whole number without a unit: the setting's name says which it counts"
-    : null;
+/** Our commands and files convert units first. Over the wire a value is a plain number, as Kafka has it. */
+function unitIn({ name = "" }: ValueRule, text: string): string | null {
+  const [unit, amount] = [unitOf(name), amountOf(name, text)];
+  if (unit === null) return null;
+  return amount === null ? `must be a whole number of ${unit}` : `must be in ${unit}: ${text} is ${amount}`;
 }
 
 function within(rule: ValueRule, n: number): Reading | null {

@@ -1,4 +1,5 @@
 /** Starts the nodes of a new test cluster, and creates its topics and users. */
+import { withoutUnit } from "../../platform/format/amounts.js";
 import type { SecurityAlteration } from "../../controller/coordination/admin.js";
 import { OFFSETS_TOPIC } from "../../broker/groups/offsets-topic.js";
 import { SYSTEM_RANDOM } from "../../platform/host/random.js";
@@ -37,7 +38,10 @@ export async function createTopics(nodes: Nodes, wanted: NonNullable<TestCluster
     partitions,
     replicationFactor: replicas,
     assignments: [],
-    configs: Object.entries(config).map(([setting, value]) => ({ name: setting, value: String(value) })),
+    configs: Object.entries(config).map(([setting, value]) => ({
+      name: setting,
+      value: withoutUnit(setting, String(value)),
+    })),
   }));
   if (topics.length > 0) await nodes.admin("topics", { kind: "create-topics", topics, validateOnly: false });
 }

@@ -4,7 +4,7 @@ import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import { aclKey } from "../cluster-file/acls.js";
 import type { Change, Difference } from "../cluster-file/plan.js";
-import { amountText } from "../cluster-file/units.js";
+import { amountText } from "../../platform/format/amounts.js";
 import { resourceWords } from "../access/acls.js";
 import { lossText } from "../common/loss.js";
 

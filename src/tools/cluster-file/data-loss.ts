@@ -1,7 +1,7 @@
 /** Which topics would lose records at once by the settings of a file. Whether they hold such records is for the caller to find out. */
 import { listOf } from "../../controller/metadata/setting-value.js";
 import type { ClusterFile, ClusterState, TopicState, WantedSetting } from "./cluster-file.js";
-import { amountText } from "./units.js";
+import { amountText } from "../../platform/format/amounts.js";
 
 /** Settings of a topic; `log.` in front gives the default of all. */
 export const RETENTION = ["cleanup.policy", "retention.ms", "retention.bytes"] as const;

@@ -5,7 +5,7 @@ import { ANY, type Acl } from "../../protocol/security/acl/acl.js";
 import { CLUSTER, OPERATIONS } from "../../protocol/security/acl/operation.js";
 import { aclKey, canMatchHost, isDoubtfulUser, TYPED_PRINCIPAL } from "./acls.js";
 import { type ClusterState, DEFAULT_ENTITY, ENTITY_TYPES, entityText, type TopicState } from "./cluster-file.js";
-import { amountText } from "./units.js";
+import { amountText } from "../../platform/format/amounts.js";
 import { yamlText } from "./yaml.js";
 
 /** Set for as long as replicas move. */

@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { duration, latency, longDuration } from "../../../src/cli/options.js";
 import { UsageError } from "../../../src/client/cluster/errors.js";
 import { durationMs } from "../../../src/testing/kit/duration.js";
-import { amountOf, wholeNumber } from "../../../src/tools/cluster-file/units.js";
+import { amountOf, wholeNumber } from "../../../src/platform/format/amounts.js";
 import { byteCount, startAt } from "../../../src/tools/common/input-values.js";
 import * as released from "./released-parsers.js";
 
