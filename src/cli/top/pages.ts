@@ -93,8 +93,8 @@ const healthText = ({ health, unhealthy }: TopicRow) => (unhealthy === 0 ? healt
 export function topicsPage(view: TopicsView): Page {
   const topics: Table = {
     name: "topics",
-    columns: ["TOPIC", "HEALTH", "PARTITIONS", "REPLICAS", "RECORDS", "SIZE", "IN", "OUT"],
-    spare: ["REPLICAS", "RECORDS", "PARTITIONS", "OUT", "SIZE", "IN"],
+    columns: ["TOPIC", "HEALTH", "PARTITIONS", "REPLICAS", "OFFSETS", "SIZE", "IN", "OUT"],
+    spare: ["REPLICAS", "OFFSETS", "PARTITIONS", "OUT", "SIZE", "IN"],
     ...paged(view.topics, (one) => ({
       cells: [
         ...[one.name, healthText(one), figure(one.partitions), one.replicationFactor, figure(one.records)],

@@ -51,8 +51,12 @@ export interface GroupDescription {
 /** The group does not exist, or is deleted. */
 export const isAbsent = ({ state }: GroupDescription): boolean => state === null || state === "Dead";
 
+/** Brokers write an address as Java does, with a slash in front. */
 export const memberName = (member: { readonly clientId: string; readonly clientHost: string }): string =>
-  `${member.clientId} ${member.clientHost}`;
+  `${member.clientId} ${member.clientHost.replace(/^\//, "")}`;
+
+/** A `memberName` with the slash, which scripts expect of `kontiki groups describe --json`. */
+export const releasedName = (name: string): string => name.replace(/ ([^ /]+)$/, " /$1");
 
 /** The members that read each partition, by `partitionKey`. Only in a share group can a partition have several. */
 export function ownersOf({ members }: GroupDescription): ReadonlyMap<string, readonly GroupMember[]> {

@@ -18,7 +18,7 @@ export interface RebalanceCause {
   /** Both are null where no member caused it. `member` is client id and address. */
   readonly memberId: string | null;
   readonly member: string | null;
-  /** All of this in words: "billing-2 /10.0.0.7 left: consumer poll timeout has expired". */
+  /** All of this in words: "billing-2 10.0.0.7 left: consumer poll timeout has expired". */
   readonly text: string;
 }
 

@@ -93,7 +93,7 @@ export interface Reading extends PartitionFacts {
   readonly recentFrom: number | null;
   /** Records a second: by these timestamps, or where none is that young, by watching the end for a moment. */
   readonly arriving: number;
-  /** False if no producer of transactions has written here, whose markers count as lag. */
+  /** This user may not read the topic, so markers of transactions could not be taken out of the lag. */
   readonly mayHaveMarkers: boolean;
   /** Only a share group has these two. */
   readonly inFlight: HeldPartition | null;

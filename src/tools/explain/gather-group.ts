@@ -6,7 +6,6 @@ import { coordinatorPartition } from "../../protocol/wire/hashes.js";
 import { fetchOffsets } from "../../client/admin/committed-offsets.js";
 import { describeGroup, type GroupMember, isAbsent, ownersOf } from "../../client/admin/groups.js";
 import { listKnownOffsets } from "../../client/admin/offsets.js";
-import { describeProducers } from "../../client/admin/producers.js";
 import { describeHeld, describeShareGroupOffsets, type ShareOffset } from "../../client/admin/share-groups.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { Retriable } from "../../client/cluster/errors.js";
@@ -18,6 +17,7 @@ import { visibleTopics } from "../../client/cluster/similar-names.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { UnknownGroup } from "../groups/coordinator.js";
 import { progress } from "../groups/lag.js";
+import { lagWithoutMarkers } from "../groups/marker-lag.js";
 import { describeMetadata } from "../../client/admin/topics.js";
 import { type GroupFacts, type LocatedPartition, PATIENCE_MS, type Reading } from "./facts.js";
 import { inspect, locate } from "./gather-partitions.js";
@@ -62,9 +62,17 @@ export async function groupFacts(survey: Survey, group: string, options: GroupOp
     return describeMetadata(broker, visible, "with-rights");
   });
   const located = await locate(survey, metadata, (place) => keys.has(partitionKey(place)));
+  const inLog = (one: LocatedPartition) => ({
+    ...{ topic: one.topic, partition: one.partition },
+    ...progress(positions.get(partitionKey(one))?.offset ?? null, one.offsets),
+  });
+  const consumed = membership.type === "share" ? [] : located.map(inLog);
+  const lagOf = await survey.ask("metadata", (broker) =>
+    lagWithoutMarkers(broker, consumed, (id, requests) => survey.at(id, requests)),
+  );
   const progressOf = (one: LocatedPartition) => {
     const { offset = null, lag = null } = positions.get(partitionKey(one)) ?? {};
-    const logLag = progress(offset, one.offsets).lag;
+    const logLag = lagOf(inLog(one));
     return { committed: offset, lag: logLag === null ? null : Math.min(logLag, lag ?? logLag) };
   };
   const weight = (one: LocatedPartition) => {
@@ -91,9 +99,8 @@ export async function groupFacts(survey: Survey, group: string, options: GroupOp
     gather(
       groupBy(troubled.slice(0, TIMED_MAX), (one) => one.leader),
       async ([leader, led]) => {
-        const nearEnd = led.filter((one) => progressOf(one).lag === 1);
         const shared = membership.type === "share" ? group : null;
-        return (await survey.at(leader, (at) => fromLeader(at, led, { nowMs, nearEnd, shared, hasRates }))) ?? [];
+        return (await survey.at(leader, (at) => fromLeader(at, led, { nowMs, shared, hasRates }))) ?? [];
       },
     ),
   ]);
@@ -106,11 +113,11 @@ export async function groupFacts(survey: Survey, group: string, options: GroupOp
       ...(details.get(key) ?? one),
       ...progressOf(one),
       givenUp: positions.get(key)?.givenUp ?? null,
+      mayHaveMarkers: !isAuthorized(one.rights, "read"),
       owner: owners.get(key)?.at(-1) ?? null,
       ...(ofLeaders.get(key) ?? {
         recentFrom: untimed.has(one) ? 0 : null,
         arriving: 0,
-        mayHaveMarkers: true,
         inFlight: null,
       }),
     };
@@ -164,8 +171,6 @@ async function withoutCoordinator(survey: Survey, group: string, why: string): P
 
 interface LeaderQuestion {
   readonly nowMs: number;
-  /** Partitions whose lag may be the marker of a transaction. */
-  readonly nearEnd: readonly LocatedPartition[];
   /** The group, if it is a share group. */
   readonly shared: string | null;
   /** The rates of members are known, so that those of producers matter. */
@@ -175,12 +180,11 @@ interface LeaderQuestion {
 async function fromLeader(
   leader: KafkaClient,
   led: readonly LocatedPartition[],
-  { nowMs, nearEnd, shared, hasRates }: LeaderQuestion,
+  { nowMs, shared, hasRates }: LeaderQuestion,
 ) {
   const recent = await listKnownOffsets(leader, led, nowMs - PATIENCE_MS);
   const old = led.filter((one) => hasRates && recent.get(partitionKey(one)) === -1);
   const watched = old.length === 0 ? null : await growthOf(leader, old);
-  const plain = await withoutTransactions(leader, nearEnd);
   const inFlight = shared === null ? null : await describeHeld(leader, shared);
   const held = new Map(inFlight?.map((partition) => [partitionKey(partition), partition]));
   return led.map((one) => {
@@ -188,7 +192,7 @@ async function fromLeader(
     const [from, end] = [recent.get(key), one.offsets?.end];
     const recentFrom = from === undefined || end === undefined ? null : from < 0 ? end : Math.min(from, end);
     const arriving = watched?.get(key) ?? (((end ?? 0) - (recentFrom ?? end ?? 0)) * 1_000) / PATIENCE_MS;
-    return [key, { recentFrom, arriving, mayHaveMarkers: !plain.has(key), inFlight: held.get(key) ?? null }] as const;
+    return [key, { recentFrom, arriving, inFlight: held.get(key) ?? null }] as const;
   });
 }
 
@@ -201,16 +205,4 @@ async function growthOf(
   await leader.reach.clock.sleep(WATCH_MS);
   const after = await listKnownOffsets(leader, partitions, "latest");
   return new Map([...after].map(([key, end]) => [key, ((end - (before.get(key) ?? end)) * 1_000) / WATCH_MS]));
-}
-
-/** Those of which no producer has ended a transaction. */
-async function withoutTransactions(
-  leader: KafkaClient,
-  partitions: readonly LocatedPartition[],
-): Promise<ReadonlySet<string>> {
-  const readable = partitions.filter(({ rights }) => isAuthorized(rights, "read"));
-  const plain = (await describeProducers(leader, readable)).filter(
-    ({ error, producers }) => error === "NONE" && producers.every(({ coordinatorEpoch }) => coordinatorEpoch < 0),
-  );
-  return new Set(plain.map(partitionKey));
 }

@@ -20,6 +20,7 @@ import type { Ask } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 import { lookUpGroup } from "./coordinator.js";
 import { type Bounds, boundsOf } from "./lag.js";
+import { lagWithoutMarkers } from "./marker-lag.js";
 import { askedOffset, type Change, type Goal, resetOffset, type TopicChoice, type Wanted } from "./reset-plan.js";
 import { unknownGroup } from "./show.js";
 
@@ -42,7 +43,9 @@ export async function resetGroup(client: KafkaClient, group: string, options: Re
   const isShare = isNew ? options.share === true : membership.type === "share";
   if (options.share === true && !isShare) throw new UserError(`group ${group} is no share group; nothing was changed`);
   if (isNew && options.topics.length === 0 && !("wanted" in options.goal)) throw await unknownGroup(client, group);
-  const changes = await planned(client, committed, options);
+  const measured = await planned(client, committed, options);
+  const lagOf = await lagWithoutMarkers(client, measured);
+  const changes = measured.map((one) => ({ ...one, lag: lagOf(one) }));
   if (changes.length === 0)
     throw new UserError(`group ${group} has no committed offsets; name a --topic to commit some`);
   const rows = changes.map((one) => [one.topic, one.partition, one.before ?? "-", one.after ?? "-", one.lag ?? "-"]);
@@ -65,11 +68,22 @@ export async function resetGroup(client: KafkaClient, group: string, options: Re
   }
   const creates = isNew ? `There is no group ${group}: this creates it${isShare ? " as a share group" : ""}.\n` : "";
   const again = isShare && !isNew ? " Every record from there on is delivered again, also if it was done." : "";
-  if (!(await options.ask(`${shown}\n\n${creates}Group ${group} is going to continue at AFTER in ${many}.${again}`)))
+  if (!(await options.ask(`${shown}\n\n${creates}${effectText(group, moved)}${again}`)))
     throw new UserError("nothing was changed");
   await (isShare ? restart(client, group, changes, forgotten) : commit(client, group, changes));
   const undo = `"${commandOn("groups reset", group, "--undo FILE")}", with the table above or the output of --json in FILE, ${isShare ? "brings the start offsets back" : "undoes it"}`;
   return { text: `reset ${many} of ${group}; ${undo}`, data };
+}
+
+function effectText(group: string, moved: readonly Change[]): string {
+  const steps = moved.map(({ before, after }) => (before === null || after === null ? 0 : after - before));
+  const sum = (sign: number) => steps.reduce((total, step) => total + Math.max(0, sign * step), 0);
+  const effects = [
+    ...(sum(-1) === 0 ? [] : [`read up to ${counted(sum(-1), "record")} again`]),
+    ...(sum(1) === 0 ? [] : [`skip up to ${counted(sum(1), "record")}`]),
+  ];
+  const effect = effects.length === 0 ? "" : `: it will ${effects.join(" and ")}`;
+  return `This changes the offsets of group ${group} in ${counted(moved.length, "partition")}${effect}.`;
 }
 
 /** @throws UserError */
@@ -82,6 +96,7 @@ export function refuseMembers(group: string, { members }: GroupDescription, afte
 }
 
 interface PlannedChange extends Change {
+  readonly end: number;
   readonly lag: number | null;
   /** The offset that was asked for, where the partition does not have it. */
   readonly cutFrom: number | null;
@@ -137,7 +152,7 @@ async function planned(
     return [...bounds]
       .sort(([a], [b]) => a - b)
       .map(([partition, one]): PlannedChange => {
-        const place = { topic: choice.topic, partition };
+        const place = { topic: choice.topic, partition, end: one.end };
         const before = committed.get(partitionKey(place)) ?? null;
         const plain = goalOf(goal, since, partitionKey(place));
         if (plain === null) return { ...place, before, after: null, lag: null, cutFrom: null };

@@ -3,7 +3,7 @@ import { counted } from "../../platform/base/counted.js";
 import { type Cell, table } from "../../platform/base/table.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named, someNames } from "../../platform/format/lists.js";
-import { type GroupDescription, ownersOf } from "../../client/admin/groups.js";
+import { type GroupDescription, ownersOf, releasedName } from "../../client/admin/groups.js";
 import {
   describeHeld,
   describeShareGroupOffsets,
@@ -85,9 +85,17 @@ export async function describeShareGroup(
     ...rangesText(partitions),
     ...(notes.length === 0 ? [] : ["", ...notes.map((one) => `note: ${one}`)]),
   ].join("\n");
-  const listed = members.map(({ id, name }) => ({ id, member: name }));
-  return { text, data: { group, type: "share", state, members: listed, partitions } };
+  const listed = members.map(({ id, name }) => ({ id, member: releasedName(name) }));
+  const released = partitions.map((one) => {
+    return { ...one, members: one.members.map(releasedName), ranges: one.ranges?.map(withReleasedName) ?? null };
+  });
+  return { text, data: { group, type: "share", state, members: listed, partitions: released } };
 }
+
+export const withReleasedName = <Row extends { readonly member: string | null }>(row: Row): Row => ({
+  ...row,
+  member: row.member && releasedName(row.member),
+});
 
 function givenUpNotes(group: string, open: OpenGivenUp): readonly string[] {
   if (open.count === 0) return [];

@@ -16,8 +16,9 @@ import type { CommandResult } from "../common/result.js";
 import { settingsResult } from "./alter.js";
 import { lookUpGroup } from "./coordinator.js";
 import { knownBounds, type Progress, progress } from "./lag.js";
+import { lagWithoutMarkers } from "./marker-lag.js";
 import { type GroupSettings, ownSettings } from "./settings.js";
-import { describeShareGroup } from "./show-share.js";
+import { describeShareGroup, withReleasedName } from "./show-share.js";
 
 /** @param note names brokers that do not answer */
 export async function listGroups(
@@ -87,13 +88,15 @@ export async function describeGroup(client: KafkaClient, group: string): Promise
   const places = new Map([...owners.keys(), ...committed.keys()].map((key) => [key, partitionOf(key)]));
   if (places.size === 0 && isAbsent(membership)) return describeAbsent(client, group);
   const bounds = await knownBounds(client, await visible(client, [...places.values()], committed));
-  const partitions = [...places]
+  const measured = [...places]
     .map(([key, place]) => ({
       ...place,
       ...progress(committed.get(key) ?? null, bounds.get(key) ?? null),
       member: owners.get(key)?.at(-1)?.name ?? null,
     }))
     .sort(byPartition);
+  const lagOf = await lagWithoutMarkers(client, measured);
+  const partitions = measured.map((one) => ({ ...one, lag: lagOf(one) }));
   const rows = partitions.map((one) => [
     one.topic,
     one.partition,
@@ -110,7 +113,8 @@ export async function describeGroup(client: KafkaClient, group: string): Promise
     ...(tasks.length === 0 ? [] : ["", table(["MEMBER", "ACTIVE TASKS", "STANDBY TASKS"], taskRows)]),
     ...outOfRangeNotes(group, partitions),
   ].join("\n");
-  return { text, data: { group, type, state, partitions, ...(type === "streams" && { members: tasks }) } };
+  const data = { group, type, state, partitions: partitions.map(withReleasedName) };
+  return { text, data: { ...data, ...(type === "streams" && { members: tasks.map(withReleasedName) }) } };
 }
 
 const NAMED = 3;

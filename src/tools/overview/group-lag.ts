@@ -14,8 +14,10 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { lagReasons } from "../explain/explain.js";
 import { offsetsOfGroup } from "../groups/coordinator.js";
 import { progress } from "../groups/lag.js";
+import { type Lagging, mayBeMarkers } from "../groups/marker-lag.js";
 import type { Loaded } from "./activity/cache.js";
 import { loadLogs, type Logs } from "./activity/logs.js";
+import { lagsInView } from "./activity/markers.js";
 import type { GroupLag } from "./activity/memory.js";
 import { answeredWithin, COSTS, type Visit } from "./activity/visit.js";
 
@@ -57,13 +59,20 @@ async function load(visit: Visit): Promise<Loaded<readonly GroupLag[]>> {
   const logs = await loadLogs(visit, [
     ...new Set(all.flatMap(({ summary }) => summary.topics.map(({ name }) => name))),
   ]);
+  // A share group's lag comes from brokers, which pass over markers themselves.
+  const consuming = all.filter(({ summary }) => summary.type !== null && summary.type !== "share");
+  const short = consuming.flatMap(({ summary }) =>
+    summary.topics.flatMap((one) => lagsOf(one, logs.value).filter(mayBeMarkers)),
+  );
+  const markers = await lagsInView(visit, short);
   const value = [...groupBy(all, ({ summary }) => summary.name)].flatMap(([name, parts]) => {
     const own = parts.find(({ summary }) => summary.type !== null);
     if (own === undefined) return [];
+    const lagOf = own.summary.type === "share" ? ({ lag }: Lagging) => lag : markers.lagOf;
     const offsets = parts.flatMap(({ summary }) => summary.topics);
     const topics = Array.from(
       groupBy(offsets, (one) => one.name),
-      ([topic, some]) => ({ name: topic, lag: sumOfKnown(some.map((one) => lagOf(one, logs.value))) }),
+      ([topic, some]) => ({ name: topic, lag: sumOfKnown(some.flatMap((one) => lagsOf(one, logs.value).map(lagOf))) }),
     );
     const { coordinator, summary } = own;
     const givenUp = parts.reduce((sum, one) => sum + one.summary.givenUp, 0);
@@ -82,19 +91,23 @@ async function load(visit: Visit): Promise<Loaded<readonly GroupLag[]>> {
   });
   return {
     value: value.sort((a, b) => (a.row.name < b.row.name ? -1 : 1)),
-    costMs: costMs + logs.costMs + all.length * COSTS.row + listed.length * REQUESTS_PER_GROUP * COSTS.request,
+    costMs:
+      costMs +
+      logs.costMs +
+      markers.costMs +
+      all.length * COSTS.row +
+      listed.length * REQUESTS_PER_GROUP * COSTS.request,
     isPartial: isPartial || logs.isPartial === true,
   };
 }
 
-function lagOf({ name, partitions, offsets }: GroupOffsets["topics"][number], logs: Logs): number | null {
+function lagsOf({ name, partitions, offsets }: GroupOffsets["topics"][number], logs: Logs): readonly Lagging[] {
   const log = logs.get(name);
-  return sumOfKnown(
-    partitions.map((partition, i) => {
-      const offset = offsets[i] ?? -1;
-      return progress(offset < 0 ? null : offset, log?.bounds(partition) ?? null).lag;
-    }),
-  );
+  return partitions.map((partition, i) => {
+    const offset = offsets[i] ?? -1;
+    const { end, lag } = progress(offset < 0 ? null : offset, log?.bounds(partition) ?? null);
+    return { topic: name, partition, end, lag };
+  });
 }
 
 /** Asks a broker that has no summaries by Kafka's APIs. */

@@ -32,6 +32,7 @@ import { offsetsByKey, UnknownGroup } from "../groups/coordinator.js";
 import { sumGivenUp } from "../groups/given-up.js";
 import { progress } from "../groups/lag.js";
 import { loadLogs, type Logs } from "./activity/logs.js";
+import { lagsInView } from "./activity/markers.js";
 import type { ViewMemory } from "./activity/memory.js";
 import { stepsOf, sumOfSteps } from "./activity/traffic.js";
 import { COSTS, type Visit, visiting } from "./activity/visit.js";
@@ -87,7 +88,7 @@ export async function groupView(
     if (places.length === 0 && isAbsent(membership)) throw new UnknownGroup(`group ${name} does not exist`);
     const logs = await loadLogs(visit, [...new Set(places.map(({ topic }) => topic))]);
     visit.spend(logs.costMs + 4 * COSTS.request + (places.length + membership.members.length) * 3 * COSTS.row);
-    const rows = places
+    const measured = places
       .filter((place) => committed.has(partitionKey(place)) || logs.value.has(place.topic)) // members name hidden topics too
       .map((place): GroupPartitionRow => {
         const key = partitionKey(place);
@@ -103,6 +104,9 @@ export async function groupView(
           members,
         };
       });
+    const { lagOf, costMs } = await lagsInView(visit, share === null ? measured : []);
+    visit.spend(costMs);
+    const rows = measured.map((one) => ({ ...one, lag: lagOf(one) }));
     const topics = [...new Set(rows.map(({ topic }) => topic))];
     const lag = sumOfKnown(rows.map((one) => one.lag));
     const matches = matcher(query);

@@ -31,7 +31,7 @@ export function Partitions({ view: { topic, partitions, may }, order }: { view: 
     { title: "Start", number: true, wide: true, cell: ({ start }) => <Amount of={start} /> },
     { title: "End", number: true, wide: true, cell: ({ end }) => <Amount of={end} /> },
     {
-      title: "Records",
+      title: "Offsets",
       sort: "records",
       number: true,
       wide: true,

@@ -68,7 +68,7 @@ const COLUMNS: readonly Column<TopicRow>[] = [
   },
   { title: "Partitions", sort: "partitions", number: true, wide: true, cell: ({ partitions }) => count(partitions) },
   { title: "Replicas", number: true, wide: true, cell: ({ replicationFactor }) => replicationFactor },
-  { title: "Records", sort: "records", number: true, wide: true, cell: ({ records }) => <Amount of={records} /> },
+  { title: "Offsets", sort: "records", number: true, wide: true, cell: ({ records }) => <Amount of={records} /> },
   { title: "Size", sort: "bytes", number: true, cell: (row) => <Amount of={row.bytes} as={bytes} /> },
   {
     title: "In",

@@ -1,0 +1,85 @@
+/**
+ * Lag that consists of transaction markers and aborted records is no lag: consumers get nothing there, and many never
+ * commit past it. Every command that shows the lag of a consumer group asks here.
+ */
+import { groupBy } from "../../platform/base/group-by.js";
+import { tailsWithoutRecords } from "../../client/admin/markers.js";
+import { describeTopics } from "../../client/admin/topics.js";
+import { isAuthorized } from "../../client/cluster/authorized-operations.js";
+import { withClusterClient } from "../../client/cluster/cluster-client.js";
+import { answered } from "../../client/cluster/errors.js";
+import { gather } from "../../client/cluster/gather.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+
+/** A longer lag is taken as it is. */
+const LAG_MAX = 1_000;
+/** So many are looked into at a time, the shortest first. */
+const LAGS_MAX = 5_000;
+/** Groups may stand at different offsets of a partition, and a request reads it from only one. */
+const ROUNDS_MAX = 4;
+const REQUEST_MS = 5_000;
+
+/** The lag of one group in one partition, as `progress` has it. */
+export interface Lagging extends TopicPartition {
+  readonly end: number | null;
+  readonly lag: number | null;
+}
+
+/** Runs requests at a broker. @returns null if it does not answer */
+export type AtBroker = <T>(id: number, requests: (broker: KafkaClient) => Promise<T>) => Promise<T | null>;
+
+/** @returns the lag without markers. It stays as it is where this user may not read the topic, or a leader is silent */
+export type LagOf = (lagging: Lagging) => number | null;
+
+const keyOf = (one: Lagging): string => `${partitionKey(one)} ${one.end} ${one.lag}`;
+
+export const mayBeMarkers = ({ lag, end }: Lagging): boolean =>
+  end !== null && lag !== null && lag > 0 && lag <= LAG_MAX;
+
+/** @param at left out: it connects to the leaders itself */
+export async function lagWithoutMarkers(client: KafkaClient, lags: readonly Lagging[], at?: AtBroker): Promise<LagOf> {
+  const distinct = [...new Map(lags.filter(mayBeMarkers).map((one) => [keyOf(one), one])).values()];
+  const short = distinct.sort((a, b) => (a.lag ?? 0) - (b.lag ?? 0)).slice(0, LAGS_MAX);
+  const connecting = () =>
+    withClusterClient(
+      client,
+      async (cluster) => {
+        await cluster.lookUp([], 0);
+        return onlyMarkers(client, short, (id, requests) => cluster.tryBroker(id, requests));
+      },
+      { requestMs: REQUEST_MS },
+    );
+  const found = short.length === 0 ? [] : await answered(at ? onlyMarkers(client, short, at) : connecting());
+  const keys = new Set(found);
+  return (one) => (keys.size > 0 && keys.has(keyOf(one)) ? 0 : one.lag);
+}
+
+/** The right is checked first, or each look would be a refusal in the audit log. */
+async function onlyMarkers(client: KafkaClient, lags: readonly Lagging[], at: AtBroker): Promise<readonly string[]> {
+  const described = await describeTopics(client, [...new Set(lags.map(({ topic }) => topic))], "with-rights");
+  const readable = new Map(
+    described.filter(({ rights }) => isAuthorized(rights, "read")).map((one) => [one.name, one]),
+  );
+  const tails = [...groupBy(lags, partitionKey).values()].flatMap((ofPartition) =>
+    ofPartition.slice(0, ROUNDS_MAX).flatMap((one, round) => {
+      const { topic, partition } = one;
+      const [known, end] = [readable.get(topic), one.end ?? 0];
+      const leader = known?.partitions[partition]?.leader ?? -1;
+      if (known === undefined || leader < 0) return [];
+      return { topic, partition, topicId: known.id, from: end - (one.lag ?? 0), end, leader, round, key: keyOf(one) };
+    }),
+  );
+  return gather(
+    groupBy(tails, ({ leader }) => leader),
+    async ([id, led]) => {
+      const look = async (leader: KafkaClient) => {
+        const found: string[] = [];
+        for (const some of groupBy(led, ({ round }) => round).values())
+          for (const { key } of await tailsWithoutRecords(leader, some)) found.push(key);
+        return found;
+      };
+      return (await at(id, look)) ?? [];
+    },
+  );
+}

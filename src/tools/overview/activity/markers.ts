@@ -1,0 +1,15 @@
+/** The lag without transaction markers, on the connections of a view. */
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import { type Lagging, lagWithoutMarkers, mayBeMarkers } from "../../groups/marker-lag.js";
+import { COSTS, type Visit } from "./visit.js";
+
+export async function lagsInView(visit: Visit, lags: readonly Lagging[]) {
+  const { clients } = await visit.connections;
+  const short = lags.filter(mayBeMarkers);
+  const at = async <T>(id: number, requests: (broker: KafkaClient) => Promise<T>) => {
+    const leader = clients.get(id);
+    return leader === undefined ? null : visit.at(id, requests(leader));
+  };
+  const lagOf = await lagWithoutMarkers(visit.client, short, at);
+  return { lagOf, costMs: short.length === 0 ? 0 : COSTS.request + short.length * 4 * COSTS.row };
+}
