@@ -54,19 +54,17 @@ export function topicsCommands(program: Command): void {
       replicaCount,
     )
     .option("--config <name=value>", "Setting of the topic; repeatable", settings)
+    .option("--if-not-exists", "Leave a topic of that name as it is, without an error")
     .examples("kontiki topics create orders --partitions 6 --config retention.ms=7d")
     .onCluster("write", async (client, name: string, options: CreateGiven) => {
       const { partitions = -1, replicas = -1, config: configs = [] } = options;
-      return (await import("../../tools/cluster/topics.js")).createTopic(client, name, {
-        partitions,
-        replicas,
-        configs,
-      });
+      const { createTopic, createUnlessExists } = await import("../../tools/cluster/topics.js");
+      return (options.ifNotExists ? createUnlessExists : createTopic)(client, name, { partitions, replicas, configs });
     });
 
   topics
     .command("describe <name>")
-    .description("Show the settings, partitions and replicas of a topic")
+    .description("Show the settings, retention, replicas, offsets and size of a topic")
     .examples("kontiki topics describe orders")
     .onCluster("read", async (client, name: string) =>
       (await import("../../tools/cluster/topics.js")).describeTopic(client, name),
@@ -78,10 +76,12 @@ export function topicsCommands(program: Command): void {
     .description("Delete a topic and all its records. On a terminal it shows how many, and asks first.")
     .option("--dry-run", "Show how many records it has, and delete nothing")
     .option("--yes", "Do not ask for confirmation")
+    .option("--if-exists", "Do not fail if there is no such topic")
     .examples("kontiki topics delete orders --dry-run", "kontiki topics delete orders")
-    .onCluster("write", async (client, name: string, given: CautionGiven) =>
-      (await import("../../tools/apply/one-topic.js")).deleteAfterAsking(client, name, cautionOf(given)),
-    );
+    .onCluster("write", async (client, name: string, given: CautionGiven & { readonly ifExists?: boolean }) => {
+      const { deleteAfterAsking, deleteIfExists } = await import("../../tools/apply/one-topic.js");
+      return (given.ifExists ? deleteIfExists : deleteAfterAsking)(client, name, cautionOf(given));
+    });
 
   topics
     .command("empty <name>")
@@ -182,6 +182,7 @@ interface EmptyGiven extends CautionGiven {
 }
 
 interface CreateGiven {
+  readonly ifNotExists?: boolean;
   readonly partitions?: number;
   readonly replicas?: number;
   readonly config?: readonly Setting[];

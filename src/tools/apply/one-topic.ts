@@ -2,7 +2,7 @@
 import { configValues } from "../../client/admin/configs.js";
 import { describeTopic } from "../../client/admin/topics.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered, UserError } from "../../client/cluster/errors.js";
+import { answered, isRefusedWith, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { SHORT } from "../../client/cluster/retry.js";
 import type { ClusterFile } from "../cluster-file/cluster-file.js";
@@ -43,6 +43,15 @@ export function deleteAfterAsking(client: KafkaClient, name: string, { dryRun, a
       throw new UserError(`deleting ${name} was not confirmed; ${NOTHING}`);
     await deleteTopic(client, name);
     return { text: `deleted ${name} with ${lost}`, data: { ...data, deleted: true } };
+  });
+}
+
+/** The same, and a topic that does not exist is no error. */
+export function deleteIfExists(client: KafkaClient, name: string, caution: Caution): Promise<CommandResult> {
+  return deleteAfterAsking(client, name, caution).catch((error: unknown) => {
+    if (!isRefusedWith(error, "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
+    const data = { name, partitions: 0, records: 0, uncountedPartitions: 0, deleted: false };
+    return { text: `${name} does not exist; ${NOTHING}`, data };
   });
 }
 

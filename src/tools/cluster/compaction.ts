@@ -6,7 +6,6 @@ import { table } from "../../platform/base/table.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { canDescribeLogDirs, type Compaction, describeLogDirs } from "../../client/admin/log-dirs.js";
 import type { PartitionDescription } from "../../client/admin/topics.js";
-import { withConnections } from "../../client/cluster/cluster-client.js";
 import { answered } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -20,26 +19,31 @@ export interface PartitionCompaction extends Compaction {
 export interface TopicOnDisks {
   readonly compaction: readonly PartitionCompaction[];
   readonly deletedEarly: readonly DeletedEarly[];
+  /** The bytes of each partition on its leader. */
+  readonly sizes: ReadonlyMap<number, number>;
 }
 
 /** Brokers that do not answer, or are not Kontiki, are left out. */
-export function topicOnDisks(client: KafkaClient, partitions: readonly PartitionDescription[]): Promise<TopicOnDisks> {
+export async function topicOnDisks(
+  clients: ReadonlyMap<number, KafkaClient>,
+  partitions: readonly PartitionDescription[],
+): Promise<TopicOnDisks> {
   const leaders = new Map(partitions.map((partition) => [partitionKey(partition), partition.leader]));
-  return withConnections(client, async ({ clients }) => {
-    const disks = await gather(clients, async ([broker, connection]) => {
-      const described = canDescribeLogDirs(connection) ? await answered(describeLogDirs(connection, partitions)) : null;
-      return described?.dirs.map((dir) => ({ broker, dir })) ?? [];
-    });
-    const compaction = disks.flatMap(({ broker, dir }) =>
-      dir.replicas
-        .filter((replica) => leaders.get(partitionKey(replica)) === broker)
-        .flatMap(({ partition, compaction }) => (compaction === null ? [] : { partition, ...compaction })),
-    );
-    return {
-      compaction: compaction.sort((a, b) => a.partition - b.partition),
-      deletedEarly: disks.flatMap(({ broker, dir }) => deletedEarlyIn(broker, dir)),
-    };
+  const disks = await gather(clients, async ([broker, connection]) => {
+    const described = canDescribeLogDirs(connection) ? await answered(describeLogDirs(connection, partitions)) : null;
+    return described?.dirs.map((dir) => ({ broker, dir })) ?? [];
   });
+  const led = disks.flatMap(({ broker, dir }) =>
+    dir.replicas.filter((replica) => leaders.get(partitionKey(replica)) === broker),
+  );
+  const compaction = led.flatMap(({ partition, compaction }) =>
+    compaction === null ? [] : { partition, ...compaction },
+  );
+  return {
+    compaction: compaction.sort((a, b) => a.partition - b.partition),
+    deletedEarly: disks.flatMap(({ broker, dir }) => deletedEarlyIn(broker, dir)),
+    sizes: new Map(led.filter(({ isFuture }) => !isFuture).map(({ partition, bytes }) => [partition, bytes])),
+  };
 }
 
 /** Why a log does not shrink, in words for people. */

@@ -2,9 +2,10 @@
 import { counted } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
 import { valueWithAmount, withoutUnit } from "../../platform/format/amounts.js";
-import { named } from "../../platform/format/lists.js";
+import { listed, named } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { type Config, describeConfigs, incrementalAlterConfigs, valuesOf } from "../../client/admin/configs.js";
+import { listKnownOffsets } from "../../client/admin/offsets.js";
 import type { Result } from "../../client/admin/results.js";
 import {
   createPartitions,
@@ -16,18 +17,26 @@ import {
   type TopicDescription,
 } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { answered, refusalIn, UserError } from "../../client/cluster/errors.js";
+import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { FIRST_RIGHTS, type Refusal, refusalOf, rightTo } from "../../client/cluster/refusals.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { isSameValue } from "../cluster-file/settings.js";
+import { commandOn } from "../common/advice.js";
 import type { CommandResult } from "../common/result.js";
 import { settingChanges, type TypedSettings } from "../common/typed-settings.js";
 import { compactionTable, topicOnDisks } from "./compaction.js";
 import { deletedEarlyNotesFor, deletedEarlyTable, sparedNotes } from "./deleted-early.js";
 import { topicSizes } from "./disk-usage.js";
+import { retentionOf, retentionText } from "./retention-text.js";
 import { UNDER_PRESSURE } from "./settings.js";
 
 const TIMEOUT_MS = 30_000;
+/** How much longer than the others a broker may take to accept a connection. */
+const GRACE_MS = 2_000;
 /** Settings that are shown in any case. */
 const SHOWN: readonly string[] = ["kontiki.acks.durable", "min.insync.replicas"];
 
@@ -74,13 +83,46 @@ export async function createTopic(
   const [topic] = await createTopics(client, [{ ...options, name, configs }], { timeoutMs: TIMEOUT_MS });
   if (topic.error === "TOPIC_ALREADY_EXISTS")
     throw new TopicExists(
-      `${what}: TOPIC_ALREADY_EXISTS; a client may have created it by using it (auto.create.topics.enable)`,
+      `${what}: it exists already (TOPIC_ALREADY_EXISTS); "${commandOn("topics describe", name)}" shows it, and --if-not-exists accepts it`,
       refusalOf(what, topic).fault,
     );
   await accepted(client, name, what, topic, "CreateTopics");
   const data = { name, id: topic.id, partitions: topic.partitions, replicas: topic.replicas };
   const size = `${counted(topic.partitions, "partition")}, ${counted(topic.replicas, "replica")} each`;
   return { text: topic.partitions >= 0 ? `created ${name}: ${size}` : `created ${name}`, data };
+}
+
+/** A topic of that name stays as it is, and the text says where it differs from what was asked for. */
+export async function createUnlessExists(
+  client: KafkaClient,
+  name: string,
+  options: Omit<NewTopic, "name">,
+): Promise<CommandResult> {
+  try {
+    const { text, data } = await createTopic(client, name, options);
+    return { text, data: { ...(data as object), created: true } }; // createTopic gives an object
+  } catch (error) {
+    if (!(error instanceof TopicExists)) throw error;
+  }
+  const topic = await topicMetadata(client, name, "with-rights");
+  const { partitions, replicas } = topicSummary(topic);
+  const isKnown = partitions > 0;
+  const configs = valuesOf(
+    isKnown && isAuthorized(topic.rights, "describe-configs") ? await topicConfigs(client, name) : [],
+  );
+  const other = (has: number, wanted: number | null | undefined, noun: string) =>
+    isKnown && (wanted ?? -1) > 0 && wanted !== has ? [counted(has, noun)] : [];
+  const differences = [
+    ...other(partitions, options.partitions, "partition"),
+    ...other(replicas, options.replicas, "replica"),
+    ...[...(options.configs ?? [])].flatMap(([key, value]) => {
+      const has = configs.get(key) ?? null;
+      return has === null || isSameValue("topic", key, has, withoutUnit(key, value ?? has)) ? [] : `${key}=${has}`;
+    }),
+  ];
+  const note = differences.length === 0 ? "" : `\nnote: unlike what was asked for, it has ${listed(differences)}`;
+  const sizes = isKnown ? { id: topic.id, partitions, replicas } : { id: null, partitions: -1, replicas: -1 };
+  return { text: `${name} exists already; nothing was changed${note}`, data: { name, ...sizes, created: false } };
 }
 
 export async function deleteTopic(client: KafkaClient, name: string): Promise<CommandResult> {
@@ -93,27 +135,52 @@ export async function describeTopic(client: KafkaClient, name: string): Promise<
   const topic = await existingTopic(client, name, `cannot describe topic ${name}`, "with-rights");
   const configs = isAuthorized(topic.rights, "describe-configs") ? await topicConfigs(client, name) : [];
   const own = configs.filter((config) => config.source === "topic" || SHOWN.includes(config.name));
-  const partitions = topic.partitions.map(({ partition, leader, epoch, replicas, isr, offline }) => {
-    return { partition, leader, epoch, replicas, isr, offline };
+  const { starts, ends, sizes, compaction, deletedEarly } = await logsOf(client, topic);
+  const partitions = topic.partitions.map((one) => {
+    const { partition, leader, epoch, replicas, isr, offline } = one;
+    const [start = null, end = null] = [starts.get(partitionKey(one)), ends.get(partitionKey(one))];
+    return { partition, leader, epoch, replicas, isr, offline, start, end, bytes: sizes.get(partition) ?? null };
   });
-  const rows = partitions.map(({ partition, leader, epoch, replicas, isr, offline }) => [
+  const rows = partitions.map(({ partition, leader, epoch, replicas, isr, offline, start, end, bytes }) => [
     ...[partition, leader < 0 ? "none" : String(leader), epoch],
     ...[replicas, isr, offline].map((brokers) => brokers.join(",")),
+    ...[start ?? "-", end ?? "-", { figure: bytes === null ? "-" : sizeText(bytes) }],
   ]);
-  const { compaction, deletedEarly } = (await client.may("describe"))
-    ? await topicOnDisks(client, topic.partitions)
-    : { compaction: [], deletedEarly: [] };
+  const retention = retentionOf(configs);
+  const bytes = sizes.size < partitions.length ? null : [...sizes.values()].reduce((sum, size) => sum + size, 0);
+  const summary = [
+    ...(bytes === null ? [] : [`${sizeText(bytes)} without replicas`]),
+    ...(retention === null ? [] : [retentionText(retention, configs)]),
+  ];
   const spared = own.some((config) => config.name === UNDER_PRESSURE) ? sparedNotes(name, valuesOf(configs)) : [];
   const text = [
     `${name}  id ${topic.id}`,
+    ...(summary.length === 0 ? [] : [`  ${summary.join("; ")}`]),
     ...own.map((config) => `  ${config.name}=${config.value ?? ""}`),
-    table(["PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "OFFLINE"], rows),
+    table(["PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "OFFLINE", "START", "END", "SIZE"], rows),
     ...(compaction.length === 0 ? [] : ["", compactionTable(compaction)]),
     ...(deletedEarly.length === 0 ? [] : ["", deletedEarlyTable(deletedEarly)]),
     ...[...deletedEarlyNotesFor(client, deletedEarly), ...spared].map((note) => `note: ${note}`),
   ].join("\n");
   const shown = Object.fromEntries(own.map((config) => [config.name, config.value]));
-  return { text, data: { name, id: topic.id, configs: shown, partitions, compaction, deletedEarly } };
+  return { text, data: { name, id: topic.id, configs: shown, partitions, compaction, deletedEarly, bytes, retention } };
+}
+
+/** What a broker does not tell, or not to this user, is left out. */
+function logsOf(client: KafkaClient, { partitions }: TopicDescription) {
+  const look = async (cluster: ClusterClient) => {
+    const { clients } = await cluster.everyBroker(undefined, GRACE_MS);
+    const offsets = async (spec: "earliest" | "latest") => {
+      const found = await gather(clients, async ([id, leader]) => {
+        const led = partitions.filter((partition) => partition.leader === id);
+        return led.length === 0 ? [] : [...((await answered(listKnownOffsets(leader, led, spec))) ?? [])];
+      });
+      return new Map(found);
+    };
+    const [starts, ends] = [await offsets("earliest"), await offsets("latest")];
+    return { starts, ends, ...(await topicOnDisks((await client.may("describe")) ? clients : new Map(), partitions)) };
+  };
+  return withClusterClient(client, look);
 }
 
 /** As `kontiki topics alter` takes them. */

@@ -95,7 +95,7 @@ const topicOf = (name: string, partitions: number, ...configs: (readonly [string
   cluster.withClient(1, (client) => createTopic(client, name, { partitions, replicas: 1, configs }));
 
 test("the error for an existing topic mentions automatic creation", async () => {
-  await expect(topicOf("letters", 1)).rejects.toThrow(/TOPIC_ALREADY_EXISTS; a client may have created it by using it/);
+  await expect(topicOf("letters", 1)).rejects.toThrow(/it exists already .*--if-not-exists/);
 });
 
 test("a line that is too large is named before anything behind it is sent, with what is in the log", async () => {

@@ -1,0 +1,41 @@
+/** What a topic keeps, in one line. Pure. */
+import { amountText } from "../../platform/format/amounts.js";
+import { commaList } from "../../platform/format/lists.js";
+import type { Config } from "../../client/admin/configs.js";
+
+/** The values in force, wherever they are set. A limit is null where there is none, or the policy ignores it. */
+export interface Retention {
+  readonly policy: readonly string[];
+  readonly ms: number | null;
+  readonly bytes: number | null;
+}
+
+/** Null where the settings are not known. */
+export function retentionOf(configs: readonly Config[]): Retention | null {
+  const valueOf = (name: string) => configs.find((config) => config.name === name)?.value ?? null;
+  const given = valueOf("cleanup.policy");
+  if (given === null) return null;
+  const policy = commaList(given);
+  const limit = (name: string) => {
+    const value = Number(valueOf(name) ?? -1);
+    return policy.includes("delete") && value >= 0 && Number.isSafeInteger(value) ? value : null;
+  };
+  return { policy, ms: limit("retention.ms"), bytes: limit("retention.bytes") };
+}
+
+export function retentionText({ policy, ms, bytes }: Retention, configs: readonly Config[]): string {
+  const from = (name: string) =>
+    configs.some((config) => config.name === name && config.source === "topic") ? name : `${name}, from the brokers`;
+  const amount = (name: string, value: number, unit: string) => {
+    const text = amountText(name, String(value));
+    return text === String(value) ? `${text} ${unit}` : text;
+  };
+  const limits = [
+    ...(ms === null ? [] : [`for ${amount("retention.ms", ms, "ms")} (${from("retention.ms")})`]),
+    ...(bytes === null
+      ? []
+      : [`up to ${amount("retention.bytes", bytes, "bytes")} a partition (${from("retention.bytes")})`]),
+  ];
+  const what = policy.includes("compact") ? "the last record of each key" : "records";
+  return `keeps ${what} ${limits.join(" and ") || "for ever"}`;
+}
