@@ -91,7 +91,7 @@ export async function unregisterBroker(client: KafkaClient, id: number): Promise
     throw new UserError(`broker ${id} does not exist; the brokers are ${states.map((one) => one.id).join(", ")}`);
   if (state === "up" || state === "not answering")
     throw new UserError(
-      `broker ${id} is running, or was a moment ago: stop it first, since a running broker registers again`,
+      `broker ${id} is running, or was a moment ago: stop it first, because a running broker registers again`,
     );
   if (state === "down") {
     const result = await unregister(client, id);

@@ -81,5 +81,5 @@ export function sparedNotes(topic: string, settings: Settings): readonly string[
       : Number(settings.get("retention.bytes")) >= 0
         ? "it has a retention.bytes"
         : "its retention.ms means for ever";
-  return [`${UNDER_PRESSURE}=delete has no effect on ${topic}, since ${why}`];
+  return [`${UNDER_PRESSURE}=delete has no effect on ${topic}, because ${why}`];
 }

@@ -41,7 +41,7 @@ async function deleteOne(client: KafkaClient, group: string, done: string): Prom
     await withCoordinator(client, group, (coordinator) => deleteGroup(coordinator, group));
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
-    const joined = `group ${group} is not deleted, since a member has joined: stop its consumers first`;
+    const joined = `group ${group} is not deleted, because a member has joined: stop its consumers first`;
     throw (refusalIn(error)?.error === "NON_EMPTY_GROUP" ? new UserError(joined, error.fault) : error).append(done);
   }
 }

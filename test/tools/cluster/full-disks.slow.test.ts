@@ -231,7 +231,7 @@ test("a topic that asks for deletion under pressure is told if that has no effec
   await create("logs", { "retention.bytes": "1000000000" });
   const alter = async (...config: (readonly [string, string])[]) =>
     (await asked((client) => alterTopic(client, "logs", { config }))).text;
-  const spared = "has no effect on logs, since it has a retention.bytes";
+  const spared = "has no effect on logs, because it has a retention.bytes";
   expect(await alter([UNDER_PRESSURE, "delete"])).toContain(spared);
   expect((await asked((client) => describeTopic(client, "logs"))).text).toContain(spared);
   expect(await alter([UNDER_PRESSURE, "delete"], ["retention.bytes", "-1"])).not.toContain("note");
