@@ -2,20 +2,15 @@
 import type { QuotaEntity } from "../../client/admin/quotas.js";
 import { type Command, Option, parsed } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { byteCount } from "../../tools/common/input-values.js";
+import { QUOTAS, quotaValues, type TypedQuotas } from "../../tools/access/quota-kinds.js";
 
-interface Given {
+interface Given extends TypedQuotas {
   readonly user?: string;
   readonly clientId?: string;
   readonly ip?: string;
   readonly userDefaults?: boolean;
   readonly clientDefaults?: boolean;
   readonly ipDefaults?: boolean;
-  readonly produce?: number;
-  readonly fetch?: number;
-  readonly requestTime?: number;
-  readonly changes?: number;
-  readonly connections?: number;
 }
 
 export function quotasCommands(program: Command): void {
@@ -30,25 +25,31 @@ export function quotasCommands(program: Command): void {
     .examples("kontiki quotas list")
     .onCluster("read", async (client) => (await import("../../tools/access/quotas.js")).listQuotas(client));
 
-  forWhom(quotas.command("set").description("Set quotas; those that are not named stay as they are"))
-    .option("--produce <size>", "Bytes per second that may be written to a broker, such as 10MiB", parsed(byteCount))
-    .option("--fetch <size>", "Bytes per second that may be read from a broker", parsed(byteCount))
-    .option("--request-time <percent>", "Share of a broker's time, in percent", parsed(rate))
-    .option("--changes <rate>", "Partitions per second that may be created or deleted", parsed(rate))
-    .option("--connections <rate>", "Connections per second from an address", parsed(rate))
+  forWhom(quotas.command("set").description("Set quotas; none removes one, and the others stay as they are"))
+    .option(
+      "--produce <size>",
+      "Bytes per second that may be written to a broker, such as 10MiB",
+      parsed(QUOTAS.producer_byte_rate.read),
+    )
+    .option("--fetch <size>", "Bytes per second that may be read from a broker", parsed(QUOTAS.consumer_byte_rate.read))
+    .option("--request-time <percent>", "Share of a broker's time, in percent", parsed(QUOTAS.request_percentage.read))
+    .option(
+      "--changes <rate>",
+      "Partitions per second that may be created or deleted",
+      parsed(QUOTAS.controller_mutation_rate.read),
+    )
+    .option(
+      "--connections <rate>",
+      "Connections per second from an address",
+      parsed(QUOTAS.connection_creation_rate.read),
+    )
     .examples(
       "kontiki quotas set --user alice --produce 10MiB --fetch 20MiB",
       "kontiki quotas set --user-defaults --request-time 50",
     )
     .preparedOnCluster("write", (options: Given) => {
       const entity = entityOf(options);
-      const rates = given({
-        producer_byte_rate: options.produce,
-        consumer_byte_rate: options.fetch,
-        request_percentage: options.requestTime,
-        controller_mutation_rate: options.changes,
-        connection_creation_rate: options.connections,
-      });
+      const rates = quotaValues(options);
       if (Object.keys(rates).length === 0) throw new UsageError("missing a quota: --produce 10MiB, for instance");
       return async (client) => (await import("../../tools/access/quotas.js")).alterQuotas(client, entity, rates);
     });
@@ -91,11 +92,4 @@ function given<V>(options: { readonly [name: string]: V | undefined }): { readon
   return Object.fromEntries(
     Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
   );
-}
-
-/** @throws UsageError */
-function rate(text: string): number {
-  const value = /^\d+(\.\d+)?$/.test(text.trim()) ? Number(text) : 0;
-  if (value > 0) return value;
-  throw new UsageError("must be a number above 0");
 }
