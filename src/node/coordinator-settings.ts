@@ -41,6 +41,6 @@ export function quorumBesideZooKeeper(given: Given): Misplaced | null {
   if (name === undefined) return null;
   return {
     name,
-    wrong: `${names.join(", ")}: remove ${names.length === 1 ? "it" : "them"}, since with ${COORDINATION}=zookeeper there is no quorum of controllers`,
+    wrong: `${names.join(", ")}: remove ${names.length === 1 ? "it" : "them"}, because with ${COORDINATION}=zookeeper there is no quorum of controllers`,
   };
 }

@@ -57,7 +57,7 @@ function readVoters(settings: Settings, self: Self): readonly Voter[] {
     throw new SettingsError(`${VOTERS}: duplicate id`);
   const isVoter = voters.some((voter) => voter.id === self.id);
   if (self.controller && !isVoter)
-    throw new SettingsError(`${VOTERS}: add node ${self.id} as id@host:port, since it has the controller role`);
+    throw new SettingsError(`${VOTERS}: add node ${self.id} as id@host:port, because it has the controller role`);
   if (!self.controller && isVoter)
     throw new SettingsError(`${VOTERS}: node ${self.id} is in the list but process.roles has no controller`);
   return voters;

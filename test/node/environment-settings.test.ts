@@ -147,7 +147,9 @@ describe("keystores as the images of Apache and Confluent have them", () => {
   test("give way to the settings, which is told", () => {
     expect(stores("SSL", KEYS, { "ssl.keystore.location": "mine.pem" })).toEqual({
       found: [],
-      warnings: [expect.stringMatching(/KAFKA_SSL_KEYSTORE_FILENAME.* not used, since ssl\.keystore\.location is set/)],
+      warnings: [
+        expect.stringMatching(/KAFKA_SSL_KEYSTORE_FILENAME.* not used, because ssl\.keystore\.location is set/),
+      ],
     });
   });
 

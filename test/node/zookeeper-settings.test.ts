@@ -140,10 +140,10 @@ describe("settings of the other coordinator", () => {
       return "";
     };
     expect(refusal({ "process.roles": "broker,controller" })).toBe(
-      "process.roles: remove it, since with kontiki.coordination=zookeeper there is no quorum of controllers",
+      "process.roles: remove it, because with kontiki.coordination=zookeeper there is no quorum of controllers",
     );
     expect(refusal({ "process.roles": "controller", "controller.quorum.voters": "1@a:1" })).toBe(
-      "process.roles, controller.quorum.voters: remove them, since with kontiki.coordination=zookeeper there is no quorum of controllers",
+      "process.roles, controller.quorum.voters: remove them, because with kontiki.coordination=zookeeper there is no quorum of controllers",
     );
     expect(refusal({ "kontiki.quorum.size": "3" })).toMatch(/^kontiki\.quorum\.size: remove it/);
     expect(refusal({ "process.roles": "broker", "controller.quorum.voters": "" })).toBe("");

@@ -122,7 +122,7 @@ function checker(coordinator: KafkaClient, group: string, like: "OffsetCommit" |
 /** Words a refusal to change the offsets of a group, of any type, that has members. */
 export const memberHasJoined = (group: string, { fault }: UserError): UserError =>
   new UserError(
-    `the offsets of group ${group} are unchanged, since a member has joined: stop its consumers first`,
+    `the offsets of group ${group} are unchanged, because a member has joined: stop its consumers first`,
     fault,
   );
 

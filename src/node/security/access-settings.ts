@@ -18,7 +18,7 @@ export function accessConfig(settings: Settings): AccessConfig | null {
   if (authorizer === "") {
     if (settings.has(UNRULED) && !settings.flag(UNRULED))
       throw new SettingsError(
-        `${UNRULED}=false has no effect without an authorizer, since everything is allowed: add authorizer.class.name=${AUTHORIZERS[0]}`,
+        `${UNRULED}=false has no effect without an authorizer, because everything is allowed: add authorizer.class.name=${AUTHORIZERS[0]}`,
       );
     return null;
   }

@@ -57,7 +57,7 @@ function read(settings: Settings, { setting, file, passwords }: Store, environme
   const given = [file, ...Object.values(passwords)].filter((name) => (environment[name]?.trim() ?? "") !== "");
   if (given.length === 0) return NOTHING;
   const own = settings.given().find(([name]) => IN_SETTINGS[setting].test(name))?.[0];
-  if (own !== undefined) return { found: [], warnings: [`${given.join(", ")}: not used, since ${own} is set`] };
+  if (own !== undefined) return { found: [], warnings: [`${given.join(", ")}: not used, because ${own} is set`] };
   if (!given.includes(file)) return { found: [], warnings: [`${given.join(", ")}: not used without ${file}`] };
   const pathOf = (variable: string) => `${folder}/${environment[variable]?.trim() ?? ""}`;
   const contentOf = (variable: string, instead: string) => {

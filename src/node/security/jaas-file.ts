@@ -47,7 +47,7 @@ export function withJaasFile(settings: Settings, properties: ReadonlyMap<string,
   if (logins.length > 0 && ![...sections.keys()].some((name) => /(^|\.)KafkaServer$/.test(name)))
     warnings.push(`${at}: ${given} has no section KafkaServer, so it has no users`);
   if (settings.coordinator === "zookeeper" && sections.has("Client"))
-    warnings.push(`${at}: the section Client has no effect, since logins to ZooKeeper are not supported`);
+    warnings.push(`${at}: the section Client has no effect, because logins to ZooKeeper are not supported`);
   return { settings: settings.with(found), warnings: [...new Set(warnings)] };
 }
 

@@ -81,7 +81,7 @@ function checkOpenPort(settings: Settings, { name, host }: NodePort, accepts: No
   const isGuarded = (settings.text("authorizer.class.name") ?? "") !== "";
   if (!isGuarded || !accepts.plaintext || settings.has(ACCEPTS) || host === null || isLoopback(host)) return;
   throw new SettingsError(
-    `authorizer.class.name: every client that reaches the listener ${name} could change ACLs, since it is PLAINTEXT: use ${name}:SSL in listener.security.protocol.map, or ${ACCEPTS}=PLAINTEXT if only the nodes reach it`,
+    `authorizer.class.name: every client that reaches the listener ${name} could change ACLs, because it is PLAINTEXT: use ${name}:SSL in listener.security.protocol.map, or ${ACCEPTS}=PLAINTEXT if only the nodes reach it`,
   );
 }
 

@@ -82,7 +82,7 @@ function readMechanisms(settings: Settings, wrong: Wrong): readonly Mechanism[] 
     throw wrong(
       settings.has(ENABLED)
         ? `${ENABLED}: GSSAPI (Kerberos) is not supported; the mechanisms are ${MECHANISMS.join(", ")}`
-        : `${ENABLED} is required, since its default, GSSAPI (Kerberos), is not supported: add ${ENABLED}=SCRAM-SHA-512`,
+        : `${ENABLED} is required, because its default, GSSAPI (Kerberos), is not supported: add ${ENABLED}=SCRAM-SHA-512`,
     );
   if (unknown !== undefined)
     throw wrong(`${ENABLED}: unknown mechanism ${unknown}; supported are ${MECHANISMS.join(", ")}`);
@@ -116,7 +116,7 @@ function readTokenRules(
     throw wrong(`${KEYS_URL} must begin with https:// or file:///`);
   if (protocol === "http" && !settings.list(ALLOWED_URLS).includes(keysUrl))
     throw wrong(
-      `${KEYS_URL} must begin with https:// or file:///, since keys can be replaced on an unencrypted connection. If your network prevents that, add ${ALLOWED_URLS}=${keysUrl}`,
+      `${KEYS_URL} must begin with https:// or file:///, because keys can be replaced on an unencrypted connection. If your network prevents that, add ${ALLOWED_URLS}=${keysUrl}`,
     );
   return {
     keysUrl,

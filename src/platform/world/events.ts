@@ -10,7 +10,7 @@ export const EVENTS = {
   "voter-added": "An administrator has added a voter to the metadata quorum.",
   "voter-removed": "An administrator has removed a voter from the metadata quorum.",
   "voter-returned": "A voter whose disk was missing votes again, with a new disk or the old one.",
-  "voter-disk-removed": "The lost disk of a voter was removed from the quorum, since its new disk has caught up.",
+  "voter-disk-removed": "The lost disk of a voter was removed from the quorum, because its new disk has caught up.",
   "learner-added": "A node whose disk is not a voter follows the quorum as a learner.",
   "broker-registered": "A broker has registered with the controller. It stays fenced until it has caught up.",
   "broker-unfenced": "A broker has been unfenced: it serves clients and may lead partitions.",

@@ -124,10 +124,10 @@ function ofPartitions(event: PartitionEvent): string {
     case "leader-lost": {
       const { eligible, previous, cause } = event;
       const awaited = eligible.length === 0 ? "all its replicas" : eligible.map((id) => `node ${id}`).join(" or ");
-      return `no leader, since ${became(previous, cause)} and no other replica can lead: it waits for ${awaited}`;
+      return `no leader, because ${became(previous, cause)} and no other replica can lead: it waits for ${awaited}`;
     }
     case "isr-shrank":
-      return `node ${event.replica} left the in-sync replicas (${event.inSync} left), since ${became(null, event.cause)}`;
+      return `node ${event.replica} left the in-sync replicas (${event.inSync} left), because ${became(null, event.cause)}`;
     case "isr-grew":
       return `node ${event.replica} joined the in-sync replicas (now ${event.inSync})`;
     case "replicas-changed":
@@ -167,7 +167,7 @@ function elected({ leader, previous, cause, from }: Of<"leader-elected">): strin
         : "";
   if (cause === "preferred") return `node ${leader} was elected in place of node ${previous}, as the preferred replica`;
   if (cause === "leaderless") return `node ${leader} was elected, after a time without a leader${how}`;
-  return `node ${leader} was elected, since ${became(previous, cause)}${how}`;
+  return `node ${leader} was elected, because ${became(previous, cause)}${how}`;
 }
 
 /** @param id null: "it" */
@@ -201,7 +201,9 @@ function lagCause({ behindMs, unfetchedMs, diskMs }: Of<"replica-lagged">): stri
 function deletionCause({ cause, limit = 0 }: Of<"log-start-moved">): string {
   if (cause === "retention.ms") return `by retention.ms (${durationText(limit)})`;
   if (cause === "retention.bytes") return `by retention.bytes (${sizeText(limit)})`;
-  return cause === "disk-pressure" ? "before their time, since its disk was nearly full" : "on request (DeleteRecords)";
+  return cause === "disk-pressure"
+    ? "before their time, because its disk was nearly full"
+    : "on request (DeleteRecords)";
 }
 
 function offsets(from: number, end: number): string {

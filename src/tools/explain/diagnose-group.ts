@@ -100,16 +100,16 @@ function overtaken({ group, cluster, readings }: GroupFacts): Finding | null {
     .filter((one) => concerns(one, worst))
     .findLast((one) => one.kind === "log-start-moved");
   const by = {
-    "retention.ms": "retention",
-    "retention.bytes": "retention",
-    "disk-pressure": "a disk that was nearly full",
-    "delete-records": "a request to delete records",
+    "retention.ms": "by retention",
+    "retention.bytes": "by retention",
+    "disk-pressure": "early, to make room on a nearly full disk",
+    "delete-records": "on request",
   }[deletion?.cause ?? "retention.ms"];
   const setting = deletion?.cause === "retention.bytes" ? "retention.bytes=BYTES" : "retention.ms=MILLISECONDS";
   return {
     cause: "retention-overtook",
     severity: "error",
-    summary: `${group} has lost ${records(lost)} that it had not committed, since ${deletion === undefined ? "the start of the log" : by} overtook it`,
+    summary: `${group} has lost ${records(lost)} that it had not committed: ${lost === 1 ? "it was" : "they were"} deleted${deletion === undefined ? "" : ` ${by}`}`,
     brief: `${records(lost)} deleted before it read them`,
     evidence: [
       ...someLines(
@@ -132,7 +132,7 @@ function overtaken({ group, cluster, readings }: GroupFacts): Finding | null {
             .join(",")} --to earliest`,
         ),
       ),
-      ...(by === "retention"
+      ...(by === "by retention"
         ? [remedy("keep records longer", commandOn("topics alter", worst.topic, `--config ${setting}`))]
         : []),
     ],

@@ -152,7 +152,7 @@ function silent(facts: GroupFacts, loads: readonly Load[]): Finding | null {
   if (activity == null) return null;
   const silentMs = facts.cluster.nowMs - (activity.lastHeartbeatMs ?? activity.sinceMs);
   return finding(facts, "silent-member", loads, {
-    summary: `${facts.group} has partitions that nobody reads, since ${namesOf(loads)} sent no heartbeat for ${durationText(silentMs)}`,
+    summary: `${facts.group} has partitions that nobody reads, because ${namesOf(loads)} sent no heartbeat for ${durationText(silentMs)}`,
     brief: `${namesOf(loads)}: no heartbeat`,
     more: [`the session of ${loads[0]?.name} ends in ${durationText(activity.removedInMs ?? 0)}`],
     remedies: [REVIVE_MEMBER],
@@ -166,7 +166,7 @@ function stuck(facts: GroupFacts, loads: readonly Load[]): Finding | null {
   const offset = Math.max(at.committed ?? 0, at.offsets?.start ?? 0);
   const isNew = worst.activity?.commitIntervalMs === null;
   return finding(facts, "stuck-member", loads, {
-    summary: `${lagsBy(facts)}, since ${namesOf(loads)} ${loads.length === 1 ? "has" : "have"} committed no progress for ${durationText(worst.idleMs)}`,
+    summary: `${lagsBy(facts)}, because ${namesOf(loads)} ${loads.length === 1 ? "has" : "have"} committed no progress for ${durationText(worst.idleMs)}`,
     brief: `${namesOf(loads)}: no progress for ${durationText(worst.idleMs)}`,
     more: isNew ? ["how often it usually commits is not known yet"] : [],
     remedies: [
@@ -181,7 +181,7 @@ function stuck(facts: GroupFacts, loads: readonly Load[]): Finding | null {
 function uncommitted(facts: GroupFacts, loads: readonly Load[]): Finding | null {
   if (loads.length === 0) return null;
   return finding(facts, "no-commits", loads, {
-    summary: `${facts.group} has an unknown lag, since ${namesOf(loads)} committed nothing in ${durationText(loads[0]?.idleMs ?? 0)}`,
+    summary: `${facts.group} has an unknown lag, because ${namesOf(loads)} committed nothing in ${durationText(loads[0]?.idleMs ?? 0)}`,
     brief: "nothing committed",
     remedies: [
       remedy("see its log: it may have begun at the end, keep its offsets elsewhere, or be stuck at its first records"),
@@ -223,7 +223,7 @@ function slowMembers(facts: GroupFacts, loads: readonly Load[], others: readonly
   if (best === undefined || slow.length === 0) return null;
   const is = slow.length === 1 ? "is" : "are";
   return finding(facts, "slow-member", [...slow, best], {
-    summary: `${lagsBy(facts)}, since ${namesOf(slow)} ${is} slow: ${rateText(slow[0]?.consuming ?? 0)}, where ${best.name} reads ${rateText(best.consuming ?? 0)}`,
+    summary: `${lagsBy(facts)}, because ${namesOf(slow)} ${is} slow: ${rateText(slow[0]?.consuming ?? 0)}, where ${best.name} reads ${rateText(best.consuming ?? 0)}`,
     brief: `${namesOf(slow)} ${is} slow`,
     remedies: [
       remedy(
@@ -254,15 +254,15 @@ function outpaced(facts: GroupFacts, loads: readonly Load[], others: readonly Lo
     arrivalsOf(hottest) > Math.max(2 * consumed(others), 0.8 * arrived(losing));
   if (isHot)
     return finding(facts, "hot-partition", losing, {
-      summary: `${lagsBy(facts)}, since ${partitionKey(hottest)} gets most of the records: ${rates}`,
+      summary: `${lagsBy(facts)}, because ${partitionKey(hottest)} gets most of the records: ${rates}`,
       brief: `${partitionKey(hottest)} gets most records`,
       more: [arrivalsText(losing), `${counted(others.length, "other member")} without such a lag`],
       remedies: [
-        remedy("spread the keys of its producers: more consumers do not help, since one reads the whole partition"),
+        remedy("spread the keys of its producers: more consumers do not help, because one reads the whole partition"),
       ],
     });
   return finding(facts, "producers-faster", losing, {
-    summary: `${lagsBy(facts)}, since producers are faster than ${losing.length === 1 ? namesOf(losing) : `${losing.length} of its members`}: ${rates}`,
+    summary: `${lagsBy(facts)}, because producers are faster than ${losing.length === 1 ? namesOf(losing) : `${losing.length} of its members`}: ${rates}`,
     brief: "producers are faster",
     more: [arrivalsText(losing)],
     remedies: [moreReaders(facts)],

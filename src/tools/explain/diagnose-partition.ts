@@ -65,7 +65,7 @@ function because(
   { clause, ...trouble }: Trouble,
   severity: Severity,
 ): Finding {
-  return { ...trouble, severity, summary: `${partitionKey(partition)} ${effect}, since ${clause}`, brief: clause };
+  return { ...trouble, severity, summary: `${partitionKey(partition)} ${effect}, because ${clause}`, brief: clause };
 }
 
 const inSyncText = ({ isr, replicas }: PartitionFacts): string =>
@@ -90,7 +90,7 @@ export function noQuorum(cluster: ClusterFacts, effect: string, severity: Severi
   return {
     cause: "no-quorum",
     severity,
-    summary: `${effect}, since ${brief}`,
+    summary: `${effect}, because ${brief}`,
     brief,
     evidence: why === null ? [] : [why],
     remedies: [
@@ -168,7 +168,7 @@ export function damage(cluster: ClusterFacts, partition: PartitionFacts): Findin
   return {
     cause: "damaged-record",
     severity: "error",
-    summary: `${partitionKey(partition)} cannot be read at offset ${thousands(damagedFrom)}, since a record is damaged on the disk of broker ${leader}`,
+    summary: `${partitionKey(partition)} cannot be read at offset ${thousands(damagedFrom)}, because a record is damaged on the disk of broker ${leader}`,
     brief: `a damaged record in ${partitionKey(partition)}`,
     evidence: [damageReason(damagedFrom, { isrNodes: isr }), ...(found ? [pastEvent(found, cluster.nowMs)] : [])],
     remedies:
@@ -189,7 +189,7 @@ function tooFewReplicas(partition: PartitionFacts, troubles: ReadonlyMap<number,
   return {
     cause: "too-few-replicas",
     severity: "error",
-    summary: `${partitionKey(partition)} refuses writes with acks=all, since too few replicas are in sync${why}`,
+    summary: `${partitionKey(partition)} refuses writes with acks=all, because too few replicas are in sync${why}`,
     brief: "too few replicas in sync",
     evidence: [`it has ${inSyncText(partition)}, and min.insync.replicas is ${minIsr}`],
     remedies: [
@@ -212,7 +212,7 @@ export function openTransaction({ nowMs }: ClusterFacts, partition: PartitionFac
   return {
     cause: "open-transaction",
     severity: hangs ? "error" : "warning",
-    summary: `${partitionKey(partition)} stops read_committed consumers at offset ${thousands(offsets.stable)}, since ${whose} has been open for ${age}`,
+    summary: `${partitionKey(partition)} stops read_committed consumers at offset ${thousands(offsets.stable)}, because ${whose} has been open for ${age}`,
     brief: `${whose} is open for ${age}`,
     evidence: [
       `${records(offsets.end - offsets.stable)} from the last stable offset on are held back`,

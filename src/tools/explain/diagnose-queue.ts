@@ -79,7 +79,7 @@ function blockedLetters({ group }: GroupFacts, readings: readonly Reading[]): Fi
   return {
     cause: "dead-letters-blocked",
     severity: "error",
-    summary: `${group} is held up, since its dead letters cannot be written: ${blocked[0]?.inFlight?.deadLetterObstacle}`,
+    summary: `${group} is held up, because its dead letters cannot be written: ${blocked[0]?.inFlight?.deadLetterObstacle}`,
     brief: "dead letters are blocked",
     evidence: lagLines(blocked),
     remedies: [
@@ -120,10 +120,11 @@ function held({ group }: GroupFacts, ranges: readonly Range[]): Finding | null {
   const [worst] = long;
   if (worst === undefined) return null;
   const own = long.filter(({ member }) => member === worst.member);
+  const longest = countOf(own) === 1 ? "" : ", the oldest";
   return {
     cause: "records-held",
     severity: "warning",
-    summary: `${group} waits for ${worst.member}, which has held ${records(countOf(own))} for up to ${durationText(worst.heldMs)}`,
+    summary: `${group} waits for ${worst.member}, which has held ${records(countOf(own))}${longest} for ${durationText(worst.heldMs)}`,
     brief: `${worst.member} holds records`,
     evidence: someLines(
       long.map(

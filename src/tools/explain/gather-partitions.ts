@@ -128,7 +128,7 @@ async function eventsOf(survey: Survey, filters: readonly EventFilter[]): Promis
     if (view === null) unknown.add(`broker ${metadataBroker.id} tells no events: it may run an older build`);
     return view === null ? [] : [view];
   });
-  for (const text of missingTexts(views[0]?.sources ?? [])) unknown.add(`events may be missing, since ${text}`);
+  for (const text of missingTexts(views[0]?.sources ?? [])) unknown.add(`events may be missing, because ${text}`);
   return views;
 }
 

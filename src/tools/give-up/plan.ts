@@ -82,6 +82,6 @@ export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
   if (firstOffset !== null && firstOffset < known)
     throw refuse(`offsets below ${known} were in use: --first-offset must be at least that`);
   if (firstOffset === null && groups === null && keep === null)
-    throw refuse("nothing says how far its offsets went, since the groups cannot be listed: give --first-offset");
+    throw refuse("nothing says how far its offsets went, because the groups cannot be listed: give --first-offset");
   return { ...plan, lostFrom, firstNewOffset: firstOffset ?? (Math.ceil(known / MARGIN) + 1) * MARGIN };
 }

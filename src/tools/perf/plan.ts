@@ -79,7 +79,7 @@ export function planOf(options: PerfOptions, freeBytes: number | null, produces:
   const allowing = enough + (writing.length > 1 ? Math.min(enough, pacedMostBytes + 1) : 0);
   const remedy =
     allowing > (freeBytes ?? Infinity)
-      ? "ask for less, since that would fill the disk"
+      ? "ask for less, because that would fill the disk"
       : `--max-bytes ${Math.ceil(allowing / 2 ** 20)}MiB allows it`;
   throw new UsageError(
     `${thousands(needs(short))} × ${sizeText(size)} and the warm-up do not fit into ${sizeText(limitBytes)} (${whyLimited(options, freeBytes)}): nothing was written; ${remedy}`,

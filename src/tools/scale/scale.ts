@@ -202,7 +202,7 @@ async function awaitHealth(cluster: ClusterClient, options: ScaleOptions, deadli
     if (allowsRollingRestart(health, options)) {
       if (problems.length > 0)
         options.note(
-          `${problems.join("; ")}: this change may repair it, since no other node is replaced before that one is ready\n${STUCK_POD}`,
+          `${problems.join("; ")}: this change may repair it, because no other node is replaced before that one is ready\n${STUCK_POD}`,
         );
       return { done: "up" };
     }

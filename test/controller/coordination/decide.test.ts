@@ -79,7 +79,7 @@ test("topics that differ in letter case alone are two, unless the disks would ke
     ).reply.results.map(({ error, message }) => [error, message]);
   const refused = (name: string, other: string) => [
     "INVALID_TOPIC_EXCEPTION",
-    `Topic '${name}' collides with existing topic: ${other}, since this disk ignores letter case, and both would have the same folder`,
+    `Topic '${name}' collides with existing topic: ${other}, because this disk ignores letter case, and both would have the same folder`,
   ];
   expect(errors("T", "Orders", "orders", "u")).toEqual([
     refused("T", "t"),

@@ -27,7 +27,7 @@ test("killed: a partition without leader, one that lacks a replica, and a group 
   expectCauses(alone, "broker-killed");
   expect(alone).toMatchObject({
     severity: "error",
-    summary: "alone-0 has no leader, since broker 3 was killed or has crashed",
+    summary: "alone-0 has no leader, because broker 3 was killed or has crashed",
   });
   expect(happened(alone)).toEqual(expect.arrayContaining(["broker-fenced", "leader-lost"]));
   const led = await stage.partition("led");
@@ -149,7 +149,7 @@ test("a follower that is cut off from its leader alone, is elected all the same,
     expect.arrayContaining([
       expect.stringMatching(/^node 3 was elected, .*so records may be lost$/),
       "the replicas are now on node 1",
-      "node 1 was elected, since the replica of node 3 was moved",
+      "node 1 was elected, because the replica of node 3 was moved",
     ]),
   );
 });
@@ -185,7 +185,7 @@ test("a disk that has failed, of two", async () => {
   expect(texts(found)).toEqual(
     expect.arrayContaining([
       "a disk of node 3 failed: /b is offline",
-      "node 3 left the in-sync replicas (2 left), since its disk failed",
+      "node 3 left the in-sync replicas (2 left), because its disk failed",
     ]),
   );
 });
@@ -200,7 +200,7 @@ test("full disk", async () => {
   expect(await stage.write("alone", 1)).toBe("KAFKA_STORAGE_ERROR");
   const alone = await stage.partition("alone");
   expectCauses(alone, "disk-full");
-  expect(alone.summary).toBe("alone-0 takes no records, since the disk of broker 3 is full");
+  expect(alone.summary).toBe("alone-0 takes no records, because the disk of broker 3 is full");
   expectCauses(await stage.partition("orders"), "disk-full");
 });
 

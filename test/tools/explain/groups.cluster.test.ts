@@ -25,7 +25,7 @@ test("slow member: healthy while both keep up, then slow, then stuck, then silen
   const slow = await stage.group();
   expectCauses(slow, "slow-member");
   expect(slow.summary).toMatch(
-    /^billing lags by 1,\d+ records, since b \S+ is slow: \d+ records\/s, where a \S+ reads/,
+    /^billing lags by 1,\d+ records, because b \S+ is slow: \d+ records\/s, where a \S+ reads/,
   );
   const reasons = await stage.ask((client) => lagReasons(client, [GROUP, "unknown"]));
   expect([...reasons]).toMatchObject([
@@ -143,7 +143,7 @@ test("open transaction: whose, and since when; its marker is no lag", async () =
   expectCauses(await stage.partition("orders"), "open-transaction");
   const found = await stage.group();
   expectCauses(found, "open-transaction");
-  expect(found.summary).toMatch(/ at offset 10, since transaction import 7 has been open for 1\d s$/);
+  expect(found.summary).toMatch(/ at offset 10, because transaction import 7 has been open for 1\d s$/);
   expect(found.remedies[0]?.command).toBe("kontiki transactions abort 'import 7'");
 
   if (member !== undefined) member.pace = 0;
@@ -193,7 +193,7 @@ test("retention that overtook a group, and how many records it has lost", async 
   await stage.sim.sleep(10_000);
   const found = await stage.group();
   expectCauses(found, "retention-overtook");
-  expect(found.summary).toBe("billing has lost 60 records that it had not committed, since retention overtook it");
+  expect(found.summary).toBe("billing has lost 60 records that it had not committed: they were deleted by retention");
   expect(found.timeline.at(-1)?.event).toBe("log-start-moved");
   expectCauses(await stage.partition("orders"), "healthy");
   await stage.commit("orders", 500);

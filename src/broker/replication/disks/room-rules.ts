@@ -23,5 +23,5 @@ export function fullBroker({ log, role, fullFollower }: Replica): NodeId | null 
 
 /** For producers. */
 export function noRoom(broker: NodeId): string {
-  return `the disk of broker ${broker} is full: writes go on by themselves once there is room. "kontiki status" shows which topics take it`;
+  return `the disk of broker ${broker} is full up to the reserve that kontiki.disk.reserve.percent keeps free: writes go on once there is room. "kontiki status" shows whether topics or other files take it`;
 }

@@ -20,7 +20,7 @@ import { checkAssignment, place, Refused } from "./placement.js";
 import { topicConflict, wrongTopicSetting } from "./configs.js";
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
 
-const ONE_FOLDER = "since this disk ignores letter case, and both would have the same folder";
+const ONE_FOLDER = "because this disk ignores letter case, and both would have the same folder";
 
 /** Partitions made by one request, over all its topics. */
 export const PARTITIONS_MAX = 10_000;

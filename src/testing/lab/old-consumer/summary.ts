@@ -29,7 +29,7 @@ export function summaryText({ oldConsumer, groupCoordinator }: Costs): string {
   const gaveUp = total("gaveUp") === 0 ? "" : `, until ${counted(total("gaveUp"), "member")} gave up`;
   const paragraphs = [
     LEGEND,
-    `When one member joined, the old consumers sent ${counted(join.requests, "request")}, since each rebalances by itself, and those with a coordinator ${thousands(coordinatedJoin.requests)}. Over all events, the old consumers computed ${counted(total("outdatedLists"), "assignment")} from an outdated list of members, and failed to rebalance ${counted(total("failed"), "time")}${gaveUp}.`,
+    `When one member joined, the old consumers sent ${counted(join.requests, "request")}, because each rebalances by itself, and those with a coordinator ${thousands(coordinatedJoin.requests)}. Over all events, the old consumers computed ${counted(total("outdatedLists"), "assignment")} from an outdated list of members, and failed to rebalance ${counted(total("failed"), "time")}${gaveUp}.`,
     `When each member committed once, the old consumers made ${counted(commit.writes, "write")} to ZooKeeper's quorum, and the others ${thousands(coordinatedCommit.writes)} to that of the controllers: a coordinator keeps offsets in a partition.`,
   ];
   return [`${above}GROUP COORDINATOR\n${shown}`, ...paragraphs.map((one) => wrapped(one, WIDTH).join("\n"))].join(

@@ -37,7 +37,7 @@ export async function chooseFrom(store: Store, wanted: Wanted): Promise<{ id: st
   if (candidates.length > 0)
     throw new UserError(`the manifest of ${someNames(candidates)} is archived: retrieve it, or ${choice}`);
   const { chosen, notes } = chooseBackup(await withRecordBytes(store, headers), wanted);
-  if (archived.length > 0) notes.push(`not considered, since the manifest is archived: ${someNames(archived)}`);
+  if (archived.length > 0) notes.push(`not considered, because the manifest is archived: ${someNames(archived)}`);
   return { id: chosen.id, notes };
 }
 

@@ -38,7 +38,7 @@ export async function shape(side: ClusterClient, plan: Plan, options: Placed) {
   for (const one of shaped.filter(isNew)) await checkTopic(side, newTopic(one));
   const fewer = shaped.filter((one) => isNew(one) && one.replicas < one.stored.replicas).map(({ name }) => name);
   if (fewer.length > 0 && options.replicas === undefined)
-    notes.push(`${someNames(fewer)}: ${counted(side.brokers.length, "replica")} only, since no more brokers are up`);
+    notes.push(`${someNames(fewer)}: ${counted(side.brokers.length, "replica")} only, because no more brokers are up`);
   for (const { name, settings } of shaped) {
     if (settings.leftOut.length > 0) notes.push(`${name} is restored without ${settings.leftOut.join(", ")}`);
     if (settings.removed.length > 0)

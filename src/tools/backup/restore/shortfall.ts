@@ -110,7 +110,7 @@ function stoppedText(topics: readonly TopicPlan[]): string {
       ({ log, end, leftOut }) =>
         `${partitionKey(log)} ends at offset ${end}, without at least ${counted(leftOut.records, "record")} from ${timeText(leftOut.oldestMs)} on`,
     );
-  return `records from before --until are left out, since they follow one with a later timestamp: ${someNames(texts, 3)}`;
+  return `records from before --until are left out, because they follow one with a later timestamp: ${someNames(texts, 3)}`;
 }
 
 const thinnedText = (topics: readonly TopicPlan[]) =>

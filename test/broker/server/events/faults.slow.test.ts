@@ -38,8 +38,8 @@ scenario("a killed leader, and its return; followers of the quorum remember it t
   const dead = await ask(on, 2, { topic: "t", node: 1, sinceMs });
   expect(dead.lines).toEqual([
     "node 1 was fenced: its connection broke and its port refuses, so its process is gone",
-    "node 1 left the in-sync replicas (2 left), since its process was gone",
-    "node 2 was elected, since the process of node 1 was gone",
+    "node 1 left the in-sync replicas (2 left), because its process was gone",
+    "node 2 was elected, because the process of node 1 was gone",
   ]);
   expect(missingTexts(dead.sources)).toEqual([line(/^node 1 did not answer: its port refuses/)]);
 
@@ -55,7 +55,7 @@ scenario("a killed leader, and its return; followers of the quorum remember it t
   ]);
 
   on.kill(3);
-  expect((await ask(on, 1)).lines).toContain("node 2 was elected, since node 1 was fenced or stopping");
+  expect((await ask(on, 1)).lines).toContain("node 2 was elected, because node 1 was fenced or stopping");
 });
 
 scenario("a frozen leader is silent, and notes afterwards that it did not run", THREE, async (on) => {
@@ -66,7 +66,7 @@ scenario("a frozen leader is silent, and notes afterwards that it did not run", 
   expect(frozen.lines).toEqual(
     expect.arrayContaining([
       line(/^others lead in place of node 1 after \d+ ms without a sign$/),
-      "node 2 was elected, since node 1 gave no sign",
+      "node 2 was elected, because node 1 gave no sign",
       line(/^node 1 was fenced after [\d.]+ m?s without a sign$/),
     ]),
   );
@@ -102,7 +102,7 @@ scenario("without a quorum the last node answers, also after its restart", { ...
   await on.until("it is fenced", () => on.isFenced(1));
   await on.pass(100);
   expect((await ask(on, 2)).lines).toContain(
-    "no leader, since the process of node 1 was gone and no other replica can lead: it waits for node 1",
+    "no leader, because the process of node 1 was gone and no other replica can lead: it waits for node 1",
   );
   on.kill(3);
   await on.pass(5_000);
@@ -138,7 +138,7 @@ scenario("a follower leaves the ISR since its disk took 4 s", SHORT_LAG, async (
   expect((await ask(on, 3)).lines).toEqual(
     expect.arrayContaining([
       "node 2 fell 1 s behind the leader: its disk took 4 s",
-      "node 2 left the in-sync replicas (2 left), since it fell behind",
+      "node 2 left the in-sync replicas (2 left), because it fell behind",
       "the disk of node 2 took 4 s for a sync",
     ]),
   );
@@ -162,7 +162,7 @@ scenario("the disk of a leader hangs", THREE, async (on) => {
   expect((await ask(on, 2)).lines).toEqual(
     expect.arrayContaining([
       line(/^the disk of node 1 has not responded for/),
-      "node 2 was elected, since the disk of node 1 did not respond",
+      "node 2 was elected, because the disk of node 1 did not respond",
     ]),
   );
 });
@@ -175,7 +175,7 @@ scenario("the disk of a leader is full", { ...THREE, ballastBytes: 32 * 1024 }, 
   expect((await ask(on, 2)).lines).toEqual(
     expect.arrayContaining([
       line(/^the disk of node 1 is full/),
-      "node 2 was elected, since the disk of node 1 was full",
+      "node 2 was elected, because the disk of node 1 was full",
     ]),
   );
   on.leaveFree(1, Infinity);
@@ -216,6 +216,6 @@ scenario("with ZooKeeper", { nodes: 3, coordination: "zookeeper", replicas: [1, 
   await on.pass(100);
   const { lines, reach } = await ask(on, 3);
   expect(lines).toContain("node 1 was fenced: its session with ZooKeeper ended");
-  expect(lines).toContain("node 2 was elected, since node 1 lost its session with ZooKeeper");
+  expect(lines).toContain("node 2 was elected, because node 1 lost its session with ZooKeeper");
   expect(reach(1)).toEqual(["refused"]);
 });

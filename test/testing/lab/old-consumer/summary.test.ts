@@ -30,7 +30,7 @@ test("a row an event, the old consumer on the left and the coordinator on the ri
   ]);
   const words = text.replaceAll("\n", " ");
   expect(words).toContain(
-    "the old consumers sent 1,234 requests, since each rebalances by itself, and those with a coordinator 40.",
+    "the old consumers sent 1,234 requests, because each rebalances by itself, and those with a coordinator 40.",
   );
   expect(words).toContain(
     "computed 1 assignment from an outdated list of members, and failed to rebalance 5 times, until 1 member gave up.",
