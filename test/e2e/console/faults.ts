@@ -7,7 +7,8 @@ export function faultTests(stage: Stage): void {
   test("a killed node: one click says why partition 3 has no leader, and its own page says that it is away", async () => {
     const replicaAssignment = [1, 3, 1, 2].map((node, partition) => ({ partition, replicas: [node] }));
     const configEntries = [{ name: "min.insync.replicas", value: "1" }];
-    await stage.admin.createTopics({ topics: [{ topic: "alone", replicaAssignment, configEntries }] });
+    const copied = { topic: "copied", numPartitions: 2, replicationFactor: 3 };
+    await stage.admin.createTopics({ topics: [{ topic: "alone", replicaAssignment, configEntries }, copied] });
     const [page, served] = [await stage.open(), await stage.open(`${stage.url(2)}/#/topics/alone`)];
     await sentenceOf(page).toMatch(/all healthy/);
     await rowsOf(served, "Partitions").toHaveLength(4);
@@ -20,6 +21,13 @@ export function faultTests(stage: Stage): void {
     await sentenceOf(page).toMatch(/^Not healthy: .*broker 2 is down/);
     await textOf(page.locator(".verdict").getByRole("status")).toMatch(/^Not healthy/);
     await rowsOf(page, "Nodes").toEqual([row("1", "up"), row("2", "down"), row("3", "up")]);
+    await textOf(page.locator(".verdict li")).toMatch(/^Under-replicated\. See why/m);
+    const banner = await page.locator(".verdict > :not(.unseen)").allInnerTexts();
+    expect(banner.join().match(/broker 2 is down/gi)).toHaveLength(1);
+    // Partitions that only lack a replica are available.
+    const tile = await page.getByRole("link", { name: /^Available partitions/ }).innerText();
+    const [available, all, offline] = (/(\d+) of (\d+)\s+(\d+) offline/.exec(tile) ?? []).slice(1).map(Number);
+    expect([available, tile]).toEqual([Number(all) - Number(offline), expect.stringMatching(/\d+ degraded/)]);
     await textOf(page.locator(".verdict .command")).toMatch(/^kontiki /);
     await stage.checkAccess(page);
     await link(page, "alone-3").click();

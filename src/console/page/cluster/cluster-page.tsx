@@ -12,6 +12,7 @@ import { useView } from "../kit/use-view.js";
 import { Advice, Amount, capitalized, Gaps, GroupLink, HEALTH_TONES, PartitionLink } from "../kit/words.js";
 import { Nodes } from "./nodes.js";
 import { TrafficCharts } from "./traffic.js";
+import { troubleText } from "./trouble-text.js";
 
 export function ClusterPage() {
   const [span] = useParam("span");
@@ -70,7 +71,7 @@ function Health({ verdict, troubles, partitions, coordination, nodes, topics }: 
 function TroubleLine({ reason, count: all, partitions }: Trouble) {
   return (
     <li>
-      {capitalized(reason)}. See why:{" "}
+      {capitalized(troubleText(reason))}. See why:{" "}
       {partitions.map((one, i) => (
         <span key={`${one.topic}-${one.partition}`}>
           {i > 0 && ", "}
@@ -102,8 +103,8 @@ function Tiles({ nodes, coordination, topics, partitions, groups, lag }: Overvie
         internal ones included
       </Tile>
       <Tile
-        name="Healthy partitions"
-        value={`${count(partitions.healthy)} of ${count(partitions.total)}`}
+        name="Available partitions"
+        value={`${count(partitions.healthy + partitions.degraded)} of ${count(partitions.total)}`}
         to={href(["topics"], { unhealthy: partitions.healthy < partitions.total })}
       >
         <span class="shares" aria-hidden="true">
@@ -111,6 +112,7 @@ function Tiles({ nodes, coordination, topics, partitions, groups, lag }: Overvie
             <span key={health} class={HEALTH_TONES[health]} style={{ flexGrow: `${partitions[health]}` }} />
           ))}
         </span>
+        {partitions.total > 0 && partitions.healthy === partitions.total && "all healthy"}
         {present
           .filter((health) => health !== "healthy")
           .map((health) => (
