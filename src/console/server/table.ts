@@ -1,7 +1,15 @@
 /** All routes but those of the session. */
 import type { Routes } from "./route.js";
+import { ACCESS_ROUTES } from "./routes/access.js";
+import { CHANGE_ROUTES } from "./routes/changes.js";
 import { CLUSTER_ROUTES } from "./routes/cluster.js";
 import { GROUP_ROUTES } from "./routes/groups.js";
 import { RECORD_ROUTES } from "./routes/records.js";
 
-export const ROUTES: Routes = { ...CLUSTER_ROUTES, ...GROUP_ROUTES, ...RECORD_ROUTES };
+export const ROUTES: Routes = {
+  ...CLUSTER_ROUTES,
+  ...GROUP_ROUTES,
+  ...RECORD_ROUTES,
+  ...CHANGE_ROUTES,
+  ...ACCESS_ROUTES,
+};

@@ -1,12 +1,23 @@
 import type { NodeRow } from "../../../protocol/reports/overview.js";
 import { bytes } from "../kit/format.js";
 import { Badge, Card } from "../kit/parts.js";
+import { href } from "../kit/route.js";
 import { type Column, Table } from "../kit/table.js";
 import { Amount, None } from "../kit/words.js";
 import { byteRate } from "./traffic.js";
 
 const COLUMNS: readonly Column<NodeRow>[] = [
-  { title: "Node", cell: ({ id }) => <strong>{id}</strong> },
+  {
+    title: "Node",
+    cell: ({ id, state }) =>
+      state === "up" ? (
+        <a class="id" href={href(["brokers", `${id}`])} aria-label={`Settings of broker ${id}`}>
+          {id}
+        </a>
+      ) : (
+        <strong>{id}</strong>
+      ),
+  },
   {
     title: "Broker",
     cell: ({ state }) => (state === null ? <None /> : <Badge tone={state === "up" ? "good" : "bad"}>{state}</Badge>),
@@ -31,7 +42,7 @@ const COLUMNS: readonly Column<NodeRow>[] = [
 
 export function Nodes({ nodes }: { nodes: readonly NodeRow[] }) {
   return (
-    <Card title="Nodes">
+    <Card title="Nodes" actions={<a href={href(["brokers"])}>Settings of brokers</a>}>
       <Table label="Nodes" rows={nodes} rowKey={({ id }) => id} columns={COLUMNS} />
     </Card>
   );

@@ -2,6 +2,8 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { SessionView } from "../../../protocol/reports/session.js";
+import { AccessPage } from "../access/access-page.js";
+import { BrokerPage } from "../access/broker-page.js";
 import { ClusterPage } from "../cluster/cluster-page.js";
 import { FindPage } from "../cluster/find-page.js";
 import { PartitionPage } from "../explain/partition-page.js";
@@ -46,7 +48,7 @@ export function App() {
         <Loaded view={view}>
           {(session) => (
             <Session.Provider value={session}>
-              <Guarded key={JSON.stringify([session.user, path.slice(0, 2)])}>
+              <Guarded key={JSON.stringify([session.user, path.slice(0, path[0] === "access" ? 1 : 2)])}>
                 {session.needsLogin ? <Login /> : viewAt(path, session)}
               </Guarded>
             </Session.Provider>
@@ -114,6 +116,8 @@ function viewAt([section, name, tab, partition]: readonly string[], { hasCluster
   if (!hasCluster) return <PlayerPage />;
   if (section === undefined) return <ClusterPage />;
   if (section === "quorum") return <QuorumPage />;
+  if (section === "access") return <AccessPage tab={name} />;
+  if (section === "brokers") return <BrokerPage id={name} />;
   if (section === "find") return <FindPage />;
   if (section === "topics") {
     if (name === undefined || name === "") return <TopicsPage />;

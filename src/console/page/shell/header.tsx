@@ -9,11 +9,13 @@ const SECTIONS = [
   ["Cluster", undefined],
   ["Topics", "topics"],
   ["Groups", "groups"],
+  ["Access", "access"],
   ["Quorum", "quorum"],
 ] as const;
 
 export function Header({ session }: { session: SessionView | undefined }) {
-  const [section] = useRoute().path;
+  const [first] = useRoute().path;
+  const section = first === "brokers" ? undefined : first;
   const isOpen = session !== undefined && session.hasCluster && !session.needsLogin;
   const skip = (event: Event) => {
     event.preventDefault(); // the fragment is the page's address

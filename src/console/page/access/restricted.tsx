@@ -1,0 +1,84 @@
+/** What the pages of users, ACLs, quotas and brokers' settings share: a list that not every user may see or change. */
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import type { AccessChanges, Restricted } from "../../../protocol/reports/access.js";
+import { ChangeOf } from "../changes/change.js";
+import { Pager } from "../kit/list.js";
+import { Command, Empty, Loaded } from "../kit/parts.js";
+import { useSession } from "../kit/session.js";
+import type { View } from "../kit/use-view.js";
+
+export function AccessChange<Name extends keyof AccessChanges>(
+  props: Parameters<typeof ChangeOf<AccessChanges, Name>>[0],
+) {
+  return <ChangeOf<AccessChanges, Name> {...props} />;
+}
+
+export function useMayChange({ data }: View<Restricted<unknown>>): boolean {
+  return useSession().allowsAdministration && data?.lacks === null;
+}
+
+export type Open = (dialog: (close: () => void) => ComponentChildren) => void;
+
+/** The dialog stands outside the table, since its row may move or go away while it is open. */
+export function useDialog(): readonly [ComponentChildren, Open] {
+  const [dialog, setDialog] = useState<ComponentChildren>(null);
+  const close = () => {
+    setDialog(null);
+    const focused = document.activeElement;
+    if (focused === document.body || focused?.closest("dialog"))
+      document.querySelector<HTMLElement>("main h1")?.focus();
+  };
+  return [dialog, (make) => setDialog(make(close))];
+}
+
+/** @param of what a screen reader adds to the label of a row's button */
+export function Action({ label, of, onClick }: { label: string; of?: string; onClick: () => void }) {
+  return (
+    <button type="button" class={of === undefined ? "" : "quiet"} aria-haspopup="dialog" onClick={onClick}>
+      {label}
+      {of !== undefined && <span class="unseen"> {of}</span>}
+    </button>
+  );
+}
+
+interface ListProps<Row> {
+  /** Such as `users`. */
+  subject: string;
+  view: View<Restricted<Row>>;
+  /** Filters and buttons, above the rows. */
+  tools: ComponentChildren;
+  children: (rows: readonly Row[]) => ComponentChildren;
+}
+
+export function RestrictedList<Row>({ subject, view, tools, children }: ListProps<Row>) {
+  const { user, allowsChanges, allowsAdministration } = useSession();
+  const who = user ?? "A user without a login";
+  return (
+    <div class="card">
+      {view.data?.list !== null && <div class="row list-tools">{tools}</div>}
+      <Loaded view={view}>
+        {({ list, lacks }) => {
+          const needs = `That needs the permission ${lacks?.operation.toUpperCase().replace("-", "_")} on the cluster.`;
+          if (list === null)
+            return (
+              <Empty title={`${who} may not see ${subject}`}>
+                {needs} An administrator can allow it:
+                <Command text={lacks?.command ?? ""} />
+              </Empty>
+            );
+          const why = !allowsAdministration
+            ? `This console has no logins, so it changes ${subject} only for a browser on its own machine.`
+            : lacks !== null && `${who} may not change ${subject}. ${needs}`;
+          return (
+            <>
+              {allowsChanges && why !== false && <p class="muted">{why}</p>}
+              {children(list.rows)}
+              <Pager of={list} />
+            </>
+          );
+        }}
+      </Loaded>
+    </div>
+  );
+}

@@ -1,0 +1,76 @@
+/** Whom a change of ACLs locks out, or lets in, beyond what its rules say at first sight. */
+import { groupBy } from "../../../platform/base/group-by.js";
+import { type Acl, ANY, ANY_USER, resourceText } from "../../../protocol/security/acl/acl.js";
+import { AclIndex } from "../../../protocol/security/acl/acl-index.js";
+import { CLUSTER, type Operation, type ResourceType } from "../../../protocol/security/acl/operation.js";
+import { isLoopback } from "../../../node/addresses.js";
+import { resourceWords } from "../../access/acls.js";
+
+export interface AclChange {
+  /** Of the user who makes the change, and who may alter the cluster before it. Null without a login. */
+  readonly user: string | null;
+  readonly before: readonly Acl[];
+  readonly added: readonly Acl[];
+  readonly removed: readonly Acl[];
+  /** Null where this user may not read the brokers' settings. */
+  readonly settings: { readonly superUsers: ReadonlySet<string>; readonly allowsUnruled: boolean } | null;
+}
+
+export interface AclWarnings {
+  readonly notes: readonly string[];
+  /** The user may not be able to undo the change. */
+  readonly locksOut: boolean;
+}
+
+const CLUSTER_RIGHTS = [
+  ["alter", "change users and ACLs"],
+  ["describe", "see users and ACLs"],
+  ["alter-configs", "change quotas and brokers' settings"],
+  ["describe-configs", "see quotas and brokers' settings"],
+] as const;
+
+/** @param change `removed` are elements of `before` */
+export function aclWarnings({ user, before, added, removed, settings }: AclChange): AclWarnings {
+  const principal = `User:${user ?? "ANONYMOUS"}`;
+  const gone = new Set(removed);
+  const [was, is] = [indexOf(before), indexOf([...before.filter((rule) => !gone.has(rule)), ...added])];
+  // Rules with a host do not count: the console refuses users to whom they would apply.
+  const judge = (index: AclIndex, operation: Operation, type: ResourceType = "cluster", name = CLUSTER) =>
+    index.judge({ principals: [principal], host: ANY }, operation, type, name);
+  const isSuper = settings?.superUsers.has(principal) ?? judge(was, "alter") === "denied";
+  const allowsUnruled = settings?.allowsUnruled ?? judge(was, "alter") === "unruled";
+  const allows = (index: AclIndex, operation: Operation) => {
+    const verdict = judge(index, operation);
+    return verdict === "unruled" ? allowsUnruled : verdict === "allowed";
+  };
+  const lost = isSuper ? [] : CLUSTER_RIGHTS.filter(([operation]) => allows(was, operation) && !allows(is, operation));
+  // Logins are refused by login.ts of the console's server.
+  const bound = user === null ? [] : added.filter(isBoundToHost).map((rule) => rule.principal);
+  const refused = [...new Set(bound)].filter((one) => !(settings?.superUsers.has(one) ?? false));
+  const isRefused = !isSuper && refused.some((one) => one === principal || one === ANY_USER);
+  const locksOut = isRefused || lost.some(([operation]) => operation === "alter");
+  const unless = settings === null ? "Unless you are a super user, you" : "You";
+  const unruled = (index: AclIndex, rules: readonly Acl[]) => {
+    const open = rules.filter(({ type, name }) => judge(index, "describe", type as ResourceType, name) === "unruled"); // the index takes any type
+    return settings?.allowsUnruled === true ? [...new Set(open.map(resourceWords))] : [];
+  };
+  const notes = [
+    ...(locksOut ? ["This locks you out: only another administrator can undo it."] : []),
+    ...(lost.length === 0 ? [] : [`${unless} can then no longer ${lost.map(([, what]) => what).join(", nor ")}.`]),
+    ...refused.map(
+      (one) =>
+        `${one === ANY_USER ? "All but super users" : one} can then no longer use the console: brokers see the address of its node, not the browser's.`,
+    ),
+    ...unruled(was, added).map((what) => `The first ACL for ${what} ends the access that all users have now.`),
+    ...unruled(is, removed).map((what) => `Without an ACL for ${what}, all users have access.`),
+  ];
+  return { notes, locksOut };
+}
+
+const isBoundToHost = ({ host, permission }: Acl) => host !== ANY && (permission === "deny" || isLoopback(host));
+
+function indexOf(rules: readonly Acl[]): AclIndex {
+  const index = new AclIndex();
+  for (const same of groupBy(rules, resourceText).values()) if (same[0] !== undefined) index.set(same[0], same);
+  return index;
+}

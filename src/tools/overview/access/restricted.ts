@@ -1,0 +1,51 @@
+/** Lists and changes that need a right on the cluster. The rights are asked for first, so brokers log no denied request for a view. */
+import { addressText } from "../../../platform/world/address.js";
+import type { Restricted } from "../../../protocol/reports/access.js";
+import type { ListQuery } from "../../../protocol/reports/live.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import { rightOn } from "../../../client/cluster/refusals.js";
+import { aimedAt } from "../../common/advice.js";
+import { denial } from "../forms.js";
+import { pageOf } from "../paging.js";
+
+type ClusterRight = Parameters<KafkaClient["may"]>[0];
+
+export interface Rights {
+  readonly see: ClusterRight;
+  readonly change: ClusterRight;
+}
+
+/** Of users and ACLs. */
+export const ACCESS_RIGHTS: Rights = { see: "describe", change: "alter" };
+/** Of quotas and brokers' settings. */
+export const CONFIG_RIGHTS: Rights = { see: "describe-configs", change: "alter-configs" };
+
+const POLL_MS = 3_000;
+/** A long list is asked for less often. */
+const POLL_MS_PER_ROW = 2;
+
+/** @param read returns all rows, in their order */
+export async function restricted<Row>(
+  client: KafkaClient,
+  { see, change }: Rights,
+  query: ListQuery<string>,
+  read: () => Promise<readonly Row[]>,
+  isWanted: (row: Row) => boolean,
+): Promise<Restricted<Row>> {
+  const missing = (operation: ClusterRight) => ({
+    operation,
+    command: aimedAt(addressText(client.address), rightOn(client, "cluster", operation).command),
+  });
+  if (!(await client.may(see))) return { nextMs: POLL_MS, list: null, lacks: missing(see) };
+  const rows = await read();
+  return {
+    nextMs: Math.max(POLL_MS, rows.length * POLL_MS_PER_ROW),
+    list: pageOf(rows.filter(isWanted), () => 0, query),
+    lacks: (await client.may(change)) ? null : missing(change),
+  };
+}
+
+/** @param subject such as `users`. @throws UserError */
+export async function checkMayChange(client: KafkaClient, { change }: Rights, subject: string): Promise<void> {
+  if (!(await client.may(change))) throw denial(`you may not change ${subject}`, rightOn(client, "cluster", change));
+}

@@ -1,0 +1,98 @@
+/** The console's list of users, and its changes. A password is in no preview, plan or command. */
+import type { Restricted, SetPassword, UserRow } from "../../../protocol/reports/access.js";
+import type { Applied, Preview } from "../../../protocol/reports/changes.js";
+import type { ListQuery } from "../../../protocol/reports/live.js";
+import { ITERATIONS } from "../../../protocol/security/scram.js";
+import { describeUserScramCredentials } from "../../../client/admin/users.js";
+import { UsageError } from "../../../client/cluster/errors.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import { checkedPassword } from "../../access/password.js";
+import { deleteUser, passwordMechanisms, setPassword } from "../../access/users.js";
+import { oneOf } from "../../common/input-values.js";
+import { checkPreviewed, commandText, digestOf, firstRows } from "../changes/preview.js";
+import { typed } from "../forms.js";
+import { matcher } from "../paging.js";
+import { ACCESS_RIGHTS, checkMayChange, restricted } from "./restricted.js";
+
+const COLUMNS: readonly string[] = ["User", "Logs in with"];
+
+export function usersView(client: KafkaClient, query: ListQuery<string>): Promise<Restricted<UserRow>> {
+  const read = async () =>
+    (await describeUserScramCredentials(client, null)).map(({ name, credentials }) => ({
+      name,
+      mechanisms: credentials.map(({ mechanism }) => mechanism),
+    }));
+  const isWanted = matcher(query);
+  return restricted(client, ACCESS_RIGHTS, query, read, ({ name }) => isWanted(name));
+}
+
+export async function previewPassword(client: KafkaClient, form: SetPassword): Promise<Preview> {
+  const plan = await passwordPlan(client, form);
+  const { name, user, mechanisms } = plan;
+  const isOwn = name === client.user;
+  return {
+    summary: user === "new" ? `User ${name} is going to be added.` : `The password of ${name} is going to be changed.`,
+    columns: COLUMNS,
+    ...firstRows([[name, mechanisms.join(", ")]]),
+    notes: [
+      ...(isOwn ? ["This is your own login: your session may end, and you then log in with the new password."] : []),
+      ...(user === "known" ? ["Clients that have the old password can no longer log in."] : []),
+      ...(client.user === null ? ["This cluster can be used without a login. A user does not change that."] : []),
+    ],
+    command: commandText(user === "new" ? "users add" : "users password", name, []),
+    plan: digestOf(plan),
+  };
+}
+
+export async function applyPassword(client: KafkaClient, form: SetPassword, previewed: string): Promise<Applied> {
+  const plan = await passwordPlan(client, form);
+  checkPreviewed(plan, previewed, "the user has");
+  const { name, user } = plan;
+  const password = () => Promise.resolve(form.password);
+  await setPassword(client, name, { user, mechanism: null, iterations: ITERATIONS.min, password });
+  return { summary: user === "new" ? `User ${name} was added.` : `The password of ${name} was changed.` };
+}
+
+async function passwordPlan(client: KafkaClient, form: SetPassword) {
+  await checkMayChange(client, ACCESS_RIGHTS, "users");
+  const user = typed("user", form.user, oneOf("new", "known")) ?? "new";
+  const name = user === "new" ? form.name.trim() : form.name;
+  if (name === "") throw new UsageError("name: must not be empty");
+  if (checkedPassword(form.password, "the password") !== form.repeated)
+    throw new UsageError("the two passwords differ");
+  return { name, user, mechanisms: await passwordMechanisms(client, name, { user, mechanism: null }) };
+}
+
+interface Named {
+  readonly name: string;
+}
+
+export async function previewDeleteUser(client: KafkaClient, { name }: Named): Promise<Preview> {
+  const plan = await deletePlan(client, name);
+  const isOwn = name === client.user;
+  return {
+    summary: `User ${name} is going to be deleted.`,
+    columns: COLUMNS,
+    ...firstRows([[name, plan.mechanisms.join(", ")]]),
+    notes: [
+      isOwn
+        ? "This locks you out: it is your own login. Only another administrator can add it again."
+        : "Its clients can no longer log in.",
+      "Its ACLs and quotas stay, and hold for a new user of this name.",
+    ],
+    command: commandText("users delete", name, []),
+    plan: digestOf(plan),
+    ...(isOwn && { confirm: name }),
+  };
+}
+
+export async function applyDeleteUser(client: KafkaClient, { name }: Named, previewed: string): Promise<Applied> {
+  checkPreviewed(await deletePlan(client, name), previewed, "the user has");
+  await deleteUser(client, name);
+  return { summary: `User ${name} was deleted.` };
+}
+
+async function deletePlan(client: KafkaClient, name: string) {
+  await checkMayChange(client, ACCESS_RIGHTS, "users");
+  return { name, mechanisms: await passwordMechanisms(client, name, { user: "known", mechanism: null }) };
+}
