@@ -1,6 +1,7 @@
 /** Dynamic settings of topics, groups, brokers and subscriptions to client metrics: checked by name, type and range; each resource on its own. KIP-226, KIP-339. */
 import type { AdminReply, AdminResult, CommandOf, ConfigAlteration, ConfigReplacement } from "../admin.js";
 import { brokerSetting } from "../../metadata/broker-settings.js";
+import { droppedText } from "../../metadata/dropped-settings.js";
 import { clientMetricsSetting } from "../../metadata/client-metrics-settings.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import { CORDONED } from "../../metadata/cordon.js";
@@ -273,7 +274,7 @@ function wrongChange(
         ? null
         : "is read when a node starts: put it into its file. Certificates are read again whenever their files change",
     );
-  if (setting === null) return said("no such broker setting");
+  if (setting === null) return said(droppedText(name) ?? "no such broker setting");
   if (setting.update === "read-only")
     return refuse(`Cannot update these configs dynamically: ${name}; put it into the node's file and restart`);
   if (setting.update === "per-broker" && resource === "")
@@ -296,7 +297,7 @@ function wrongSubscription(name: string, value: string): Verdict | null {
 
 export function wrongTopicSetting(name: string, value: string, topic: string): string | null {
   const setting = topicSetting(name);
-  if (setting === null) return "no such topic setting";
+  if (setting === null) return droppedText(name) ?? "no such topic setting";
   const reading = readValue(setting, value);
   if (!reading.ok) return reading.wrong;
   const needed = topic === SHARE_STATE_TOPIC ? internalTopicSettings(topic).get(name) : undefined;
