@@ -1,4 +1,5 @@
 /** The standard input of a command. */
+import { tooLargeText } from "../platform/host/disk/input-file.js";
 import { standardInput } from "../platform/host/terminal/standard-input.js";
 import { UsageError } from "../client/cluster/errors.js";
 
@@ -17,7 +18,7 @@ export async function readInput(mostBytes: number): Promise<Uint8Array> {
   for await (const chunk of openInput().bytes) {
     chunks.push(chunk);
     bytes += chunk.length;
-    if (bytes > mostBytes) throw new UsageError(`the input has more than ${mostBytes} bytes`);
+    if (bytes > mostBytes) throw new UsageError(tooLargeText("the input", mostBytes));
   }
   return Buffer.concat(chunks);
 }

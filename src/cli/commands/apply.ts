@@ -4,9 +4,10 @@ import { type Command, count, InvalidArgumentError, throttleOption, timeOption }
 import { UsageError } from "../../client/cluster/errors.js";
 import { note } from "../output/note.js";
 
-/** With the last of several, --delete-topics would delete the topics of the others. */
+/** The last of several would hide the others. */
 export function oneFile(path: string, before: string | undefined): string {
-  if (before !== undefined) throw new InvalidArgumentError("only one file can be given");
+  if (before !== undefined)
+    throw new InvalidArgumentError("only one path can be given: put several files into a folder");
   return path;
 }
 
@@ -15,12 +16,14 @@ export function applyCommands(program: Command): void {
     .command("apply")
     .summary("Make a cluster match a file")
     .description(
-      "Create and change the topics, groups, users, ACLs, quotas and settings that a YAML or JSON file describes. What it does not name is left alone. All changes are checked before the first is made.",
+      "Create and change the topics, groups, users, ACLs, quotas and settings that YAML or JSON files describe, also as Strimzi's KafkaTopic and KafkaUser. What they do not name is left alone. All changes are checked before the first is made.",
     )
-    .requiredOption("-f, --file <path>", "The file; - is standard input", oneFile)
+    .requiredOption("-f, --file <path...>", "Files, or folders of them; - is standard input")
+    .option("-R, --recursive", "Also read the folders inside a folder")
     .option("--dry-run", "Show the changes, and make none")
     .option("--check", "As --dry-run, with exit code 1 if anything differs")
     .option("--delete-topics", "Delete topics that the file does not name, except those that begin with _; asks first")
+    .option("--reset-settings", "Remove the settings that the files leave out, of the topics and groups that they name")
     .option("--yes", "Do not ask for confirmation")
     .option("--delete-records", "Allow a retention or a cleanup policy that deletes records at once")
     .option("--set-passwords", "Set all passwords, without comparing them")
@@ -32,7 +35,7 @@ export function applyCommands(program: Command): void {
       "--preflight",
       "As --dry-run, before an upgrade to --brokers brokers; if the cluster does not answer, only the file is checked",
     )
-    .examples("kontiki apply -f cluster.yaml --dry-run", "kontiki apply -f cluster.yaml")
+    .examples("kontiki apply -f cluster.yaml --dry-run", "kontiki apply -f cluster.yaml", "kontiki apply -f teams/")
     .clusterOptions()
     .action(async (given: ApplyGiven) => {
       if (given.preflight === true && given.brokers === undefined) throw new UsageError("--preflight needs --brokers");

@@ -1,6 +1,6 @@
 /** `kontiki dev -f`: the file of a production cluster on a small one without logins. */
 import { forDevelopment, problemsText } from "../../tools/cluster-file/cluster-file.js";
-import { loadClusterFile, type LoadedFile } from "../../tools/cluster-file/load.js";
+import { loadClusterFiles, type LoadedFile } from "../../tools/cluster-file/load.js";
 import { print } from "../../platform/host/process/process.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, traceOf, UsageError } from "../../client/cluster/errors.js";
@@ -20,14 +20,18 @@ interface FileAtStart {
 }
 
 /** Reads the file before any node starts. @throws UsageError */
-export function fileAtStart(path: string, count: number): FileAtStart {
-  const loaded = loadClusterFile(path, {
+export function fileAtStart(paths: string | readonly string[], count: number): FileAtStart {
+  let leftOut = 0;
+  const loaded = loadClusterFiles([paths].flat(), {
+    isForThisBuild: true,
     select: (file) => {
-      if (file.users.length + file.acls.length > 0)
-        note(`users and ACLs of ${path} are left out: clients of this cluster do not log in`);
+      leftOut = file.users.length + file.acls.length;
       return forDevelopment(file, { nodes: count, hasLogins: false });
     },
   });
+  const { path } = loaded;
+  for (const one of loaded.notes) note(one);
+  if (leftOut > 0) note(`users and ACLs of ${path} are left out: clients of this cluster do not log in`);
   if (loaded.problems.length > 0) throw new UsageError(problemsText(path, loaded.problems));
   const file = {
     hasFailed: false,

@@ -2,7 +2,7 @@
 import { NoQuorum } from "../../tools/voters/election.js";
 import { counted } from "../../platform/base/counted.js";
 import { problemsText } from "../../tools/cluster-file/cluster-file.js";
-import { FILE_MAX_BYTES, loadClusterFile, type LoadedFile } from "../../tools/cluster-file/load.js";
+import { FILE_MAX_BYTES, loadClusterFiles, type LoadedFile } from "../../tools/cluster-file/load.js";
 import { onOutputClosed, pause, print, uptimeMs } from "../../platform/host/process/process.js";
 import { commandOn } from "../../tools/common/advice.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -22,8 +22,12 @@ const NOTHING = "nothing was changed";
 export interface ApplyGiven
   extends
     ClusterOptions,
-    Pick<ApplyOptions, "dryRun" | "deleteTopics" | "deleteRecords" | "setPasswords" | "throttle" | "wait"> {
-  readonly file: string;
+    Pick<
+      ApplyOptions,
+      "dryRun" | "deleteTopics" | "deleteRecords" | "setPasswords" | "resetSettings" | "throttle" | "wait"
+    > {
+  readonly file: readonly string[];
+  readonly recursive?: boolean;
   readonly check?: boolean;
   readonly yes?: boolean;
   readonly brokers?: number;
@@ -33,10 +37,9 @@ export interface ApplyGiven
 
 export async function runApply(given: ApplyGiven): Promise<void> {
   onOutputClosed(() => undefined); // `| head` must not end it half done
-  const loaded =
-    given.file === "-"
-      ? loadClusterFile("standard input", { bytes: await readInput(FILE_MAX_BYTES) })
-      : loadClusterFile(given.file);
+  const piped = given.file.includes("-") && { name: "standard input", bytes: await readInput(FILE_MAX_BYTES) };
+  const inputs = given.file.map((path) => (path === "-" && piped ? piped : path));
+  const loaded = loadClusterFiles(inputs, { recursive: given.recursive === true });
   const shown = new Set<string>();
   const showNotes = (notes: readonly string[]) => {
     for (const one of notes) if (!shown.has(one)) note(one);
@@ -49,14 +52,16 @@ export async function runApply(given: ApplyGiven): Promise<void> {
     showNotes(notes);
   };
   const isWrong = loaded.problems.length > 0;
-  const report = isWrong ? { ...empty("refused"), problems: loaded.problems } : await reportOf(loaded, given, onPlan);
+  const report = isWrong
+    ? { ...empty("refused"), problems: loaded.problems, notes: loaded.notes }
+    : await reportOf(loaded, given, onPlan);
 
   const { outcome, changes, problems } = report;
   if (given.json !== true && !isPlanShown && changes.length > 0) print(`${changesTable(changes)}\n\n`);
   showNotes(report.notes);
   if (problems.length > 0) printLine(problemsText(loaded.path, problems));
   const isFailure = problems.length > 0 || (given.check === true && outcome === "planned");
-  const data = { file: loaded.path, ...report };
+  const data = { file: loaded.path, files: loaded.files, ...report };
   await show(given, { text: summaryOf(loaded.path, report), data, exitCode: isWrong ? USAGE : isFailure ? 1 : 0 });
 }
 
@@ -130,7 +135,10 @@ export function summaryOf(path: string, { outcome, changes }: Report): string {
     case "failed": {
       const left = changes.filter(({ status }) => status !== "done" && status !== "moving");
       const statuses = new Map<object, string>(left.map((one) => [one, one.status]));
-      return `${changes.length - left.length} of ${all} made, and these not; apply the file again to continue:\n${changesTable(left, (one) => statuses.get(one) ?? "")}`;
+      const advice = left.some(({ status }) => status === "failed")
+        ? "What failed will fail again until the error above is corrected. Then apply again: only what is left is changed"
+        : "What is unknown may have been made. Once the cluster answers, apply again: only what is left is changed";
+      return `${changes.length - left.length} of ${all} made, ${left.length} left:\n${changesTable(left, (one) => statuses.get(one) ?? "")}\n${advice}`;
     }
   }
 }

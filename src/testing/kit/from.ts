@@ -3,7 +3,8 @@ import { groupBy } from "../../platform/base/group-by.js";
 import { errorMessage } from "../../platform/base/realm.js";
 import { keptEntry } from "../../broker/server/quotas/kept-quotas.js";
 import { type ClusterFile, forDevelopment, problemsText } from "../../tools/cluster-file/cluster-file.js";
-import { loadClusterFile, type LoadedFile } from "../../tools/cluster-file/load.js";
+import { loadClusterFiles, type LoadedFile } from "../../tools/cluster-file/load.js";
+import { located } from "../../tools/cluster-file/places.js";
 import { changeableName } from "../../tools/cluster-file/settings.js";
 import type { AdminCommand } from "../../controller/coordination/admin.js";
 import { entryText, resourceText } from "../../protocol/security/acl/acl.js";
@@ -23,7 +24,7 @@ export interface FromFile {
 }
 
 /** What the options name takes precedence over the file. @throws Error with file and line */
-export function readFrom(path: string, options: TestClusterOptions): FromFile {
+export function readFrom(paths: string | readonly string[], options: TestClusterOptions): FromFile {
   const protocol = protocolOf(options);
   const select = (all: ClusterFile): ClusterFile => {
     const file = forDevelopment(all, { nodes: options.nodes ?? 1, hasLogins: protocol !== "PLAINTEXT" });
@@ -35,15 +36,18 @@ export function readFrom(path: string, options: TestClusterOptions): FromFile {
       settings: file.settings.filter(({ name }) => !settings.includes(name)),
     };
   };
-  const loaded = loadClusterFile(path, { select });
-  const { file, passwords } = loaded;
+  const loaded = loadClusterFiles([paths].flat(), { select, isForThisBuild: true });
+  const { path, file, passwords } = loaded;
   const problems = [
     ...loaded.problems,
     ...file.users
       .filter(({ password }) => password === null)
-      .map(({ line, name }) => ({ line, message: `user ${name} has no password: give it one with the option users` })),
+      .map(({ line, name }) =>
+        located(loaded, { line, message: `user ${name} has no password: give it one with the option users` }),
+      ),
   ];
   if (problems.length > 0) throw new Error(`from: ${problemsText(path, problems)}`);
+  for (const note of loaded.notes) options.log?.(JSON.stringify({ level: "warn", msg: `from: ${note}` }));
   return {
     options: {
       ...options,
@@ -54,10 +58,11 @@ export function readFrom(path: string, options: TestClusterOptions): FromFile {
   };
 }
 
-async function apply(nodes: Nodes, { path, file }: LoadedFile): Promise<void> {
+async function apply(nodes: Nodes, loaded: LoadedFile): Promise<void> {
+  const { path, file } = loaded;
   for (const [line, subject, command] of commandsOf(file))
     await nodes.admin(subject, command).catch((error: unknown) => {
-      throw new Error(`from: ${problemsText(path, [{ line, message: errorMessage(error) }])}`);
+      throw new Error(`from: ${problemsText(path, [located(loaded, { line, message: errorMessage(error) })])}`);
     });
   await nodes.expect("from", () => isSettled(nodes));
 }

@@ -31,8 +31,9 @@ export function checkOptions(options: TestClusterOptions): void {
   checkOneOf("clock", clock, ["real", "manual"]);
   checkOneOf("protocol", protocol, PROTOCOLS);
   if (log !== undefined && typeof log !== "function") throw new TypeError("log: must be a function, as console.log");
-  if (options.from !== undefined && typeof options.from !== "string")
-    throw new TypeError('from: must be the path of a file, as in "cluster.yaml"');
+  const paths: readonly unknown[] = options.from === undefined ? [""] : [options.from].flat();
+  if (paths.length === 0 || paths.some((path) => typeof path !== "string"))
+    throw new TypeError('from: must be the path of a file or a folder, as in "cluster.yaml", or a list of paths');
   checkSettings("settings", settings, '{ "auto.create.topics.enable": false }');
   checkTopics(topics, nodes);
   checkObject("users", users, '{ alice: "secret" }');

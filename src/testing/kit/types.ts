@@ -11,8 +11,8 @@ export interface Settings {
 export interface TestClusterOptions {
   /** Number of nodes, from 1 to 9. Each is a broker and a voter. Default: 1. */
   readonly nodes?: number;
-  /** Path of a file for `kontiki apply`: what it names exists from the start, and after `reset()`. The other options take precedence. */
-  readonly from?: string;
+  /** Path of a file or a folder for `kontiki apply`, or several: what they name exists from the start, and after `reset()`. The other options take precedence. */
+  readonly from?: string | readonly string[];
   /** Topics that exist from the start, and after `reset()`. */
   readonly topics?: { readonly [name: string]: TopicOptions };
   /** Settings of all brokers, by Kafka's names. */

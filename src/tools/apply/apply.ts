@@ -7,7 +7,9 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { ClusterFile, Problem, WantedGroup, WantedSetting } from "../cluster-file/cluster-file.js";
 import { changesDefaultRetention, risksOf } from "../cluster-file/data-loss.js";
 import type { LoadedFile } from "../cluster-file/load.js";
-import { type Change, planChanges } from "../cluster-file/plan.js";
+import { located } from "../cluster-file/places.js";
+import { type Change, passwordAdvice, planChanges } from "../cluster-file/plan.js";
+import { unnamedSettingsNotes, withSettingsReset } from "../cluster-file/unnamed-settings.js";
 import { commandOn } from "../common/advice.js";
 import { lossTable } from "../common/loss.js";
 import type { Ask } from "../common/operator.js";
@@ -27,6 +29,8 @@ export interface ApplyOptions extends ReassignOptions {
   readonly deleteTopics?: boolean;
   readonly deleteRecords?: boolean;
   readonly setPasswords?: boolean;
+  /** Settings that the file leaves out go back to their defaults. */
+  readonly resetSettings?: boolean;
   /** With `dryRun`: the cluster is about to be upgraded, and will have so many brokers, and an authorizer. */
   readonly plannedBrokers?: number;
   /** Before topics are deleted. Left out: they are not. */
@@ -39,15 +43,24 @@ export interface ApplyOptions extends ReassignOptions {
 export interface Report {
   /** refused: nothing was changed. failed: the status of each change says what was. */
   readonly outcome: "unchanged" | "planned" | "applied" | "refused" | "failed";
-  readonly changes: readonly (Change & { readonly status: Status })[];
+  readonly changes: readonly (Change & { readonly status: Status; readonly file?: string })[];
   readonly problems: readonly Problem[];
   readonly notes: readonly string[];
 }
 
 /** @throws UserError only before the first change */
-export function applyFile(client: KafkaClient, loaded: LoadedFile, options: ApplyOptions): Promise<Report> {
+export async function applyFile(client: KafkaClient, loaded: LoadedFile, options: ApplyOptions): Promise<Report> {
+  const report = await planAndCarryOut(client, loaded, options);
+  return {
+    ...report,
+    changes: report.changes.map((one) => located(loaded, one)),
+    problems: report.problems.map((one) => located(loaded, one)),
+  };
+}
+
+function planAndCarryOut(client: KafkaClient, loaded: LoadedFile, options: ApplyOptions): Promise<Report> {
   return withClusterClient(client, async (cluster): Promise<Report> => {
-    const { changes, deleted, problems, notes } = await checkedPlan(cluster, loaded, options);
+    const { file, changes, deleted, problems, notes } = await checkedPlan(cluster, loaded, options);
     const unapplied = (outcome: Report["outcome"], why = problems): Report => {
       const status = outcome === "refused" ? "skipped" : "planned";
       return { outcome, changes: changes.map((one) => ({ ...one, status })), problems: why, notes };
@@ -65,7 +78,7 @@ export function applyFile(client: KafkaClient, loaded: LoadedFile, options: Appl
 
     const done = await carryOut(cluster, changes, { ...options, passwords: loaded.passwords });
     const isComplete = done.problems.length === 0;
-    const isShown = !isComplete || (await answered(settled(client, loaded.file, options))) !== false;
+    const isShown = !isComplete || (await answered(settled(client, file, options))) !== false;
     return {
       outcome: isComplete ? "applied" : "failed",
       changes: changes.map((one) => ({ ...one, status: done.statuses.get(one) ?? "unknown" })),
@@ -77,9 +90,15 @@ export function applyFile(client: KafkaClient, loaded: LoadedFile, options: Appl
   });
 }
 
-async function checkedPlan(cluster: ClusterClient, { file, passwords }: LoadedFile, options: ApplyOptions) {
+async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: ApplyOptions) {
+  const { passwords } = loaded;
   const { deleteTopics = false, deleteRecords = false, setPasswords = false, plannedBrokers = null } = options;
-  const state = await observe(cluster.first, interestOf(file));
+  const named = new Set(loaded.file.topics.map(({ name }) => name));
+  const interest = { ...interestOf(loaded.file), readableConfigsOf: (topic: string) => named.has(topic) };
+  const configsOf = (topic: string) =>
+    interest.configsOf(topic) || (options.resetSettings === true && named.has(topic));
+  const state = await observe(cluster.first, { ...interest, configsOf });
+  const file = options.resetSettings === true ? withSettingsReset(loaded.file, state) : loaded.file;
   const matches = setPasswords
     ? new Map([...passwords.keys()].map((user) => [user, "stale"]))
     : await comparePasswords(cluster.first, passwords, state.users);
@@ -91,6 +110,7 @@ async function checkedPlan(cluster: ClusterClient, { file, passwords }: LoadedFi
   const losses = await lossesOf(cluster, risks);
   const unenforced = state.hasAuthorizer || plannedBrokers !== null ? [] : file.acls.slice(0, 1);
   const problems: readonly Problem[] = [
+    ...unreadProblems(loaded, options),
     ...plan.refusals,
     ...(deleteRecords ? [] : losses).map(({ line, message }) => ({
       line,
@@ -104,15 +124,26 @@ async function checkedPlan(cluster: ClusterClient, { file, passwords }: LoadedFi
       up: state.brokers,
       planned: plannedBrokers,
       topics: state.topics,
+      file,
       isThrottled: options.throttle != null,
     })),
   ];
   const notes = [
+    ...loaded.notes,
+    ...unnamedSettingsNotes(file, state),
     ...(await misspellings(cluster, file, deleted)),
     ...(deleteRecords ? losses.map(({ message }) => message) : []),
     ...notesOf(file, state, usersWith("unknown")),
   ];
-  return { changes, deleted, problems, notes };
+  return { file, changes, deleted, problems, notes };
+}
+
+/** An option that removes what is not named needs all that may name it. */
+function unreadProblems({ unread }: LoadedFile, { deleteTopics, resetSettings }: ApplyOptions): readonly Problem[] {
+  const option = deleteTopics === true ? "--delete-topics" : resetSettings === true ? "--reset-settings" : null;
+  if (option === null || unread.length === 0) return [];
+  const message = `${option} removes what is not named, and ${someNames(unread)} ${unread.length === 1 ? "was" : "were"} not read: give -f only what is to be read, such as FOLDER/*.yaml`;
+  return [{ line: null, message }];
 }
 
 function interestOf(file: ClusterFile): Interest {
@@ -130,16 +161,23 @@ function interestOf(file: ClusterFile): Interest {
 function notesOf(file: ClusterFile, state: Observed, uncompared: readonly string[]): readonly string[] {
   const moving = file.topics.map(({ name }) => name).filter((name) => state.topics.get(name)?.isMoving);
   const hidden = file.settings.map(({ name }) => name).filter((name) => state.settings.get(name) === null);
+  const withoutSecret = file.users.filter(({ name, secret, password }) => secret && !password && state.users.has(name));
   const about = (names: readonly string[], text: (names: string) => string) =>
     names.length === 0 ? [] : [text(someNames(names))];
   return [
     ...about(
       uncompared,
       (names) =>
-        `the password of ${names} was not compared, since this listener takes no login with it: --set-passwords sets it`,
+        `the password of ${names} was not compared, because this listener takes no login with it: --set-passwords sets it`,
     ),
+    ...withoutSecret
+      .slice(0, 1)
+      .map(
+        (user) =>
+          `the password of ${someNames(withoutSecret.map(({ name }) => name))} stays as it is; to set it, ${passwordAdvice(user)}`,
+      ),
     ...file.groups.flatMap((group) => deadLetterNotes(group, file, state)),
-    ...about(hidden, (names) => `${names} was not compared, since the cluster does not show its value`),
+    ...about(hidden, (names) => `${names} was not compared, because the cluster does not show its value`),
     ...about(
       moving,
       (names) => `replicas of ${names} are still moving: "${commandOn("topics describe", moving[0] ?? "")}" shows them`,

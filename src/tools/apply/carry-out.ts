@@ -8,13 +8,14 @@ import { describeTopics } from "../../client/admin/topics.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
 import { type FIRST_RIGHTS, grantAdvice, refusalOf, rightOn, rightTo } from "../../client/cluster/refusals.js";
-import type { ClusterState, Problem } from "../cluster-file/cluster-file.js";
+import type { ClusterFile, ClusterState, Problem } from "../cluster-file/cluster-file.js";
 import { type Change, sameButForCase } from "../cluster-file/plan.js";
 import { clusterState, possibleMoves } from "../reassign/cluster-state.js";
 import { MAX_DISK_USAGE, planMoreReplicas } from "../reassign/placement.js";
 import { reassign, type ReassignOptions } from "../reassign/reassign.js";
 import { batchesOf } from "./batches.js";
 import { deletionProblems, throttleProblems, withNewDefaults } from "./foresee.js";
+import { refusedSettings } from "./refused-settings.js";
 import { send, type SendOptions, VALIDATED } from "./requests.js";
 import { subjectOf } from "./text.js";
 
@@ -41,13 +42,15 @@ interface Circumstances {
   /** Needed where the cluster's defaults change. */
   readonly topics?: ClusterState["topics"];
   readonly isThrottled?: boolean;
+  /** With it, each setting that the cluster does not know is named at its own line. */
+  readonly file?: ClusterFile;
 }
 
 /** @returns why the cluster would refuse changes */
 export async function validate(
   cluster: ClusterClient,
   changes: readonly Change[],
-  { up, planned, topics, isThrottled = false }: Circumstances,
+  { up, planned, topics, isThrottled = false, file }: Circumstances,
 ): Promise<readonly Problem[]> {
   const problems: Problem[] = [];
   const refuse = (change: Change, why: string) =>
@@ -63,11 +66,13 @@ export async function validate(
     return [];
   });
   const hasOwn = (topic: string, setting: string) => topics?.get(topic)?.config.get(setting)?.isOwn === true;
-  const validated = withNewDefaults(fitting, hasOwn).filter(({ kind }) => VALIDATED.includes(kind));
+  const check = (batch: readonly Change[]) =>
+    sendPatiently(cluster, batch, { validateOnly: true, passwords: new Map() });
+  const all = withNewDefaults(fitting, hasOwn).filter(({ kind }) => VALIDATED.includes(kind));
+  const { unknown, rest: validated } = file ? await refusedSettings(file, all, check) : { unknown: [], rest: all };
   const refused = new Map<string, Problem>();
   for (const batch of [...sameButForCase(validated), ...batchesOf(validated, null)]) {
-    const results = await sendPatiently(cluster, batch, { validateOnly: true, passwords: new Map() });
-    for (const [change, result] of results)
+    for (const [change, result] of await check(batch))
       if (hasFailed(result)) refused.set(`${change.kind} ${change.name}`, problemOf(cluster, change, result));
   }
   for (const problem of refused.values()) problems.push(problem);
@@ -79,7 +84,7 @@ export async function validate(
     );
   else for (const [change, why] of (await movesFor(cluster, fitting)).stuck) refuse(change, why);
   const ofThrottle = isThrottled ? await throttleProblems(cluster.first, fitting) : [];
-  return [...problems, ...ofThrottle, ...(await deletionProblems(cluster.first, fitting))];
+  return [...unknown, ...problems, ...ofThrottle, ...(await deletionProblems(cluster.first, fitting))];
 }
 
 /** Stops after the first request with an error. */

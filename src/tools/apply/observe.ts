@@ -16,6 +16,8 @@ import { ownSettings } from "../groups/settings.js";
 export interface Interest {
   /** Whose settings are wanted. */
   readonly configsOf: (topic: string) => boolean;
+  /** Whose settings are wanted too, where this user may read them. */
+  readonly readableConfigsOf?: (topic: string) => boolean;
   /** Whose settings are wanted. Left out: none. */
   readonly groups?: readonly string[];
   readonly users: boolean;
@@ -36,7 +38,11 @@ export async function observe(client: KafkaClient, interest: Interest): Promise<
   const metadata = await describeMetadata(client, null);
   const removing = await movesOf(client);
   const listed = metadata.topics.filter(({ partitions }) => partitions.length > 0);
-  const configs = await topicConfigs(client, listed.map(({ name }) => name).filter(interest.configsOf));
+  const configs = await topicConfigs(
+    client,
+    listed.map(({ name }) => name),
+    interest,
+  );
   const topics = listed.map(({ name, isInternal, partitions }): [string, TopicState] => {
     const moves = partitions.map((partition) => removing.get(partitionKey(partition)));
     const replicas = partitions.map(
@@ -73,11 +79,13 @@ async function movesOf(client: KafkaClient): Promise<ReadonlyMap<string, readonl
   return new Map(reassignments.map((move) => [partitionKey(move), move.removing]));
 }
 
-async function topicConfigs(client: KafkaClient, names: readonly string[]) {
+async function topicConfigs(client: KafkaClient, all: readonly string[], interest: Interest) {
   const found = new Map<string, TopicState["config"]>();
+  const names = all.filter((name) => interest.configsOf(name) || interest.readableConfigsOf?.(name) === true);
   for (const topic of await describeConfigs(client, "topic", names)) {
     if (topic.error === "UNKNOWN_TOPIC_OR_PARTITION") continue; // it was deleted meanwhile
     if (hasFailed(topic)) {
+      if (!interest.configsOf(topic.name)) continue;
       const right = rightTo(client, "DescribeTopicConfigs", topic.name);
       throw refusalOf(`cannot read the settings of topic ${topic.name}`, topic, right);
     }

@@ -1,11 +1,13 @@
 /**
  * A file that describes topics, groups, users, ACLs, quotas and settings of a cluster. What it does not name is left alone. docs/operate/apply.md is the manual.
  *
- *     bytes ─▶ yaml.ts ─▶ read.ts ─▶ ClusterFile ─┬─▶ plan.ts ─▶ changes ─▶ data-loss.ts
- *                                   ClusterState ─┴─▶ write.ts ─▶ text
+ *     sources.ts ─▶ yaml.ts ─┬─▶ read.ts ────────────────────┬─▶ merge.ts ─▶ ClusterFile ─┬─▶ plan.ts ─▶ changes ─▶ data-loss.ts
+ *                            └─▶ kubernetes.ts ─▶ strimzi.ts ┘              ClusterState ─┴─▶ write.ts ─▶ text
  *
- * All of it is pure but load.ts. `cli/apply` observes and changes a cluster by Kafka's protocol, `testing/kit/from.ts` one inside a test.
+ * Several files and documents make one ClusterFile; places.ts says how a `line` names its file. All of it is pure but sources.ts and load.ts.
+ * `tools/apply` observes and changes a cluster by Kafka's protocol, `testing/kit/from.ts` one inside a test.
  */
+import { groupBy } from "../../platform/base/group-by.js";
 import type { Acl } from "../../protocol/security/acl/acl.js";
 import type { ScramMechanism } from "../../protocol/security/scram.js";
 
@@ -17,7 +19,11 @@ export interface ClusterFile {
   readonly quotas: readonly WantedQuota[];
   /** Defaults of all brokers. */
   readonly settings: readonly WantedSetting[];
+  /** Named, but neither created, changed nor deleted. */
+  readonly unmanagedTopics?: readonly string[];
 }
+
+export const NOTHING: ClusterFile = { topics: [], groups: [], users: [], acls: [], quotas: [], settings: [] };
 
 export interface WantedTopic {
   readonly line: number;
@@ -49,6 +55,14 @@ export interface WantedUser {
   readonly password: { readonly from: "text" | "file" | "env"; readonly text: string } | null;
   /** Null: those that the user has, or both for a new one. */
   readonly mechanisms: readonly ScramMechanism[] | null;
+  /** Where Kubernetes has the password of a KafkaUser. */
+  readonly secret?: SecretKey;
+}
+
+export interface SecretKey {
+  readonly namespace: string | null;
+  readonly name: string;
+  readonly key: string;
 }
 
 export interface WantedAcl {
@@ -99,17 +113,25 @@ export interface Problem {
   /** Null: of the whole file. */
   readonly line: number | null;
   readonly message: string;
+  /** Of the line, where a folder or several files were read. */
+  readonly file?: string;
+  /** The setting whose name is refused. */
+  readonly setting?: string;
 }
 
 const SHOWN_MAX = 20;
 
-/** One line each, as compilers write them, in the order of the file. */
-export function problemsText(file: string, problems: readonly Problem[]): string {
-  const lines = [...problems]
-    .sort((a, b) => (a.line ?? 0) - (b.line ?? 0))
-    .map(({ line, message }) => `${file}${line === null ? "" : `:${line}`}: ${message}`);
-  const more = lines.length - SHOWN_MAX;
-  return [...lines.slice(0, SHOWN_MAX), ...(more > 0 ? [`and ${more} more`] : [])].join("\n");
+/** One line each, as compilers write them, in the order of the files. However many there are, each refused setting is named once. */
+export function problemsText(path: string, problems: readonly Problem[]): string {
+  const sorted = [...groupBy(problems, ({ file }) => file).values()].flatMap((ofFile) =>
+    [...ofFile].sort((a, b) => (a.line ?? 0) - (b.line ?? 0)),
+  );
+  const firsts = new Set([...groupBy(sorted, ({ setting }) => setting).values()].map(([first]) => first));
+  const lines = sorted
+    .filter((one, i) => i < SHOWN_MAX || firsts.has(one))
+    .map(({ file = path, line, message }) => `${file}${line === null ? "" : `:${line}`}: ${message}`);
+  const more = sorted.length - lines.length;
+  return [...lines, ...(more > 0 ? [`and ${more} more`] : [])].join("\n");
 }
 
 /** Unique for each entity: `user shop, client-id web`. */

@@ -1,6 +1,12 @@
 /** Takes a tree apart, and says what was expected where it has another shape. All functions throw a Mistake. */
 import { didYouMean } from "../../platform/base/similar-names.js";
+import { lineInFile } from "./places.js";
 import { type Entry, Mistake, type Tree } from "./yaml.js";
+
+/** Reads one entry. A mistake in it is kept, with the subject in front, and gives no result. */
+export type Collect = <T>(subject: string, read: () => readonly T[]) => readonly T[];
+
+const QUOTE_NULL = 'null means nothing in YAML; as a name, write "null" in quotes';
 
 /** `client-id`, `clientId` and `CLIENT_ID` are one word. */
 export const bare = (word: string): string => word.replace(/[-_.\s]/g, "").toLowerCase();
@@ -19,6 +25,7 @@ export function itemsOf(tree: Tree): readonly Tree[] {
 
 export function textOf({ key, value, line }: Entry): string {
   if (value.kind === "text") return value.text;
+  if (value.kind === "empty" && value.isNull === true) throw new Mistake(line, `${key} has no value: ${QUOTE_NULL}`);
   throw new Mistake(line, value.kind === "empty" ? `${key} has no value` : `${key} takes a single value`);
 }
 
@@ -43,10 +50,26 @@ export function fieldsOf<const Name extends string>(
     const name =
       names.find((one) => bare(one) === word) ?? (Object.hasOwn(synonyms, word) ? synonyms[word] : undefined);
     if (name === undefined) throw new Mistake(entry.line, unknownText(entry, names));
-    if (fields[name] !== undefined) throw new Mistake(entry.line, `${name} is in line ${fields[name].line} already`);
+    if (fields[name] !== undefined)
+      throw new Mistake(entry.line, `${name} is in line ${lineInFile(fields[name].line)} already`);
     fields[name] = entry;
   }
   return fields;
+}
+
+/** As Kubernetes reads a map: a name without a value is left out. */
+export function fieldsIn<const Name extends string>(tree: Tree, names: readonly Name[]) {
+  const entries = entriesOf(tree, `{${names[0] ?? ""}: …}`);
+  const isLeftOut = ({ key, value }: Entry) => value.kind === "empty" && names.some((one) => bare(one) === bare(key));
+  return fieldsOf(
+    entries.filter((one) => !isLeftOut(one)),
+    names,
+  );
+}
+
+export function required(entry: Entry | undefined, name: string, line: number): Entry {
+  if (entry === undefined) throw new Mistake(line, `${name} is missing`);
+  return entry;
 }
 
 function unknownText({ key, value }: Entry, names: readonly string[]): string {
@@ -65,6 +88,7 @@ export function namedEntries(tree: Tree, example: string): readonly Entry[] {
   return tree.items.map((item): Entry => {
     const { line } = item;
     if (item.kind === "text") return { line, key: item.text, value: { kind: "empty", line } };
+    if (item.kind === "empty" && item.isNull === true) throw new Mistake(line, QUOTE_NULL);
     const entries = entriesOf(item, example);
     const name = entries.find(({ key }) => bare(key) === "name");
     if (name !== undefined)

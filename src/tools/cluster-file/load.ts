@@ -1,51 +1,89 @@
-/** Reads a cluster's file and the passwords that it names from this machine. */
+/** Reads a cluster's files and the passwords that they name from this machine. */
+import { counted } from "../../platform/base/counted.js";
 import { decodeText } from "../../platform/base/text-file.js";
+import { someNames } from "../../platform/format/lists.js";
 import { readInputFile } from "../../platform/host/disk/input-file.js";
-import { absolutePath, environment, pathBeside } from "../../platform/host/process/process.js";
+import { absolutePath, environment } from "../../platform/host/process/process.js";
 import type { ClusterFile, Problem, WantedUser } from "./cluster-file.js";
-import { readClusterFile } from "./read.js";
+import { readSources } from "./documents.js";
+import { located, type Origin } from "./places.js";
+import { findSources, type Input } from "./sources.js";
+import { unknownSettings } from "./unknown-settings.js";
 
-export const FILE_MAX_BYTES = 16 * 2 ** 20;
+export { FILE_MAX_BYTES } from "./sources.js";
 const PASSWORD_MAX_BYTES = 4_096;
 
-export interface LoadedFile {
-  /** For messages. */
-  readonly path: string;
+export interface LoadedFile extends Origin {
   readonly file: ClusterFile;
   /** By user. */
   readonly passwords: ReadonlyMap<string, string>;
-  /** Nothing may be applied unless this is empty. */
+  /** Nothing may be applied unless this is empty. They are `located`. */
   readonly problems: readonly Problem[];
+  /** What was skipped. */
+  readonly notes: readonly string[];
+  /** Files, folders and documents that were skipped, and may describe topics. */
+  readonly unread: readonly string[];
 }
 
 export interface LoadOptions {
-  /** In place of the file's content. Relative paths in it begin at the working directory. */
-  readonly bytes?: Uint8Array;
+  /** Also the folders inside a folder. */
+  readonly recursive?: boolean;
+  /** The cluster is of this build, so it need not be asked whether it knows a setting. */
+  readonly isForThisBuild?: boolean;
   /** Leaves out what the caller has no use for, before passwords are read. */
   readonly select?: (file: ClusterFile) => ClusterFile;
 }
 
-export function loadClusterFile(path: string, { bytes, select = (all) => all }: LoadOptions = {}): LoadedFile {
-  const content = bytes ?? readInputFile(absolutePath(path), FILE_MAX_BYTES);
-  const read = readClusterFile("wrong" in content ? new Uint8Array() : content);
-  const problems = "wrong" in content ? [{ line: null, message: content.wrong }] : [...read.problems];
+/** @param bytes in place of the file's content */
+export function loadClusterFile(path: string, { bytes }: { readonly bytes?: Uint8Array } = {}): LoadedFile {
+  return loadClusterFiles([bytes === undefined ? path : { name: path, bytes }]);
+}
+
+export function loadClusterFiles(inputs: readonly Input[], options: LoadOptions = {}): LoadedFile {
+  const { recursive = false, isForThisBuild = false, select = (all) => all } = options;
+  const { sources, leftOut } = findSources(inputs, { recursive });
+  const [first = "", ...others] = new Set(inputs.map((one) => (typeof one === "string" ? one : one.name)));
+  const path = others.length === 0 ? first : `${first} with ${counted(others.length, "other")}`;
+  const origin = { path, files: sources.map(({ name }) => name) };
+  const read = readSources(sources);
+  const problems = [...read.problems];
   const file = select(read.file);
-  const folder = bytes === undefined ? pathBeside(absolutePath(path), "..") : absolutePath(".");
   const passwords = new Map<string, string>();
   for (const { line, name, password } of file.users) {
     if (password === null) continue;
-    const found = passwordOf(password, folder);
+    const found = passwordOf(password);
     if (typeof found === "string") passwords.set(name, found);
     else problems.push({ line, message: `user ${name}: ${found.wrong}` });
   }
-  return { path, file, passwords, problems };
+  // A run that ends before the cluster is asked still names all that it would probably refuse.
+  const unknown = isForThisBuild || problems.length > 0 ? unknownSettings(file) : [];
+  const passwordFiles = new Set(read.file.users.map(({ password }) => password?.from === "file" && password.text));
+  const unread = leftOut.filter((name) => !passwordFiles.has(absolutePath(name)));
+  return {
+    ...origin,
+    file,
+    passwords,
+    problems: [...problems, ...unknown].map((one) => located(origin, one)),
+    notes: [...leftOutNotes(unread), ...read.notes],
+    unread: [...unread, ...read.unread],
+  };
 }
 
-function passwordOf(source: NonNullable<WantedUser["password"]>, folder: string): string | { readonly wrong: string } {
+function leftOutNotes(names: readonly string[]): readonly string[] {
+  const about = (some: readonly string[], why: string) =>
+    some.length === 0 ? [] : `skipped ${someNames(some)}: ${why}`;
+  const [folders, files] = [names.filter((one) => one.endsWith("/")), names.filter((one) => !one.endsWith("/"))];
+  return [
+    about(folders, "a folder inside a folder is read only where it is named too, or with apply --recursive"),
+    about(files, "of a folder, only the files that end with .yaml, .yml or .json are read"),
+  ].flat();
+}
+
+function passwordOf(source: NonNullable<WantedUser["password"]>): string | { readonly wrong: string } {
   let text = source.from === "env" ? environment()[source.text] : source.text;
   if (text === undefined) return { wrong: `the environment has no variable ${source.text}` };
   if (source.from === "file") {
-    const bytes = readInputFile(pathBeside(folder, text), PASSWORD_MAX_BYTES);
+    const bytes = readInputFile(text, PASSWORD_MAX_BYTES);
     if ("wrong" in bytes) return bytes;
     text = decodeText(bytes).text;
   }

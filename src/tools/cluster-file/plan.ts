@@ -140,7 +140,7 @@ function groupFindings({ line, name, config: wanted }: WantedGroup, { groups }: 
 function deletions(file: ClusterFile, { topics }: ClusterState): readonly Finding[] {
   if (file.topics.length === 0)
     return [{ line: null, message: "it names no topic, so --delete-topics would delete all: is this the whole file?" }];
-  const named = new Set(file.topics.map(({ name }) => name));
+  const named = new Set([...file.topics.map(({ name }) => name), ...(file.unmanagedTopics ?? [])]);
   const created = new Map(file.topics.filter(({ name }) => !topics.has(name)).map(({ name, line }) => [name, line]));
   return [...topics]
     .filter(([name, { isInternal }]) => !isInternal && !name.startsWith("_") && !named.has(name))
@@ -180,13 +180,18 @@ function userFindings(user: WantedUser, { users }: ClusterState, { stalePassword
   if (missing.length === 0 && !stalePasswords.has(name)) return [];
   if (user.password === null) {
     const lack = now === undefined ? "does not exist" : `has no password for ${missing.join(" and ")}`;
-    return [{ line, message: `user ${name} ${lack}: add passwordFrom: {file: PATH} or {env: NAME}` }];
+    return [{ line, message: `user ${name} ${lack}: ${passwordAdvice(user)}` }];
   }
   // An old password must not stay valid for a mechanism that the file leaves out.
   const credentials = SCRAM_MECHANISMS.filter((one) => wanted.includes(one) || has(one) !== undefined).map(
     (mechanism) => ({ mechanism, iterations: has(mechanism)?.iterations ?? ITERATIONS.min }),
   );
   return [{ kind: now === undefined ? "create-user" : "set-password", line, name, credentials }];
+}
+
+export function passwordAdvice({ name, secret }: WantedUser): string {
+  if (secret === undefined) return "add passwordFrom: {file: PATH} or {env: NAME}";
+  return `add a file with its Secret, as "kubectl get secret ${secret.name} -o yaml" prints it, or one with users: {${name}: {passwordFrom: {file: PATH}}}`;
 }
 
 function quotaFindings(file: ClusterFile, state: ClusterState): readonly Finding[] {

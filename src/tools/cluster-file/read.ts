@@ -1,55 +1,49 @@
-/** Reads a cluster's file. A mistake ends the reading of its entry only, so that one run reports all of them. */
-import { foldedTopicName, isInternalTopic, topicNameFault } from "../../controller/metadata/topic-name.js";
+/** Reads one document with the sections of a cluster's file. */
+import { isInternalTopic, topicNameFault } from "../../controller/metadata/topic-name.js";
 import { CLIENT_QUOTAS, CONNECTION_RATE, readOwner } from "../../protocol/security/quotas/alteration.js";
 import { NAME_MAX_LENGTH } from "../../protocol/security/sasl/exchange.js";
 import { SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
-import { aclKey, readAcls } from "./acls.js";
+import { readAcls } from "./acls.js";
 import {
   type ClusterFile,
   DEFAULT_ENTITY,
   ENTITY_TYPES,
   entityText,
-  type Problem,
   type WantedGroup,
   type WantedQuota,
   type WantedTopic,
   type WantedUser,
 } from "./cluster-file.js";
-import { bare, entriesOf, fieldsOf, itemsOf, namedEntries, textOf, textsOf } from "./fields.js";
-import { readSetting } from "./settings.js";
-import { amountOf, expectedAmount, wholeNumber } from "./units.js";
-import { attempt, type Entry, Mistake, parseTree, type Tree } from "./yaml.js";
+import { bare, type Collect, entriesOf, fieldsOf, itemsOf, namedEntries, textOf, textsOf } from "./fields.js";
+import { lineInFile } from "./places.js";
+import { readSetting, type Scope } from "./settings.js";
+import { amountOf, expectedAmount, wholeNumber } from "../../platform/format/amounts.js";
+import { type Entry, Mistake, type Tree } from "./yaml.js";
 
-const SECTIONS = ["topics", "groups", "users", "acls", "quotas", "settings"] as const;
+export const SECTIONS = ["topics", "groups", "users", "acls", "quotas", "settings"] as const;
 const QUOTAS = [...CLIENT_QUOTAS, CONNECTION_RATE] as const;
 const GROUP_EXAMPLE = "{config: {share.auto.offset.reset: earliest}}";
 const PARTITIONS_MAX = 1_000_000;
 const REPLICAS_MAX = 32_767;
-const NOTHING: ClusterFile = { topics: [], groups: [], users: [], acls: [], quotas: [], settings: [] };
 
-/** The file lacks the entries that have problems. */
-export function readClusterFile(bytes: Uint8Array): { file: ClusterFile; problems: readonly Problem[] } {
-  const problems: Problem[] = [];
-  const collect = <T>(subject: string, read: () => readonly T[]): readonly T[] => {
-    const result = attempt(read);
-    if (!(result instanceof Mistake)) return result;
-    problems.push({ line: result.line, message: `${subject}${result.message}` });
-    return [];
-  };
-  const [sections] = collect("", () => [sectionsOf(parseTree(bytes))]);
-  if (sections === undefined) return { file: NOTHING, problems };
-
+/** The result lacks the entries that have mistakes. @throws Mistake */
+export function readSections(document: Tree, collect: Collect): ClusterFile {
+  const sections = sectionsOf(document);
+  const within =
+    (subject: string): Collect =>
+    (more, read) =>
+      collect(`${subject}${more}`, read);
   const section = <Item>(name: (typeof SECTIONS)[number], split: (tree: Tree) => readonly Item[]) =>
     collect(`${name}: `, () => split(sections[name]?.value ?? { kind: "empty", line: 1 }));
   const unique = <T extends { readonly line: number }>(all: readonly T[], nameOf: (one: T) => string) => {
     collect("", () => refuseTwice(all, nameOf));
-    return all;
+    return [...new Map(all.map((one) => [nameOf(one), one])).values()];
   };
   const topics = section("topics", (tree) => namedEntries(tree, "orders: {partitions: 12}")).flatMap((entry) =>
-    collect(`topic ${entry.key}: `, () => [readTopic(entry)]),
+    collect(`topic ${entry.key}: `, () => [readTopic(entry, within(`topic ${entry.key}: `))]),
   );
   const groups = section("groups", (tree) => namedEntries(tree, `mailers: ${GROUP_EXAMPLE}`)).flatMap((entry) =>
-    collect(`group ${entry.key}: `, () => [readGroup(entry)]),
+    collect(`group ${entry.key}: `, () => [readGroup(entry, within(`group ${entry.key}: `))]),
   );
   const users = section("users", (tree) => namedEntries(tree, "shop: {passwordFrom: {file: PATH}}")).flatMap((entry) =>
     collect(`user ${entry.key}: `, () => [readUser(entry)]),
@@ -59,20 +53,18 @@ export function readClusterFile(bytes: Uint8Array): { file: ClusterFile; problem
   const settings = section("settings", (tree) => entriesOf(tree, "log.retention.ms: 3d")).flatMap((entry) =>
     collect("settings: ", () => [readSetting("broker", entry)]),
   );
-  const file = {
+  return {
     topics: unique(topics, ({ name }) => `topic ${name}`),
     groups: unique(groups, ({ name }) => `group ${name}`),
     users: unique(users, ({ name }) => `user ${name}`),
-    acls: [...new Map(acls.map((one) => [aclKey(one.acl), one])).values()],
+    acls,
     quotas: unique(quotas, ({ entity }) => `the quota of ${entityText(entity)}`),
     settings: unique(settings, ({ name }) => name),
   };
-  return { file, problems: [...problems, ...collisions(file.topics)] };
 }
 
 /** Names that begin with `x-` hold anchors, as in compose files. */
 function sectionsOf(tree: Tree) {
-  if (tree.kind === "empty") throw new Mistake(1, `the file is empty; expected any of ${SECTIONS.join(", ")}`);
   const entries = entriesOf(tree, "topics: {orders: {partitions: 12}}").filter(({ key }) => !key.startsWith("x-"));
   return fieldsOf(entries, SECTIONS);
 }
@@ -81,48 +73,52 @@ function refuseTwice<T extends { readonly line: number }>(all: readonly T[], nam
   const lines = new Map<string, number>();
   for (const one of all) {
     const name = nameOf(one);
-    if (lines.has(name)) throw new Mistake(one.line, `${name} is in line ${lines.get(name)} already`);
+    const earlier = lines.get(name);
+    if (earlier !== undefined) throw new Mistake(one.line, `${name} is in line ${lineInFile(earlier)} already`);
     lines.set(name, one.line);
   }
   return [];
 }
 
-/** A cluster takes the first of them, and refuses the others only once that one exists. */
-function collisions(topics: readonly WantedTopic[]): readonly Problem[] {
-  const firsts = new Map<string, WantedTopic>();
-  return topics.flatMap((topic) => {
-    const { line, name } = topic;
-    const first = firsts.get(foldedTopicName(name)) ?? topic;
-    firsts.set(foldedTopicName(name), first);
-    const message = `topic ${name} collides with ${first.name} in line ${first.line}: names must differ in more than . and _`;
-    return first.name === name ? [] : [{ line, message }];
+function readTopic({ line, key: name, value }: Entry, collect: Collect): WantedTopic {
+  const fields = fieldsOf(entriesOf(value, "{partitions: 12, replicas: 3}"), ["partitions", "replicas", "config"], {
+    replicationfactor: "replicas",
+    numpartitions: "partitions",
+    configs: "config",
   });
+  return topicOf(line, name, fields, collect);
 }
 
-function readTopic({ line, key: name, value }: Entry): WantedTopic {
+/** @throws Mistake */
+export function topicOf(
+  line: number,
+  name: string,
+  { partitions, replicas, config }: { readonly [name in "partitions" | "replicas" | "config"]?: Entry },
+  collect: Collect,
+): WantedTopic {
   const fault = topicNameFault(name);
   if (fault !== null) throw new Mistake(line, fault);
   if (isInternalTopic(name)) throw new Mistake(line, "it is internal: the brokers' settings describe it");
-  const { partitions, replicas, config } = fieldsOf(
-    entriesOf(value, "{partitions: 12, replicas: 3}"),
-    ["partitions", "replicas", "config"],
-    { replicationfactor: "replicas", numpartitions: "partitions", configs: "config" },
-  );
+  const count = (entry: Entry | undefined, most: number) =>
+    collect("", () => (entry ? [countOf(entry, most)] : []))[0] ?? null;
   return {
     line,
     name,
-    partitions: partitions ? countOf(partitions, PARTITIONS_MAX) : null,
-    replicas: replicas ? countOf(replicas, REPLICAS_MAX) : null,
-    config: config ? entriesOf(config.value, "{retention.ms: 7d}").map((one) => readSetting("topic", one)) : [],
+    partitions: count(partitions, PARTITIONS_MAX),
+    replicas: count(replicas, REPLICAS_MAX),
+    config: settingsOf("topic", config ? entriesOf(config.value, "{retention.ms: 7d}") : [], collect),
   };
 }
 
-function readGroup({ line, key: name, value }: Entry): WantedGroup {
+function readGroup({ line, key: name, value }: Entry, collect: Collect): WantedGroup {
   if (name === "") throw new Mistake(line, "the name is empty");
   const { config } = fieldsOf(entriesOf(value, GROUP_EXAMPLE), ["config"], { configs: "config" });
   const entries = config ? entriesOf(config.value, "{share.auto.offset.reset: earliest}") : [];
-  return { line, name, config: entries.map((one) => readSetting("group", one)) };
+  return { line, name, config: settingsOf("group", entries, collect) };
 }
+
+const settingsOf = (scope: Scope, entries: readonly Entry[], collect: Collect) =>
+  entries.flatMap((entry) => collect("", () => [readSetting(scope, entry)]));
 
 function countOf(entry: Entry, most: number): number {
   const count = Number(wholeNumber(textOf(entry)));
@@ -130,10 +126,14 @@ function countOf(entry: Entry, most: number): number {
   throw new Mistake(entry.line, `${entry.key}: ${textOf(entry)} must be a whole number from 1 to ${most}`);
 }
 
-function readUser({ line, key: name, value }: Entry): WantedUser {
+export function checkUserName(line: number, name: string): void {
   if (name === "") throw new Mistake(line, "the name is empty");
   if (name.length > NAME_MAX_LENGTH) throw new Mistake(line, `a name has at most ${NAME_MAX_LENGTH} characters`);
   if (name.startsWith("User:")) throw new Mistake(line, "write the name without User:");
+}
+
+function readUser({ line, key: name, value }: Entry): WantedUser {
+  checkUserName(line, name);
   const { password, passwordFrom, mechanisms } = fieldsOf(
     entriesOf(value, "{passwordFrom: {file: PATH}}"),
     ["password", "passwordFrom", "mechanisms"],
@@ -148,7 +148,7 @@ function readUser({ line, key: name, value }: Entry): WantedUser {
   };
 }
 
-function literalPassword(entry: Entry): WantedUser["password"] {
+export function literalPassword(entry: Entry): NonNullable<WantedUser["password"]> {
   const text = textOf(entry);
   if (/^\$\{.+\}$/.test(text))
     throw new Mistake(entry.line, "variables are not replaced: use passwordFrom: {env: NAME}");
@@ -189,7 +189,7 @@ function readQuota(tree: Tree): WantedQuota {
   return { line, entity, values: new Map(values) };
 }
 
-function rateOf(name: string, entry: Entry): number | null {
+export function rateOf(name: string, entry: Entry): number | null {
   const text = textOf(entry).trim();
   if (text.toLowerCase() === "default") return null;
   const isWhole = name.endsWith("_byte_rate") || name === CONNECTION_RATE;

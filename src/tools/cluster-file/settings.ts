@@ -6,7 +6,7 @@ import { listOf, readValue, type ValueRule } from "../../controller/metadata/set
 import { TOPIC_SETTINGS, topicSetting } from "../../controller/metadata/topic-settings.js";
 import type { WantedSetting } from "./cluster-file.js";
 import { itemsOf, textOf } from "./fields.js";
-import { amountOf, expectedAmount, wholeNumber } from "./units.js";
+import { amountOf, expectedAmount, wholeNumber } from "../../platform/format/amounts.js";
 import { type Entry, Mistake } from "./yaml.js";
 
 export type Scope = "topic" | "group" | "broker";
@@ -14,7 +14,7 @@ export type Scope = "topic" | "group" | "broker";
 /** Among names without a rule, such as those of one listener. A plan would print their values. */
 const SECRET = /(password|secret|jaas\.config|keystore\.key)$/i;
 
-const ruleOf = (scope: Scope, name: string): ValueRule | null =>
+export const ruleOf = (scope: Scope, name: string): ValueRule | null =>
   scope === "topic" ? topicSetting(name) : scope === "group" ? groupSetting(name) : brokerSetting(name);
 
 /** @throws Mistake */

@@ -1,9 +1,10 @@
 /** YAML and JSON as a tree with line numbers. Every scalar stays text, so that a topic `007` keeps its name and a long number its digits. */
 import * as yaml from "yaml";
 import { decodeText } from "../../platform/base/text-file.js";
+import { lineInFile } from "./places.js";
 
 export type Tree =
-  | { readonly kind: "empty"; readonly line: number }
+  | { readonly kind: "empty"; readonly line: number; readonly isNull?: boolean }
   | { readonly kind: "text"; readonly line: number; readonly text: string }
   | { readonly kind: "list"; readonly line: number; readonly items: readonly Tree[] }
   | { readonly kind: "map"; readonly line: number; readonly entries: readonly Entry[] };
@@ -40,20 +41,42 @@ const INDENTATION = /^[ \t\u00a0]*(?:-[ \t\u00a0]+){0,20}/gm;
 /** Text from a web page has no-break spaces. */
 const SPACE_AFTER_NAME = /^([ \t\u00a0-]*[\w.][\w.-]*:)\u00a0/gm;
 
-/** @throws Mistake */
-export function parseTree(bytes: Uint8Array): Tree {
-  const text = decodeText(bytes).text.replace(/\r\n?/g, "\n").replace(SPACE_AFTER_NAME, "$1 ");
-  refuseTooMany(text);
+/** `cat` leaves the byte-order mark of each file, and nothing between two of JSON. */
+const INNER_BOM = /^\ufeff/gm;
+const BETWEEN_JSON = /\}[ \t]*\n+(?=\{)/g;
+const PLACEHOLDER = /\$\{|\{\{/;
+
+/**
+ * The documents that are not empty. One begins after `---`, and where a name of the outermost map comes again, as after `cat a b`.
+ *
+ * @param start is added to each line
+ * @throws Mistake
+ */
+export function parseDocuments(bytes: Uint8Array, start = 0): readonly Tree[] {
+  const lines = decodeText(bytes).text.replace(/\r\n?/g, "\n").replace(INNER_BOM, "").replace(SPACE_AFTER_NAME, "$1 ");
+  const text = lines.startsWith("{") ? lines.replace(BETWEEN_JSON, "$&--- ") : lines;
+  refuseTooMany(text, start);
+  const trees = attempt(() => parseWithTabs(text, start));
+  if (!(trees instanceof Mistake)) return trees;
+  const isSyntax = /^(not valid YAML|a name is missing)/.test(trees.message);
+  if (!isSyntax || !PLACEHOLDER.test(text.split("\n", trees.line - start).at(-1) ?? "")) throw trees;
+  throw new Mistake(
+    trees.line,
+    "variables such as ${…} and {{…}} are not replaced: write the value, or fill them in first, as envsubst and helm template do",
+  );
+}
+
+function parseWithTabs(text: string, start: number): readonly Tree[] {
   const first = indented(text, TAB_WIDTHS[0]);
-  if (first === indented(text, TAB_WIDTHS[1])) return parse(first);
+  if (first === indented(text, TAB_WIDTHS[1])) return parse(first, start);
 
   // YAML forbids tabs in indentation. They are taken where their width does not change the meaning.
-  const readings = TAB_WIDTHS.map((width) => attempt(() => parse(indented(text, width))));
-  const trees = readings.filter((one): one is Tree => !(one instanceof Mistake));
+  const readings = TAB_WIDTHS.map((width) => attempt(() => parse(indented(text, width), start)));
+  const trees = readings.filter((one): one is readonly Tree[] => !(one instanceof Mistake));
   const [tree] = trees;
-  if (tree === undefined) return parse(first);
+  if (tree === undefined) return parse(first, start);
   if (new Set(trees.map((one) => JSON.stringify(one))).size === 1) return tree;
-  const line = text.split("\n").findIndex((one) => /^[ -]*\t/.test(one)) + 1;
+  const line = start + text.split("\n").findIndex((one) => /^[ -]*\t/.test(one)) + 1;
   throw new Mistake(line, "indented with both tabs and spaces, and the width of a tab changes the meaning: use spaces");
 }
 
@@ -76,21 +99,19 @@ function indented(text: string, tabWidth: number): string {
   );
 }
 
-function parse(text: string): Tree {
+function parse(text: string, start: number): readonly Tree[] {
   const lineCounter = new yaml.LineCounter();
-  const lineAt = (position: number) => lineCounter.linePos(position).line;
+  const lineAt = (position: number) => start + lineCounter.linePos(position).line;
   const composer = new yaml.Composer({ schema: "failsafe", uniqueKeys: false });
-  const documents = [...composer.compose(tokensOf(text, lineCounter), true)];
+  const documents = [...composer.compose(tokensOf(text, lineCounter, start), true)];
   const [wrong] = documents.flatMap(({ errors, warnings }) => [...errors, ...warnings]);
   if (wrong !== undefined) throw new Mistake(lineAt(wrong.pos[0]), syntaxText(wrong));
-  const [tree, second] = documents.map((one) => treeOf(one, lineAt)).filter(({ kind }) => kind !== "empty");
-  if (second !== undefined) throw new Mistake(second.line, "a second document begins here: a file holds one");
-  return tree ?? { kind: "empty", line: 1 };
+  return treesOf(documents, lineAt).filter(({ kind }) => kind !== "empty");
 }
 
 /** Before the parser builds its tree, which takes up to a thousand times the memory of the text. */
-function refuseTooMany(text: string): void {
-  let [line, depth, tokens, values, signs] = [1, 0, 0, 0, 0];
+function refuseTooMany(text: string, start: number): void {
+  let [line, depth, tokens, values, signs] = [start + 1, 0, 0, 0, 0];
   for (const lexeme of new yaml.Lexer().lex(text)) {
     if (lexeme === " ") continue;
     if (lexeme === "\n") line++;
@@ -106,7 +127,7 @@ function refuseTooMany(text: string): void {
 }
 
 /** Ends where the text is nested too deeply, before the rest is parsed. */
-function* tokensOf(text: string, lines: yaml.LineCounter): Generator<yaml.CST.Token, void, void> {
+function* tokensOf(text: string, lines: yaml.LineCounter, start: number): Generator<yaml.CST.Token, void, void> {
   const parser = new yaml.Parser(lines.addNewLine);
   lines.addNewLine(0);
   for (const lexeme of new yaml.Lexer().lex(text)) {
@@ -114,7 +135,7 @@ function* tokensOf(text: string, lines: yaml.LineCounter): Generator<yaml.CST.To
       yield token;
       if (token.type === "error") return; // only the first is reported
     }
-    if (parser.stack.length > DEPTH_MAX + 2) throw new Mistake(lines.linePos(parser.offset).line, TOO_DEEP); // with the document, and the innermost value
+    if (parser.stack.length > DEPTH_MAX + 2) throw new Mistake(start + lines.linePos(parser.offset).line, TOO_DEEP); // with the document, and the innermost value
   }
   yield* parser.end();
 }
@@ -129,7 +150,7 @@ function syntaxText({ code, message }: yaml.YAMLError): string {
   return `not valid YAML or JSON: ${message.replace(/: .*/s, "")}${advice}`;
 }
 
-function treeOf(document: yaml.Document.Parsed, lineAt: (position: number) => number): Tree {
+function treesOf(documents: readonly yaml.Document.Parsed[], lineAt: (position: number) => number): readonly Tree[] {
   const anchors = new Map<string, { readonly tree: Tree; readonly count: number }>();
   let count = 0;
 
@@ -153,15 +174,35 @@ function treeOf(document: yaml.Document.Parsed, lineAt: (position: number) => nu
   const content = (node: Exclude<yaml.Node, yaml.Alias>, line: number, depth: number): Tree => {
     if (yaml.isScalar(node)) return scalarOf(node, line);
     if (yaml.isSeq(node)) return { kind: "list", line, items: node.items.map((one) => convert(one, line, depth)) };
-    const entries = node.items.map((pair): Entry => {
-      const key = convert(pair.key, line, depth);
-      if (key.kind !== "text") throw new Mistake(key.line, "a name is missing before the colon");
-      return { line: key.line, key: key.text, value: convert(pair.value, key.line, depth) };
-    });
-    return { kind: "map", line, entries: merged(entries) };
+    return { kind: "map", line, entries: merged(entriesIn(node, line, depth)) };
   };
 
-  return convert(document.contents, 1, 0);
+  const entriesIn = (node: yaml.YAMLMap, line: number, depth: number) =>
+    node.items.map((pair): Entry => {
+      const key = convert(pair.key, line, depth);
+      const isNull = key.kind === "empty" && key.isNull === true && yaml.isScalar(pair.key);
+      const text = key.kind === "text" ? key.text : isNull ? String(pair.key) : null;
+      if (text === null) throw new Mistake(key.line, "a name is missing before the colon");
+      return { line: key.line, key: text, value: convert(pair.value, key.line, depth) };
+    });
+
+  return documents.flatMap(({ contents }): readonly Tree[] => {
+    anchors.clear();
+    if (!yaml.isMap(contents)) return [convert(contents, lineAt(0), 0)];
+    const line = lineAt(contents.range[0]);
+    const entries = entriesIn(contents, line, 1);
+    const parts = contents.flow === true ? [entries] : splitAtRepeats(entries);
+    return parts.map((part) => ({ kind: "map", line: part[0]?.line ?? line, entries: merged(part) }));
+  });
+}
+
+function splitAtRepeats(entries: readonly Entry[]): readonly (readonly Entry[])[] {
+  const parts: Map<string, Entry>[] = [];
+  for (const entry of entries) {
+    if (parts.at(-1)?.has(entry.key) !== false) parts.push(new Map());
+    parts.at(-1)?.set(entry.key, entry);
+  }
+  return parts.map((part) => [...part.values()]);
 }
 
 function scalarOf(node: yaml.Scalar, line: number): Tree {
@@ -169,7 +210,8 @@ function scalarOf(node: yaml.Scalar, line: number): Tree {
   if (Buffer.byteLength(text) > TEXT_MAX_BYTES) throw new Mistake(line, `a text of more than ${TEXT_MAX_BYTES} bytes`);
   if (node.type !== "PLAIN") return { kind: "text", line, text };
   if (/^[“”„‘’]/.test(text)) throw new Mistake(line, 'typographic quotes: write straight ones, "like these"');
-  return /^(~|null|Null|NULL|)$/.test(text) ? { kind: "empty", line } : { kind: "text", line, text };
+  if (/^(null|Null|NULL)$/.test(text)) return { kind: "empty", line, isNull: true };
+  return text === "" || text === "~" ? { kind: "empty", line } : { kind: "text", line, text };
 }
 
 /** `<<: *anchor` adds the entries that the map does not have. */
@@ -177,7 +219,8 @@ function merged(entries: readonly Entry[]): readonly Entry[] {
   const byKey = new Map<string, Entry>();
   for (const entry of entries) {
     const earlier = byKey.get(entry.key);
-    if (earlier !== undefined) throw new Mistake(entry.line, `${entry.key} is in line ${earlier.line} already`);
+    if (earlier !== undefined)
+      throw new Mistake(entry.line, `${entry.key} is in line ${lineInFile(earlier.line)} already`);
     byKey.set(entry.key, entry);
   }
   const merge = byKey.get("<<");

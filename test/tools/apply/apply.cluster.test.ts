@@ -6,10 +6,10 @@ import { exportCluster } from "../../../src/tools/apply/export.js";
 import { summaryOf } from "../../../src/cli/runs/apply.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { addresses } from "../../../src/tools/common/input-values.js";
-import { loadClusterFile } from "../../../src/tools/cluster-file/load.js";
+import { loadClusterFile, loadClusterFiles } from "../../../src/tools/cluster-file/load.js";
 import { startTestCluster, type TestCluster } from "../../../src/testing.js";
 import { clientWorld } from "../../broker/server/client.js";
-import { SAMPLE } from "../cluster-file/sample.js";
+import { kafkaTopic, kafkaUser, SAMPLE } from "../cluster-file/sample.js";
 import { commandWording } from "../../../src/cli/connect/wording.js";
 
 const world = clientWorld();
@@ -76,6 +76,15 @@ describe("with logins and ACLs", () => {
     expect((await apply(file("second"))).changes).toMatchObject([{ kind: "set-password", status: "done" }]);
     await connected((client) => client.metadata([]), ["shop", "second"]);
     await expect(connected((client) => client.metadata([]), ["shop", "first"])).rejects.toThrow(/refuses user shop/);
+  });
+
+  test("a KafkaUser logs in with the password of its Secret, and without one the advice works", async () => {
+    const user = kafkaUser("shop", "{authentication: {type: scram-sha-512}}");
+    expect(await apply(user)).toMatchObject(refused([3, /kubectl get secret shop -o yaml/]));
+    const secret = `apiVersion: v1\nkind: Secret\nmetadata: {name: shop}\ndata: {password: ${btoa("first")}}`;
+    expect(await apply(`${user}---\n${secret}`)).toMatchObject({ outcome: "applied" });
+    await connected((client) => client.metadata([]), ["shop", "first"]);
+    expect(await apply(user)).toMatchObject({ outcome: "unchanged", notes: [expect.stringMatching(/stays as it is/)] });
   });
 
   test("a user who may only create topics can apply topics, and nothing of a file with more", async () => {
@@ -158,6 +167,48 @@ describe("without logins", () => {
     expect(await exported()).toContain("old:");
     await apply("topics: [a]", answer(true));
     expect((await exported()).match(/\w+(?=: {partitions)/g)).toEqual(["_schemas", "a"]);
+  });
+
+  test("all settings that the cluster does not know are named in one run, each with its file and line", async () => {
+    const config =
+      "\n    config:\n      message.format.version: 3.0-IV1\n      vendor.tier: hot\n      segment.bytes: 1\n";
+    const loaded = loadClusterFiles([
+      { name: "a.yaml", bytes: Buffer.from(`topics:\n  old:${config}`) },
+      {
+        name: "b.yaml",
+        bytes: Buffer.from(`settings: {log.message.downconversion.enable: true}\ntopics:\n  new:${config}`),
+      },
+    ]);
+    const { problems } = await connected((client) => applyFile(client, loaded, {}));
+    const about = /Kafka 4 dropped|no such|segment\.bytes/;
+    expect(problems.map(({ file, line, message }) => `${file}:${line} ${about.exec(message)?.[0]}`).sort()).toEqual([
+      ...["a.yaml:2 segment.bytes", "a.yaml:4 Kafka 4 dropped", "a.yaml:5 no such"],
+      ...["b.yaml:1 Kafka 4 dropped", "b.yaml:3 segment.bytes", "b.yaml:5 Kafka 4 dropped", "b.yaml:6 no such"],
+    ]);
+  });
+
+  test("a setting that left the file is named, and removed only on request and with care for records", async () => {
+    await apply("topics: {old: {config: {retention.ms: forever, segment.ms: 1d}}}");
+    expect(await apply("topics: [old]")).toMatchObject({
+      outcome: "unchanged",
+      notes: [expect.stringContaining("retention.ms=-1 of topic old, segment.ms=1d of topic old")],
+    });
+    await produce(0);
+    expect(await apply("topics: [old]", { resetSettings: true })).toMatchObject(refused([1, /--delete-records/]));
+    const kept = "topics: {old: {config: {retention.ms: forever}}}";
+    expect(await apply(kept, { resetSettings: true })).toMatchObject({ outcome: "applied", notes: [] });
+    expect(await exported()).not.toContain("segment.ms");
+  });
+
+  test("no topic is deleted beside a document that was not read, nor one that Strimzi leaves alone", async () => {
+    const deleting = { deleteTopics: true, ask: () => Promise.resolve(true) };
+    const unread = "topics: [a]\n---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: more}";
+    expect(await apply(unread, deleting)).toMatchObject(
+      refused([null, /ConfigMap more \(cluster.yaml:3\) was not read/]),
+    );
+    const unmanaged = kafkaTopic('old, annotations: {strimzi.io/managed: "false"}', "{partitions: 1}");
+    expect((await apply(kafkaTopic("a", "{}") + unmanaged, deleting)).changes).toMatchObject([{ name: "a" }]);
+    expect(await kafka.partitions("old")).toHaveLength(2);
   });
 
   test("more replicas are a move, of new partitions too, and the records stay", async () => {

@@ -1,19 +1,18 @@
 /** What is refused before a cluster is asked, and before it takes much time or memory. */
 import { expect, test } from "vitest";
-import { FILE_MAX_BYTES, loadClusterFile } from "../../../src/tools/cluster-file/load.js";
-import { readClusterFile } from "../../../src/tools/cluster-file/read.js";
+import { loadClusterFile } from "../../../src/tools/cluster-file/load.js";
 import { startTestCluster } from "../../../src/testing.js";
-import { fileOf } from "./sample.js";
+import { fileOf, readClusterFile } from "./sample.js";
 
 const problems = (text: string) =>
   readClusterFile(Buffer.from(text)).problems.map((one) => `${one.line}: ${one.message}`);
 
 test.skipIf(process.platform === "win32")("a path without a size is read up to the limit", async () => {
-  const message = `/dev/zero has more than ${FILE_MAX_BYTES} bytes`;
+  const message = "/dev/zero has more than 16 MiB, which is the limit";
   expect(loadClusterFile("/dev/zero").problems).toEqual([{ line: null, message }]);
   await expect(startTestCluster({ from: "/dev/zero" })).rejects.toThrow(message);
   expect(loadClusterFile("f", { bytes: Buffer.from("users: {a: {passwordFrom: {file: /dev/zero}}}") })).toMatchObject({
-    problems: [{ message: "user a: /dev/zero has more than 4096 bytes" }],
+    problems: [{ message: "user a: /dev/zero has more than 4 KiB, which is the limit" }],
   });
 });
 

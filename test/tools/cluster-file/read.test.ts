@@ -1,11 +1,7 @@
 import { expect, test } from "vitest";
-import { readClusterFile } from "../../../src/tools/cluster-file/read.js";
-import { fileOf, SAMPLE } from "./sample.js";
+import { fileOf, meaningOf, readClusterFile, SAMPLE } from "./sample.js";
 
-const meaning = (text: string | Uint8Array) =>
-  JSON.stringify(fileOf(text), (key, value: unknown) =>
-    key === "line" ? undefined : value instanceof Map ? [...value] : value,
-  );
+const meaning = (text: string | Uint8Array) => meaningOf(fileOf(text));
 const problems = (text: string) =>
   readClusterFile(Buffer.from(text)).problems.map((one) => `${one.line}: ${one.message}`);
 const setting = (name: string, value: string) => `topics:\n  a:\n    config:\n      ${name}: ${value}`;
@@ -106,7 +102,10 @@ test.each<[string, RegExp]>([
   ["topics:\n  a b: {}", /^2: .*Topic name is invalid/],
   ["topics: [__consumer_offsets]", /internal/],
   ["topics:\n  a:\n    partitions: 3\n   replicas: 3", /^4: not valid YAML/],
-  ["topics: {}\n---\nusers: {}", /^3: a second document/],
+  ["topics: [a, null]", /^1: .*write "null" in quotes/],
+  ["topics:\n  a: {partitions: ${PARTS}}", /^2: variables such as .* are not replaced/],
+  ["topics:\n  a:\n    partitions: {{ .Values.parts }}", /^3: variables such as .* are not replaced/],
+  ["topics:\n  a:\n    partitions: ${PARTS}", /^3: .*whole number.*; variables are not replaced/],
   ["topics:\n    a:\n\tb:", /^3: indented with both tabs and spaces/],
   [setting("retention.ms", "6M"), /^4: .*such as 30s/],
   [setting("retention.ms", "10MiB"), /^4: .*such as 30s/],
@@ -136,6 +135,9 @@ test.each<[string, RegExp]>([
     /more than 1000000 values/,
   ],
 ])("refused with its line: %j", (text, said) => expect(problems(text)).toEqual([expect.stringMatching(said)]));
+
+test("a topic may be called null", () =>
+  expect(fileOf("topics:\n  null: {}").topics).toMatchObject([{ name: "null" }]));
 
 test("all mistakes are reported at once", () =>
   expect(problems("topics:\n  a: {partitions: 0}\n  b: {}\n  c: {replicas: x}")).toHaveLength(2));

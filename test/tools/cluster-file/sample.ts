@@ -1,5 +1,5 @@
 import type { ClusterFile } from "../../../src/tools/cluster-file/cluster-file.js";
-import { readClusterFile } from "../../../src/tools/cluster-file/read.js";
+import { readSources } from "../../../src/tools/cluster-file/documents.js";
 
 export const SAMPLE = `# what is not named is left alone
 topics:
@@ -20,8 +20,21 @@ quotas:
 settings: {log.retention.hours: 72}
 `;
 
+export const readClusterFile = (content: Uint8Array) => readSources([{ name: "cluster.yaml", content }]);
+
 export function fileOf(text: string | Uint8Array): ClusterFile {
   const { file, problems } = readClusterFile(Buffer.from(text));
   if (problems.length > 0) throw new Error(JSON.stringify(problems));
   return file;
 }
+
+const resource = (kind: string) => (metadata: string, spec: string) =>
+  `apiVersion: kafka.strimzi.io/v1beta2\nkind: ${kind}\nmetadata: {name: ${metadata}}\nspec: ${spec}\n`;
+export const kafkaTopic = resource("KafkaTopic");
+export const kafkaUser = resource("KafkaUser");
+
+/** What a file says, wherever it does. */
+export const meaningOf = (file: ClusterFile) =>
+  JSON.stringify(file, (key, value: unknown) =>
+    key === "line" || key === "secret" ? undefined : value instanceof Map ? [...value] : value,
+  );

@@ -3,6 +3,7 @@ import * as fs from "node:fs";
 import { closeSync, fstatSync, openSync, readFileSync, readSync } from "node:fs";
 import * as path from "node:path";
 import { isError, errorMessage } from "../../base/realm.js";
+import { sizeText } from "../../format/sizes.js";
 
 const CHUNK_BYTES = 64 * 1024;
 
@@ -15,7 +16,49 @@ export function readInputFile(path: string, mostBytes = Infinity): Uint8Array | 
     if (code === "ENOENT" || code === "ENOTDIR") return { wrong: `there is no file ${path}` };
     if (code === "EISDIR") return { wrong: `${path} is a directory, not a file` };
     if (code === "EACCES") return { wrong: `${path} is not readable for this user` };
+    if (code === "ELOOP") return { wrong: `${path} is a link that leads in a circle` };
     throw error;
+  }
+}
+
+/** @param bytes left out: the size is not known */
+export function tooLargeText(what: string, mostBytes: number, bytes = mostBytes): string {
+  const [size, limit] = [sizeText(bytes), sizeText(mostBytes)];
+  return size === limit
+    ? `${what} has more than ${limit}, which is the limit`
+    : `${what} has ${size}, and the limit is ${limit}`;
+}
+
+export interface FolderEntry {
+  readonly name: string;
+  readonly path: string;
+  readonly isFolder: boolean;
+}
+
+/**
+ * What a folder holds, by name, without the names that begin with a dot. Kubernetes replaces a mounted ConfigMap by
+ * its link `..data`, so the paths lead to where that points now: files of two versions are never combined.
+ *
+ * @returns null where the path is no folder
+ */
+export function readInputFolder(folder: string): readonly FolderEntry[] | { readonly wrong: string } | null {
+  if (!isFolder(folder)) return null;
+  try {
+    const mounted = path.join(folder, "..data");
+    const now = isFolder(mounted) ? fs.realpathSync(mounted) : folder;
+    const names = fs.readdirSync(now).filter((name) => !name.startsWith("."));
+    return names.sort().map((name) => ({ name, path: path.join(now, name), isFolder: isFolder(path.join(now, name)) }));
+  } catch (error) {
+    return { wrong: `${folder} cannot be read: ${errorMessage(error)}` };
+  }
+}
+
+/** Whoever reads a path that cannot be looked at finds out why. */
+function isFolder(given: string): boolean {
+  try {
+    return fs.statSync(given).isDirectory();
+  } catch {
+    return false;
   }
 }
 
@@ -25,7 +68,7 @@ function readUpTo(path: string, mostBytes: number): ReturnType<typeof readInputF
   try {
     const stats = fstatSync(handle);
     if (stats.isDirectory()) return { wrong: `${path} is a directory, not a file` };
-    if (stats.size > mostBytes) return { wrong: `${path} has ${stats.size} bytes, which is more than ${mostBytes}` };
+    if (stats.size > mostBytes) return { wrong: tooLargeText(path, mostBytes, stats.size) };
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
     const parts: Uint8Array[] = [];
     for (let bytes = 0; bytes <= mostBytes;) {
@@ -34,7 +77,7 @@ function readUpTo(path: string, mostBytes: number): ReturnType<typeof readInputF
       parts.push(Buffer.from(chunk.subarray(0, count)));
       bytes += count;
     }
-    return { wrong: `${path} has more than ${mostBytes} bytes` };
+    return { wrong: tooLargeText(path, mostBytes) };
   } finally {
     closeSync(handle);
   }

@@ -1,0 +1,59 @@
+/** A cluster names only the first setting that it refuses in a change. So each that this build does not know is put to it alone, once for all who have it. */
+import { groupBy } from "../../platform/base/group-by.js";
+import type { Result } from "../../client/admin/results.js";
+import type { ClusterFile, Problem } from "../cluster-file/cluster-file.js";
+import type { Change } from "../cluster-file/plan.js";
+import type { Scope } from "../cluster-file/settings.js";
+import { unknownIn, unknownProblem, type UnknownSetting } from "../cluster-file/unknown-settings.js";
+
+/** Each takes a request. Any further ones are checked with the rest of their change. */
+const ASKED_MAX = 1_000;
+
+const SCOPES: { readonly [kind in Change["kind"]]?: Scope } = {
+  "create-topic": "topic",
+  "configure-topic": "topic",
+  "configure-group": "group",
+  "configure-cluster": "broker",
+};
+
+/**
+ * @param check has the cluster validate changes
+ * @returns a problem for each refused setting, and the changes without those
+ */
+export async function refusedSettings(
+  file: ClusterFile,
+  changes: readonly Change[],
+  check: (batch: readonly Change[]) => Promise<ReadonlyMap<Change, Result>>,
+): Promise<{ readonly unknown: readonly Problem[]; readonly rest: readonly Change[] }> {
+  const configuring = new Map(
+    changes.flatMap((one) => ("config" in one ? [[`${SCOPES[one.kind]} ${one.name}`, one] as const] : [])),
+  );
+  const changeOf = ({ scope, owner }: UnknownSetting) => configuring.get(`${scope} ${owner}`);
+  const suspects = unknownIn(file).filter((one) => changeOf(one)?.config.some(({ name }) => name === one.name));
+  const alike = [...groupBy(suspects, ({ scope, name }) => `${scope} ${name}`).values()];
+  const unknown: Problem[] = [];
+  const refused = new Set<string>();
+  for (const same of alike.slice(0, ASKED_MAX)) {
+    const [first] = same;
+    const change = first && changeOf(first);
+    if (first === undefined || change === undefined) continue;
+    const [result] = (
+      await check([{ ...change, config: [{ name: first.name, from: null, to: first.value }] }])
+    ).values();
+    if (result?.error !== "INVALID_CONFIG" || !isAbout(first.name, result.message ?? "")) continue;
+    for (const one of same) {
+      unknown.push(unknownProblem(one));
+      refused.add(`${one.scope} ${one.owner} ${one.name}`);
+    }
+  }
+  const rest = changes.flatMap((one): readonly Change[] => {
+    if (!("config" in one)) return [one];
+    const config = one.config.filter(({ name }) => !refused.has(`${SCOPES[one.kind]} ${one.name} ${name}`));
+    return config.length === 0 && one.kind !== "create-topic" ? [] : [{ ...one, config }];
+  });
+  return { unknown, rest };
+}
+
+/** Whether the name itself is refused. Other refusals depend on the value or on other settings, so the whole change shows them. */
+const isAbout = (name: string, refusal: string): boolean =>
+  refusal.includes(name) && /unknown|no such|dropped/i.test(refusal);

@@ -1,0 +1,99 @@
+/** Reads all documents of all files as one description. A mistake ends the reading of its entry only, so that one run reports all of them. */
+import { groupBy } from "../../platform/base/group-by.js";
+import { someNames } from "../../platform/format/lists.js";
+import type { ClusterFile, Problem, WantedUser } from "./cluster-file.js";
+import type { Collect } from "./fields.js";
+import { type Finding, isResource, readResource, secretValue } from "./kubernetes.js";
+import { type Agree, agreement, collisions, mergeDocuments } from "./merge.js";
+import { placeText, startOf } from "./places.js";
+import { readSections, SECTIONS } from "./read.js";
+import { attempt, Mistake, parseDocuments } from "./yaml.js";
+
+export interface Source {
+  /** For messages. */
+  readonly name: string;
+  readonly content: Uint8Array | { readonly wrong: string };
+  /** Where a path in the file leads. Left out: paths stay as they are written. */
+  readonly resolve?: (path: string) => string;
+}
+
+export interface Reading {
+  /** It lacks the entries that have problems. */
+  readonly file: ClusterFile;
+  readonly problems: readonly Problem[];
+  /** What was skipped. */
+  readonly notes: readonly string[];
+  /** Those of the skipped documents that may describe topics. */
+  readonly unread: readonly string[];
+}
+
+type FindingOf<Is extends Finding["is"]> = Extract<Finding, { readonly is: Is }>;
+
+export function readSources(sources: readonly Source[]): Reading {
+  const files = sources.map(({ name }) => name);
+  const problems: Problem[] = [];
+  const collect: Collect = (subject, read) => {
+    const result = attempt(read);
+    if (!(result instanceof Mistake)) return result;
+    const advice = /\$\{\w+\}/.test(result.message) ? "; variables are not replaced" : "";
+    problems.push({ line: result.line, message: `${subject}${result.message}${advice}` });
+    return [];
+  };
+  const findings = sources.flatMap((source, i) => collect("", () => readSource(source, startOf(i), collect)));
+  const all = <Is extends Finding["is"]>(is: Is) => findings.filter((one): one is FindingOf<Is> => one.is === is);
+
+  const agree = agreement(files, problems);
+  const documents = all("wanted").map(({ file }) => file);
+  const merged = mergeDocuments(documents, agree);
+  const clusters = [...groupBy(all("cluster"), ({ value }) => value).values()].flatMap((same) => same.slice(0, 1));
+  agree("one run changes one cluster, and the label strimzi.io/cluster", clusters);
+  const secrets = groupBy(all("secret"), ({ name }) => name);
+  const users = merged.users.map((user) =>
+    withSecret(user, secrets.get(user.secret?.name ?? "") ?? [], agree, collect),
+  );
+
+  const used = new Set(users.map(({ secret }) => secret?.name));
+  const unused = all("secret").filter(({ name }) => !used.has(name));
+  const skipped = [
+    ...all("skipped"),
+    ...unused.map(({ line, name }) => ({ line, what: `Secret ${name}`, why: "no KafkaUser has its password there" })),
+  ];
+  const named = ({ what, line }: { what: string; line: number }) => `${what} (${placeText(files, line)})`;
+  if (documents.length + problems.length === 0)
+    problems.push({ line: null, message: "there is nothing to apply: no KafkaTopic, no KafkaUser and no section" });
+  return {
+    file: { ...merged, users },
+    problems: [...problems, ...collisions(merged.topics, files)],
+    notes: [...groupBy(skipped, ({ why }) => why)].map(
+      ([why, same]) => `skipped ${someNames(same.map(named))}: ${why}`,
+    ),
+    unread: all("skipped").flatMap((one) => (one.mayHaveTopics ? named(one) : [])),
+  };
+}
+
+function readSource({ content, resolve = (path) => path }: Source, start: number, collect: Collect) {
+  if ("wrong" in content) throw new Mistake(start, content.wrong);
+  const trees = parseDocuments(content, start);
+  if (trees.length === 0) throw new Mistake(start + 1, `the file is empty; expected any of ${SECTIONS.join(", ")}`);
+  const resolved = (user: WantedUser): WantedUser =>
+    user.password?.from === "file" ? { ...user, password: { from: "file", text: resolve(user.password.text) } } : user;
+  return trees.flatMap((tree) =>
+    collect("", (): readonly Finding[] => {
+      if (isResource(tree)) return readResource(tree, collect);
+      const file = readSections(tree, collect);
+      return [{ is: "wanted", line: tree.line, file: { ...file, users: file.users.map(resolved) } }];
+    }),
+  );
+}
+
+/** A password under `users` takes precedence over the Secret. */
+function withSecret(user: WantedUser, named: readonly FindingOf<"secret">[], agree: Agree, collect: Collect) {
+  const { secret } = user;
+  if (secret === undefined || user.password !== null) return user;
+  const subject = `Secret ${secret.name}: `;
+  const values = named
+    .filter(({ namespace }) => namespace === null || secret.namespace === null || namespace === secret.namespace)
+    .flatMap(({ line, tree }) => collect(subject, () => [{ line, value: secretValue(tree, secret) }]));
+  const text = agree(`${subject}${secret.key}`, values, { text: null })?.value;
+  return text === undefined ? user : { ...user, password: { from: "text", text } as const };
+}

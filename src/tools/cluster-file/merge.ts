@@ -1,0 +1,163 @@
+/** Joins what several documents say. One may add to what another leaves out; where both give a value, it has to be the same. */
+import { groupBy } from "../../platform/base/group-by.js";
+import { foldedTopicName } from "../../controller/metadata/topic-name.js";
+import { aclKey } from "./acls.js";
+import {
+  type ClusterFile,
+  entityText,
+  type Problem,
+  type WantedQuota,
+  type WantedSetting,
+  type WantedTopic,
+  type WantedUser,
+} from "./cluster-file.js";
+import { fileIndexOf, lineInFile, placeText } from "./places.js";
+import { isSameValue, type Scope } from "./settings.js";
+import { amountText } from "../../platform/format/amounts.js";
+
+type Some<T> = readonly [T, ...T[]];
+
+interface Statement<Value> {
+  readonly line: number;
+  readonly value: Value;
+}
+
+interface Comparison<Value> {
+  readonly isSame?: (a: Value, b: Value) => boolean;
+  /** Null: the value is not shown. */
+  readonly text?: ((value: Value) => string) | null;
+}
+
+/** The first of the statements, of which each that differs from it becomes a problem. */
+export type Agree = <Value>(
+  subject: string,
+  statements: readonly Statement<Value>[],
+  how?: Comparison<Value>,
+) => Statement<Value> | undefined;
+
+export function agreement(files: readonly string[], problems: Problem[]): Agree {
+  return (subject, [first, ...others], { isSame = Object.is, text = String } = {}) => {
+    if (first === undefined) return undefined;
+    const there = placeText(files, first.line);
+    for (const { line, value } of others.filter(({ value }) => !isSame(first.value, value))) {
+      const difference =
+        text === null ? `is another one in ${there}` : `is ${text(value)} here, and ${text(first.value)} in ${there}`;
+      problems.push({ line, message: `${subject} ${difference}: make them agree, or remove one` });
+    }
+    return first;
+  };
+}
+
+export function mergeDocuments(documents: readonly ClusterFile[], agree: Agree): ClusterFile {
+  const all = <Section extends keyof ClusterFile>(section: Section) =>
+    documents.flatMap((one): readonly NonNullable<ClusterFile[Section]>[number][] => one[section] ?? []);
+  return {
+    topics: joined(all("topics"), nameOf, (same) => mergeTopic(same, agree)),
+    groups: joined(all("groups"), nameOf, (same) => ({
+      ...same[0],
+      config: mergeSettings("group", `group ${same[0].name}`, same.flatMap(configOf), agree),
+    })),
+    users: joined(all("users"), nameOf, (same) => mergeUser(same, agree)),
+    acls: [...new Map(all("acls").map((one) => [aclKey(one.acl), one])).values()],
+    quotas: joined(
+      all("quotas"),
+      ({ entity }) => entityText(entity),
+      (same) => mergeQuota(same, agree),
+    ),
+    settings: mergeSettings("broker", "settings", all("settings"), agree),
+    unmanagedTopics: all("unmanagedTopics"),
+  };
+}
+
+const nameOf = ({ name }: { readonly name: string }) => name;
+const configOf = ({ config }: { readonly config: readonly WantedSetting[] }) => config;
+
+function joined<T>(all: readonly T[], keyOf: (one: T) => string, merge: (same: Some<T>) => T): readonly T[] {
+  return [...groupBy(all, keyOf).values()].flatMap(([first, ...others]) =>
+    first === undefined ? [] : [others.length === 0 ? first : merge([first, ...others])],
+  );
+}
+
+/** Those that give a value. */
+function stated<T extends { readonly line: number }, Value>(all: readonly T[], valueOf: (one: T) => Value | null) {
+  return all.flatMap((one): Statement<Value>[] => {
+    const value = valueOf(one);
+    return value === null ? [] : [{ line: one.line, value }];
+  });
+}
+
+function mergeTopic(same: Some<WantedTopic>, agree: Agree): WantedTopic {
+  const subject = `topic ${same[0].name}`;
+  const count = (key: "partitions" | "replicas") => {
+    const counts = stated(same, (one) => one[key]);
+    return agree(`${subject}: ${key}`, counts)?.value ?? null;
+  };
+  return {
+    ...same[0],
+    partitions: count("partitions"),
+    replicas: count("replicas"),
+    config: mergeSettings("topic", subject, same.flatMap(configOf), agree),
+  };
+}
+
+function mergeSettings(scope: Scope, subject: string, all: readonly WantedSetting[], agree: Agree) {
+  return joined(all, nameOf, (same) => {
+    const [{ name }] = same;
+    agree(`${subject}: ${name}`, same, {
+      isSame: (a, b) => (a === null || b === null ? a === b : isSameValue(scope, name, a, b)),
+      text: (value) => amountText(name, value ?? "default"),
+    });
+    return same[0];
+  });
+}
+
+function mergeUser(same: Some<WantedUser>, agree: Agree): WantedUser {
+  const subject = `user ${same[0].name}`;
+  const passwords = stated(same, (one) => one.password);
+  const password = agree(`${subject}: the password or its source`, passwords, {
+    isSame: (a, b) => a.from === b.from && a.text === b.text,
+    text: null,
+  });
+  const lists = stated(same, (one) => one.mechanisms);
+  const mechanisms = agree(`${subject}: mechanisms`, lists, {
+    isSame: (a, b) => a.length === b.length && a.every((one) => b.includes(one)),
+  });
+  const secrets = stated(same, (one) => one.secret ?? null);
+  const secret = agree(`${subject}: the Secret`, secrets, {
+    isSame: (a, b) => a.name === b.name && a.key === b.key,
+    text: ({ name, key }) => `${name}/${key}`,
+  });
+  return {
+    line: (password ?? same[0]).line,
+    name: same[0].name,
+    password: password?.value ?? null,
+    mechanisms: mechanisms?.value ?? null,
+    ...(secret && { secret: secret.value }),
+  };
+}
+
+function mergeQuota(same: Some<WantedQuota>, agree: Agree): WantedQuota {
+  const rates = same.flatMap(({ line, values }) => [...values].map(([name, value]) => ({ line, name, value })));
+  const values = joined(rates, nameOf, (alike) => {
+    const [{ name }] = alike;
+    const text = (rate: number | null) => amountText(name, String(rate ?? "default"));
+    agree(`quota of ${entityText(same[0].entity)}: ${name}`, alike, { text });
+    return alike[0];
+  });
+  return { ...same[0], values: new Map(values.map(({ name, value }) => [name, value])) };
+}
+
+/** A cluster takes the first of them, and refuses the others only once that one exists. */
+export function collisions(topics: readonly WantedTopic[], files: readonly string[]): readonly Problem[] {
+  const firsts = new Map<string, WantedTopic>();
+  return topics.flatMap((topic) => {
+    const { line, name } = topic;
+    const first = firsts.get(foldedTopicName(name)) ?? topic;
+    firsts.set(foldedTopicName(name), first);
+    if (first.name === name) return [];
+    const isSameFile = fileIndexOf(first.line) === fileIndexOf(line);
+    const there = isSameFile ? `line ${lineInFile(first.line)}` : placeText(files, first.line);
+    const message = `topic ${name} collides with ${first.name} in ${there}: names must differ in more than . and _`;
+    return [{ line, message }];
+  });
+}

@@ -1,0 +1,69 @@
+/** The files that paths stand for: a path may be a file, or a folder of them. */
+import { sizeText } from "../../platform/format/sizes.js";
+import { type FolderEntry, readInputFile, readInputFolder } from "../../platform/host/disk/input-file.js";
+import { absolutePath, pathBeside } from "../../platform/host/process/process.js";
+import type { Source } from "./documents.js";
+
+/** Of each file, and of all together. */
+export const FILE_MAX_BYTES = 16 * 2 ** 20;
+const ENTRIES_MAX = 20_000;
+const DEPTH_MAX = 20;
+const DESCRIPTION = /\.(ya?ml|json)$/i;
+const DOCUMENTATION = /\.md$|^(README|LICENSE|(CODE)?OWNERS)$/i;
+
+/** A path, or the content itself, in which relative paths begin at the working directory. */
+export type Input = string | { readonly name: string; readonly bytes: Uint8Array };
+
+export interface Found {
+  readonly sources: readonly Source[];
+  /** What folders hold besides. The names of folders end with a slash. */
+  readonly leftOut: readonly string[];
+}
+
+/** Stops at the first limit that is reached, with a source that says so. */
+export function findSources(inputs: readonly Input[], { recursive }: { readonly recursive: boolean }): Found {
+  const sources: Source[] = [];
+  const leftOut: string[] = [];
+  let [bytes, entries] = [0, 0];
+  const isFull = () => bytes > FILE_MAX_BYTES || entries > ENTRIES_MAX;
+  const refuse = (name: string, wrong: string) => void sources.push({ name, content: { wrong } });
+
+  const add = (name: string, content: Source["content"], folder: string) => {
+    bytes += "wrong" in content ? 0 : content.length;
+    if (isFull())
+      refuse(name, `with this one the files have more than ${sizeText(FILE_MAX_BYTES)}, which is the limit`);
+    else sources.push({ name, content, resolve: (path) => pathBeside(folder, path) });
+  };
+  const visit = (name: string, path: string, depth: number): void => {
+    const inside = readInputFolder(path);
+    if (inside === null) return add(name, readInputFile(path, FILE_MAX_BYTES), pathBeside(path, ".."));
+    if ("wrong" in inside) return refuse(name, inside.wrong);
+    entries += inside.length;
+    if (isFull()) return refuse(name, `more than ${ENTRIES_MAX} files and folders, which is the limit`);
+    if (depth > DEPTH_MAX) {
+      entries = Infinity;
+      return refuse(name, `folders are nested more than ${DEPTH_MAX} levels deep: does a link lead in a circle?`);
+    }
+    for (const entry of inside) if (!isFull()) visitEntry(`${name.replace(/[\\/]+$/, "")}/${entry.name}`, entry, depth);
+  };
+  const visitEntry = (name: string, entry: FolderEntry, depth: number): void => {
+    if (entry.isFolder ? recursive : DESCRIPTION.test(entry.name)) visit(name, entry.path, depth + 1);
+    else if (entry.isFolder) leftOut.push(`${name}/`);
+    else if (!DOCUMENTATION.test(entry.name)) leftOut.push(name);
+  };
+
+  for (const input of new Set(inputs)) {
+    if (isFull()) break;
+    if (typeof input !== "string") {
+      add(input.name, input.bytes, absolutePath("."));
+      continue;
+    }
+    const before = sources.length;
+    if (input === "") refuse('""', "the path is empty");
+    else visit(input, absolutePath(input), 0);
+    if (sources.length === before) refuse(input, "the folder has no file that ends with .yaml, .yml or .json");
+  }
+  // What one folder leaves out may be named beside it.
+  const given = new Set(inputs.flatMap((input) => (typeof input === "string" ? absolutePath(input) : [])));
+  return { sources, leftOut: leftOut.filter((name) => !given.has(absolutePath(name))) };
+}

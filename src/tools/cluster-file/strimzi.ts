@@ -1,0 +1,108 @@
+/** The `spec` of Strimzi's KafkaTopic and KafkaUser, as entries of a cluster's file. A name that is not known here is a mistake, so nothing is half read. */
+import { ANY, type Resource } from "../../protocol/security/acl/acl.js";
+import { CLUSTER, OPERATIONS } from "../../protocol/security/acl/operation.js";
+import { CLIENT_QUOTAS } from "../../protocol/security/quotas/alteration.js";
+import { canMatchHost } from "./acls.js";
+import { type ClusterFile, NOTHING, type SecretKey, type WantedAcl, type WantedTopic } from "./cluster-file.js";
+import { bare, type Collect, fieldsIn, itemsOf, required, textOf, textsOf } from "./fields.js";
+import { checkUserName, rateOf, topicOf } from "./read.js";
+import { type Entry, Mistake, type Tree } from "./yaml.js";
+
+export interface Spec {
+  /** Of the resource's name. */
+  readonly line: number;
+  readonly name: string;
+  readonly namespace: string | null;
+  readonly spec: Tree;
+}
+
+const TOPIC_FIELDS = ["topicName", "partitions", "replicas", "config"] as const;
+const RESOURCE_TYPES = ["topic", "group", "cluster", "transactional-id"] as const;
+
+/** Kubernetes allows fewer names than Kafka, so `topicName` may give another. @throws Mistake */
+export function topicNameOf({ name, spec }: Spec): string {
+  const { topicName } = fieldsIn(spec, TOPIC_FIELDS);
+  return topicName ? textOf(topicName) : name;
+}
+
+/** @throws Mistake */
+export function readKafkaTopic(resource: Spec, collect: Collect): WantedTopic {
+  return topicOf(resource.line, topicNameOf(resource), fieldsIn(resource.spec, TOPIC_FIELDS), collect);
+}
+
+/** `template` shapes the Secret that Strimzi writes, and says nothing about the cluster. @throws Mistake */
+export function readKafkaUser(resource: Spec): ClusterFile {
+  const { line, spec } = resource;
+  checkUserName(line, resource.name);
+  const fields = fieldsIn(spec, ["authentication", "authorization", "quotas", "template"]);
+  const login = fields.authentication && loginOf(fields.authentication, resource);
+  const name = login === "certificate" ? `CN=${resource.name}` : resource.name;
+  const rates = fields.quotas ? fieldsIn(fields.quotas.value, CLIENT_QUOTAS) : {};
+  const values = CLIENT_QUOTAS.flatMap((key) => (rates[key] ? [[key, rateOf(key, rates[key])] as const] : []));
+  return {
+    ...NOTHING,
+    users:
+      typeof login === "object" ? [{ line, name, password: null, mechanisms: ["SCRAM-SHA-512"], secret: login }] : [],
+    acls: fields.authorization ? aclsOf(fields.authorization, `User:${name}`) : [],
+    quotas: values.length === 0 ? [] : [{ line, entity: { user: name }, values: new Map(values) }],
+  };
+}
+
+/** Unless a user names a Secret, Strimzi makes up a password, and keeps it in one with the user's name. */
+function loginOf({ line, value }: Entry, { name, namespace }: Spec): "certificate" | SecretKey {
+  const { type, password } = fieldsIn(value, ["type", "password", "validityDays", "renewalDays"]);
+  if (choiceOf(required(type, "type", line), ["scram-sha-512", "tls", "tls-external"]) !== "scram-sha-512") {
+    if (password) throw new Mistake(password.line, "a user with a certificate has no password");
+    return "certificate";
+  }
+  if (!password) return { namespace, name, key: "password" };
+  if (password.value.kind !== "map")
+    throw new Mistake(password.line, "expected password: {valueFrom: {secretKeyRef: {name: SECRET, key: KEY}}}");
+  const valueFrom = required(fieldsIn(password.value, ["valueFrom"]).valueFrom, "valueFrom", password.line);
+  const reference = required(fieldsIn(valueFrom.value, ["secretKeyRef"]).secretKeyRef, "secretKeyRef", valueFrom.line);
+  const fields = fieldsIn(reference.value, ["name", "key", "optional"]);
+  const text = (key: "name" | "key") => textOf(required(fields[key], key, reference.line));
+  return { namespace, name: text("name"), key: text("key") };
+}
+
+function aclsOf({ line, value }: Entry, principal: string): readonly WantedAcl[] {
+  const { type, acls } = fieldsIn(value, ["type", "acls"]);
+  choiceOf(required(type, "type", line), ["simple"]);
+  return (acls ? itemsOf(acls.value) : []).flatMap((rule) => ruleOf(rule, principal));
+}
+
+function ruleOf(rule: Tree, principal: string): readonly WantedAcl[] {
+  const { line } = rule;
+  const fields = fieldsIn(rule, ["type", "resource", "host", "operations", "operation"]);
+  if (fields.operations && fields.operation) throw new Mistake(line, "give either operations or operation");
+  const operations = required(fields.operations ?? fields.operation, "operations", line);
+  const permission = fields.type ? choiceOf(fields.type, ["allow", "deny"]) : "allow";
+  const host = fields.host ? textOf(fields.host) : ANY;
+  if (permission === "deny" && !canMatchHost(host))
+    throw new Mistake(line, "host takes one IP address: a name or a range would deny nobody");
+  const resource = resourceOf(required(fields.resource, "resource", line));
+  const known = OPERATIONS[resource.type] ?? [];
+  return textsOf(operations).map((word) => {
+    const operation = known.find((one) => bare(one) === bare(word));
+    if (operation !== undefined) return { line, acl: { ...resource, operation, permission, principal, host } };
+    throw new Mistake(operations.line, `a ${resource.type} has no operation ${word}, only ${known.join(", ")}`);
+  });
+}
+
+/** Names are taken as they are: `shop-*` is no prefix here. */
+function resourceOf({ line, value }: Entry): Resource {
+  const fields = fieldsIn(value, ["type", "name", "patternType"]);
+  const type = choiceOf(required(fields.type, "type", line), RESOURCE_TYPES);
+  if (type === "cluster") return { type, pattern: "literal", name: CLUSTER };
+  const name = textOf(required(fields.name, "name", line));
+  if (name === "") throw new Mistake(line, "name has no value");
+  const isPrefix = fields.patternType && choiceOf(fields.patternType, ["literal", "prefix"]) === "prefix";
+  return { type, pattern: isPrefix ? "prefixed" : "literal", name };
+}
+
+function choiceOf<const Word extends string>(entry: Entry, words: readonly Word[]): Word {
+  const text = textOf(entry);
+  const word = words.find((one) => bare(one) === bare(text));
+  if (word === undefined) throw new Mistake(entry.line, `${entry.key}: ${text} must be ${words.join(" or ")}`);
+  return word;
+}
