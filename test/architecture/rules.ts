@@ -25,7 +25,7 @@ const [HOST, RECORDS, SECURITY, REPORTS] = [
   "protocol/security",
   "protocol/reports",
 ];
-const CLIENT = ["client/connection", "client/cluster", "client/admin"];
+const CLIENT = ["client/connection", "client/cluster", "client/admin", "client/producer"];
 const METADATA = ["controller/metadata", "controller/coordination"];
 const COORDINATORS = [...METADATA, "controller/raft", "controller/quorum", "controller/zookeeper"];
 const REPLICAS = [...METADATA, "broker/log", "broker/replication"];
@@ -46,6 +46,7 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
   "client/connection": [...WIRE, SECURITY], // Kafka's protocol from the other side: no broker's code
   "client/cluster": [...WIRE, SECURITY, REPORTS, "client/connection"],
   "client/admin": [...WIRE, RECORDS, SECURITY, REPORTS, "client/connection", "client/cluster"],
+  "client/producer": [...WIRE, RECORDS, SECURITY, "client/connection", "client/cluster", "client/admin"],
   "client/queue": [...WIRE, RECORDS, SECURITY, ...CLIENT],
 
   "controller/raft": [...WORLD, REPORTS], // has not heard of topics
@@ -165,7 +166,6 @@ const SPEAKS_KAFKA = [
   "src/tools/perf/",
   "src/tools/copy/requests.ts",
   "src/tools/records/",
-  "src/tools/dead-letters/logs.ts",
   "src/tools/overview/records/",
   "src/testing/simulator/",
   "src/testing/kit/",

@@ -33,7 +33,7 @@ export async function produceFromInput(
 ): Promise<CommandResult> {
   const { keySeparator = null, key, nullValues: emptyValue = false, nullMarker: marker = null, file: files } = words;
   if (keySeparator?.includes("\n"))
-    throw new UsageError("--key-separator: must not contain a line break, since each line is a record");
+    throw new UsageError("--key-separator: must not contain a line break, because each line is a record");
   const input = files === undefined ? openInput() : null;
   if (words.create === true) await createIfMissing(client, topic);
   const typed = input?.kind === "typed";

@@ -1,21 +1,31 @@
 /** Reads and appends records at the leaders of their partitions, with retries while leaders move. */
 import { isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
+import type { NewRecord } from "../../protocol/records/builder.js";
 import { readRecords, type RecordView } from "../../protocol/records/record.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import { ProduceRequest, ProduceResponse } from "../../protocol/wire/messages/00-produce.js";
 import { listTopicOffsets } from "../../client/admin/offsets.js";
 import { initProducerId, type ProducerId } from "../../client/admin/producers.js";
-import { type ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { errorOf, rightTo } from "../../client/cluster/refusals.js";
+import { LONG } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { type Outcome, Producer } from "../../client/producer/producer.js";
 import { fetchStored } from "../copy/requests.js";
-import { Lane, type Line, type Refused } from "../records/produce-lane.js";
 
 const READ_BYTES = 512 * 1024;
 const BATCH_MAX_BYTES = 512 * 1024;
-const ACKS_MS = LEADER_REQUEST_MS - 5_000;
+
+export interface Line {
+  readonly number: number;
+  readonly record: NewRecord;
+}
+
+interface Refused {
+  readonly line: number;
+  readonly reason: string;
+}
 
 /** The records of the offsets `from` up to `next`. */
 export interface Stretch {
@@ -25,7 +35,7 @@ export interface Stretch {
 }
 
 export class Logs {
-  readonly #lanes = new Map<string, Lane>();
+  readonly #producers = new Map<string, Promise<Producer>>();
   #producer: ProducerId | null = null;
 
   constructor(readonly cluster: ClusterClient) {}
@@ -70,44 +80,32 @@ export class Logs {
   }
 
   /** As an idempotent producer, with acks=all. @returns the first line that is refused: those behind it may be written or not */
-  async append(where: TopicPartition, lines: readonly Line[]): Promise<Refused | null> {
-    const lane = this.#lanes.get(partitionKey(where)) ?? new Lane(where.partition, await this.producer());
-    this.#lanes.set(partitionKey(where), lane);
-    lane.add(lines);
-    while (!lane.isEmpty) {
-      const [refused] = await this.#atLeader(where, (leader) => this.#send(leader, where, lane));
-      if (refused !== undefined) return refused;
+  async append({ topic, partition }: TopicPartition, lines: readonly Line[]): Promise<Refused | null> {
+    const producer = await this.#producerFor(topic);
+    const outcomes = await Promise.all(
+      lines.map(({ record }) => new Promise<Outcome>((settle) => producer.send({ record, settle }, partition))),
+    );
+    for (const [i, outcome] of outcomes.entries()) {
+      if (outcome.kind === "failed") throw outcome.error;
+      if (outcome.kind === "refused") return { line: lines[i]?.number ?? -1, reason: outcome.reason };
     }
     return null;
+  }
+
+  #producerFor(topic: string): Promise<Producer> {
+    const open = async () => {
+      const route = { cluster: this.cluster, topic, refresh: () => this.cluster.refresh([topic], 0) };
+      await this.cluster.anyBroker(route.refresh);
+      return new Producer(route, await this.producer(), { giveUpMs: LONG.forMs, maxBytes: BATCH_MAX_BYTES });
+    };
+    const producer = this.#producers.get(topic) ?? open();
+    this.#producers.set(topic, producer);
+    return producer;
   }
 
   async producer(): Promise<ProducerId> {
     const what = "cannot get a producer id; may this user write to the topic?";
     return (this.#producer ??= await this.cluster.anyBroker((broker) => initProducerId(broker, what)));
-  }
-
-  async #send(leader: KafkaClient, where: TopicPartition, lane: Lane): Promise<readonly Refused[]> {
-    const { topic, partition } = where;
-    const partitionData = [{ index: partition, records: lane.next(BATCH_MAX_BYTES) }];
-    const answer = await leader.ask(ProduceRequest, ProduceResponse, {
-      transactionalId: null,
-      acks: -1,
-      timeoutMs: ACKS_MS,
-      topicData: [{ name: topic, topicId: this.cluster.topicId(topic), partitionData }],
-    });
-    if (answer.throttleTimeMs > 0) await leader.reach.clock.sleep(answer.throttleTimeMs);
-    const result = answer.responses[0]?.partitionResponses[0];
-    if (result === undefined) throw new Retriable(`the response lacks ${partitionKey(where)}`);
-    const error = errorName(result.errorCode);
-    if (error === "NONE" || error === "DUPLICATE_SEQUENCE_NUMBER") {
-      lane.acknowledged();
-      return [];
-    }
-    const failure = errorOf(partitionKey(where), result, rightTo(leader, "Produce", topic));
-    const wrong = result.recordErrors.map((one) => ({ index: one.batchIndex, message: one.batchIndexErrorMessage }));
-    const refused = failure instanceof Retriable ? null : lane.refused({ error, message: result.errorMessage, wrong });
-    if (refused === null) throw failure;
-    return refused;
   }
 
   #atLeader<T>(where: TopicPartition, command: (leader: KafkaClient) => Promise<T>): Promise<T> {

@@ -3,7 +3,7 @@ import { crc32c } from "../../platform/base/crc32c.js";
 import { partitionOfKey } from "../../protocol/wire/hashes.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
-import type { Line } from "../records/produce-lane.js";
+import type { Line } from "./logs.js";
 import { headerText, type Letter } from "./letter.js";
 import { type LetterBox, type LetterRange, lettersIn } from "./letter-box.js";
 import type { Original, Originals } from "./originals.js";

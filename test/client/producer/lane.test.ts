@@ -1,20 +1,18 @@
 /** Batches of one partition as its leader answers them: cut, sent again, and named by lines. */
 import { expect, test } from "vitest";
-import { Lane, type Answer } from "../../../src/tools/records/produce-lane.js";
+import { Lane, type Answer } from "../../../src/client/producer/lane.js";
 import { Tally } from "../../../src/tools/records/produce-tally.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 
+const lineOf = (number: number) => ({ number, record: { key: null, value: Buffer.alloc(96), timestamp: 0 } });
+type Line = ReturnType<typeof lineOf>;
+const numbers = (lines: readonly Line[]) => lines.map(({ number }) => number);
 const laneOf = (lines: number, first = 1) => {
-  const lane = new Lane(0, { id: 7n, epoch: 0 });
-  lane.add(
-    Array.from({ length: lines }, (_, i) => ({
-      number: first + i,
-      record: { key: null, value: Buffer.alloc(100), timestamp: 0 },
-    })),
-  );
+  const lane = new Lane<Line>(0, { id: 7n, epoch: 0 });
+  for (let i = 0; i < lines; i++) lane.add(lineOf(first + i));
   return lane;
 };
-const next = (lane: Lane, maxBytes = Infinity) => {
+const next = (lane: Lane<Line>, maxBytes = Infinity) => {
   const { recordCount, baseSequence } = readBatchHeader(lane.next(maxBytes));
   return { records: recordCount, sequence: baseSequence };
 };
@@ -24,8 +22,7 @@ test("a batch stays what it is until it is answered, the next one counts on from
   const lane = laneOf(10);
   expect(next(lane, 600)).toEqual({ records: 4, sequence: 0 });
   expect(lane.next(100_000)).toBe(lane.next(1)); // sent again, the same bytes
-  expect(lane.inFlight).toEqual([1, 2, 3, 4]);
-  expect(lane.acknowledged()).toEqual([1, 2, 3, 4]);
+  expect(numbers(lane.acknowledged())).toEqual([1, 2, 3, 4]);
   expect(next(lane)).toEqual({ records: 6, sequence: 4 });
   lane.acknowledged();
   expect(lane.isEmpty).toBe(true);
@@ -38,9 +35,9 @@ test("a refused batch takes no numbers; it is halved until the line at fault is 
   expect(next(lane)).toEqual({ records: 2, sequence: 0 });
   lane.refused(tooLarge);
   expect(next(lane)).toEqual({ records: 1, sequence: 0 });
-  expect(lane.refused(tooLarge)).toEqual([{ line: 1, reason: "no (MESSAGE_TOO_LARGE)" }]);
+  expect(lane.refused(tooLarge)).toEqual([{ entry: lineOf(1), reason: "no (MESSAGE_TOO_LARGE)" }]);
   expect(next(lane)).toEqual({ records: 1, sequence: 0 });
-  expect(lane.acknowledged()).toEqual([2]);
+  expect(numbers(lane.acknowledged())).toEqual([2]);
 });
 
 test("where the leader names the records, the others go without them", () => {
@@ -56,11 +53,11 @@ test("where the leader names the records, the others go without them", () => {
       ],
     }),
   ).toEqual([
-    { line: 12, reason: "late (INVALID_RECORD)" },
-    { line: 14, reason: "some (INVALID_RECORD)" },
+    { entry: lineOf(12), reason: "late (INVALID_RECORD)" },
+    { entry: lineOf(14), reason: "some (INVALID_RECORD)" },
   ]);
   expect(next(lane)).toEqual({ records: 3, sequence: 0 });
-  expect(lane.acknowledged()).toEqual([11, 13, 15]);
+  expect(numbers(lane.acknowledged())).toEqual([11, 13, 15]);
 });
 
 test("a leader that names a record which the batch does not have is asked with half of it, not for ever the same", () => {
@@ -74,7 +71,7 @@ test("an error that is not about records is returned to the caller, and leaves n
   const lane = laneOf(2);
   next(lane);
   expect(lane.refused({ error: "TOPIC_AUTHORIZATION_FAILED", message: null, wrong: [] })).toBeNull();
-  expect(lane.inFlight).toEqual([]);
+  expect(numbers(lane.abandon().inDoubt)).toEqual([]);
 });
 
 test("unless it was sent before: the first answer that did not come may have been a yes", () => {
@@ -82,7 +79,23 @@ test("unless it was sent before: the first answer that did not come may have bee
   next(lane);
   next(lane);
   expect(lane.refused({ error: "TOPIC_AUTHORIZATION_FAILED", message: null, wrong: [] })).toBeNull();
-  expect(lane.inFlight).toEqual([1, 2]);
+  expect(numbers(lane.abandon().inDoubt)).toEqual([1, 2]);
+});
+
+test("after a batch is given up, later records have another epoch and are no duplicates of it", () => {
+  const lane = laneOf(3);
+  next(lane, 200);
+  expect(lane.restart()).toBe(false);
+  expect(lane.abandon()).toEqual({ inDoubt: [lineOf(1)], unsent: [lineOf(2), lineOf(3)] });
+  lane.add(lineOf(4));
+  expect(readBatchHeader(lane.next(200))).toMatchObject({ producerEpoch: 1, baseSequence: 0 });
+});
+
+test("headers count for the size of a batch", () => {
+  const lane = new Lane(0, { id: 7n, epoch: 0 });
+  const headers = [{ key: "é".repeat(100), value: Buffer.alloc(100) }];
+  for (let i = 0; i < 10; i++) lane.add({ record: { key: null, value: null, timestamp: 0, headers } });
+  expect(lane.next(1_000).length).toBeLessThanOrEqual(1_000);
 });
 
 test("which lines are in the log, in words", () => {

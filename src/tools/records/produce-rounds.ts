@@ -1,0 +1,99 @@
+/** `kontiki produce` sends its input in rounds, and waits for each: so an error can say which lines are in the log. */
+import { groupBy } from "../../platform/base/group-by.js";
+import type { CodecName } from "../../protocol/records/batch.js";
+import type { NewRecord } from "../../protocol/records/builder.js";
+import type { ProducerId } from "../../client/admin/producers.js";
+import { UserError } from "../../client/cluster/errors.js";
+import { faultText } from "../../client/cluster/fault-text.js";
+import { type Outcome, Producer, type Route } from "../../client/producer/producer.js";
+import { spansOf, type Tally } from "./produce-tally.js";
+import { Stopping } from "./read-ahead.js";
+
+const GIVE_UP_MS = 60_000;
+const NOTE_MS = 2_500;
+/** After Ctrl-C batches in flight have this long to be acknowledged. */
+const STOP_MS = 1_000;
+
+export interface Line {
+  /** From 1 on. */
+  readonly number: number;
+  /** Null for a line that has none, such as an empty one between objects of JSON. */
+  readonly record: NewRecord | null;
+  /** Left out: by the key. */
+  readonly partition?: number | undefined;
+}
+
+interface Context {
+  readonly maxBytes: number;
+  readonly codec?: CodecName;
+  readonly stop: Promise<void> | undefined;
+  readonly tally: Tally;
+  readonly note: (text: string) => void;
+}
+
+export class Rounds {
+  readonly #producer: Producer;
+  readonly #stopping: Stopping;
+  #notedFault = "";
+
+  constructor(
+    route: Route,
+    id: ProducerId,
+    private readonly context: Context,
+  ) {
+    const { maxBytes, codec, stop } = context;
+    const onRetry = (error: UserError, lastedMs: number) => this.#noteFault(error, lastedMs);
+    this.#producer = new Producer(route, id, { giveUpMs: GIVE_UP_MS, maxBytes, codec, onRetry });
+    this.#stopping = new Stopping(stop?.then(() => route.cluster.clock.sleep(STOP_MS)));
+  }
+
+  /** @throws UserError for lines that are refused or have failed, once all others are acknowledged; or when stopped */
+  async send(lines: readonly Line[]): Promise<void> {
+    const { tally } = this.context;
+    const outcomes = new Array<Outcome | undefined>(lines.length);
+    const all = () =>
+      new Promise<void>((resolve) => {
+        let left = lines.length;
+        for (const [i, { record, partition }] of lines.entries()) {
+          const settle = (outcome?: Outcome) => {
+            outcomes[i] = outcome;
+            if (--left === 0) resolve();
+          };
+          if (record === null) settle();
+          else this.#producer.send({ record, settle }, partition);
+        }
+        if (left === 0) resolve();
+      });
+    let failure: Error | null = await this.#stopping.during(all).then(
+      () => null,
+      (error: Error) => error,
+    );
+    if (failure !== null) this.#producer.close(failure);
+    else if (outcomes.every((outcome) => outcome === undefined || outcome.kind === "written"))
+      return tally.passed(lines.length);
+    const refused: { readonly number: number; readonly reason: string }[] = [];
+    for (const [i, { number }] of lines.entries()) {
+      const outcome = outcomes[i];
+      if (outcome?.kind === "written") tally.acknowledged.add(number);
+      else if (outcome?.kind === "refused") refused.push({ number, reason: outcome.reason });
+      else if (outcome?.kind === "failed") {
+        failure ??= outcome.error;
+        if (outcome.isInDoubt) tally.unknown.add(number);
+      }
+    }
+    const reasons = [...groupBy(refused, ({ reason }) => reason)].map(
+      ([reason, ones]) => `${tally.names(spansOf(ones.map(({ number }) => number)))}: ${reason}`,
+    );
+    throw failure ?? new UserError(reasons.join("\n  "));
+  }
+
+  /** Notes an error that lasts, since the user may be waiting. */
+  #noteFault({ message: whole, fault }: UserError, lastedMs: number): void {
+    const lastAttempt = fault?.code === "no-broker" ? fault.attempts.at(-1) : undefined;
+    const { reach, aim } = this.#producer.route.cluster;
+    const message = lastAttempt === undefined ? whole : (reach.wording ?? faultText)(lastAttempt, aim);
+    if (lastedMs < NOTE_MS || lastedMs >= GIVE_UP_MS || message === this.#notedFault) return;
+    this.#notedFault = message;
+    this.context.note(`${message}: trying again for ${Math.ceil((GIVE_UP_MS - lastedMs) / 1000)} s`);
+  }
+}
