@@ -10,10 +10,11 @@ import { Action, RestrictedList, useDialog, useMayChange } from "./restricted.js
 const COLUMNS: readonly Column<AclRow>[] = [
   {
     title: "Principal",
-    cell: ({ principal, host }) => (
+    cell: ({ principal, host, resource }) => (
       <>
         <strong class="text">{principal}</strong>
         {host !== "*" && <span class="below">from {host}</span>}
+        <div class="narrow text">{resource}</div>
       </>
     ),
   },
@@ -25,7 +26,7 @@ const COLUMNS: readonly Column<AclRow>[] = [
       </span>
     ),
   },
-  { title: "Resource", cell: ({ resource }) => <span class="text">{resource}</span> },
+  { title: "Resource", wide: true, cell: ({ resource }) => <span class="text">{resource}</span> },
 ];
 
 export function Acls() {
@@ -47,11 +48,13 @@ export function Acls() {
     number: true,
     cell: (row) =>
       row.isRemovable && (
-        <Action
-          label="Remove"
-          of={`${row.permission} ${row.principal} on ${row.resource}`}
-          onClick={() => open((close) => <RemoveAclsDialog row={row} onClose={close} />)}
-        />
+        <div class="row-actions">
+          <Action
+            label="Remove"
+            of={`${row.permission} ${row.principal} on ${row.resource}`}
+            onClick={() => open((close) => <RemoveAclsDialog row={row} onClose={close} />)}
+          />
+        </div>
       ),
   };
   const add = () =>

@@ -49,14 +49,14 @@ export function aclWarnings({ user, before, added, removed, settings }: AclChang
   const refused = [...new Set(bound)].filter((one) => !(settings?.superUsers.has(one) ?? false));
   const isRefused = !isSuper && refused.some((one) => one === principal || one === ANY_USER);
   const locksOut = isRefused || lost.some(([operation]) => operation === "alter");
-  const unless = settings === null ? "Unless you are a super user, you" : "You";
+  const unless = settings === null ? ", unless you are a super user" : "";
   const unruled = (index: AclIndex, rules: readonly Acl[]) => {
     const open = rules.filter(({ type, name }) => judge(index, "describe", type as ResourceType, name) === "unruled"); // the index takes any type
     return settings?.allowsUnruled === true ? [...new Set(open.map(resourceWords))] : [];
   };
   const notes = [
-    ...(locksOut ? ["This locks you out: only another administrator can undo it."] : []),
-    ...(lost.length === 0 ? [] : [`${unless} can then no longer ${lost.map(([, what]) => what).join(", nor ")}.`]),
+    ...(locksOut ? [`This locks you out${unless}: only another administrator can undo it.`] : []),
+    ...(lost.length === 0 ? [] : [`You lose the right to ${lost.map(([, what]) => what).join(", and to ")}.`]),
     ...refused.map(
       (one) =>
         `${one === ANY_USER ? "All but super users" : one} can then no longer use the console: brokers see the address of its node, not the browser's.`,
