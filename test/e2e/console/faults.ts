@@ -26,8 +26,9 @@ export function faultTests(stage: Stage): void {
     expect(banner.join().match(/broker 2 is down/gi)).toHaveLength(1);
     // Partitions that only lack a replica are available.
     const tile = await page.getByRole("link", { name: /^Available partitions/ }).innerText();
-    const [available, all, offline] = (/(\d+) of (\d+)\s+(\d+) offline/.exec(tile) ?? []).slice(1).map(Number);
-    expect([available, tile]).toEqual([Number(all) - Number(offline), expect.stringMatching(/\d+ degraded/)]);
+    const before = (word: string) => Number(new RegExp(`(\\d+) ${word}`).exec(tile)?.[1] ?? 0);
+    expect(before("degraded")).toBeGreaterThan(0);
+    expect(before("of ") + before("offline") + before("impaired")).toBe(Number(/of (\d+)/.exec(tile)?.[1]));
     await textOf(page.locator(".verdict .command")).toMatch(/^kontiki /);
     await stage.checkAccess(page);
     await link(page, "alone-3").click();
