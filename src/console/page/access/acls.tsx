@@ -82,6 +82,7 @@ export function Acls() {
         {(rows) => (
           <Table
             label="ACLs"
+            kind="acls"
             rows={rows}
             rowKey={(row) => JSON.stringify({ ...row, operations: [] })}
             columns={mayChange ? [...COLUMNS, remove] : COLUMNS}
