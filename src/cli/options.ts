@@ -1,7 +1,8 @@
 /** Parses the values that only options take. Each function throws a UsageError that says what it accepts. */
 import { UsageError } from "../client/cluster/errors.js";
 import { parseDuration } from "../platform/format/durations.js";
-import { type Moment, parseTime, timeOf } from "../platform/format/times.js";
+import { type Moment, parseTime, timeOf, withDay } from "../platform/format/times.js";
+import { wallMs } from "../platform/host/disk/input-file.js";
 import { INT32_MOST, startAt, type StartAt } from "../tools/common/input-values.js";
 
 /** A wait or a timeout: at most 24 days, which is the limit of a timer. @returns ms. @throws UsageError */
@@ -49,6 +50,9 @@ export function separator(text: string): string {
 }
 const ESCAPES: { readonly [sign: string]: string } = { t: "\t", n: "\n", r: "\r", 0: "\0" };
 
+/** Where to start reading. A time of day is today's, in this machine's zone. @throws UsageError */
+export const place = (text: string): StartAt => startAt(withDay(text, wallMs()));
+
 /** `PT1H30M`, as Java writes what we take as `-1h30m`. An `M` before the `T` is months, which Kafka refuses too. */
 export function javaDuration(text: string): StartAt {
   if (/^P[^T]*M/i.test(text)) throw new UsageError("must not have months: write P180D, or PT6M for six minutes");
@@ -61,7 +65,7 @@ const TIME_MAX_MS = 8e15;
 /** A point in time. A bare number is seconds or milliseconds since 1970. @throws UsageError */
 export function moment(text: string): Moment {
   const sinceMs = /^\s*\d+\s*$/.test(text) ? timeOf(Number(text)) : null;
-  const time = sinceMs === null ? parseTime(text) : { sinceMs, isLocal: false };
+  const time = sinceMs === null ? parseTime(withDay(text, wallMs())) : { sinceMs, isLocal: false };
   if (time !== null && ("agoMs" in time ? time.agoMs : time.sinceMs) < TIME_MAX_MS) return time;
   throw new UsageError(
     "must be a time such as 2026-12-22T10:00, 2026-12-22T10:00:30+01:00, 2026-12-22T09:00Z, -2h (s, m, h, d), or @1798761599 (seconds or milliseconds since 1970)",

@@ -1,29 +1,55 @@
 /** `kontiki consume`. */
-import { exit, onStopSignal, printBytes } from "../../platform/host/process/process.js";
+import { UsageError } from "../../client/cluster/errors.js";
+import { commaList } from "../../platform/format/lists.js";
+import { oneOf } from "../../tools/common/input-values.js";
+import { lineFormat, TOKENS } from "../../tools/records/line-format.js";
+import type { From } from "../../tools/records/read-topics.js";
 import { type Command, integerBetween, numberFromZero, offering, Option, parsed } from "../command-line.js";
-import type { ClusterOptions } from "../run-command.js";
-import { separator } from "../options.js";
-import { oneOf, startAt } from "../../tools/common/input-values.js";
-import { printLine } from "../output/note.js";
-import type { Consumed, ConsumeOptions } from "../../tools/records/consume.js";
+import { place, separator } from "../options.js";
+import type { Given } from "../runs/consume.js";
 
-interface Given extends ClusterOptions, ConsumeOptions {
-  readonly keySeparator?: string;
-  readonly nullMarker?: string;
-  readonly isolationLevel: "read_committed" | "read_uncommitted";
-  readonly raw?: boolean;
+/** Records that are counted from the end are held in memory, or their offsets are. */
+const LAST_MOST = 1_000_000;
+
+/** A place, or kcat's `end`, `s@1798761599000` and `-10`. @throws UsageError */
+function from(given: string): From {
+  const text = given.trim();
+  if (!/^-\d+$/.test(text)) return place(text === "end" ? "latest" : text.replace(/^s@/, "@"));
+  const fromEnd = -Number(text);
+  if (fromEnd > LAST_MOST) throw new UsageError(`counts back at most ${LAST_MOST} records; name an offset or a time`);
+  return fromEnd === 0 ? "latest" : { fromEnd };
+}
+
+function groupName(text: string): string {
+  if (text === "") throw new UsageError("must not be empty; leave the option out to read without a group");
+  return text;
 }
 
 export function consumeCommand(program: Command): void {
   program
-    .command("consume <topic>")
-    .summary("Print the records of a topic")
-    .description("Print the records of a topic, one per line, and then new ones as they arrive. Ctrl-C stops it.")
+    .command("consume <topics...>")
+    .summary("Print the records of topics")
+    .description(
+      "Print the records of topics, one per line, and then new ones as they arrive. Ctrl-C stops it. On a terminal, control characters are shown as escapes.",
+    )
     .option(
       "--offset, --from <where>",
-      "Where to start: beginning, latest, an offset, or a time such as -1h, 2026-12-31, 2026-12-31T23:59:59Z or @1798761599 (seconds or milliseconds since 1970)",
-      offering(["beginning", "latest"], parsed(startAt)),
+      "Where to start: beginning, latest, an offset, -10 for the last 10 records of each partition, or a time such as -1h, 14:05, 2026-12-31, 2026-12-31T23:59:59Z or @1798761599 (seconds or milliseconds since 1970)",
+      offering(["beginning", "latest"], parsed(from)),
       "beginning",
+    )
+    .addOption(
+      new Option("--last <count>", "Start with the newest records of each topic, whichever partitions they are in")
+        .argParser(integerBetween(1, LAST_MOST))
+        .conflicts(["from", "fromBeginning"]),
+    )
+    .addOption(
+      new Option(
+        "--group <name>",
+        "Read as a member of this consumer group: continue at its offsets, and commit what is printed. --from applies where it has none",
+      )
+        .argParser(parsed(groupName))
+        .conflicts(["partition", "last"]),
     )
     .option("--partition <number>", "Read only this partition", numberFromZero)
     .option("--max-messages, --max <count>", "Stop after this many records", integerBetween(1, Number.MAX_SAFE_INTEGER))
@@ -41,41 +67,39 @@ export function consumeCommand(program: Command): void {
     )
     .option("--null-marker <text>", "Print this text for a key or a value that is null")
     .addOption(
-      new Option("--raw", "Print values as their bytes alone, without line ends").conflicts([
-        "keySeparator",
-        "nullMarker",
-        "json",
-      ]),
+      new Option("-f, --format <text>", `Print each record as this text, which needs its own \\n: ${TOKENS}`)
+        .argParser(parsed(lineFormat))
+        .conflicts(["json", "keySeparator"]),
+    )
+    .addOption(
+      new Option(
+        "--raw",
+        "Print bytes as they are, also on a terminal. Without --format or --json, a pipe or a file gets the values alone, without line ends",
+      ).conflicts(["keySeparator", "nullMarker"]),
     )
     .addOption(
       new Option(
         "--json",
-        "Print records as JSON, with partition, offset, timestamp, key, value and headers",
+        "Print records as JSON, with topic, partition, offset, timestamp, key, value and headers",
       ).conflicts("nullMarker"),
     )
     .addOption(new Option("--from-beginning", "As kafka-console-consumer.sh has it").conflicts("from").hideHelp())
     .overrides("--json", "--key-separator") // JSON has the key in a field of its own
     .examples(
       "kontiki consume orders --from -1h --no-follow",
-      "kontiki consume orders --partition 0 --max 10 --json",
+      "kontiki consume orders --last 10 --no-follow --json",
+      "kontiki consume orders payments --group audit --format '%t %p %o %k %s\\n'",
       "kontiki consume pictures --max 1 --raw > logo.png",
     )
     .clusterOptions()
-    .action(async (topic: string, options: Given) => {
-      const { withCluster } = await import("../run-command.js");
-      const { consume, jsonOf, textOf } = await import("../../tools/records/consume.js");
-      const committed = options.isolationLevel === "read_committed";
-      const lineOf = (record: Consumed) => {
-        if (options.json) return jsonOf(topic, record);
-        if (options.raw) return record.value ?? new Uint8Array(0);
-        return textOf(record, options.keySeparator ?? null, options.nullMarker);
-      };
-      const output = {
-        show: (records: readonly Consumed[]) => printBytes(Buffer.concat(records.map(lineOf))),
-        note: printLine,
-      };
-      onStopSignal(() => exit(0));
-      await withCluster(options, "leaders", (client) => consume(client, topic, { ...options, committed }, output));
-      exit(0);
-    });
+    .action(
+      async (names: readonly string[], options: Given & { readonly isolationLevel: string }, command: Command) => {
+        const topics = names.flatMap((name) => commaList(name));
+        if (topics.length === 0) throw new UsageError("the name of the topic is empty");
+        const committed = options.isolationLevel === "read_committed";
+        const isStartNamed = ["from", "fromBeginning"].some((name) => command.getOptionValueSource(name) === "cli");
+        const { runConsume } = await import("../runs/consume.js");
+        await runConsume(topics, { ...options, committed, isStartNamed });
+      },
+    );
 }

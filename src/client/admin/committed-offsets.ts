@@ -78,8 +78,9 @@ const isRefused = ({ errorCode }: { readonly errorCode: number }): boolean => er
 type Wording = (name: string) => string;
 
 /**
- * Commits from outside the group, which must have no members. No leader epochs are sent.
+ * Commits offsets. No leader epochs are sent.
  *
+ * @param member  left out: from outside the group, which must have no members
  * @param offsets without `metadata`, that of the last commit is lost
  * @throws UserError, Retriable for the first partition that is refused; the others may be committed
  */
@@ -88,13 +89,14 @@ export async function commitOffsets(
   group: string,
   offsets: readonly (Omit<CommittedOffset, "metadata"> & Partial<CommittedOffset>)[],
   what: Wording = () => `offsets of ${group}`,
+  { generationId, memberId } = { generationId: -1, memberId: "" },
 ): Promise<void> {
   const topics = byTopic(offsets, ({ partition, offset, metadata }) => ({
     partitionIndex: partition,
     committedOffset: BigInt(offset),
     committedMetadata: metadata,
   }));
-  const request = { groupId: group, generationIdOrMemberEpoch: -1, memberId: "", topics };
+  const request = { groupId: group, generationIdOrMemberEpoch: generationId, memberId, topics };
   const response = await coordinator.ask(OffsetCommitRequest, OffsetCommitResponse, request, LAST_WITH_NAMES);
   checkPartitions(coordinator, "OffsetCommit", group, response.topics, what);
 }

@@ -18,16 +18,21 @@ const NEWS_MS = 1_000;
 export const PAUSE_MS = 100;
 
 export class TopicLeaders {
-  readonly cluster: ClusterClient;
   #rights = UNKNOWN_RIGHTS;
 
-  /** @param use what the leaders are asked for */
+  /**
+   * @param use     what the leaders are asked for
+   * @param cluster may be shared by several topics
+   */
   constructor(
     readonly first: KafkaClient,
     readonly topic: string,
     readonly use: "Fetch" | "Produce",
-  ) {
-    this.cluster = new ClusterClient(first, { requestMs: REQUEST_MS });
+    readonly cluster = TopicLeaders.clusterOf(first),
+  ) {}
+
+  static clusterOf(first: KafkaClient): ClusterClient {
+    return new ClusterClient(first, { requestMs: REQUEST_MS });
   }
 
   get topicId(): Uuid {

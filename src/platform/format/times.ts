@@ -21,6 +21,10 @@ export function parseTime(given: string): Moment | null {
   return agoMs === null ? parseDateTime(text) : { agoMs };
 }
 
+/** Puts the day of `nowMs` in front of a time of day, such as `14:05`. Other text stays as it is. */
+export const withDay = (text: string, nowMs: number): string =>
+  /^\s*\d{1,2}:\d{2}/.test(text) ? `${dayText(nowMs)}T${text.trim()}` : text;
+
 /** Null also for a day or an hour that does not exist. */
 function parseDateTime(text: string): Moment | null {
   const match = DATE_TIME.exec(text);

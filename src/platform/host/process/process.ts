@@ -82,12 +82,24 @@ export function printBytes(bytes: Uint8Array): Promise<void> {
   return new Promise((resolve) => process.stdout.write(bytes, () => resolve()));
 }
 
+/** The same for a caller that has to know that all of them are written. @throws the system's error */
+export async function printFully(bytes: Uint8Array): Promise<void> {
+  // Node's stream takes a short write to a file, as on a full disk, for a whole one.
+  if (fs.fstatSync(process.stdout.fd).isFile()) return fs.writeFileSync(process.stdout.fd, bytes);
+  if (process.stdout.listenerCount("error") === 0) process.stdout.on("error", () => undefined); // the callback has it
+  await new Promise<void>((resolve, reject) =>
+    process.stdout.write(bytes, (error) => (error ? reject(error) : resolve())),
+  );
+}
+
 const READER_GONE = new Set(["EPIPE", "EOF", "EIO", "ERR_STREAM_DESTROYED"]); // a pipe (EOF on Windows), a terminal, and later writes
+
+export const isReaderGone = (error: unknown): boolean => READER_GONE.has(errorCode(error) ?? "");
 
 /** Called when the reader of our output has ended, such as `head`, or a closed terminal. */
 export function onOutputClosed(callback: () => void): void {
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-    if (!READER_GONE.has(error.code ?? "")) throw error;
+    if (!isReaderGone(error)) throw error;
     callback();
   });
 }

@@ -1,0 +1,190 @@
+/**
+ * `kontiki consume --group`. The member commits what is printed and nothing more, so a record may be printed twice, and none is skipped.
+ *
+ *   join ─▶ read, with a heartbeat and a commit each second ─▶ stop reading ─▶ commit ─▶ leave
+ *     ▲                                                                          │
+ *     └───────────────────────────── a rebalance ◀───────────────────────────────┘
+ */
+import { answered, Retriable, UserError } from "../../client/cluster/errors.js";
+import { LONG, retryFor, SHORT } from "../../client/cluster/retry.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { quoted } from "../../platform/format/shell.js";
+import type { Clock } from "../../platform/world/clock.js";
+import { within } from "../../platform/world/within.js";
+import { GroupMember, mustRejoin, SESSION_MS } from "./group-member.js";
+import type { Printer } from "./printer.js";
+import type { ReadTopics } from "./read-topics.js";
+import { GIVE_UP_MS, Reader, type ReadPlan } from "./reader.js";
+
+const HEARTBEAT_MS = 1_000;
+/** How often the leader looks for added partitions. */
+const WATCH_MS = 10_000;
+/** A join that takes longer is noted. The first one of a group takes 3 s by default. */
+const SLOW_JOIN_MS = 6_000;
+/** How long records that are being written may delay a commit. An output that stalls must not hold up the group. */
+const SETTLE_MS = 2_000;
+const LEAVE_MS = 3_000;
+
+export interface GroupPlan extends Omit<ReadPlan, "resume" | "assigned"> {
+  readonly group: string;
+  /** Whether the user has named a start, and would miss it where committed offsets take its place. */
+  readonly isStartNamed: boolean;
+}
+
+export class GroupConsumer {
+  readonly #member: GroupMember;
+  readonly #clock: Clock;
+  #reader: Reader | null = null;
+  /** By `partitionKey`, as the coordinator has them. */
+  #committed = new Map<string, number>();
+  #isEnding = false;
+  /** Set when the reader has all that it should read, or has failed. */
+  #end: (reading: Promise<void>) => void = () => undefined;
+  /** Commits go one after another, so that an older one cannot overtake a newer. */
+  #committing: Promise<unknown> = Promise.resolve();
+  #isFirstGeneration = true;
+
+  constructor(
+    private readonly topics: ReadTopics,
+    private readonly plan: GroupPlan,
+    private readonly printer: Printer,
+  ) {
+    this.#member = new GroupMember(topics.cluster, plan.group, topics.names);
+    this.#clock = topics.cluster.clock;
+  }
+
+  /** Commits and leaves however it ends. @throws UserError also if what is printed cannot be committed */
+  async run(stop: Promise<void>): Promise<void> {
+    const read = new Promise<void>((resolve) => (this.#end = resolve));
+    try {
+      await Promise.race([stop, read, this.#takePart()]);
+    } catch (error) {
+      await this.#finish().catch((also: unknown) => this.#noteError(also));
+      throw error;
+    }
+    await this.#finish();
+  }
+
+  async #finish(): Promise<void> {
+    this.#isEnding = true;
+    try {
+      await this.#release();
+    } finally {
+      await within(this.#clock, LEAVE_MS, this.#member.leave(), undefined);
+    }
+  }
+
+  async #takePart(): Promise<void> {
+    while (!this.#isEnding) {
+      const [assigned, committed] = await this.#join();
+      if (this.#isEnding) return;
+      this.#noteAssignment(assigned, committed);
+      this.#committed = new Map(committed);
+      const plan = { ...this.plan, resume: committed, assigned: new Set(assigned.map(partitionKey)) };
+      const reader = (this.#reader = new Reader(this.topics, plan, this.printer));
+      const reading = reader.run();
+      const onEnd = () => (reader.isStopped ? undefined : this.#end(reading));
+      reading.then(onEnd, onEnd);
+      await this.#beatUntilRebalance(reader);
+      if (this.#isEnding) return;
+      await this.#release().catch((error: unknown) => this.#noteError(error));
+      this.#reader = null;
+    }
+  }
+
+  async #join(): Promise<readonly [readonly TopicPartition[], ReadonlyMap<string, number>]> {
+    const { group, follow } = this.plan;
+    let reason = "its members have to join again, and one that was killed has to time out";
+    const slow = this.#clock.after(SLOW_JOIN_MS, () => {
+      if (!this.#isEnding) this.#note(`still joining group ${group}: ${reason}`);
+    });
+    const attempt = async () => {
+      const assigned = await this.#member.join();
+      await this.topics.refresh();
+      return [assigned, await this.#member.committed()] as const;
+    };
+    const patience = { ...LONG, ...(!follow && { forMs: GIVE_UP_MS }) };
+    try {
+      for (; ; await this.#clock.sleep(LONG.everyMs)) {
+        const noted = () =>
+          attempt().catch((error: unknown) => {
+            if (mustRejoin(error)) return null;
+            if (error instanceof Retriable) reason = error.message;
+            throw error;
+          });
+        const joined = await retryFor(this.#clock, patience, noted, () => this.#isEnding);
+        if (joined !== null) return joined;
+      }
+    } finally {
+      slow.cancel();
+    }
+  }
+
+  /** Also ends when the coordinator has not answered for a session, because others may have the partitions by then. */
+  async #beatUntilRebalance(reader: Reader): Promise<void> {
+    let [answeredMs, watchedMs] = [this.#clock.nowMs(), this.#clock.nowMs()];
+    for (;;) {
+      await this.#clock.sleep(HEARTBEAT_MS);
+      if (this.#isEnding) return;
+      try {
+        await this.#member.heartbeat();
+        answeredMs = this.#clock.nowMs();
+        await this.#commit(reader);
+        if (answeredMs - watchedMs < WATCH_MS) continue;
+        watchedMs = answeredMs;
+        if (await answered(this.#member.isAssignmentStale(), Retriable)) return;
+      } catch (error) {
+        if (mustRejoin(error)) return;
+        if (!(error instanceof Retriable)) throw error;
+        if (this.#clock.nowMs() - answeredMs >= SESSION_MS) return;
+      }
+    }
+  }
+
+  /** Stops reading, and commits what is printed. */
+  async #release(): Promise<void> {
+    const reader = this.#reader;
+    if (reader === null) return;
+    reader.stop();
+    await within(this.#clock, SETTLE_MS, this.printer.settled(), undefined);
+    try {
+      await retryFor(this.#clock, SHORT, () => this.#commit(reader));
+    } catch (error) {
+      if (!(error instanceof UserError)) throw error;
+      throw error.prepend(`the last records are not committed, so group ${this.plan.group} will get them again: `);
+    }
+  }
+
+  #commit(reader: Reader): Promise<void> {
+    const commit = this.#committing.then(async () => {
+      const moved = reader.positions.filter((one) => one.offset !== this.#committed.get(partitionKey(one)));
+      if (moved.length === 0) return;
+      await this.#member.commit(moved);
+      for (const one of moved) this.#committed.set(partitionKey(one), one.offset);
+    });
+    this.#committing = commit.catch(() => undefined);
+    return commit;
+  }
+
+  #noteAssignment(assigned: readonly TopicPartition[], committed: ReadonlyMap<string, number>): void {
+    const { group, isStartNamed } = this.plan;
+    const isAll = assigned.length === this.topics.partitions.length;
+    if (assigned.length === 0) this.#note(`the other members of group ${group} have all partitions`);
+    else if (!isAll || !this.#isFirstGeneration)
+      this.#note(`group ${group} has assigned ${this.topics.named(assigned)}`);
+    if (this.#isFirstGeneration && isStartNamed && assigned.some((one) => committed.has(partitionKey(one)))) {
+      const command = this.topics.cluster.aim(`kontiki groups reset ${quoted(group)} --to earliest`);
+      this.#note(`group ${group} continues at its committed offsets, whatever --from says; "${command}" moves them`);
+    }
+    this.#isFirstGeneration = false;
+  }
+
+  #noteError(error: unknown): void {
+    if (!(error instanceof UserError)) throw error;
+    this.#note(error.message);
+  }
+
+  #note(text: string): void {
+    this.printer.output.note(text);
+  }
+}

@@ -1,0 +1,116 @@
+/** One Fetch request to a leader, and the records in its response. */
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { UserError } from "../../client/cluster/errors.js";
+import { errorOf, rightTo } from "../../client/cluster/refusals.js";
+import type { TopicPartition } from "../../client/cluster/topic-partition.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import type { Uuid } from "../../platform/base/ids.js";
+import { AbortedRecords } from "../../protocol/records/aborted.js";
+import { isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
+import { eachRecord, type RecordView } from "../../protocol/records/record.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { FetchRequest, FetchResponse } from "../../protocol/wire/messages/01-fetch.js";
+
+const WAIT_MS = 500;
+const RESPONSE_MAX_BYTES = 4 << 20;
+const PARTITION_MAX_BYTES = 1 << 20;
+
+export interface Consumed extends RecordView, TopicPartition {}
+
+export interface FetchRange extends TopicPartition {
+  readonly topicId: Uuid;
+  readonly from: number;
+  readonly end: number;
+}
+
+export interface Fetched {
+  readonly range: FetchRange;
+  /** Why the partition could not be read. */
+  readonly error: UserError | "out-of-range" | null;
+  /** Where the log ends for this reader. */
+  readonly logEnd: number;
+  /** They are decoded as they are asked for. */
+  readonly batches: Iterable<FetchedBatch>;
+}
+
+export interface FetchedBatch {
+  /** Those within the range; none of a marker or of an aborted transaction. */
+  readonly records: readonly Consumed[];
+  /** The offset at which to go on, at most the end of the range. */
+  readonly next: number;
+}
+
+type Response = FetchResponse["responses"][number]["partitions"][number];
+
+/** @param committed as read_committed. @throws UserError, Retriable for an error of the whole request */
+export async function fetchRecords(
+  leader: KafkaClient,
+  ranges: readonly FetchRange[],
+  committed: boolean,
+): Promise<readonly Fetched[]> {
+  const byTopic = groupBy(ranges, ({ topic }) => topic);
+  const topics = Array.from(byTopic, ([topic, ofTopic]) => ({
+    topic,
+    topicId: (ofTopic[0] as FetchRange).topicId, // no group is empty
+    partitions: ofTopic.map(({ partition, from }) => ({
+      partition,
+      fetchOffset: BigInt(from),
+      partitionMaxBytes: PARTITION_MAX_BYTES,
+    })),
+  }));
+  const response = await leader.ask(FetchRequest, FetchResponse, {
+    maxWaitMs: WAIT_MS,
+    minBytes: 1,
+    maxBytes: RESPONSE_MAX_BYTES,
+    isolationLevel: committed ? 1 : 0,
+    sessionEpoch: -1,
+    topics,
+    rackId: "",
+  });
+  if (response.errorCode !== 0) throw errorOf([...byTopic.keys()].join(", "), response);
+  return response.responses.flatMap(({ topic: name, topicId, partitions }) => {
+    const topic = name || (topics.find((asked) => asked.topicId === topicId)?.topic ?? ""); // by version, one is sent
+    const asked = new Map(byTopic.get(topic)?.map((range) => [range.partition, range]));
+    return partitions.flatMap((one): Fetched[] => {
+      const range = asked.get(one.partitionIndex);
+      if (range === undefined) return [];
+      const error = errorIn(leader, range, one);
+      const logEnd = Number(committed ? one.lastStableOffset : one.highWatermark);
+      return [{ range, error, logEnd, batches: error === null ? batchesIn(range, one) : [] }];
+    });
+  });
+}
+
+function errorIn(leader: KafkaClient, { topic, partition }: TopicPartition, response: Response): Fetched["error"] {
+  if (response.errorCode === 0) return null;
+  if (errorName(response.errorCode) === "OFFSET_OUT_OF_RANGE") return "out-of-range";
+  return errorOf(`partition ${partition} of ${topic}`, response, rightTo(leader, "Fetch", topic));
+}
+
+/** The first batch may begin before the range, and the last may be truncated. */
+function* batchesIn({ topic, partition, from, end }: FetchRange, response: Response): Generator<FetchedBatch> {
+  const bytes = response.records ?? new Uint8Array(0);
+  const { spans, end: last } = splitBatches(bytes);
+  const aborted = new AbortedRecords(response.abortedTransactions ?? []);
+  if (last.reason === "bad-magic" || last.reason === "bad-length")
+    throw new UserError(`partition ${partition} of ${topic} has a batch of an unknown format after offset ${from}`);
+  for (const span of spans) {
+    const batch = bytes.subarray(span.position, span.position + span.bytes);
+    const header = readBatchHeader(batch);
+    if (!isIntact(batch, 0, span.bytes))
+      throw new UserError(`${topic}, partition ${partition}: the batch at offset ${header.baseOffset} is corrupt`);
+    const records: Consumed[] = [];
+    if (header.control) for (const marker of eachRecord(batch)) aborted.onMarker(header, marker);
+    else if (!aborted.hides(header))
+      for (const record of eachRecord(batch))
+        if (record.offset >= from && record.offset < end) records.push({ topic, partition, ...record });
+    yield { records, next: Math.min(Math.max(header.lastOffset + 1, from), end) };
+    if (header.lastOffset + 1 >= end) return;
+  }
+}
+
+export const bytesOf = ({ key, value, headers }: RecordView): number =>
+  headers.reduce(
+    (sum, one) => sum + one.key.length + (one.value?.length ?? 0),
+    (key?.length ?? 0) + (value?.length ?? 0),
+  );

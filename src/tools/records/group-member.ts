@@ -1,0 +1,202 @@
+/** The requests of a consumer in a group. It speaks the classic protocol, which every client and every broker knows. */
+import { commitOffsets, fetchOffsets } from "../../client/admin/committed-offsets.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { answered, isRefusedWith, Retriable, UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { coordinatorOf } from "../../client/cluster/lookups.js";
+import { errorOf, type Refusal, rightTo } from "../../client/cluster/refusals.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { quoted } from "../../platform/format/shell.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import {
+  ConsumerProtocolAssignment,
+  ConsumerProtocolSubscription,
+} from "../../protocol/wire/internal/consumer-protocol.js";
+import { decodeKey, encodeVersioned } from "../../protocol/wire/internal/prefix.js";
+import { JoinGroupRequest, JoinGroupResponse } from "../../protocol/wire/messages/11-join-group.js";
+import { HeartbeatRequest, HeartbeatResponse } from "../../protocol/wire/messages/12-heartbeat.js";
+import { LeaveGroupRequest, LeaveGroupResponse } from "../../protocol/wire/messages/13-leave-group.js";
+import { SyncGroupRequest, SyncGroupResponse } from "../../protocol/wire/messages/14-sync-group.js";
+import { ProtocolError } from "../../protocol/wire/schema.js";
+import { assign, STRATEGIES } from "./assignors.js";
+
+/** After a `kill -9`, the group waits so long for the member. */
+export const SESSION_MS = 30_000;
+const REBALANCE_MS = 60_000;
+/** A join that other members delay for longer is sent again. */
+const JOIN_REQUEST_MS = REBALANCE_MS + 5_000;
+/** Heartbeats do not wait behind fetches. */
+const COORDINATOR_LANE = 1;
+/** The first version of LeaveGroup with a list of members. */
+const MEMBERS_SINCE = 3;
+
+/** Whether the error means that the member has to join again. */
+export const mustRejoin = (error: unknown): boolean =>
+  isRefusedWith(error, "REBALANCE_IN_PROGRESS", "ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID");
+
+/** Each method makes one attempt, and throws Retriable while the coordinator moves. */
+export class GroupMember {
+  #memberId = "";
+  #generation = -1;
+  #hasLeft = false;
+  #coordinator: KafkaClient | null = null;
+  /** As the leader: how many partitions it has assigned of each topic. */
+  #assignedCounts: ReadonlyMap<string, number> = new Map();
+
+  constructor(
+    private readonly cluster: ClusterClient,
+    readonly group: string,
+    private readonly topics: readonly string[],
+  ) {}
+
+  /** Takes part in a rebalance. @returns its partitions. @throws also an error for which `mustRejoin` holds */
+  async join(): Promise<readonly TopicPartition[]> {
+    // A broker answers in order, and holds a join back: on a connection of its own, it does not delay `leave`.
+    return this.cluster.atAddress(await this.#findCoordinator(), (to) => this.#joinAt(to), JOIN_REQUEST_MS);
+  }
+
+  /** @throws also an error for which `mustRejoin` holds */
+  heartbeat(): Promise<void> {
+    return this.#atCoordinator(async (coordinator) =>
+      this.#check(await coordinator.ask(HeartbeatRequest, HeartbeatResponse, this.#identity)),
+    );
+  }
+
+  /** @returns by `partitionKey` */
+  async committed(): Promise<ReadonlyMap<string, number>> {
+    const offsets = await this.#atCoordinator((to) => fetchOffsets(to, this.group, { requireStable: true }));
+    return new Map(offsets.flatMap((one) => (one.offset < 0 ? [] : [[partitionKey(one), one.offset]])));
+  }
+
+  /** @throws also an error for which `mustRejoin` holds */
+  commit(offsets: readonly (TopicPartition & { readonly offset: number })[]): Promise<void> {
+    return this.#atCoordinator((to) => commitOffsets(to, this.group, offsets, undefined, this.#identity));
+  }
+
+  /** Whether it is the leader, and a topic has other partitions than it has assigned. Coordinators do not watch that. */
+  async isAssignmentStale(): Promise<boolean> {
+    if (this.#assignedCounts.size === 0) return false;
+    const counts = await this.#countPartitions([...this.#assignedCounts.keys()]);
+    return [...counts].some(([topic, count]) => count !== this.#assignedCounts.get(topic));
+  }
+
+  /** If that fails, the group goes on without it when its session has ended. */
+  async leave(): Promise<void> {
+    this.#hasLeft = true;
+    const [groupId, memberId] = [this.group, this.#memberId];
+    const request = (version: number) => ({
+      groupId,
+      ...(version >= MEMBERS_SINCE ? { members: [{ memberId }] } : { memberId }),
+    });
+    if (memberId !== "")
+      await answered(this.#atCoordinator((to) => to.ask(LeaveGroupRequest, LeaveGroupResponse, request)));
+  }
+
+  get #identity() {
+    return { groupId: this.group, generationId: this.#generation, memberId: this.#memberId };
+  }
+
+  async #joinAt(coordinator: KafkaClient): Promise<readonly TopicPartition[]> {
+    const metadata = encodeVersioned(ConsumerProtocolSubscription, 0, { topics: this.topics });
+    const ask = () => {
+      if (this.#hasLeft) throw new UserError("the command has ended");
+      return coordinator.ask(JoinGroupRequest, JoinGroupResponse, {
+        groupId: this.group,
+        sessionTimeoutMs: SESSION_MS,
+        rebalanceTimeoutMs: REBALANCE_MS,
+        memberId: this.#memberId,
+        protocolType: "consumer",
+        protocols: STRATEGIES.map((name) => ({ name, metadata })),
+      });
+    };
+    let joined = await ask();
+    if (errorName(joined.errorCode) === "MEMBER_ID_REQUIRED") {
+      this.#memberId = joined.memberId;
+      joined = await ask();
+    }
+    this.#check(joined);
+    [this.#memberId, this.#generation] = [joined.memberId, joined.generationId];
+    const synced = await coordinator.ask(SyncGroupRequest, SyncGroupResponse, {
+      ...this.#identity,
+      protocolType: "consumer",
+      protocolName: joined.protocolName,
+      assignments: await this.#assign(joined),
+    });
+    this.#check(synced);
+    // A leader of kafkajs hands out its own topics, whatever the others have subscribed to.
+    return partitionsIn(synced.assignment).filter(({ topic }) => this.topics.includes(topic));
+  }
+
+  /** Only the leader is told the members. */
+  async #assign({ members, protocolName }: JoinGroupResponse) {
+    const subscribers = members.map(({ memberId, groupInstanceId, metadata }) => {
+      return { memberId, instanceId: groupInstanceId, topics: topicsIn(metadata) };
+    });
+    this.#assignedCounts = await this.#countPartitions([...new Set(subscribers.flatMap(({ topics }) => topics))]);
+    return Array.from(assign(protocolName ?? "", subscribers, this.#assignedCounts), ([memberId, share]) => {
+      const assignedPartitions = Array.from(
+        groupBy(share, ({ topic }) => topic),
+        ([topic, ofTopic]) => {
+          return { topic, partitions: ofTopic.map(({ partition }) => partition) };
+        },
+      );
+      return { memberId, assignment: encodeVersioned(ConsumerProtocolAssignment, 0, { assignedPartitions }) };
+    });
+  }
+
+  async #countPartitions(names: readonly string[]): Promise<ReadonlyMap<string, number>> {
+    const topics = names.length === 0 ? [] : await this.cluster.lookUp(names, 0);
+    return new Map(topics.map(({ name, partitions }) => [name ?? "", partitions.length]));
+  }
+
+  #check(response: Refusal): void {
+    const name = errorName(response.errorCode);
+    if (name === "NONE") return;
+    if (name === "UNKNOWN_MEMBER_ID") this.#memberId = "";
+    const error = errorOf(`group ${this.group}`, response, rightTo(this.cluster, "OffsetCommit", this.group));
+    if (name !== "INCONSISTENT_GROUP_PROTOCOL") throw error;
+    const command = this.cluster.aim(`kontiki groups describe ${quoted(this.group)}`);
+    throw error.append(
+      `: it is no group of consumers, or its members assign partitions neither by range nor round robin. "${command}" shows them; choose another group, or stop them first`,
+    );
+  }
+
+  #findCoordinator(): ReturnType<typeof coordinatorOf> {
+    return this.cluster.anyBroker((broker) => coordinatorOf(broker, this.group), 0);
+  }
+
+  async #connect(): Promise<KafkaClient> {
+    const { nodeId } = await this.#findCoordinator();
+    await this.cluster.lookUp([], 0); // it may have started since the last lookup
+    return this.cluster.connection(nodeId, COORDINATOR_LANE);
+  }
+
+  /** The connection is kept until a request fails on it. */
+  async #atCoordinator<T>(requests: (coordinator: KafkaClient) => Promise<T>): Promise<T> {
+    const coordinator = this.#coordinator?.ended === false ? this.#coordinator : await this.#connect();
+    this.#coordinator = coordinator;
+    try {
+      return await requests(coordinator);
+    } catch (error) {
+      if (error instanceof Retriable) coordinator.close();
+      throw error;
+    }
+  }
+}
+
+/** Each version begins as the first does, and some clients write a later number without its fields. */
+function topicsIn(subscription: Uint8Array): readonly string[] {
+  try {
+    return decodeKey(ConsumerProtocolSubscription, subscription).topics;
+  } catch (error) {
+    if (error instanceof ProtocolError) return [];
+    throw error;
+  }
+}
+
+function partitionsIn(assignment: Uint8Array): readonly TopicPartition[] {
+  if (assignment.length === 0) return [];
+  const { assignedPartitions } = decodeKey(ConsumerProtocolAssignment, assignment);
+  return assignedPartitions.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })));
+}

@@ -1,0 +1,67 @@
+/** The last records of partitions. Offsets do not count them: compaction leaves gaps, and markers and aborted records have offsets, too. */
+import { Retriable } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { byPartition, partitionKey } from "../../client/cluster/topic-partition.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { type Consumed, type FetchRange, fetchRecords } from "./fetch-records.js";
+
+/**
+ * Reads backwards, in windows that double, until it has enough.
+ *
+ * @param keep takes what is needed of a record
+ * @returns that of the last `count` records in the range, oldest first
+ * @throws UserError; Retriable if the leader or the log has changed meanwhile
+ */
+export async function lastOfPartition<T>(
+  leader: KafkaClient,
+  range: FetchRange,
+  { count, committed }: { readonly count: number; readonly committed: boolean },
+  keep: (record: Consumed) => T,
+): Promise<readonly T[]> {
+  let found: T[] = [];
+  for (let [end, size] = [range.end, count]; found.length < count && end > range.from; size *= 2) {
+    const [from, missing] = [Math.max(range.from, end - size), count - found.length];
+    let window: T[] = [];
+    for await (const records of readRange(leader, { ...range, from, end }, committed)) {
+      for (const record of records) window.push(keep(record));
+      if (window.length > 2 * missing) window = window.slice(-missing);
+    }
+    found = [...window.slice(-missing), ...found];
+    end = from;
+  }
+  return found;
+}
+
+async function* readRange(leader: KafkaClient, range: FetchRange, committed: boolean) {
+  for (let from = range.from; from < range.end;) {
+    const [fetched] = await fetchRecords(leader, [{ ...range, from }], committed);
+    if (fetched === undefined || fetched.error === "out-of-range")
+      throw new Retriable(`${partitionKey(range)} no longer has offset ${from}`);
+    if (fetched.error !== null) throw fetched.error;
+    const before = from;
+    for (const { records, next } of fetched.batches) {
+      yield records;
+      from = next;
+    }
+    if (from > before) continue;
+    if (fetched.logEnd >= range.end) return; // compaction has removed the rest
+    throw new Retriable(`the leader of ${partitionKey(range)} does not serve offset ${from} yet`);
+  }
+}
+
+/**
+ * Orders records by time, and keeps the order within each partition: a record counts as no later than those behind it.
+ *
+ * @param records those of each partition in the order of their offsets
+ */
+export function inTimeOrder<R extends Pick<Consumed, "topic" | "partition" | "offset" | "timestamp">>(
+  records: readonly R[],
+): readonly R[] {
+  const timed = [...groupBy(records, partitionKey).values()].flatMap((ofPartition) => {
+    let ms = Infinity;
+    return ofPartition.toReversed().map((record) => ({ record, ms: (ms = Math.min(ms, record.timestamp)) }));
+  });
+  return timed
+    .sort((a, b) => a.ms - b.ms || byPartition(a.record, b.record) || a.record.offset - b.record.offset)
+    .map(({ record }) => record);
+}

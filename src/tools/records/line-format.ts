@@ -1,0 +1,60 @@
+/** The lines of `kontiki consume --format`, with the tokens of kcat's -f. Pure. */
+import { UsageError } from "../../client/cluster/errors.js";
+import type { Consumed } from "./fetch-records.js";
+
+/** Bytes are the record's, and text is ours. */
+type Field = (record: Consumed, absent: string | undefined) => readonly (Uint8Array | string)[];
+
+const FIELDS: { readonly [letter: string]: Field } = {
+  t: ({ topic }) => [topic],
+  p: ({ partition }) => [String(partition)],
+  o: ({ offset }) => [String(offset)],
+  T: ({ timestamp }) => [String(timestamp)],
+  k: ({ key }, absent) => [key ?? absent ?? ""],
+  s: ({ value }, absent) => [value ?? absent ?? ""],
+  K: ({ key }) => [String(key?.length ?? -1)],
+  S: ({ value }) => [String(value?.length ?? -1)],
+  h: ({ headers }, absent) =>
+    headers.flatMap(({ key, value }, i) => [i > 0 ? "," : "", Buffer.from(key), "=", value ?? absent ?? "NULL"]),
+  "%": () => ["%"],
+};
+export const TOKENS =
+  "%t topic, %p partition, %o offset, %T timestamp, %k key, %s value, %h headers, %K and %S bytes of key and value";
+
+const PART = /%(.?)|\\x([0-9a-fA-F]{2})|\\([nrt0\\])|[^%\\]+|\\/gsu;
+const ESCAPES: { readonly [letter: string]: string } = { n: "\n", r: "\r", t: "\t", 0: "\0", "\\": "\\" };
+
+/** Bytes stand for themselves. */
+export type LineFormat = readonly (Field | Uint8Array)[];
+
+/** @throws UsageError */
+export function lineFormat(text: string): LineFormat {
+  const parts = Array.from(text.matchAll(PART), ([part, token, code, escape]) => {
+    if (code !== undefined) return Buffer.from(code, "hex");
+    if (token === undefined) return Buffer.from(ESCAPES[escape ?? ""] ?? part);
+    const field = FIELDS[token];
+    if (field === undefined)
+      throw new UsageError(`${part} is no token: there are ${TOKENS}, and %% for a percent sign`);
+    return field;
+  });
+  if (parts.some((part) => typeof part === "function")) return parts;
+  throw new UsageError(
+    /^json$/i.test(text) ? "for JSON, use --json" : `must have a token, as '%k %s\\n' has: ${TOKENS}`,
+  );
+}
+
+/**
+ * @param absent printed for null. Left out: nothing, and NULL in headers
+ * @param shown  changes the record's bytes, and not those of the format
+ */
+export function formatLine(
+  format: LineFormat,
+  record: Consumed,
+  absent: string | undefined,
+  shown: (bytes: Uint8Array) => Uint8Array,
+): Uint8Array {
+  const bytesOf = (piece: Uint8Array | string) => (typeof piece === "string" ? Buffer.from(piece) : shown(piece));
+  return Buffer.concat(
+    format.flatMap((part) => (typeof part === "function" ? part(record, absent).map(bytesOf) : part)),
+  );
+}

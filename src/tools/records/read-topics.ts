@@ -1,0 +1,81 @@
+/** The topics that `kontiki consume` reads, and where in them it starts. */
+import { listTopicOffsets } from "../../client/admin/offsets.js";
+import type { ClusterClient, LedPartition } from "../../client/cluster/cluster-client.js";
+import { UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
+import type { TopicPartition } from "../../client/cluster/topic-partition.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { timeOf, timeText } from "../../platform/format/times.js";
+import type { StartAt } from "../common/input-values.js";
+
+/** `fromEnd` is a number of records in each partition. */
+export type From = StartAt | { readonly fromEnd: number };
+/** The same once it is known what time it is, and whether a number is an offset. */
+export type Start = "beginning" | "latest" | number | { readonly sinceMs: number } | { readonly fromEnd: number };
+
+export class ReadTopics {
+  readonly cluster: ClusterClient;
+  readonly #topics: readonly TopicLeaders[];
+
+  /** @param only the one partition to read of each topic */
+  constructor(
+    client: KafkaClient,
+    readonly names: readonly string[],
+    private readonly only?: number,
+  ) {
+    this.cluster = TopicLeaders.clusterOf(client);
+    this.#topics = names.map((name) => new TopicLeaders(client, name, "Fetch", this.cluster));
+  }
+
+  /** As of the last `refresh`. */
+  get partitions(): readonly LedPartition[] {
+    return this.#topics.flatMap(({ topic, partitions }) =>
+      partitions
+        .filter(({ index }) => this.only === undefined || index === this.only)
+        .map(({ index, id }) => ({ topic, partition: index, leader: id })),
+    );
+  }
+
+  /** @throws UserError if a topic or the partition does not exist, Retriable when no broker answers */
+  async refresh(): Promise<void> {
+    for (const leaders of this.#topics) {
+      await leaders.refresh();
+      const { length } = leaders.partitions;
+      if ((this.only ?? 0) >= length)
+        throw new UserError(`${leaders.topic} has no partition ${this.only ?? 0}: it has ${length}, numbered from 0`);
+    }
+  }
+
+  /** `partition 0, 2`, with the topic where there are several. */
+  named(partitions: readonly TopicPartition[]): string {
+    return Array.from(
+      groupBy(partitions, ({ topic }) => topic),
+      ([topic, ofTopic]) => {
+        const numbers = ofTopic.map(({ partition }) => partition).join(", ");
+        return `partition ${numbers}${this.names.length === 1 ? "" : ` of ${topic}`}`;
+      },
+    ).join(" and ");
+  }
+
+  /** A number that is no offset of any partition, but may be a time, is read as a time. */
+  async startOf(from: From, note: (text: string) => void): Promise<Start> {
+    if (typeof from === "string") return from;
+    if (typeof from === "object") {
+      if ("agoMs" in from) return { sinceMs: this.cluster.clock.wallMs() - from.agoMs };
+      if ("isLocal" in from && from.isLocal) note(`starting at ${timeText(from.sinceMs)}`);
+      return from;
+    }
+    const sinceMs = timeOf(from);
+    if (sinceMs === null) return from;
+    for (const leaders of this.#topics) {
+      const partitions = leaders.partitions.map(({ index }) => index);
+      for (const [leader, led] of leaders.byLeader(partitions, (index) => index)) {
+        const ends = await listTopicOffsets(await leaders.client(leader), leaders.topic, led, "latest");
+        if ([...ends.values()].some((end) => end >= from)) return from;
+      }
+    }
+    note(`no partition has offset ${from}, so it is read as a time: starting at ${timeText(sinceMs)}`);
+    return { sinceMs };
+  }
+}

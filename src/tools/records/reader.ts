@@ -1,0 +1,240 @@
+/** Reads partitions at their leaders, also while those move. A partition's position passes a record once it is printed. */
+import { listTopicOffsets, type OffsetSpec } from "../../client/admin/offsets.js";
+import type { LedPartition } from "../../client/cluster/cluster-client.js";
+import { Retriable, UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { PAUSE_MS } from "../../client/cluster/topic-leaders.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { timeText } from "../../platform/format/times.js";
+import { type Consumed, type Fetched, fetchRecords } from "./fetch-records.js";
+import { lastOfPartition } from "./last-records.js";
+import type { Printer } from "./printer.js";
+import type { ReadTopics, Start } from "./read-topics.js";
+
+/** How often metadata is refreshed without an error: new partitions are read from then on. */
+const REFRESH_MS = 30_000;
+const LEADERLESS_MS = 1_000;
+/** After the first of these a partition that cannot be read is noted; after the second the command gives up with --no-follow. A failover takes less. */
+const NOTE_MS = 3_000;
+export const GIVE_UP_MS = 30_000;
+/** Small batches are printed together, up to about so many records. */
+const PRINTED_TOGETHER = 1_000;
+
+export interface ReadPlan {
+  readonly start: Start;
+  /** By `partitionKey`: offsets that take the place of `start`. */
+  readonly resume?: ReadonlyMap<string, number>;
+  /** By `partitionKey`. Left out: all partitions, also new ones. */
+  readonly assigned?: ReadonlySet<string>;
+  /** True: the offsets of `resume` are also where it ends. */
+  readonly isAtEnd?: boolean;
+  readonly follow: boolean;
+  readonly committed: boolean;
+}
+
+export interface Position extends TopicPartition {
+  /** The next offset. */
+  offset: number;
+  readonly end: number;
+}
+
+export class Reader {
+  readonly #positions = new Map<string, Position>();
+  #wanted: readonly LedPartition[] = [];
+  #isStopped = false;
+  #leaderless = "";
+  /** Why a partition could not be read in this round, and since when. */
+  #fault = "";
+  #faultSinceMs = Infinity;
+  #notedFault = "";
+  /** The end of a round; 0 after an error. */
+  #untilMs = 0;
+  /** Partitions that were checked for open transactions. */
+  readonly #checked = new Set<string>();
+  /** How many partitions have no record to show at the start. */
+  #emptyCount = 0;
+
+  constructor(
+    private readonly topics: ReadTopics,
+    private readonly plan: ReadPlan,
+    private readonly printer: Printer,
+  ) {}
+
+  /** Of the partitions whose start is known. Each record before a position was printed, or lies before the start. */
+  get positions(): readonly Readonly<Position>[] {
+    return Array.from(this.#positions.values(), (position) => ({ ...position }));
+  }
+
+  /** Resolves when all is read, when the printer is full, or some time after `stop`. */
+  async run(): Promise<void> {
+    for (;;) {
+      await this.#round();
+      if (this.#isOver || (!this.plan.follow && this.#wanted.every((one) => this.#isRead(one)))) return;
+      await this.topics.cluster.clock.sleep(this.#wanted.length === 0 ? LEADERLESS_MS : PAUSE_MS);
+      if (!this.#isOver) await this.topics.refresh();
+    }
+  }
+
+  /** The printer gets no further record. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
+  get #isOver(): boolean {
+    return this.#isStopped || this.printer.isFull;
+  }
+
+  /** Reads from each leader until metadata has to be refreshed. */
+  async #round(): Promise<void> {
+    this.#wanted = this.topics.partitions.filter((one) => this.plan.assigned?.has(partitionKey(one)) ?? true);
+    const byLeader = groupBy(this.#wanted, ({ leader }) => Math.max(leader, -1));
+    const leaderless = this.topics.named(byLeader.get(-1) ?? []);
+    byLeader.delete(-1);
+    if (leaderless !== "" && leaderless !== this.#leaderless)
+      this.#note(`${leaderless} has no leader: its records follow once it has one`);
+    this.#leaderless = leaderless;
+    this.#fault = leaderless === "" ? "" : `${leaderless} has no leader`;
+    this.#untilMs = this.#nowMs() + (leaderless === "" ? REFRESH_MS : LEADERLESS_MS);
+    await Promise.all(Array.from(byLeader, ([leader, led]) => this.#readFrom(leader, led)));
+    this.#checkFault();
+  }
+
+  /** Notes an error that lasts. @throws UserError with --no-follow after a while */
+  #checkFault(): void {
+    const nowMs = this.#nowMs();
+    this.#faultSinceMs = this.#fault === "" ? Infinity : Math.min(this.#faultSinceMs, nowMs);
+    const lastsMs = nowMs - this.#faultSinceMs;
+    if (!this.plan.follow && lastsMs >= GIVE_UP_MS)
+      throw new UserError(`could not read everything within ${GIVE_UP_MS / 1000} s: ${this.#fault}`);
+    if (lastsMs < NOTE_MS || this.#fault === this.#notedFault || this.#leaderless !== "") return;
+    this.#notedFault = this.#fault;
+    this.#note(`${this.#fault}: trying again`);
+  }
+
+  async #readFrom(leader: number, led: readonly TopicPartition[]): Promise<void> {
+    try {
+      const client = await this.topics.cluster.connection(leader);
+      const unknown = led.filter((one) => !this.#positions.has(partitionKey(one)));
+      for (const [topic, ofTopic] of groupBy(unknown, (one) => one.topic))
+        await this.#locate(
+          client,
+          topic,
+          ofTopic.map(({ partition }) => partition),
+        );
+      while (!this.#isOver && this.#nowMs() < this.#untilMs) {
+        const open = led.flatMap((one) => (this.#isRead(one) ? [] : (this.#positions.get(partitionKey(one)) ?? [])));
+        if (open.length === 0) return;
+        await this.#fetch(client, open);
+      }
+    } catch (error) {
+      if (!(error instanceof Retriable)) throw error;
+      this.#fault = `broker ${leader}, which leads ${this.topics.named(led)}: ${error.message}`;
+      this.#untilMs = 0;
+    }
+  }
+
+  /** Finds the first offset, or the next one where the log no longer has the last position. */
+  async #locate(client: KafkaClient, topic: string, partitions: readonly number[]): Promise<void> {
+    const { start: from, follow, committed, resume, isAtEnd = false } = this.plan;
+    const list = (spec: OffsetSpec, options = {}) => listTopicOffsets(client, topic, partitions, spec, options);
+    const starts = await list("earliest");
+    const ends = await list("latest", { committed });
+    const watermarks = committed ? await list("latest") : ends;
+    const since = typeof from === "object" && "sinceMs" in from ? await list(from.sinceMs) : null;
+    for (const partition of partitions) {
+      const [key, name] = [partitionKey({ topic, partition }), this.topics.named([{ topic, partition }])];
+      const [start = 0, end = 0, watermark = 0] = [starts, ends, watermarks].map((all) => all.get(partition));
+      const first = async (): Promise<number> => {
+        if (typeof from !== "object") return from === "beginning" ? start : from === "latest" ? end : from;
+        if ("sinceMs" in from) return [since?.get(partition) ?? -1].find((offset) => offset >= 0) ?? end;
+        const range = { topic, topicId: this.topics.cluster.topicId(topic), partition, from: start, end };
+        return (
+          (await lastOfPartition(client, range, { count: from.fromEnd, committed }, (one) => one.offset))[0] ?? end
+        );
+      };
+      const before = this.#positions.get(key);
+      const known = before?.offset ?? resume?.get(key);
+      // A commit beyond the end is from an earlier life of the log: going to the end would skip records unseen.
+      const isUsable = known !== undefined && (before !== undefined || known <= watermark);
+      const offset = isUsable ? clamp(known, start, watermark) : clamp(await first(), start, end);
+      if (known !== undefined && offset !== known)
+        this.#note(`${name} no longer has offset ${known}: continuing at ${offset}`);
+      const until = before?.end ?? (follow ? Infinity : isAtEnd ? offset : end);
+      this.#positions.set(key, { topic, partition, offset, end: until });
+      if (end < watermark && !this.#checked.has(key)) this.#noteOpenTransaction(name, end);
+      this.#checked.add(key);
+      if (known === undefined && offset >= end && ++this.#emptyCount === this.#wanted.length) this.#noteNoRecords(end);
+    }
+  }
+
+  /** No committed records behind it are shown, and a transaction may hang. */
+  #noteOpenTransaction(name: string, offset: number): void {
+    const effect = this.plan.follow ? "what follows is shown once it has ended" : "what follows is left out";
+    this.#note(`${name} has an open transaction at offset ${offset}: ${effect}; "kontiki transactions list" shows it`);
+  }
+
+  #noteNoRecords(end: number): void {
+    const { start, follow } = this.plan;
+    if (start === "latest" || this.#wanted.length < this.topics.partitions.length) return;
+    const names = this.topics.names.join(", ");
+    const has = `${names} ${this.topics.names.length === 1 ? "has" : "have"}`;
+    const where = this.#wanted.length === 1 ? `${names}, whose end offset is ${end}` : `any partition of ${names}`;
+    const what =
+      typeof start === "number"
+        ? `there is no offset ${start} in ${where}`
+        : typeof start === "object" && "sinceMs" in start
+          ? `${has} no record of ${timeText(start.sinceMs)} or later`
+          : `${has} no records`;
+    this.#note(`${what}${follow ? ": waiting for new ones, Ctrl-C stops" : ""}`);
+  }
+
+  async #fetch(client: KafkaClient, open: readonly Position[]): Promise<void> {
+    const { cluster } = this.topics;
+    const ranges = open.map((one) => ({ ...one, topicId: cluster.topicId(one.topic), from: one.offset }));
+    const fetched = await fetchRecords(client, ranges, this.plan.committed);
+    for (const one of fetched) await this.#print(one);
+    for (const { range, error } of this.#isOver ? [] : fetched) {
+      if (error === "out-of-range") await this.#locate(client, range.topic, [range.partition]);
+      else if (error !== null) throw error;
+    }
+  }
+
+  async #print({ range, batches }: Fetched): Promise<void> {
+    const position = this.#positions.get(partitionKey(range));
+    if (position === undefined || this.#isOver) return;
+    const onPrinted = (slice: readonly Consumed[]) => void (position.offset = (slice.at(-1)?.offset ?? -1) + 1);
+    let [pending, end]: [Consumed[], number] = [[], range.from];
+    const flush = async () => {
+      const isPrinted = await this.printer.print(pending, onPrinted, () => this.#isStopped);
+      if (isPrinted) position.offset = end; // beyond markers and gaps
+      pending = [];
+      return isPrinted;
+    };
+    for (const { records, next } of batches) {
+      for (const record of records) pending.push(record);
+      end = next;
+      if (pending.length >= PRINTED_TOGETHER && !(await flush())) return;
+    }
+    await flush();
+  }
+
+  #isRead(partition: TopicPartition): boolean {
+    const position = this.#positions.get(partitionKey(partition));
+    return position !== undefined && position.offset >= position.end;
+  }
+
+  #note(text: string): void {
+    if (!this.#isStopped) this.printer.output.note(text);
+  }
+
+  #nowMs(): number {
+    return this.topics.cluster.clock.nowMs();
+  }
+}
+
+const clamp = (offset: number, least: number, most: number): number => Math.min(Math.max(offset, least), most);

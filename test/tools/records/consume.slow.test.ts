@@ -1,0 +1,214 @@
+/** `kontiki consume` with several topics, from the end, and in a group, against a cluster in simulated time. */
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { fetchOffsets } from "../../../src/client/admin/committed-offsets.js";
+import { describeGroup } from "../../../src/client/admin/groups.js";
+import { createPartitions } from "../../../src/client/admin/topics.js";
+import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
+import { consume, type Consumed, type ConsumeOptions } from "../../../src/tools/records/consume.js";
+import { DamagedCluster } from "../../broker/replication/damaged-cluster.js";
+import { drawsFrom } from "../../draws.js";
+import { merged, placeOf, RecordsStage } from "../overview/records-stage.js";
+import { createTopic } from "../../../src/tools/cluster/topics.js";
+
+let cluster: DamagedCluster;
+let stage: RecordsStage;
+beforeAll(async () => {
+  const settings = { "transaction.state.log.num.partitions": "1", "log.cleaner.backoff.ms": "100" };
+  cluster = await DamagedCluster.make(3, settings);
+  stage = new RecordsStage(cluster, await cluster.connect(1));
+});
+afterAll(() => cluster.end());
+
+/** @param write is awaited before the records count as printed */
+function start(
+  topics: string | readonly string[],
+  options: Partial<ConsumeOptions>,
+  write: (records: readonly Consumed[]) => Promise<void> = () => Promise.resolve(),
+) {
+  const [records, notes]: [Consumed[], string[]] = [[], []];
+  let resolve: () => void = () => undefined;
+  const stop = new Promise<void>((resolved) => (resolve = resolved));
+  const output = {
+    show: async (more: readonly Consumed[]) => void (await write(more), records.push(...more)),
+    note: (text: string) => void notes.push(text),
+  };
+  const end = cluster.withClient(1, (client) =>
+    consume(client, topics, { from: "beginning", follow: true, stop, ...options }, output),
+  );
+  return { records, notes, end, stop: () => (resolve(), end) };
+}
+
+async function read(topics: string | readonly string[], options: Partial<ConsumeOptions> = {}) {
+  const run = start(topics, { follow: false, ...options });
+  await run.end;
+  return run.records;
+}
+
+const valuesOf = (records: readonly Consumed[]) =>
+  records.map(({ value }) =>
+    Buffer.from(value ?? [])
+      .toString()
+      .trim(),
+  );
+const numbered = (prefix: string, count: number) => Array.from({ length: count }, (_, i) => `${prefix}${i}`);
+const put = (topic: string, partition: number, values: readonly string[], bytes = 0) =>
+  stage.append(
+    topic,
+    partition,
+    values.map((value) => stage.record(null, value.padEnd(bytes))),
+  );
+const committed = async (group: string) =>
+  (await cluster.withClient(1, (client) => withCoordinator(client, group, (at) => fetchOffsets(at, group))))
+    .map(placeOf)
+    .sort();
+const membersOf = async (group: string) =>
+  (await cluster.withClient(1, (client) => withCoordinator(client, group, (at) => describeGroup(at, group)))).members;
+
+test("several topics are read together, and each record names its own", async () => {
+  for (const topic of ["left", "right"]) {
+    await stage.create(topic, 3);
+    for (const partition of [0, 1, 2]) await put(topic, partition, [`${topic}${partition}`]);
+  }
+  const records = await read(["left", "right", "left"]);
+  expect(valuesOf(records).sort()).toEqual([...numbered("left", 3), ...numbered("right", 3)]);
+  expect(records.map(({ topic, partition }) => `${topic}${partition}`)).toEqual(valuesOf(records));
+  expect(valuesOf(await read(["left", "right"], { last: 1 }))).toEqual(["left2", "right2"]);
+  await expect(read(["left", "rihgt"])).rejects.toThrow("topic rihgt does not exist; did you mean right?");
+});
+
+test.each([1, 2])("the last records are counted without markers and aborted records, seed %i", async (seed) => {
+  const [topic, draw] = [`mixed-${seed}`, drawsFrom(seed)];
+  await stage.create(topic, 3);
+  for (let i = 0; i < 24; i++) {
+    const timestamp = () => cluster.wallMs - draw(200); // not in the order of offsets
+    const records = numbered(`${i}-`, 1 + draw(5)).map((value) =>
+      stage.record(null, value, { timestamp: timestamp() }),
+    );
+    if (draw(3) === 0) await stage.append(topic, draw(3), records);
+    else await (await stage.begin(topic, draw(3), records))(draw(2) === 0);
+  }
+  await stage.settle();
+  for (const committed of [true, false]) {
+    const all = await stage.consumed(topic, committed);
+    for (const count of [1, 2, 7, 500]) {
+      const newest = merged(all, "older").slice(0, count).reverse();
+      expect((await read(topic, { last: count, committed })).map(placeOf)).toEqual(newest.map(placeOf));
+      const ofEach = [0, 1, 2].flatMap((index) => all.filter(({ partition }) => partition === index).slice(-count));
+      expect((await read(topic, { from: { fromEnd: count }, committed })).map(placeOf).sort()).toEqual(
+        ofEach.map(placeOf).sort(),
+      );
+    }
+  }
+});
+
+test("the last records are found across the gaps of compaction, and new ones follow", async () => {
+  const configs = {
+    "cleanup.policy": "compact",
+    "internal.segment.bytes": "4000",
+    "min.cleanable.dirty.ratio": "0.01",
+  };
+  await stage.create("prices", 1, Object.entries(configs));
+  for (let i = 0; i < 10; i++)
+    await stage.append(
+      "prices",
+      0,
+      numbered(`${i}-`, 200).map((value, n) => stage.record(n === 0 ? value : "same", value)),
+    );
+  await cluster.sim.sleep(5_000);
+  const all = valuesOf(await read("prices"));
+  expect(all.length).toBeLessThan(500);
+  expect(valuesOf(await read("prices", { from: { fromEnd: all.length - 2 } }))).toEqual(all.slice(2));
+  const run = start("prices", { last: all.length - 2, max: all.length - 1 });
+  await cluster.until("the last are printed", () => run.records.length === all.length - 2);
+  await stage.append("prices", 0, [stage.record("new", "new")]);
+  await run.end;
+  expect(valuesOf(run.records)).toEqual([...all.slice(2), "new"]);
+});
+
+test("a group that stops after some records gets the next ones next time, and ends behind the last marker", async () => {
+  await stage.create("steps", 3);
+  for (const partition of [0, 1, 2])
+    await (
+      await stage.begin(
+        "steps",
+        partition,
+        numbered(`${partition}-`, 5).map((value) => stage.record(null, value)),
+      )
+    )(true);
+  await stage.settle();
+  const runs = [await read("steps", { group: "stepper", max: 4, follow: true })];
+  expect(await membersOf("stepper")).toEqual([]);
+  runs.push(await read("steps", { group: "stepper", max: 7 }), await read("steps", { group: "stepper" }));
+  expect(runs.map(({ length }) => length)).toEqual([4, 7, 4]);
+  expect(valuesOf(runs.flat()).sort()).toEqual(valuesOf(await read("steps")).sort());
+  expect(await committed("stepper")).toEqual(["0:6", "1:6", "2:6"]);
+  const again = start("steps", { group: "stepper", follow: false, isStartNamed: true });
+  await again.end;
+  expect([again.records, again.notes]).toEqual([[], [expect.stringContaining("continues at its committed offsets")]]);
+});
+
+test.each(["fails", "stalls"])("what an output that %s has not taken is not committed", async (how) => {
+  await stage.create(how, 1);
+  await put(how, 0, numbered("", 100), 1_000);
+  let slices = 0;
+  const broken = () => (how === "fails" ? Promise.reject(new Error("closed")) : new Promise<void>(() => undefined));
+  const run = start(how, { group: how }, () => (++slices === 2 ? broken() : Promise.resolve()));
+  if (how === "fails") await expect(run.end).rejects.toThrow("closed");
+  else await cluster.until("it stalls", () => slices === 2).then(run.stop);
+  expect(run.records.length).toBeGreaterThan(0);
+  expect(await committed(how)).toEqual([`0:${run.records.length}`]);
+  expect(await membersOf(how)).toEqual([]);
+  expect(valuesOf([...run.records, ...(await read(how, { group: how }))])).toEqual(numbered("", 100));
+});
+
+test("members that come and go while records are printed print each once, also of an added partition", async () => {
+  await stage.create("shared", 4);
+  for (const partition of [0, 1, 2, 3]) await put("shared", partition, numbered(`${partition}-`, 500), 1_000);
+  const slowly = () => cluster.world.clock.sleep(700);
+  const first = start("shared", { group: "team" }, slowly);
+  await cluster.until("the first prints", () => first.records.length > 0);
+  const second = start("shared", { group: "team" }, slowly);
+  await cluster.until("the second prints", () => second.records.length > 0);
+  expect([...first.notes, ...second.notes].sort()).toEqual([
+    "group team has assigned partition 0, 1",
+    "group team has assigned partition 2, 3",
+  ]);
+  await first.stop();
+  await cluster.until("the second has all", () => second.notes.length === 2);
+  await createPartitions(stage.client, [{ name: "shared", partitions: 5 }]);
+  await stage.settle();
+  await put("shared", 4, ["added"]);
+  const printed = () => valuesOf([...first.records, ...second.records]);
+  await cluster.until("all is printed", () => first.records.length + second.records.length >= 2_001);
+  await second.stop();
+  expect(printed().sort()).toEqual(valuesOf(await read("shared")).sort());
+});
+
+test("a member that is stopped while it joins leaves at once", async () => {
+  await stage.create("idle", 1);
+  const run = start("idle", { group: "hasty" });
+  await cluster.sim.sleep(1_000);
+  expect(await membersOf("hasty")).toHaveLength(1);
+  await run.stop();
+  expect(await membersOf("hasty")).toEqual([]);
+});
+
+test("a member outlasts its coordinator, and commits at the next one", async () => {
+  await createTopic(stage.client, "lasting", { partitions: 3, replicas: 3, configs: [] });
+  await stage.settle();
+  const run = start("lasting", { group: "steady" });
+  await put("lasting", 0, ["before"]);
+  await cluster.until("it prints", () => run.records.length === 1);
+  const coordinator = cluster.leaderOf("__consumer_offsets", 0) ?? 0;
+  cluster.down(coordinator);
+  await cluster.sim.sleep(15_000);
+  await put("lasting", 0, ["after"]);
+  await cluster.until("it prints on", () => run.records.length === 2);
+  await run.stop();
+  expect(valuesOf(run.records)).toEqual(["before", "after"]);
+  const other = coordinator === 1 ? 2 : 1;
+  const offsets = await cluster.withClient(other, (client) =>
+    withCoordinator(client, "steady", (at) => fetchOffsets(at, "steady")),
+  );
+  expect(offsets.map(placeOf)).toContain("0:2");
+});
