@@ -14,7 +14,7 @@ export function restoreCommand(program: Command): void {
   const restore = fromStore(program.command("restore"))
     .summary("Restore a backup, with the same offsets")
     .description(
-      "Restore topics with the same offsets, and the offsets of their groups. An empty cluster also gets users, ACLs, quotas and settings. Run it again to continue.",
+      "Restore topics with the same offsets, and the offsets of their groups. An empty cluster also gets users, ACLs, quotas and settings. Run it again to continue, also with a newer backup: it reads only what is new.",
     )
     .option("--backup <id>", "The backup to use (default: the newest with these topics, or the first after --until)")
     .option("--cluster <id>", "Choose only among the backups of this cluster, where there are those of several")
@@ -31,22 +31,29 @@ export function restoreCommand(program: Command): void {
       partsOf(PARTS.slice(1)),
     )
     .option("--without <parts>", "Leave out topics, groups, users, acls, quotas or settings", partsOf(PARTS))
+    .option(
+      "--standby",
+      "For a cluster that only follows the backups: stop before open transactions, and delete the records, users and ACLs that the source has deleted",
+    )
     .option("--replace", "Delete topics of the same name that have other records; asks first on a terminal")
     .option("--yes", "Do not ask before --replace deletes")
     .option("--replicas <count>", "Replicas of the topics that are created (default: as in the backup)", replicaCount)
     .option("--same-retention", "Do not raise a retention that would delete restored records")
     .option("--no-size-check", "Begin although the backup seems larger than the free disk space")
     .option("--throttle <size>", "Bytes per second, such as 50MiB (default: no limit)", parsed(byteCount))
-    .option("--dry-run", "Only check, and say what would be restored and deleted");
+    .option("--dry-run", "Only check, and say what would be read, restored and deleted");
   addStoreOptions(restore)
     .examples(
       "kontiki restore --from /backups/kontiki",
+      "kontiki restore --from /backups/kontiki --standby",
       "kontiki restore --from /backups/kontiki --topic orders --until 2026-12-22T10:00 --as orders-yesterday",
     )
     .clusterOptions()
     .action(async (given: Given) => {
       const topics = topicsOf(given);
       if (given.as !== undefined && topics?.length !== 1) throw new UsageError("--as needs exactly one --topic");
+      if (given.standby === true && given.until !== undefined)
+        throw new UsageError("--standby and --until do not go together: choose an earlier backup with --backup");
       const both = given.with?.find((part) => given.without?.includes(part));
       if (both !== undefined) throw new UsageError(`--with and --without both name ${both}`);
       await (await import("../runs/restore.js")).runRestore({ ...given, topics });

@@ -17,6 +17,7 @@ import {
   type Measured,
   NEWLINE,
   recordBytesOf,
+  type StoredCluster,
   type StoredLog,
 } from "./manifest.js";
 import type { Store, StoredObject } from "./store/store.js";
@@ -75,6 +76,23 @@ export async function readManifest(store: Store, id: string): Promise<Manifest> 
   const manifest = decodeManifest(id, bytes);
   rememberForeign({ ...manifest, logs: [] }); // clients chose the names; the logs have none, and are large
   return manifest;
+}
+
+/** Reads only the first two lines of a manifest, and so cannot verify them. @returns null if they are damaged */
+export async function readClusterLine(store: Store, id: string): Promise<StoredCluster | null> {
+  const parts: Uint8Array[] = [];
+  let lines = 0;
+  for await (const part of store.stream(manifestKey(id))) {
+    parts.push(part);
+    for (let at = part.indexOf(NEWLINE); at >= 0 && lines < 2; at = part.indexOf(NEWLINE, at + 1)) lines++;
+    if (lines === 2) break;
+  }
+  try {
+    const [, line = ""] = Buffer.concat(parts).toString().split("\n", 2);
+    return (JSON.parse(line) as { cluster?: StoredCluster }).cluster ?? null;
+  } catch {
+    return null;
+  }
 }
 
 /** Reads the manifests of earlier builds, whose headers lack it. Of a damaged one all bytes count. */

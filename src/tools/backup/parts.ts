@@ -14,13 +14,16 @@ export interface WantedParts {
   readonly without?: readonly Part[] | undefined;
   /** Deletes topics that are in the way. */
   readonly replace?: boolean | undefined;
+  /** The cluster only follows the backups: it also loses what they have lost. */
+  readonly standby?: boolean | undefined;
 }
 
 /** Whether a restore brings a part, as far as its options say. */
 export function isWanted(part: Part, options: WantedParts): boolean {
   if (options.without?.includes(part) === true) return false;
   if (part === "topics" || options.with?.includes(part) === true) return true;
-  return part === "groups" ? options.as === undefined : options.topics === null && options.replace !== true;
+  if (part === "groups") return options.as === undefined;
+  return options.topics === null && (options.replace !== true || options.standby === true);
 }
 
 /** No ACL helps, so it has no fault, to which the command line would add that advice. */

@@ -32,6 +32,7 @@ export function restoreAgain(given: Placed, changes: Partial<RestoreOptions>): s
     ...optionWords("--throttle", options.throttle),
     ...(options.sameRetention === true ? ["--same-retention"] : []),
     ...(options.sizeCheck === false ? ["--no-size-check"] : []),
+    ...(options.standby === true ? ["--standby"] : []),
     ...(options.replace === true ? ["--replace"] : []),
     ...(options.dryRun === true ? ["--dry-run"] : []),
     ...given.places.cluster,
@@ -44,7 +45,7 @@ export function beside(topic: string, taken: ReadonlySet<string | null>): Partia
   const nameOf = (n: number) => `${topic.slice(0, 230)}-restored${n === 1 ? "" : `-${n}`}`;
   let n = 1;
   while (taken.has(nameOf(n))) n++;
-  return { topics: [topic], as: nameOf(n), with: undefined, replace: false };
+  return { topics: [topic], as: nameOf(n), with: undefined, replace: false, standby: false };
 }
 
 export const alterTopic = ({ cluster }: Places, topic: string, ...options: readonly string[]): string =>

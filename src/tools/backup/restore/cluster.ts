@@ -20,7 +20,18 @@ export interface ClusterPlan {
   readonly added: number;
   /** The target has them already. */
   readonly kept: number;
+  /** By --standby, in words. */
+  readonly changed?: readonly string[];
+  readonly removed?: readonly string[];
   carryOut(): Promise<unknown>;
+}
+
+export const aclText = (acl: Acl): string => JSON.stringify(Object.entries(acl).sort());
+
+/** Their password may be in the nodes' settings. */
+export function ownUserOf(side: ClusterClient): string | null {
+  const { login } = side.first.broker.options;
+  return login !== undefined && "user" in login ? login.user : null;
 }
 
 /** @returns plans: in the order in which they are carried out: ACLs are there before their users */
@@ -44,10 +55,8 @@ export async function planCluster(side: ClusterClient, stored: StoredCluster, pa
     };
     return wants(part) ? [{ part, added: lacking.length, kept: all.length - lacking.length, carryOut }] : [];
   };
-  const aclText = (acl: Acl) => JSON.stringify(Object.entries(acl).sort());
   const [acls, quotas] = [new Set(state.acls.map(aclText)), new Set(state.quotas.map((one) => entityText(one.entity)))];
-  const { login } = side.first.broker.options;
-  const ownUser = login !== undefined && "user" in login ? login.user : null; // its password may be in the nodes' settings
+  const ownUser = ownUserOf(side);
   const users = [...groupBy(stored.users ?? [], ({ user }) => user)];
   const plans: readonly ClusterPlan[] = [
     ...plan(

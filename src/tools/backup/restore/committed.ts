@@ -43,10 +43,14 @@ function firstLater(batches: readonly Batch[], start: number, untilMs: number): 
 
 export const chunksOf = ({ log, end }: Cut): readonly Chunk[] => log.chunks.filter(({ base }) => base < end);
 
-/** File by file, from the one that has `from`; the next is read meanwhile. */
+/** Those that the cluster still lacks. */
+export const chunksToRead = (cut: Cut & { readonly from: number }): readonly Chunk[] =>
+  chunksOf(cut).filter(({ end }) => end > cut.from);
+
+/** File by file, from the one that has `from`; the next is read meanwhile. `open` is the file's first batch from there on whose transaction has no marker. */
 export async function* committedBatches(store: Store, cut: Cut, from: number) {
   const { log, untilMs, end } = cut;
-  const wanted = chunksOf(cut).filter((one) => one.end > from);
+  const wanted = chunksToRead({ ...cut, from });
   const load = (chunk: Chunk | undefined) => {
     const loading = chunk === undefined ? Promise.resolve([]) : loadChunk(store, log, chunk);
     loading.catch(() => undefined); // thrown where it is awaited
@@ -56,22 +60,25 @@ export async function* committedBatches(store: Store, cut: Cut, from: number) {
   for (const [i, chunk] of wanted.entries()) {
     const all = await next;
     next = load(wanted[i + 1]);
-    const batches = committedIn(all, log.chunks.slice(log.chunks.indexOf(chunk) + 1), untilMs)
+    const { kept, unended } = committedIn(all, log.chunks.slice(log.chunks.indexOf(chunk) + 1), untilMs);
+    const batches = kept
       .filter(({ header }) => header.lastOffset >= from && header.baseOffset < end)
       .flatMap((one) => (one.header.lastOffset < end ? one : batchesIn(batchBelow(end, one.bytes, one.header))));
-    yield { chunk, batches };
+    yield { chunk, batches, open: unended.find(({ header }) => header.lastOffset >= from)?.header };
   }
 }
 
 /** Backwards, so that each batch of a transaction has the marker that follows it. */
-function committedIn(batches: readonly Batch[], later: readonly Chunk[], untilMs: number): readonly Batch[] {
-  const counts = new Map<bigint, boolean>();
+function committedIn(batches: readonly Batch[], later: readonly Chunk[], untilMs: number) {
+  /** Null: the transaction is open. */
+  const counts = new Map<bigint, boolean | null>();
   const countsLater = (producerId: bigint) => {
     const id = String(producerId);
-    const commitMs = later.find(({ firstMarkers }) => id in firstMarkers)?.firstMarkers[id] ?? null;
-    return commitMs !== null && commitMs <= untilMs;
+    const commitMs = later.find(({ firstMarkers }) => id in firstMarkers)?.firstMarkers[id];
+    return commitMs === undefined ? null : commitMs !== null && commitMs <= untilMs;
   };
   const kept: Batch[] = [];
+  const unended: Batch[] = [];
   for (const batch of batches.toReversed()) {
     const { producerId, control, transactional, recordCount, maxTimestamp } = batch.header;
     const ending = endingOf(batch);
@@ -79,8 +86,9 @@ function committedIn(batches: readonly Batch[], later: readonly Chunk[], untilMs
     if (control || recordCount === 0) continue;
     if (transactional && !counts.has(producerId)) counts.set(producerId, countsLater(producerId));
     if (!transactional || counts.get(producerId) === true) kept.push(batch);
+    else if (counts.get(producerId) === null) unended.push(batch);
   }
-  return kept.reverse();
+  return { kept: kept.reverse(), unended: unended.reverse() };
 }
 
 /** Whether compaction may have removed a record before the cut for one after it. */

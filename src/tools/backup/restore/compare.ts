@@ -11,6 +11,8 @@ export interface Compared {
   readonly found: Extent | null;
   /** By --same-retention, which has said that records are going to be deleted. */
   readonly mayBeShortened: boolean;
+  /** By --standby it had to lose the records below its start. */
+  readonly isTrimmed?: boolean;
 }
 
 export function extentOf(target: TargetLog): Promise<Extent | null> {
@@ -36,6 +38,9 @@ export function differences(partitions: readonly Compared[]) {
   const endsEarly = there
     .filter(({ wanted, found }) => found.end < wanted.end)
     .map(({ key, wanted, found }) => `${key} ends at offset ${found.end}, not ${wanted.end}`);
+  const untrimmed = there
+    .filter((one) => one.isTrimmed === true && one.found.start < one.wanted.start)
+    .map(({ key }) => key);
   const longer = there.filter(({ wanted, found }) => found.end > wanted.end).map(({ key }) => key);
   const said = (names: readonly string[], text: (some: string) => string) =>
     names.length === 0 ? [] : [text(someNames(names))];
@@ -43,6 +48,7 @@ export function differences(partitions: readonly Compared[]) {
     problems: [
       ...said(gone, (some) => `the topics of ${some} were deleted meanwhile`),
       ...said(shortened(false), (some) => `restored records of ${some} were deleted meanwhile`),
+      ...said(untrimmed, (some) => `the records that the source has deleted are still in ${some}`),
       ...said(endsEarly, (some) => `${some}: run this again`),
     ],
     notes: [

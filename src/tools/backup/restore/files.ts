@@ -6,13 +6,11 @@ import { unreadableFiles } from "../catalog.js";
 import { chunkKey, type StoredLog } from "../manifest.js";
 import { getWhole, type Store, StoreError } from "../store/store.js";
 import { damageIn } from "../verify.js";
-import { chunksOf } from "./committed.js";
+import { chunksToRead } from "./committed.js";
 import type { TopicPlan } from "./types.js";
 
 const logsOf = (topics: readonly TopicPlan[]): readonly StoredLog[] =>
-  topics.flatMap(({ cuts }) =>
-    cuts.map((cut) => ({ ...cut.log, chunks: chunksOf(cut).filter(({ end }) => end > cut.from) })),
-  );
+  topics.flatMap(({ cuts }) => cuts.map((cut) => ({ ...cut.log, chunks: chunksToRead(cut) })));
 
 function refuse(faults: readonly string[]): void {
   if (faults.length > 0) throw new UserError(`nothing was restored: ${someNames(faults, 3)}`);

@@ -6,7 +6,7 @@ import { awaitCoordinator } from "../../copy/await-coordinator.js";
 import { isOtherType, offsetsOf } from "../../copy/groups.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UserError } from "../../../client/cluster/errors.js";
-import { addSettings } from "../../groups/settings.js";
+import { addSettings, changeSettings } from "../../groups/settings.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { eachAtOnce } from "../at-once.js";
 import { type Manifest, OFFSETS_TOPIC, type StoredGroup, type StoredGroupSettings } from "../manifest.js";
@@ -108,11 +108,19 @@ export async function restoreGroups(side: ClusterClient, groups: readonly Stored
   return groups.map(({ group, offsets }) => ({ group, offsets: offsets.length, state: states.get(group) }));
 }
 
-/** A setting that a group has in the target stays. @returns why some were refused */
-export async function restoreGroupSettings(side: ClusterClient, all: readonly StoredGroupSettings[]) {
+/** A setting that a group has in the target stays, unless that is a standby. @returns why some were refused */
+export async function restoreGroupSettings(
+  side: ClusterClient,
+  all: readonly StoredGroupSettings[],
+  { standby }: Placed,
+) {
   const refusals: string[] = [];
   await eachAtOnce(all, async ({ group, settings }) => {
-    const refusal = await side.anyBroker((client) => addSettings(client, group, new Map(Object.entries(settings))));
+    const refusal = await side.anyBroker(async (client) =>
+      standby === true
+        ? ((await changeSettings(client, group, Object.entries(settings)))?.message ?? null)
+        : addSettings(client, group, new Map(Object.entries(settings))),
+    );
     if (refusal !== null) refusals.push(refusal);
   });
   return refusals.sort();

@@ -15,6 +15,7 @@ import { deletedBefore, type DeletedTopic } from "./deleted-topics.js";
 
 /** What a restore does to each topic. The right to create it is checked with its settings. */
 const RIGHTS = ["write", "alter", "alter-configs"] as const;
+const REASONS_MAX = 5;
 
 export const replacedIn = <T extends TopicPlan>(topics: readonly T[]): readonly T[] =>
   topics.filter(({ action }) => action === "replace");
@@ -59,7 +60,8 @@ export async function refuseInTheWay(
     `--replace deletes ${someNames(inTheWay.map(({ name }) => name))}, also the records that are newer than the backup; ${restoreAgain(options, { ...former, replace: true, dryRun: true })} counts them${former === null ? "" : ", for a restore of the deleted topic"}`,
   ];
   const refusal = `nothing was restored: this cluster has other records or partitions in ${someNames(names)}`;
-  throw new UserError([refusal, ...ways].join("\n  "));
+  const reasons = inTheWay.flatMap(({ obstacles }) => obstacles.slice(0, 1)).slice(0, REASONS_MAX);
+  throw new UserError([refusal, ...reasons, ...ways].join("\n  "));
 }
 
 /** For the latest deletions only: one command for the topics that are gone, and one for a topic that was made anew. */

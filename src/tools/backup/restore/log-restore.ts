@@ -1,32 +1,45 @@
-/** The restore of one partition. Nothing is kept but the target's log: it goes on from its end, if its last batch is one of this restore. */
+/** The restore of one partition. Nothing is kept but the target's log: it goes on from its end, which continuation.ts has checked. */
+import type { Uuid } from "../../../platform/base/ids.js";
 import { pieceOf } from "../../copy/batches.js";
-import type { Extent } from "../../copy/requests.js";
-import type { TargetLog } from "../../copy/target-log.js";
+import { TargetLog } from "../../copy/target-log.js";
 import { UserError, Retriable } from "../../../client/cluster/errors.js";
 import type { Pace } from "../at-once.js";
 import type { Batch } from "../chunk.js";
 import type { Store } from "../store/store.js";
-import { committedBatches, type Cut } from "./committed.js";
+import { committedBatches } from "./committed.js";
+import { markOfEpoch } from "./marks.js";
+import { type Tail, tailOf } from "./target.js";
+import type { PlannedCut } from "./types.js";
 
 const APPEND_BYTES = 4 * 1024 * 1024;
 
-/** Where the restore goes on; null if the log has anything else. */
-export async function resumeAt(target: TargetLog, { log, end }: Cut): Promise<Extent | null> {
-  const found = await target.append(null);
-  if (found.end > end) return null;
-  const isEmpty = found.start === found.end && found.end <= log.start;
-  return isEmpty || (await target.isCopiedAt(found.end - 1, found)) ? found : null;
+export interface LogJob {
+  readonly store: Store;
+  readonly pace: Pace;
+  /** In the backup. */
+  readonly topicId: Uuid;
+  /** It stops before an open transaction, and deletes the records below the backup's start. */
+  readonly isStandby: boolean;
 }
 
-/** @returns the records that were appended */
-export async function restoreLog(store: Store, target: TargetLog, cut: Cut, pace: Pace): Promise<number> {
-  const { side, place, origin } = target;
-  const foreign = () => new UserError(`${target.key} has records that are not of this restore: stop its producers`);
-  const locate = async () => (await resumeAt(target, cut)) ?? Promise.reject(foreign());
+/** @returns the records that were appended, and where the log ends */
+export async function restoreLog({ store, pace, topicId, isStandby }: LogJob, target: TargetLog, cut: PlannedCut) {
+  const { side, place, key } = target;
+  const markFor = (epoch: number) => (cut.untilMs === Infinity ? markOfEpoch(topicId, epoch) : target.origin);
+  const marks = new Set([cut.tail?.mark]);
+  let sentTo = cut.tail?.end ?? 0;
+  const locate = async (): Promise<Tail> => {
+    const found = await tailOf(target);
+    const isOurs = found.start === found.end || (found.mark !== null && marks.has(found.mark));
+    if (isOurs && found.end <= sentTo) return found;
+    throw new UserError(`${key} has records that are not of this restore: stop its producers, and other restores`);
+  };
   let at = await side.withRetries(place, locate);
   /** After an error the log tells how much of it was appended. */
-  const reach = (to: number, append: (from: number) => Promise<unknown>) => {
+  const reach = (to: number, mark: number, append: (from: number) => Promise<unknown>) => {
     let isKnown = true;
+    marks.add(mark);
+    sentTo = Math.max(sentTo, to);
     return side.withRetries(place, async () => {
       if (!isKnown) at = await locate();
       isKnown = false;
@@ -34,19 +47,26 @@ export async function restoreLog(store: Store, target: TargetLog, cut: Cut, pace
       at = { ...at, end: Math.max(at.end, to) };
     });
   };
-  const skipTo = (to: number) => reach(to, (from) => target.skip({ from, to }));
+  const skipTo = (to: number, epoch: number) => {
+    const marked = new TargetLog(side, place, markFor(epoch), target.lane, target.gate);
+    return reach(to, marked.origin, (from) => marked.skip({ from, to }));
+  };
 
   const { start } = cut.log;
-  await skipTo(start);
-  if (at.start < start && at.end === start)
+  let epoch = cut.log.chunks[0]?.last.epoch ?? 0;
+  await skipTo(start, epoch);
+  if (at.start < start && (cut.hasExpired ? isStandby : at.end === start))
     await side.withRetries(place, () => target.raiseStart(start, pace.line.warn));
-  let records = 0;
-  for await (const { chunk, batches } of committedBatches(store, cut, at.end)) {
-    for (const some of slices(batches)) {
+  let [records, end] = [0, cut.end];
+  for await (const { chunk, batches, open } of committedBatches(store, cut, at.end)) {
+    const stop = isStandby ? open : undefined;
+    [end, epoch] = [stop?.baseOffset ?? end, stop?.leaderEpoch ?? chunk.last.epoch];
+    for (const some of slices(batches.filter(({ header }) => header.baseOffset < end))) {
       const bytes = Buffer.concat(some.map((one) => one.bytes));
-      const to = (some.at(-1) as Batch).header.lastOffset + 1; // no slice is empty
+      const { lastOffset, leaderEpoch } = (some.at(-1) as Batch).header; // no slice is empty
+      const [to, origin] = [lastOffset + 1, markFor(leaderEpoch)];
       let first: number | undefined;
-      await reach(to, async (from) => {
+      await reach(to, origin, async (from) => {
         const piece = pieceOf(bytes, [], { from, origin, renewsTombstones: true });
         first ??= piece?.records;
         if (piece !== null && (await target.append(piece.batches)).end !== to) throw new Retriable("appended in part");
@@ -54,16 +74,18 @@ export async function restoreLog(store: Store, target: TargetLog, cut: Cut, pace
       records += first ?? 0;
     }
     await pace.add(chunk.bytes);
+    if (stop !== undefined) break;
   }
-  await skipTo(cut.end);
-  return records;
+  await skipTo(end, epoch);
+  return { records, end: at.end };
 }
 
+/** Each is of one epoch, which its mark stands for. */
 function* slices(batches: readonly Batch[]): Generator<readonly Batch[]> {
   let [from, bytes] = [0, 0];
   for (const [i, batch] of batches.entries()) {
     bytes += batch.bytes.length;
-    if (bytes < APPEND_BYTES && i < batches.length - 1) continue;
+    if (bytes < APPEND_BYTES && batches[i + 1]?.header.leaderEpoch === batch.header.leaderEpoch) continue;
     yield batches.slice(from, i + 1);
     [from, bytes] = [i + 1, 0];
   }

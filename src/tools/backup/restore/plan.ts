@@ -1,7 +1,6 @@
 /** Finds out all that a restore is going to do, and refuses it before anything has changed. */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
-import { originOf } from "../../copy/batches.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { TargetLog } from "../../copy/target-log.js";
 import { UserError } from "../../../client/cluster/errors.js";
@@ -25,7 +24,10 @@ import { type Cut, cutOf } from "./committed.js";
 import { compareWithEarlier } from "./earlier.js";
 import { activeGroups, groupsAt, requireCoordinator } from "./groups.js";
 import { refuseInTheWay } from "./in-the-way.js";
-import { resumeAt } from "./log-restore.js";
+import { type Continuation, Continuations } from "./continuation.js";
+import { markOfBackup } from "./marks.js";
+import { planStandby } from "./standby.js";
+import { topUpNotes } from "./top-up-notes.js";
 import { isEmptiedBy, leftOutBy, refuseShortfall, shortfallNotes } from "./shortfall.js";
 import type { Placed, PlannedCut, RestoreOptions, TopicPlan } from "./types.js";
 
@@ -77,6 +79,7 @@ export async function planRestore(
     notes.push(...shortfallNotes(topics, context));
   }
   await refuseInTheWay(side, store, topics, { ...context, header });
+  notes.push(...topUpNotes(topics, context));
 
   const history =
     !isWanted("groups", options) || topics.length === 0
@@ -111,7 +114,10 @@ export async function planRestore(
 
   // A topic that is resumed may as well have been restored into a living cluster.
   const isLiving = there.some(({ name }) => !topics.some((one) => one.name === name && one.action === "fill"));
-  const parts = CLUSTER_PARTS.filter((part) => isWanted(part, options) && (!isLiving || options.with?.includes(part)));
+  const isStandby = options.standby === true;
+  const parts = CLUSTER_PARTS.filter(
+    (part) => isWanted(part, options) && (!isLiving || isStandby || options.with?.includes(part)),
+  );
   const spared = CLUSTER_PARTS.filter(
     (part) =>
       !options.without?.includes(part) && !parts.includes(part) && Object.keys(manifest.cluster[part] ?? {}).length > 0,
@@ -120,7 +126,10 @@ export async function planRestore(
     notes.push(
       `this cluster may be in use, so it gets no ${spared.join(", ")}; --with ${spared.join(",")} adds those that it lacks`,
     );
-  const { plans: cluster, addedSettings } = await planCluster(side, manifest.cluster, parts);
+  const { plans: added, addedSettings } = await planCluster(side, manifest.cluster, parts);
+  const followed = isStandby ? await planStandby(side, store, manifest, { parts, added }) : null;
+  const cluster = followed?.plans ?? added;
+  notes.push(...(followed?.notes ?? []));
   const deleting = [...addedSettings].filter(([name, value]) =>
     name === UNDER_PRESSURE ? value === "delete" : isLiving && /^log\.(retention\.|cleanup\.policy)/.test(name),
   );
@@ -144,25 +153,39 @@ async function planTopics(
 ): Promise<readonly TopicPlan[]> {
   const { manifest, untilMs, options } = given;
   const logs = groupBy(manifest.logs, (log) => log.topic);
+  const continuations = new Continuations(store, manifest.header);
   const plans: TopicPlan[] = [];
   for (const stored of given.chosen) {
     const name = options.as ?? stored.name;
-    const origin = originOf(`${manifest.header.id} ${stored.id} ${untilMs}`);
+    const origin = markOfBackup(manifest.header.id, stored.id, untilMs);
     const existing = given.there.has(name) ? side.topicId(name) : null;
-    const fits = existing !== null && side.partitionCount(name) === stored.partitions;
+    const count = existing === null ? 0 : side.partitionCount(name);
     const all: (Cut & Pick<PlannedCut, "leftOut">)[] = [];
-    const ends: (number | null)[] = [];
+    const found: Continuation[] = [];
     await eachAtOnce(logs.get(stored.name) ?? [], async (log, lane) => {
       const cut = await cutOf(store, log, untilMs);
       all[log.partition] = { ...cut, leftOut: await leftOutBy(store, cut) };
-      if (!fits) return;
+      if (existing === null || log.partition >= count) return;
       const target = new TargetLog(side, { topic: name, partition: log.partition, topicId: existing }, origin, lane);
-      ends[log.partition] = (await side.withRetries(target.place, () => resumeAt(target, cut)))?.end ?? null;
+      found[log.partition] = await continuations.of(target, stored, cut);
     });
-    const isInTheWay = existing !== null && (!fits || ends.includes(null));
-    const action = existing === null ? "create" : isInTheWay ? "replace" : ends.some(Boolean) ? "resume" : "fill";
-    const cuts = all.map((cut, i) => ({ ...cut, from: Math.max(cut.log.start, isInTheWay ? 0 : (ends[i] ?? 0)) }));
-    plans.push({ stored, name, cuts, isEmptied: await isEmptiedBy(store, cuts), origin, action, existing });
+    const action = existing === null ? "create" : actionFor(found, stored.partitions - count, options);
+    const cuts = all.map((cut, i) => {
+      const one = found[i];
+      const { tail = null, hasExpired = false } = action !== "replace" && one?.do === "continue" ? one : {};
+      return { ...cut, tail, hasExpired, from: Math.max(cut.log.start, tail?.end ?? 0) };
+    });
+    const obstacles = found.some(({ tail }) => tail.mark !== null)
+      ? found.flatMap((one, partition) => (one.do === "refuse" ? `${name}-${partition} ${one.why}` : []))
+      : [];
+    plans.push({ stored, name, cuts, isEmptied: await isEmptiedBy(store, cuts), origin, action, existing, obstacles });
   }
   return plans;
+}
+
+/** A topic that no restore has written to may be somebody else's, so only a standby's gets more partitions. @param lacking partitions */
+function actionFor(found: readonly Continuation[], lacking: number, { standby }: RestoreOptions): TopicPlan["action"] {
+  const isRestored = standby === true || found.some(({ tail }) => tail.mark !== null);
+  if (lacking < 0 || (lacking > 0 && !isRestored) || found.some((one) => one.do === "refuse")) return "replace";
+  return found.some(({ tail }) => tail.end > 0) ? "resume" : "fill";
 }

@@ -5,9 +5,12 @@ import { timeText } from "../../../platform/format/times.js";
 import { lossTable, type TopicLoss } from "../../common/loss.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { sizeText } from "../../../platform/format/sizes.js";
-import { sum } from "../manifest.js";
+import { partitionKey } from "../../../client/cluster/topic-partition.js";
+import { type Chunk, sum } from "../manifest.js";
 import { seconds } from "../report.js";
-import { chunksOf } from "./committed.js";
+import { restoreAgain } from "./advice.js";
+import type { Placed } from "./types.js";
+import { chunksOf, chunksToRead } from "./committed.js";
 import type { GroupState } from "./groups.js";
 import { deletedText } from "./in-the-way.js";
 import type { Plan } from "./plan.js";
@@ -15,6 +18,8 @@ import type { Plan } from "./plan.js";
 export interface Restored {
   /** That this run has appended, by topic. */
   readonly records: ReadonlyMap<string, number>;
+  /** By `partitionKey`. With --standby a partition may end before the backup's. */
+  readonly ends: ReadonlyMap<string, { readonly offset: number }>;
   readonly problems: readonly string[];
   readonly groups: readonly {
     readonly group: string;
@@ -26,16 +31,21 @@ export interface Restored {
 export const stateText = ({ manifest: { header }, untilMs }: Plan): string =>
   `as of ${timeText(Math.min(header.pointMs, untilMs))} from backup ${header.id}`;
 
-/** @param done null: a dry run. @param deleted by --replace */
+interface Circumstances {
+  readonly notes: readonly string[];
+  /** By --replace. */
+  readonly deleted: readonly TopicLoss[];
+  readonly options: Placed;
+  readonly spentMs: number;
+}
+
+/** @param done null: a dry run */
 export function restoreResult(
   plan: Plan,
   done: Restored | null,
-  {
-    notes,
-    deleted,
-    spentMs,
-  }: { readonly notes: readonly string[]; readonly deleted: readonly TopicLoss[]; readonly spentMs: number },
+  { deleted, options, spentMs, ...given }: Circumstances,
 ) {
+  const notes = [...given.notes, ...(done === null ? [] : differenceNotes(plan, done, options))];
   const { id, pointMs } = plan.manifest.header;
   const atMs = Math.min(pointMs, plan.untilMs);
   const topics = plan.topics.map(({ name, stored, action, cuts }) => ({
@@ -44,16 +54,33 @@ export function restoreResult(
     action,
     records: done?.records.get(name) ?? null,
     bytes: sum(cuts.flatMap(chunksOf), (one) => one.bytes),
+    read: sizeOf(cuts.flatMap(chunksToRead)),
     partitions: cuts.map(({ log: { partition, start }, end, leftOut }) => ({
       partition,
       start,
-      end,
+      end: done?.ends.get(partitionKey({ topic: name, partition }))?.offset ?? end,
       leftOut: leftOut.records,
     })),
   }));
   const groups =
     done?.groups ?? plan.groups.map(({ group, offsets }) => ({ group, offsets: offsets.length, state: undefined }));
-  const cluster = plan.cluster.map(({ part, added, kept }) => ({ part, added, kept }));
+  const cluster = plan.cluster.map(({ part, added, kept, changed, removed }) => ({
+    part,
+    added,
+    kept,
+    ...(changed === undefined ? {} : { changed, removed }),
+  }));
+  const followed = (verb: string, names: readonly string[]) => names.map((name) => `${verb} ${name}`);
+  const changes = plan.cluster.flatMap(({ changed = [], removed = [] }) => [
+    ...followed(done === null ? "would change" : "changed", changed),
+    ...followed(done === null ? "would remove" : "removed", removed),
+  ]);
+  const cuts = plan.topics.flatMap((topic) => topic.cuts);
+  const [read, all] = [sizeOf(cuts.flatMap(chunksToRead)), sizeOf(cuts.flatMap(chunksOf))];
+  const reading =
+    read.files === all.files
+      ? `${counted(read.files, "data file")}, ${sizeText(read.bytes)}`
+      : `${thousands(read.files)} of ${counted(all.files, "data file")}, ${sizeText(read.bytes)} of ${sizeText(all.bytes)}: the cluster has the others`;
   const active = groups.filter(({ state }) => state === "active").map(({ group }) => group);
   const problems = [
     ...(done?.problems ?? []),
@@ -82,12 +109,14 @@ export function restoreResult(
       ["CLUSTER", "ADDED", "THERE ALREADY"],
       cluster.map(({ part, added, kept }) => [part, added, kept]),
     ),
+    ...(changes.length === 0 ? [] : [changes.join("\n")]),
     ...(deleted.length === 0
       ? []
       : [
           `${done === null ? "would delete" : "deleted"} ${deletedText(deleted)}${deleted.length === 1 ? "" : `:\n${lossTable(deleted)}`}`,
         ]),
     [
+      ...(done === null ? [`would read ${reading}`] : read.files < all.files ? [`read ${reading}`] : []),
       done === null
         ? `would restore this ${state}; nothing was changed`
         : `restored ${counted(records, "record")} ${state}, in ${seconds(spentMs)}`,
@@ -103,6 +132,7 @@ export function restoreResult(
       backup: id,
       atMs,
       records,
+      read,
       durationMs: Math.round(spentMs),
       topics,
       deleted,
@@ -113,4 +143,29 @@ export function restoreResult(
     },
     exitCode: problems.length === 0 ? 0 : 1,
   };
+}
+
+const sizeOf = (chunks: readonly Chunk[]) => ({ files: chunks.length, bytes: sum(chunks, (one) => one.bytes) });
+
+/** Where the cluster has something else than the backup, on purpose. */
+function differenceNotes({ topics, manifest }: Plan, { ends, groups }: Restored, options: Placed): readonly string[] {
+  const waiting = topics.flatMap(({ name, cuts }) =>
+    cuts.flatMap(({ log: { partition }, end }) => {
+      const key = partitionKey({ topic: name, partition });
+      const offset = ends.get(key)?.offset ?? end;
+      return offset < end ? `${key} (at offset ${offset} of ${end})` : [];
+    }),
+  );
+  const command = restoreAgain(options, { backup: manifest.header.id, standby: false, replace: false });
+  const kept = groups.filter(({ state }) => state === "kept").map(({ group }) => group);
+  return [
+    ...(waiting.length === 0
+      ? []
+      : [
+          `stopped before an open transaction: ${someNames(waiting)}; before clients use this cluster, ${command} adds the committed records after it`,
+        ]),
+    ...(kept.length === 0
+      ? []
+      : [`further than in the backup, and not moved back without --standby: group ${someNames(kept)}`]),
+  ];
 }

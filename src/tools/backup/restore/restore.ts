@@ -1,7 +1,7 @@
 /**
- * `kontiki restore`: brings a backup into a running cluster, with the same offsets. Nothing is stored but the target's logs, so the same command goes on after an interruption.
+ * `kontiki restore`: brings a backup into a running cluster, with the same offsets. Nothing is stored but the target's logs, so the same command goes on after an interruption, and with a newer backup.
  *
- *   checks    choose.ts ──▶ plan.ts ──▶ files.ts ──▶ shape.ts ──▶ room.ts ──▶ the question of in-the-way.ts
+ *   checks    choose.ts ──▶ plan.ts, continuation.ts ──▶ files.ts ──▶ shape.ts ──▶ room.ts ──▶ the question of in-the-way.ts
  *   changes   topics without retention ──▶ log-restore.ts ──▶ their retention ──▶ groups.ts ──▶ compare.ts ──▶ cluster.ts
  */
 import type { Uuid } from "../../../platform/base/ids.js";
@@ -17,11 +17,12 @@ import { timeText } from "../../../platform/format/times.js";
 import { eachAtOnce, type Line, Pace } from "../at-once.js";
 import { readManifest } from "../catalog.js";
 import { sum } from "../manifest.js";
+import { within } from "../point.js";
 import type { Store } from "../store/store.js";
 import { aimAt, storeWords } from "./advice.js";
 import type { Placed, PlannedCut, RestoreOptions } from "./types.js";
 import { chooseFrom, refusalsIn, requireCluster } from "./choose.js";
-import { chunksOf } from "./committed.js";
+import { chunksToRead } from "./committed.js";
 import { type Compared, differences, extentOf } from "./compare.js";
 import { checkFiles, verifyFiles } from "./files.js";
 import { restoreGroups, restoreGroupSettings } from "./groups.js";
@@ -31,8 +32,8 @@ import { type Plan, planRestore } from "./plan.js";
 import { Progress, throwIfStopped, untilStopped } from "./progress.js";
 import { restoreResult, stateText } from "./report.js";
 import { pressedTopics, pressureNote, requireRoom } from "./room.js";
-import { newTopic, shape, type Shaped } from "./shape.js";
-import { configure, createTopic, deleteTopic } from "./topics.js";
+import { isGrowing, newTopic, shape, type Shaped } from "./shape.js";
+import { addPartitions, configure, createTopic, deleteTopic } from "./topics.js";
 
 interface Job {
   readonly side: ClusterClient;
@@ -55,14 +56,14 @@ export async function restore(client: KafkaClient, store: Store, given: RestoreO
       throw error instanceof Stopped ? new Stopped(`nothing was restored: ${error.message}`) : error;
     });
     const { plan, deleted } = checked;
-    if (options.dryRun === true) return restoreResult(plan, null, { ...checked, spentMs: job.pace.spentMs });
+    if (options.dryRun === true) return restoreResult(plan, null, { ...checked, options, spentMs: job.pace.spentMs });
 
     const progress = new Progress(plan, options);
     const done = await untilStopped(carryOut(job, checked, progress), clock, options).catch((error: unknown) => {
       line.warn(progress.leftBehind());
       throw error;
     });
-    return restoreResult(plan, done, { notes: done.notes, deleted, spentMs: job.pace.spentMs });
+    return restoreResult(plan, done, { notes: done.notes, deleted, options, spentMs: job.pace.spentMs });
   } finally {
     job.side.close();
   }
@@ -111,13 +112,15 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
   pace.line.warn(
     `restoring with --backup ${plan.manifest.header.id}${until}${parts}; with that, an interrupted restore goes on`,
   );
-  const settings = plan.cluster.find(({ part, added }) => part === "settings" && added > 0);
+  const settings = plan.cluster.find(
+    ({ part, added, changed = [], removed = [] }) => part === "settings" && added + changed.length + removed.length > 0,
+  );
   await settings?.carryOut(); // first: topics have their defaults from them
   const { topics, notes } = settings === undefined ? checked : await checkTopics(job, plan);
 
   await pace.during(prepareTopics(side, topics, progress), "creating topics");
   const work = topics.flatMap((topic) => topic.cuts.map((cut) => ({ topic, cut, topicId: side.topicId(topic.name) })));
-  const records = await appendRecords(job, work);
+  const { records, ends } = await appendRecords(job, work);
   const pressed = await pressedTopics(side, topics);
   const isKept = (topic: Shaped) => pressed.includes(topic) && options.sameRetention !== true;
   await eachAtOnce(topics, async (topic) => {
@@ -126,14 +129,16 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
     progress.enter(topic.name, "complete");
   });
 
-  const resumed = new Set(topics.filter(({ action }) => action === "resume").map(({ name }) => name));
-  const refusals = await restoreGroupSettings(side, plan.groupSettings);
-  const groups = await pace.during(restoreGroups(side, plan.groups, resumed), "committing the offsets of groups");
+  const resumed = topics.filter(({ action }) => action === "resume" && options.standby !== true);
+  const refusals = await restoreGroupSettings(side, plan.groupSettings, options);
+  const committing = restoreGroups(side, within(plan.groups, ends), new Set(resumed.map(({ name }) => name)));
+  const groups = await pace.during(committing, "committing the offsets of groups");
   // Before the ACLs, which may take this user's rights away.
-  const found = await pace.during(compare(job, work, pressed), "comparing the cluster with the backup");
+  const found = await pace.during(compare(job, work, { pressed, ends }), "comparing the cluster with the backup");
   for (const one of plan.cluster) if (one.part !== "settings") await one.carryOut();
   return {
     records,
+    ends,
     groups,
     problems: [...refusals, ...found.problems],
     notes: [...notes, ...(pressed.length === 0 ? [] : [pressureNote(pressed, options)]), ...found.notes],
@@ -148,6 +153,7 @@ async function prepareTopics(side: ClusterClient, topics: readonly Shaped[], pro
     progress.enter(topic.name, "incomplete");
     if (topic.action === "create") await createTopic(side, newTopic(topic));
     else await configure(side, topic.name, topic.settings.during);
+    if (isGrowing(topic)) await addPartitions(side, newTopic(topic), { validateOnly: false });
   });
   if (replaced.length > 0) await checkRights(side, others); // a broker only tells them for topics that exist
   await eachAtOnce(replaced, async (topic) => {
@@ -163,6 +169,8 @@ async function prepareTopics(side: ClusterClient, topics: readonly Shaped[], pro
     );
     const old = replaced.find(({ name, existing }) => side.topicId(name) === existing);
     if (old !== undefined) throw new Retriable(`a broker still has the old ${old.name}`);
+    const small = topics.find((one) => isGrowing(one) && side.partitionCount(one.name) < one.stored.partitions);
+    if (small !== undefined) throw new Retriable(`a broker lacks the new partitions of ${small.name}`);
   });
   const other = topics.find(({ name, stored }) => side.partitionCount(name) !== stored.partitions);
   if (other !== undefined) throw new UserError(`a client has created ${other.name} meanwhile: stop it first`);
@@ -177,24 +185,35 @@ interface Work {
 const targetOf = (side: ClusterClient, { topic, cut, topicId }: Work, lane: number, gate?: RoomGate) =>
   new TargetLog(side, { topic: topic.name, partition: cut.log.partition, topicId }, topic.origin, lane, gate);
 
-/** @returns how many, by topic */
+/** By `partitionKey`. */
+type Ends = ReadonlyMap<string, { readonly offset: number }>;
+
+/** @returns how many, by topic, and where each partition ends */
 async function appendRecords({ side, store, pace, options }: Job, work: readonly Work[]) {
   const gate = new RoomGate(
     side,
     { warn: pace.line.warn, isStopped: options.isStopped ?? (() => false) },
     aimAt(options.places),
   );
-  const total = sum(work, ({ cut }) => sum(chunksOf(cut), (one) => one.bytes));
+  const total = sum(work, ({ cut }) => sum(chunksToRead(cut), (one) => one.bytes));
   const records = new Map<string, number>();
+  const ends = new Map<string, { readonly offset: number }>();
   const appending = eachAtOnce(work, async (one, lane) => {
-    const appended = await restoreLog(store, targetOf(side, one, lane, gate), one.cut, pace);
-    records.set(one.topic.name, (records.get(one.topic.name) ?? 0) + appended);
+    const target = targetOf(side, one, lane, gate);
+    const logJob = { store, pace, topicId: one.topic.stored.id, isStandby: options.standby === true };
+    const appended = await restoreLog(logJob, target, one.cut);
+    records.set(one.topic.name, (records.get(one.topic.name) ?? 0) + appended.records);
+    ends.set(target.key, { offset: appended.end });
   });
   await pace.during(appending, "restoring", () => pace.bytes / total);
-  return records;
+  return { records, ends };
 }
 
-async function compare({ side, options }: Job, work: readonly Work[], pressed: readonly Shaped[]) {
+async function compare(
+  { side, options }: Job,
+  work: readonly Work[],
+  { pressed, ends }: { readonly pressed: readonly Shaped[]; readonly ends: Ends },
+) {
   const compared: Compared[] = [];
   await eachAtOnce([...work.entries()], async ([i, one], lane) => {
     const { topic, cut } = one;
@@ -202,7 +221,8 @@ async function compare({ side, options }: Job, work: readonly Work[], pressed: r
     const isOverLimit = topic.settings.tooShort.length > 0 || pressed.includes(topic);
     compared[i] = {
       key: target.key,
-      wanted: { start: cut.log.start, end: cut.end },
+      wanted: { start: cut.log.start, end: ends.get(target.key)?.offset ?? cut.end },
+      isTrimmed: options.standby === true && cut.hasExpired,
       found: await extentOf(target),
       mayBeShortened: options.sameRetention === true && isOverLimit,
     };

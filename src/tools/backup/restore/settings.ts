@@ -5,7 +5,8 @@ import { isDeletedEarly } from "../../disks/room.js";
 import { durationText } from "../../../platform/format/durations.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import { type StoredTopic, sum } from "../manifest.js";
-import { chunksOf, type Cut } from "./committed.js";
+import { chunksOf } from "./committed.js";
+import type { PlannedCut } from "./types.js";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 86_400_000;
@@ -28,12 +29,17 @@ export interface TopicSettings {
 
 /**
  * @param target.defaults all settings of a new topic there
- * @param existing the names of the own settings of a topic that is filled
+ * @param existing the names of the own settings of a topic that exists
  */
 export function settingsOf(
   topic: StoredTopic,
-  cuts: readonly Cut[],
-  target: { readonly defaults: Values; readonly nowMs: number; readonly sameRetention: boolean },
+  cuts: readonly PlannedCut[],
+  target: {
+    readonly defaults: Values;
+    readonly nowMs: number;
+    readonly sameRetention: boolean;
+    readonly isStandby: boolean;
+  },
   existing: readonly string[],
 ): TopicSettings {
   const { kept, leftOut } = settingsFor(topic.settings, target.defaults);
@@ -42,7 +48,12 @@ export function settingsOf(
   const chunks = cuts.flatMap(chunksOf);
   const most = (values: readonly number[]) => values.reduce((a, b) => Math.max(a, b), 0);
   const largest = most(chunks.map((one) => one.largestBatchBytes));
+  // A topic that is only compacted refuses DeleteRecords.
+  const isShortened = target.isStandby && cuts.some(({ hasExpired }) => hasExpired);
   const lifted = new Map([
+    ...(isShortened && inForce.get("cleanup.policy") === "compact"
+      ? [["cleanup.policy", "compact,delete"] as const]
+      : []),
     ["retention.ms", "-1"],
     ["retention.bytes", "-1"],
     ["segment.ms", String(Number.MAX_SAFE_INTEGER)], // or sparse records would each get a segment
@@ -72,7 +83,8 @@ export function settingsOf(
     during,
     after,
     isDeletedEarly: isDeletedEarly(inForce),
-    removed,
+    // An earlier run may have left the lifted ones.
+    removed: cuts.some(({ tail }) => (tail?.end ?? 0) > 0) ? removed.filter((name) => !lifted.has(name)) : removed,
     leftOut: leftOut.map(({ name }) => name),
     tooShort,
   };

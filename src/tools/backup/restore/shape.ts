@@ -8,7 +8,7 @@ import { alterTopic } from "./advice.js";
 import type { Placed, TopicPlan } from "./types.js";
 import type { Plan } from "./plan.js";
 import { settingsOf, type TopicSettings } from "./settings.js";
-import { checkTopic, defaultsOf } from "./topics.js";
+import { addPartitions, checkTopic, defaultsOf } from "./topics.js";
 
 export type Shaped = TopicPlan & { readonly replicas: number; readonly settings: TopicSettings };
 
@@ -19,22 +19,32 @@ export const newTopic = ({ name, stored, replicas, settings }: Shaped) => ({
   settings: settings.during,
 });
 
+const isNew = ({ action }: TopicPlan) => action === "create" || action === "replace";
+
+/** The backup has more partitions than the topic that is there. */
+export const isGrowing = (topic: TopicPlan): boolean => !isNew(topic) && topic.cuts.some(({ tail }) => tail === null);
+
 export async function shape(side: ClusterClient, plan: Plan, options: Placed) {
   const notes: string[] = [];
   const [first] = plan.topics;
   if (first === undefined) return { topics: [], notes };
-  const filled = plan.topics.filter(({ action }) => action === "fill");
+  const filled = plan.topics.filter((one) => !isNew(one));
   const existing = filled.length === 0 ? null : await topicSettings(side, filled);
   const ownOf = (topic: string) => existing?.get(topic)?.flatMap(({ name, isOwn }) => (isOwn ? name : [])) ?? [];
   const coming = [...plan.addedSettings].filter(([name]) => name === UNDER_PRESSURE); // a dry run never sees it arrive
   const defaults = new Map([...(await defaultsOf(side, first.name)), ...coming]);
-  const target = { defaults, nowMs: side.clock.wallMs(), sameRetention: options.sameRetention === true };
+  const target = {
+    defaults,
+    nowMs: side.clock.wallMs(),
+    sameRetention: options.sameRetention === true,
+    isStandby: options.standby === true,
+  };
   const shaped: readonly Shaped[] = plan.topics.map((topic) => ({
     ...topic,
     replicas: options.replicas ?? Math.min(topic.stored.replicas, side.brokers.length),
     settings: settingsOf(topic.stored, topic.cuts, target, ownOf(topic.name)),
   }));
-  const isNew = ({ action }: TopicPlan) => action === "create" || action === "replace";
+  for (const one of shaped.filter(isGrowing)) await addPartitions(side, newTopic(one), { validateOnly: true });
   for (const one of shaped.filter(isNew)) await checkTopic(side, newTopic(one));
   const fewer = shaped.filter((one) => isNew(one) && one.replicas < one.stored.replicas).map(({ name }) => name);
   if (fewer.length > 0 && options.replicas === undefined)

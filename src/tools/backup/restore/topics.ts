@@ -3,7 +3,7 @@ import { toHex } from "../../../platform/base/bytes.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { errorOf, rightTo } from "../../../client/cluster/refusals.js";
-import { createTopics, deleteTopics } from "../../../client/admin/topics.js";
+import { createPartitions, createTopics, deleteTopics } from "../../../client/admin/topics.js";
 import { incrementalAlterConfigs } from "../../../client/admin/configs.js";
 import { hasFailed } from "../../../client/admin/results.js";
 import type { Values } from "./settings.js";
@@ -44,6 +44,17 @@ export async function defaultsOf(side: ClusterClient, name: string): Promise<Val
 /** One that exists, such as from an attempt whose response was lost, gets the settings. */
 export async function createTopic(side: ClusterClient, topic: NewTopic): Promise<void> {
   if ((await create(side, topic, false)) === null) await configure(side, topic.name, topic.settings);
+}
+
+/** @param topic with the number that it has afterwards */
+export function addPartitions(side: ClusterClient, topic: NewTopic, options: { readonly validateOnly: boolean }) {
+  const { name, partitions } = topic;
+  return side.anyBroker(async (client) => {
+    const [result] = await createPartitions(client, [{ name, partitions }], options);
+    // An attempt whose response was lost has added them; the restore counts them afterwards.
+    if (hasFailed(result) && result.error !== "INVALID_PARTITIONS")
+      throw errorOf(`cannot add partitions to ${name}`, result, rightTo(client, "CreatePartitions", name));
+  });
 }
 
 /** @param topic null: the defaults of all brokers */

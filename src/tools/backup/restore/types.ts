@@ -1,5 +1,6 @@
 /** What a restore is asked for, and what it plans for each topic. */
 import type { Cut } from "./committed.js";
+import type { Tail } from "./target.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Ask } from "../../common/operator.js";
 import type { StoredTopic } from "../manifest.js";
@@ -41,6 +42,10 @@ export interface PlannedCut extends Cut {
   /** All below it is restored already, or not in the backup. */
   readonly from: number;
   readonly leftOut: LeftOut;
+  /** What the partition has now; null: it is going to be created. */
+  readonly tail: Tail | null;
+  /** It has records of an older backup below the start of this one's log. */
+  readonly hasExpired: boolean;
 }
 
 export interface TopicPlan {
@@ -50,9 +55,11 @@ export interface TopicPlan {
   readonly cuts: readonly PlannedCut[];
   /** By --until it gets no record, though the backup has some. */
   readonly isEmptied: boolean;
-  /** What its batches are marked with: the same for the same records. */
+  /** The mark that stands for this backup and time; see marks.ts. */
   readonly origin: number;
-  /** fill: it exists without records. resume: an earlier run has begun it. */
+  /** fill: it exists without records. resume: an earlier run has begun it, or has restored an older backup. */
   readonly action: "create" | "fill" | "resume" | "replace";
   readonly existing: Uuid | null;
+  /** Why the restore cannot go on in a partition, if an earlier restore has written to the topic. */
+  readonly obstacles: readonly string[];
 }

@@ -1,0 +1,117 @@
+/**
+ * Decides whether a restore can go on at the end of a partition: after an interruption, or on top of an older backup. A batch is only appended directly after one that was
+ * checked, so a log whose last batch has a mark of the topic holds nothing of anybody else.
+ */
+import { counted, thousands } from "../../../platform/base/counted.js";
+import { answered } from "../../../client/cluster/errors.js";
+import type { TargetLog } from "../../copy/target-log.js";
+import { readCatalog, readManifest } from "../catalog.js";
+import { type Batch, loadChunk } from "../chunk.js";
+import type { Chunk, Header, Manifest, StoredLog, StoredTopic } from "../manifest.js";
+import type { Store } from "../store/store.js";
+import type { Cut } from "./committed.js";
+import { epochOfMark, lastEpochOf, markOfBackup } from "./marks.js";
+import { KEYS_MAX, mayMissTombstone, missedCommit, type Seam, staleKeys } from "./missed.js";
+import { hasRecordsIn, type Tail, tailOf } from "./target.js";
+
+export type Continuation =
+  /** hasExpired: it has records below the start of the backup's log. */
+  | { readonly do: "continue"; readonly tail: Tail; readonly hasExpired: boolean }
+  | { readonly do: "refuse"; readonly tail: Tail; readonly why: string };
+
+export class Continuations {
+  #headers: Promise<readonly Header[]> | undefined;
+  readonly #manifests = new Map<string, Promise<Manifest | null>>();
+
+  constructor(
+    readonly store: Store,
+    readonly header: Header,
+  ) {}
+
+  async of(target: TargetLog, topic: StoredTopic, cut: Cut): Promise<Continuation> {
+    const { log, end } = cut;
+    const tail = await target.side.withRetries(target.place, () => tailOf(target));
+    const refuse = (why: string): Continuation => ({ do: "refuse", tail, why });
+    if (tail.start === tail.end)
+      return tail.end <= Math.min(log.start, end)
+        ? { do: "continue", tail, hasExpired: false }
+        : refuse(`is empty up to offset ${tail.end}, so nothing shows where its records were from`);
+    if (tail.mark === null) return refuse("ends with records that no restore has written");
+    const isSameRestore = tail.mark === target.origin && tail.end <= end;
+    const why = isSameRestore ? null : await this.#obstacle(target, topic, cut, { ...tail, mark: tail.mark });
+    if (why !== null) return refuse(why);
+    return { do: "continue", tail, hasExpired: await hasRecordsIn(target, tail.start, Math.min(log.start, tail.end)) };
+  }
+
+  async #obstacle(target: TargetLog, topic: StoredTopic, cut: Cut, tail: Tail & { readonly mark: number }) {
+    const { log } = cut;
+    const epoch = epochOfMark(tail.mark, topic.id, log) ?? (await this.#epochByBackup(tail, topic, log));
+    if (epoch === null)
+      return (await this.#isOfNamesake(tail.mark, topic, log))
+        ? `is of another ${topic.name}: the topic was deleted and made anew between the backups`
+        : "was copied, restored with --until, or restored from another topic";
+    if (tail.end > cut.end)
+      return `goes on to offset ${tail.end}, and this restore only to ${cut.end}: it is from a newer backup, or the source has lost records`;
+    if (cut.untilMs < Infinity) return "was restored without --until, and a restore with it does not go on from there";
+    const seam = { log, target, start: tail.start, at: tail.end, load: this.#loader(log) };
+    if (!(await hasEpoch(seam, epoch))) return "has records that the source has lost, such as in an unclean election";
+    const missed = await missedCommit(seam);
+    if (missed !== null)
+      return `lacks offset ${missed}: its transaction was open at the older backup, and is committed in this one. --standby stops before open transactions`;
+    if (!mayMissTombstone(topic, log, tail.end, this.header.pointMs)) return null;
+    const stale = await staleKeys(this.store, seam);
+    if (stale === null)
+      return `may have keys whose tombstones are in no backup, and more than ${thousands(KEYS_MAX)} keys are not compared`;
+    return stale === 0
+      ? null
+      : `has ${counted(stale, "key")} that the source has deleted, and this backup has no tombstone: restore more often than delete.retention.ms`;
+  }
+
+  /** The checks begin with the same file, so the last one is kept. */
+  #loader(log: StoredLog): Seam["load"] {
+    let last: { readonly chunk: Chunk; readonly batches: Promise<readonly Batch[]> } | undefined;
+    return (chunk) => {
+      if (last?.chunk !== chunk) last = { chunk, batches: loadChunk(this.store, log, chunk) };
+      return last.batches;
+    };
+  }
+
+  #catalog(): Promise<readonly Header[]> {
+    return (this.#headers ??= answered(readCatalog(this.store)).then((catalog) => catalog?.headers ?? []));
+  }
+
+  /** The mark of an earlier build stands for a backup, whose manifest has the epoch. */
+  async #epochByBackup({ mark, end }: Tail, topic: StoredTopic, { partition }: StoredLog): Promise<number | null> {
+    const id = (await this.#catalog()).find((one) => markOfBackup(one.id, topic.id, Infinity) === mark)?.id;
+    if (id === undefined) return null;
+    const reading = this.#manifests.get(id) ?? answered(readManifest(this.store, id));
+    this.#manifests.set(id, reading);
+    const log = (await reading)?.logs.find((one) => one.topic === topic.name && one.partition === partition);
+    return log === undefined ? null : (log.chunks.find((one) => one.end >= end)?.last.epoch ?? lastEpochOf(log));
+  }
+
+  async #isOfNamesake(mark: number, topic: StoredTopic, log: StoredLog): Promise<boolean> {
+    return (await this.#catalog()).some((backup) =>
+      backup.topics.some(
+        ({ name, id }) =>
+          name === topic.name &&
+          id !== topic.id &&
+          (epochOfMark(mark, id, log) !== null || markOfBackup(backup.id, id, Infinity) === mark),
+      ),
+    );
+  }
+}
+
+/** Whether the stored log has that epoch at the last restored offset, or after it. The manifest tells, unless the epoch ends within a file. */
+async function hasEpoch({ log, at, load }: Seam, epoch: number): Promise<boolean> {
+  const [first, ...later] = log.chunks.filter(({ end }) => end >= at);
+  if (at <= log.start || first === undefined) return true; // nothing of the backup could contradict it
+  if ([first, ...later].some(({ last }) => last.epoch === epoch)) return true;
+  const headers = (await load(first)).map(({ header }) => header);
+  const rest = headers.filter(({ lastOffset }) => lastOffset >= at - 1);
+  if (rest.some(({ leaderEpoch }) => leaderEpoch === epoch)) return true;
+  // Compaction may have removed the last batches of the epoch.
+  const [before, after] = [headers.findLast(({ lastOffset }) => lastOffset < at - 1), rest[0]];
+  const isInGap = after !== undefined && (after.baseOffset >= at || after.recordCount === 0);
+  return isInGap && (before?.leaderEpoch ?? 0) <= epoch && epoch < after.leaderEpoch;
+}

@@ -1,0 +1,109 @@
+/**
+ * What a backup has below the end of a restored log, and that log has missed. A log only grows at its end, so either rules out going on.
+ *
+ *   a commit      a transaction was open at the older backup, so its records were left out, and it has been committed since
+ *   a tombstone   compaction has removed it with the values of its key before a backup read it, and the restored log still has one of them
+ */
+import { createHash } from "node:crypto";
+import { eachRecord } from "../../../protocol/records/record.js";
+import type { TargetLog } from "../../copy/target-log.js";
+import { type Batch, endingOf } from "../chunk.js";
+import { type Chunk, settingOf, type StoredLog, type StoredTopic } from "../manifest.js";
+import type { Store } from "../store/store.js";
+import { committedBatches } from "./committed.js";
+import { hasRecordsIn, recordBatches } from "./target.js";
+
+/** For clocks that differ. */
+const MARGIN_MS = 60_000;
+/** About 200 MiB for a partition. */
+export const KEYS_MAX = 2_000_000;
+
+/** Where a restored log meets a stored one. */
+export interface Seam {
+  readonly log: StoredLog;
+  readonly target: TargetLog;
+  /** The restored log begins at `start`, and ends at `at`. */
+  readonly start: number;
+  readonly at: number;
+  load(chunk: Chunk): Promise<readonly Batch[]>;
+}
+
+/** It reads backwards only as far as the producers that commit after the seam have written. @returns an offset that lacks its committed record */
+export async function missedCommit(seam: Seam): Promise<number | null> {
+  const { log, target, at } = seam;
+  const from = Math.max(log.start, seam.start);
+  const producers = await nextToCommit(seam);
+  const before = log.chunks.filter(({ base, end }) => base < at && end > from);
+  for (const [i, chunk] of before.toReversed().entries()) {
+    if (i === 1) await dropBeginners(seam, producers);
+    if (producers.size === 0) break;
+    for (const { header } of (await seam.load(chunk)).toReversed()) {
+      const { baseOffset, lastOffset, transactional, producerId, control, recordCount } = header;
+      if (baseOffset >= at || lastOffset < from || !transactional || recordCount === 0) continue;
+      // A run that was interrupted or --standby may have ended within a transaction that it knew to be committed.
+      if (!producers.delete(producerId) || control) continue;
+      if (!(await hasRecordsIn(target, Math.max(from, baseOffset), lastOffset + 1))) return baseOffset;
+    }
+  }
+  return null;
+}
+
+/** The producers whose first marker after the seam is a commit. */
+async function nextToCommit({ log, at, load }: Seam): Promise<Set<bigint>> {
+  const commits = new Map<bigint, boolean>();
+  const note = (id: bigint, isCommit: boolean) => commits.set(id, commits.get(id) ?? isCommit);
+  for (const chunk of log.chunks.filter(({ end }) => end > at)) {
+    const markers = Object.entries(chunk.firstMarkers);
+    if (chunk.base >= at) for (const [id, commitMs] of markers) note(BigInt(id), commitMs !== null);
+    else if (markers.length > 0)
+      for (const batch of await load(chunk)) {
+        const ending = batch.header.baseOffset < at ? null : endingOf(batch);
+        if (ending !== null) note(batch.header.producerId, ending === "commit");
+      }
+  }
+  return new Set([...commits].flatMap(([id, isCommit]) => (isCommit ? id : [])));
+}
+
+/** A producer that goes on with sequence 0 has nothing open before. Without this, each new producer would have all older files searched. */
+async function dropBeginners({ log, at, load }: Seam, producers: Set<bigint>): Promise<void> {
+  const unseen = new Set(producers);
+  for (const chunk of log.chunks.filter(({ end }) => end > at)) {
+    if (unseen.size === 0) return;
+    for (const { header } of await load(chunk))
+      if (header.baseOffset >= at && unseen.delete(header.producerId) && !header.control && header.baseSequence === 0)
+        producers.delete(header.producerId);
+  }
+}
+
+/** Whether offsets after the seam lack their records, and those before it were read so late that a tombstone may have come and gone. Pure. */
+export function mayMissTombstone(topic: StoredTopic, log: StoredLog, at: number, pointMs: number): boolean {
+  const gaps = log.chunks.flatMap(({ end, gapsSeenMs }, i) =>
+    gapsSeenMs === null ? [] : [{ from: log.chunks[i - 1]?.end ?? log.start, end, gapsSeenMs }],
+  );
+  const hasEmptyTail = (log.chunks.at(-1)?.end ?? log.start) < log.end;
+  if (at >= log.end || !(hasEmptyTail || gaps.some(({ end }) => end > at))) return false;
+  const writtenMs = log.chunks.findLast(({ end, newestMs }) => end <= at && newestMs <= pointMs)?.newestMs ?? -1;
+  const goneMs = writtenMs + Number(settingOf(topic, "delete.retention.ms")) - MARGIN_MS;
+  return gaps.some(({ from, gapsSeenMs }) => from < at && gapsSeenMs >= goneMs);
+}
+
+/** Reads both logs whole. @returns how many keys have a value in the restored log and no record in the backup; null: it has more than `KEYS_MAX` */
+export async function staleKeys(store: Store, { log, target, start, at }: Seam): Promise<number | null> {
+  const digest = (key: Uint8Array) => createHash("sha256").update(key).digest().toString("latin1", 0, 12);
+  const keys = new Set<string>();
+  for await (const { bytes } of recordBatches(target, Math.max(start, log.start), at)) {
+    for (const { key, value, offset } of eachRecord(bytes)) {
+      if (key === null || offset < log.start) continue;
+      if (value === null) keys.delete(digest(key));
+      else keys.add(digest(key));
+    }
+    if (keys.size > KEYS_MAX) return null;
+  }
+  for await (const { batches } of committedBatches(store, { log, untilMs: Infinity, end: log.end }, log.start)) {
+    for (const { bytes } of batches)
+      for (const { key, offset } of eachRecord(bytes))
+        if (key !== null && offset >= log.start) keys.delete(digest(key));
+    if (keys.size === 0) break;
+  }
+  return keys.size;
+}

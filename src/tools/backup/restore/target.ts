@@ -1,0 +1,47 @@
+/** Reads what a partition of the cluster has, before a restore adds to it. */
+import { Retriable } from "../../../client/cluster/errors.js";
+import { type Extent, fetchError, fetchStored } from "../../copy/requests.js";
+import type { TargetLog } from "../../copy/target-log.js";
+import { type Batch, batchesIn } from "../chunk.js";
+import { markOf } from "./marks.js";
+
+const FETCH_BYTES = 1024 * 1024;
+
+/** The batches from the one that has the offset, or follows it; one at least. The caller retries. */
+async function batchesAt({ side, place, key, lane }: TargetLog, offset: number, maxBytes: number) {
+  const fetched = await side.atLeader(place, (leader) => fetchStored(leader, place, { offset, maxBytes }), lane);
+  const error = fetchError(side, place, fetched);
+  if (error !== null) throw error;
+  const [first, ...others] = batchesIn(fetched.records ?? new Uint8Array(0));
+  if (first === undefined) throw new Retriable(`${key} does not serve offset ${offset} yet`);
+  return [first, ...others] as const;
+}
+
+/** Where a log begins and ends, and the mark of its last batch: null if a producer wrote that, or there is none. */
+export interface Tail extends Extent {
+  readonly mark: number | null;
+}
+
+/** The caller retries. */
+export async function tailOf(target: TargetLog): Promise<Tail> {
+  const extent = await target.append(null);
+  if (extent.start === extent.end) return { ...extent, mark: null };
+  const [{ header }] = await batchesAt(target, extent.end - 1, 1);
+  return { ...extent, mark: header.lastOffset === extent.end - 1 ? markOf(header) : null };
+}
+
+/** The batches with records in the offsets [from, to), without those that retention deletes meanwhile. */
+export async function* recordBatches(target: TargetLog, from: number, to: number): AsyncGenerator<Batch> {
+  for (let at = from; at < to;) {
+    const batches = await target.side.withRetries(target.place, async () => {
+      at = Math.max(at, (await target.append(null)).start);
+      return at < to ? batchesAt(target, at, FETCH_BYTES) : [];
+    });
+    yield* batches.filter(({ header }) => !header.control && header.recordCount > 0 && header.baseOffset < to);
+    at = (batches.at(-1)?.header.lastOffset ?? to) + 1;
+  }
+}
+
+export async function hasRecordsIn(target: TargetLog, from: number, to: number): Promise<boolean> {
+  return (await recordBatches(target, from, to).next()).done !== true;
+}
