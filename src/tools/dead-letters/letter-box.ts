@@ -88,6 +88,6 @@ async function configuredTopic(client: KafkaClient, group: string): Promise<stri
   const topic = await deadLetterTopic(client, group);
   if (topic !== null) return topic;
   throw new UserError(
-    `group ${group} has no dead letters, since its ${TOPIC_SETTING} is not set; "kontiki topics create dlq.NAME --config errors.deadletterqueue.group.enable=true" and then "${commandOn("groups alter", group, `--config ${TOPIC_SETTING}=dlq.NAME`)}" set it up, and --from TOPIC reads a topic that it had before`,
+    `group ${group} has no dead letters, because its ${TOPIC_SETTING} is not set; "kontiki topics create dlq.NAME --config errors.deadletterqueue.group.enable=true" and then "${commandOn("groups alter", group, `--config ${TOPIC_SETTING}=dlq.NAME`)}" set it up, and --from TOPIC reads a topic that it had before`,
   );
 }

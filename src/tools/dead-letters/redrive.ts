@@ -111,7 +111,7 @@ export function exceptionsOf({ fromCopy, repeated, passedOver, gone, goneRecords
     [fromCopy, `${counted(fromCopy, "record")} from the letter's copy, without headers: no longer in the source topic`],
     [repeated, `${counted(repeated, "letter")} skipped: the record is put back already`],
     [passedOver, `${counted(passedOver, "letter")} of other topics passed over`],
-    [gone, `${counted(gone, "record")} gone, since neither the source topic nor the letter has a copy: ${lost}`],
+    [gone, `${counted(gone, "record")} gone, because neither the source topic nor the letter has a copy: ${lost}`],
   ];
   return notes.flatMap(([count, text]) => (count > 0 ? [text] : []));
 }

@@ -1,6 +1,8 @@
 /** The console in a real browser. All of it is one file, so that one browser and one cluster serve it; the tests stand in files by subject. */
 import { afterAll, afterEach, beforeAll, describe, expect } from "vitest";
+import { accessTests } from "./access.js";
 import { CHROMIUM } from "./browser.js";
+import { changeTests } from "./changes.js";
 import { faultTests } from "./faults.js";
 import { groupTests } from "./groups.js";
 import { quorumTests } from "./quorum.js";
@@ -21,6 +23,8 @@ describe.skipIf(CHROMIUM === null)("the console in a browser", () => {
   topicTests(stage);
   groupTests(stage);
   recordsTests(stage);
+  changeTests(stage);
+  accessTests(stage);
   // Last, since they kill nodes.
   quorumTests(stage);
   faultTests(stage);

@@ -60,10 +60,15 @@ export function topicTests(stage: Stage): void {
     await focusOf(page).toBe("Settings");
     await rowsOf(page, "Settings").toEqual(
       expect.arrayContaining([
-        ["retention.ms", "259200000 3 d", "this topic"],
-        ["min.insync.replicas", "2", "the cluster"],
-        ["segment.index.bytes", "1048576 1 MiB", "the node's file log.index.size.max.bytes"],
-        ["cleanup.policy", "delete", "default"],
+        ["retention.ms", "259200000 3 d", "this topic", "Change retention.ms"],
+        ["min.insync.replicas", "2", "the cluster", "Change min.insync.replicas"],
+        [
+          "segment.index.bytes",
+          "1048576 1 MiB",
+          "the node's file log.index.size.max.bytes",
+          "Change segment.index.bytes",
+        ],
+        ["cleanup.policy", "delete", "default", "Change cleanup.policy"],
       ]),
     );
     await stage.checkAccess(page);

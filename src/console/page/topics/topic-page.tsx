@@ -74,7 +74,7 @@ function summary({ topic }: TopicView): string {
   return [
     `${plural(topic.partitions, "partition")} with ${plural(topic.replicationFactor, "replica")}`,
     topic.unhealthy > 0 && `${count(topic.unhealthy)} not healthy`,
-    topic.records !== null && plural(topic.records, "record"),
+    topic.records !== null && plural(topic.records, "offset"),
     topic.bytes !== null && bytes(topic.bytes),
   ]
     .filter((part) => part !== false)

@@ -4,7 +4,6 @@ import { newRecords, RECORDS_MAX, recordsStep, StepTurns, wholeRecord } from "..
 import type { RecordsQuery } from "../../../protocol/reports/records.js";
 import { type Body, required, text, texts } from "../body.js";
 import type { Routes } from "../route.js";
-import { CHANGE_ROUTES } from "./changes.js";
 
 const LONG_POLL_MS = 10_000;
 
@@ -33,7 +32,6 @@ export const RECORD_ROUTES: Routes = {
       return wholeRecord(client, query.required("topic"), partition, offset, kept(StepTurns));
     },
   },
-  ...CHANGE_ROUTES,
 };
 
 function queryOf(body: Body): RecordsQuery {

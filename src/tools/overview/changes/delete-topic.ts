@@ -33,7 +33,7 @@ export async function previewDelete(client: KafkaClient, { topic }: DeleteTopic)
 export async function applyDelete(client: KafkaClient, { topic }: DeleteTopic, previewed: string): Promise<Applied> {
   if ((await planOf(client, topic)) !== previewed)
     throw new UserError(
-      `nothing was deleted, since topic ${topic} has changed after the preview: if producers still write to it, stop them, and preview it again`,
+      `nothing was deleted, because topic ${topic} has changed after the preview: if producers still write to it, stop them, and preview it again`,
     );
   await deleteTopic(client, topic);
   return { summary: `Topic ${topic} was deleted.` };

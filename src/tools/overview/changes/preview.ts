@@ -32,7 +32,7 @@ export function digestOf(plan: unknown): string {
 /** @throws UserError unless this is the plan that was previewed */
 export function checkPreviewed(plan: unknown, digest: string, subject: string): void {
   if (digestOf(plan) !== digest)
-    throw new UserError(`nothing was changed, since ${subject} changed after the preview: preview it again`);
+    throw new UserError(`nothing was changed, because ${subject} changed after the preview: preview it again`);
 }
 
 /** A plan that carries an offset for each partition, where a second look would find later ones. */

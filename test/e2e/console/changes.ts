@@ -1,0 +1,225 @@
+/** Changes to topics, records and dead letters: in the browser, as a user who may not make them, and by the commands that they show. */
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { type Admin, ConfigResourceTypes, type Message, type Producer } from "kafkajs";
+import type { Locator, Page } from "playwright-core";
+import { expect, test } from "vitest";
+import type { Changes, Preview } from "../../../src/protocol/reports/changes.js";
+import { openQueue } from "../../../src/queue.js";
+import { Browser } from "../../console/server/browser.js";
+import { startConsole } from "../../console/server/serve.js";
+import { focusOf, link, row, rowsOf, SOON, textOf } from "./seen.js";
+import { logIn, type Stage } from "./stage.js";
+
+const MAIN = join(__dirname, "../../../dist/main.js");
+
+const button = (within: Page | Locator, name: string) => within.getByRole("button", { name, exact: true });
+const dialogOf = (page: Page) => page.getByRole("dialog");
+
+/** As a user who pastes it into a shell. */
+const paste = (command: string) =>
+  promisify(execFile)("bash", ["-c", `kontiki() { "$0" "${MAIN}" "$@"; }; ${command}`, process.execPath], {
+    maxBuffer: 8 << 20,
+  });
+
+async function preview(page: Page, shown: RegExp): Promise<void> {
+  await button(dialogOf(page), "Preview").click();
+  await textOf(dialogOf(page)).toMatch(shown);
+}
+
+async function confirm(page: Page, action: string): Promise<void> {
+  await button(dialogOf(page), action).click();
+  await button(dialogOf(page), "Close").click();
+}
+
+export function changeTests(stage: Stage): void {
+  // A client of kafkajs asks for each topic that it has ever used, and fails once that is deleted. So each use has a new one.
+  const using = async <Client extends Admin | Producer, T>(client: Client, use: (client: Client) => Promise<T>) => {
+    await client.connect();
+    return use(client).finally(() => client.disconnect());
+  };
+  const send = (topic: string, messages: Message[]) =>
+    using(stage.kafka.producer({ createPartitioner: () => () => 0 }), (producer) => producer.send({ topic, messages }));
+  const create = async (topic: string, messages: Message[]) => {
+    await using(stage.kafka.admin(), (admin) => admin.createTopics({ topics: [{ topic, replicationFactor: 1 }] }));
+    await send(topic, messages);
+  };
+  const offsetsOf = async (topic: string) =>
+    (await using(stage.kafka.admin(), (admin) => admin.fetchTopicOffsets(topic)))
+      .sort((a, b) => a.partition - b.partition)
+      .map(({ low, high }) => `${low}-${high}`);
+  const settingOf = async (name: string, setting: string) => {
+    const resources = [{ type: ConfigResourceTypes.TOPIC, name, configNames: [setting] }];
+    const described = await using(stage.kafka.admin(), (admin) =>
+      admin.describeConfigs({ resources, includeSynonyms: false }),
+    );
+    return described.resources[0]?.configEntries[0]?.configValue;
+  };
+  const recordsOf = async (topic: string) => {
+    const { stdout } = await paste(
+      `kontiki consume --bootstrap ${stage.cluster.brokers[0]} --no-follow --json -- ${topic}`,
+    );
+    const records = stdout
+      .split("\n")
+      .flatMap((line) => (line === "" ? [] : [JSON.parse(line) as Record<string, unknown>]));
+    return records.map(({ key, value, headers }) => ({ key, value, headers }));
+  };
+
+  test("a setting is changed, partitions are added, and the topic is emptied and deleted", async () => {
+    await create("scratch", [{ value: "a" }, { value: "b" }, { value: "c" }]);
+    const page = await stage.open("#/topics/scratch/settings?search=retention");
+    const dialog = dialogOf(page);
+    await button(page, "Change retention.ms").click();
+    await dialog.getByLabel("retention.ms").fill("2d");
+    await preview(page, /172800000 \(2d\)[^]*kontiki topics alter scratch --config 'retention.ms=2d'/);
+    await confirm(page, "Change");
+    await rowsOf(page, "Settings").toContainEqual(
+      row("retention.ms", expect.stringMatching(/^172800000/), "this topic"),
+    );
+    await stage.checkAccess(page);
+
+    await button(page, "Add partitions").click();
+    await dialog.getByLabel("Partitions in all").fill("2");
+    await preview(page, /1 new partition/);
+    await confirm(page, "Add");
+    await textOf(page.locator(".lead")).toMatch(/^2 partitions/);
+
+    await button(page, "Empty topic").click();
+    await dialog.getByLabel("Only records before").fill("2");
+    await preview(page, /2 records of scratch are going to be deleted/);
+    expect(await button(dialog, "Delete records").isDisabled()).toBe(true);
+    await dialog.getByLabel("Type scratch to confirm").fill("scratch");
+    await stage.checkAccess(page);
+    await confirm(page, "Delete records");
+    expect(await offsetsOf("scratch")).toEqual(["2-3", "0-0"]);
+
+    // By keyboard alone. The focus is back on the button of the last dialog.
+    const press = async (...keys: readonly string[]) => {
+      for (const key of keys) await page.keyboard.press(key);
+    };
+    await press("Tab", "Enter");
+    await focusOf(page).toMatch(/^Topic scratch is going to be deleted, with 1 record\./);
+    await press("Enter", "Tab", "Tab", "Tab");
+    await page.keyboard.type("scratc\n");
+    expect(await button(dialog, "Delete").isDisabled()).toBe(true);
+    await send("scratch", [{ value: "late" }]);
+    await page.keyboard.type("h\n");
+    await textOf(dialog.getByRole("alert")).toMatch(/nothing was deleted/);
+    await press("Shift+Tab", "Shift+Tab", "Enter");
+    await focusOf(page).toMatch(/with 2 records\./);
+    await press("Tab", "Tab", "Tab");
+    await page.keyboard.type("scratch\n");
+    await page.getByRole("heading", { name: "Topics", level: 1 }).waitFor();
+    await expect.poll(() => stage.admin.listTopics(), SOON).not.toContain("scratch");
+  });
+
+  test("dead letters are listed and put back", async () => {
+    await create("parcels", [{ value: "lost" }]);
+    const configEntries = [{ name: "errors.deadletterqueue.group.enable", value: "true" }];
+    await stage.admin.createTopics({ topics: [{ topic: "dlq.parcels", replicationFactor: 1, configEntries }] });
+    await stage.command("groups", "alter", "couriers", "--config", "errors.deadletterqueue.topic.name=dlq.parcels");
+    const queue = openQueue({ brokers: stage.cluster.brokers, group: "couriers", from: "earliest" });
+    stage.atEnd(() => queue.close());
+    const done: number[] = [];
+    const work = queue.work("parcels", (job) =>
+      job.offset < 2 ? job.reject("<b>no address</b>") : void done.push(job.offset),
+    );
+    await expect.poll(() => offsetsOf("dlq.parcels"), SOON).toEqual(["0-1"]);
+
+    const page = await stage.open("#/groups/couriers");
+    await link(page, "Dead letters").click();
+    await rowsOf(page, "Dead letters").toEqual([row("parcels-0 at 0", "<b>no address</b>")]);
+    await stage.checkAccess(page);
+    await button(page, "Put back").click();
+    await preview(page, /1 record is going to be put back into parcels/);
+    const command = await dialogOf(page).locator(".command code").innerText();
+    await confirm(page, "Put back");
+
+    // It fails again, and now the command puts it back, at the listener that needs no login.
+    await expect.poll(() => offsetsOf("dlq.parcels"), SOON).toEqual(["0-2"]);
+    await paste(command.replace(/(?<=--bootstrap )\S+/, stage.cluster.brokers.join()));
+    await expect.poll(() => done, SOON).toEqual([2]);
+    await button(page, "Refresh").click();
+    await textOf(page.locator(".empty")).toMatch(/No dead letters wait/);
+    await queue.close();
+    await work;
+  });
+
+  /** A form for each change. */
+  const formsOf = (topic: string): Partial<Changes> => ({
+    "configure-topic": { topic, name: "retention.bytes", value: "1 GiB" },
+    "add-partitions": { topic, partitions: "2" },
+    "empty-topic": { topic, partitions: "0", before: "1" },
+    "delete-topic": { topic },
+  });
+
+  test("the commands that the previews show do the same as the page", async () => {
+    const server = await startConsole(stage.cluster.brokers);
+    stage.atEnd(() => server.close());
+    const post = async (route: string, body: object) => {
+      const { status, json } = await new Browser(server.url).post(`/api/${route}`, body);
+      expect(status, JSON.stringify(json)).toBe(200);
+      return json as Preview;
+    };
+    const make = async (topic: string, run: (name: string, form: object, shown: Preview) => Promise<unknown>) => {
+      await create(topic, [{ value: "a" }, { value: "b" }]);
+      let state;
+      for (const [name, form] of Object.entries(formsOf(topic))) {
+        if (name === "delete-topic")
+          state = await Promise.all([settingOf(topic, "retention.bytes"), offsetsOf(topic), recordsOf(topic)]);
+        await run(name, form, await post(`preview-${name}`, form));
+      }
+      await expect.poll(() => stage.admin.listTopics(), SOON).not.toContain(topic);
+      return state;
+    };
+    const [byPage, byCommand] = await Promise.all([
+      make("by-page", (name, form, { plan }) => post(name, { ...form, plan })),
+      // Without a terminal, emptying needs --yes in place of its question.
+      make("-by-command", (_name, _form, { command }) => paste(command.replace("topics empty", "$& --yes"))),
+    ]);
+    expect(byPage).toEqual(["1073741824", ["1-2", "0-0"], [expect.objectContaining({ value: "b" })]]);
+    expect(byCommand).toEqual(byPage);
+  });
+
+  test("a user who may only read is refused each change, with the right that it needs", async () => {
+    await create("guarded", [{ value: "a" }, { value: "b" }]);
+    await stage.command("acls", "add", "--allow", "alice", "--topic", "guarded", "--operation", "read");
+    const [page, admin] = [await stage.visit("#/topics/guarded"), await stage.open()];
+    await logIn(page, "alice");
+    await button(page, "Delete topic").click();
+    await textOf(dialogOf(page).getByRole("alert")).toMatch(/may not delete topic guarded.*--operation delete/);
+    const post = (who: Page, route: string, data: object) => who.request.post(`${stage.url()}/api/${route}`, { data });
+    for (const [name, form] of Object.entries(formsOf("guarded"))) {
+      const { plan } = (await (await post(admin, `preview-${name}`, form)).json()) as Preview;
+      for (const refused of [await post(page, `preview-${name}`, form), await post(page, name, { ...form, plan })])
+        expect([refused.status(), await refused.text()]).toEqual([
+          403,
+          expect.stringContaining("--allow alice --topic guarded"),
+        ]);
+    }
+    const letters = { group: "couriers", plan: "any" };
+    expect((await post(page, "redrive-letters", letters)).status()).toBe(403);
+    expect([await offsetsOf("guarded"), await settingOf("guarded", "retention.bytes")]).toEqual([["0-2"], "-1"]);
+  });
+
+  test("with the switch off these changes have no buttons, and the server refuses them", async () => {
+    const { url, close } = await startConsole(stage.cluster.brokers, { changes: false });
+    stage.atEnd(close);
+    const page = await stage.visit(`${url}/#/topics/guarded/records`);
+    const changes = page.getByRole("button", { name: /^(Add|Change|Delete|Empty|Produce|Put)/ });
+    await page.locator(".records summary").first().click();
+    await page.locator(".record-details").waitFor();
+    expect(await changes.count()).toBe(0);
+    await link(page, "Settings").click();
+    await rowsOf(page, "Settings").toContainEqual(row("retention.ms"));
+    expect(await changes.count()).toBe(0);
+    await page.goto(`${url}/#/groups/couriers/dead-letters`);
+    await page.getByText("waiting in").waitFor();
+    expect(await changes.count()).toBe(0);
+    for (const name of [...Object.keys(formsOf("guarded")), "redrive-letters"]) {
+      const refused = await page.request.post(`${url}/api/${name}`, { data: {} });
+      expect([refused.status(), await refused.text()]).toEqual([403, expect.stringContaining("switched off")]);
+    }
+  });
+}
