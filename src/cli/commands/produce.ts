@@ -1,6 +1,8 @@
 /** `kontiki produce`. */
-import { type Command, Option, parsed, repeatable } from "../command-line.js";
-import { separator } from "../options.js";
+import { UsageError } from "../../client/cluster/errors.js";
+import { INT32_MOST, oneOf, wholeNumber } from "../../tools/common/input-values.js";
+import { type Command, Option, parsed, repeatable, repeated } from "../command-line.js";
+import { moment, separator } from "../options.js";
 import type { ProduceWords } from "../runs/produce.js";
 
 export function produceCommand(program: Command): void {
@@ -24,14 +26,54 @@ export function produceCommand(program: Command): void {
         .argParser(repeatable)
         .conflicts(["keySeparator", "nullValues", "nullMarker"]),
     )
+    .option(
+      "--input-format <format>",
+      'lines (default), or json: records as "kontiki consume --json" writes them',
+      parsed(oneOf("lines", "json")),
+    )
+    .option(
+      "-H, --header <name=value>",
+      "Header of every record; a name alone has the value null; repeatable",
+      repeated(parsed(header)),
+    )
+    .option(
+      "-p, --partition <number>",
+      "Partition of every record, or auto: by the key, whatever a line of JSON says",
+      parsed(partition),
+    )
+    .option(
+      "--timestamp <time>",
+      "Timestamp of every record: 2026-12-22T10:00Z, -2h, milliseconds since 1970, or now",
+      parsed((text) => (text.trim().toLowerCase() === "now" ? "now" : moment(text))),
+    )
+    .option(
+      "-z, --compression <codec>",
+      "none (default), gzip, snappy, lz4 or zstd",
+      parsed(oneOf("none", "gzip", "snappy", "lz4", "zstd")),
+    )
     .examples(
       "kontiki produce orders < orders.txt",
       "echo hello | kontiki produce greetings --create",
       "echo 'paris:3 books' | kontiki produce orders --key-separator :",
       "echo 'paris:' | kontiki produce orders --key-separator : --null-values",
       "kontiki produce pictures --key logo --file logo.png",
+      "echo '3 books' | kontiki produce orders -k paris -H source=shop -z zstd",
+      "kontiki produce orders --input-format json < orders.jsonl",
     )
     .onCluster("leaders", async (client, topic: string, words: ProduceWords) =>
       (await import("../runs/produce.js")).produceFromInput(client, topic, words),
     );
 }
+
+/** The first `=` ends the name. @throws UsageError */
+function header(text: string): { readonly key: string; readonly value: Uint8Array | null } {
+  const cut = text.indexOf("=");
+  // With a colon, a value was meant, as in HTTP and in rpk.
+  if (cut === 0 || text === "" || (cut < 0 && text.includes(":")))
+    throw new UsageError("must be name=value, such as source=shop");
+  return cut < 0 ? { key: text, value: null } : { key: text.slice(0, cut), value: Buffer.from(text.slice(cut + 1)) };
+}
+
+/** kcat says -1 for `auto`. @throws UsageError */
+const partition = (text: string) =>
+  ["auto", "-1"].includes(text.trim().toLowerCase()) ? "auto" : wholeNumber(text, [0, INT32_MOST]);

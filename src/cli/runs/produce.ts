@@ -1,10 +1,11 @@
 /** `kontiki produce` on a terminal: reads standard input or files, and shows progress. */
 import { exit, onStopSignal, printError } from "../../platform/host/process/process.js";
 import { thousands } from "../../platform/base/counted.js";
+import type { Moment } from "../../platform/format/times.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { produce } from "../../tools/records/produce.js";
+import { produce, type ProduceOptions } from "../../tools/records/produce.js";
 import { openInput, readInput } from "../input.js";
 import { readFileOf } from "../../tools/common/input-file.js";
 import { withProgress } from "../output/live-line.js";
@@ -24,6 +25,11 @@ export interface ProduceWords {
   readonly nullMarker?: string;
   /** Files that become a record each, instead of the lines of standard input. */
   readonly file?: readonly string[];
+  readonly inputFormat?: ProduceOptions["format"];
+  readonly header?: ProduceOptions["headers"];
+  readonly partition?: ProduceOptions["partition"];
+  readonly timestamp?: Moment | "now";
+  readonly compression?: ProduceOptions["codec"];
 }
 
 export async function produceFromInput(
@@ -34,6 +40,12 @@ export async function produceFromInput(
   const { keySeparator = null, key, nullValues: emptyValue = false, nullMarker: marker = null, file: files } = words;
   if (keySeparator?.includes("\n"))
     throw new UsageError("--key-separator: must not contain a line break, because each line is a record");
+  const isForLines = keySeparator !== null || emptyValue || marker !== null || files !== undefined;
+  if (words.inputFormat === "json" && isForLines)
+    throw new UsageError(
+      "--input-format json reads keys, values and nulls from the lines of standard input: leave out --key-separator, --null-values, --null-marker and --file",
+    );
+  const timestamp = timestampOf(words.timestamp, client.reach.clock.wallMs());
   const input = files === undefined ? openInput() : null;
   if (words.create === true) await createIfMissing(client, topic);
   const typed = input?.kind === "typed";
@@ -52,6 +64,11 @@ export async function produceFromInput(
       key: key === undefined ? undefined : Buffer.from(key),
       nulls: emptyValue || marker !== null ? { emptyValue, marker } : undefined,
       whole: files !== undefined,
+      format: words.inputFormat,
+      headers: words.header,
+      partition: words.partition,
+      timestamp,
+      codec: words.compression,
       note: line.warn,
       stop,
       onProgress(lines, size) {
@@ -59,6 +76,14 @@ export async function produceFromInput(
       },
     }),
   );
+}
+
+/** @throws UsageError */
+function timestampOf(given: ProduceWords["timestamp"], nowMs: number): ProduceOptions["timestamp"] {
+  if (typeof given !== "object") return given;
+  const timestamp = Math.round("agoMs" in given ? nowMs - given.agoMs : given.sinceMs);
+  if (timestamp < 0) throw new UsageError("--timestamp: must not be before 1970");
+  return timestamp;
 }
 
 async function createIfMissing(client: KafkaClient, topic: string): Promise<void> {

@@ -1,0 +1,89 @@
+/** Reads a line as `kontiki consume --json` writes it. Pure. */
+import { isUtf8 } from "node:buffer";
+import { asBuffer } from "../../protocol/records/batch.js";
+import { UserError } from "../../client/cluster/errors.js";
+import type { RecordToWrite } from "../../client/producer/write-record.js";
+
+/** `topic` and `offset` say where the record came from, and are not used. */
+const FIELDS: readonly string[] = ["topic", "partition", "offset", "timestamp", "key", "value", "headers"];
+const EXAMPLE = 'such as {"key": "paris", "value": "3 books"}';
+const SHOWN_CHARACTERS = 40;
+
+type Fields = { readonly [name: string]: unknown };
+
+/** Its message follows "line 7 ". */
+export class BadLine extends UserError {}
+
+/** @returns null for a blank line. @throws BadLine */
+export function recordOfJson(line: Uint8Array): RecordToWrite | null {
+  if (!isUtf8(line)) throw new BadLine("is not valid UTF-8: save the input as UTF-8");
+  const text = asBuffer(line).toString();
+  if (text.trim() === "") return null;
+  const fields = objectOf(text);
+  if (fields === null) throw new BadLine(`is not a JSON object: each line must be a whole one, ${EXAMPLE}`);
+  const other = Object.keys(fields).find((name) => !FIELDS.includes(name));
+  if (other !== undefined || fields["value"] === undefined)
+    throw new BadLine(
+      `${other === undefined ? 'has no "value"' : `has the unknown field ${JSON.stringify(other.slice(0, SHOWN_CHARACTERS))}`}: a record has "value", and may have "key", "headers", "partition" and "timestamp"; to store each line as a value, leave out --input-format`,
+    );
+  return {
+    key: bytesOf("a key", fields["key"]),
+    value: bytesOf("a value", fields["value"]),
+    headers: headersOf(fields["headers"] ?? []),
+    partition: numberOf("partition", fields["partition"], 0),
+    timestamp: numberOf("timestamp", fields["timestamp"], -1),
+  };
+}
+
+/** Whether a line has all the fields that `consume --json` writes. */
+export function isJsonRecord(line: Uint8Array): boolean {
+  const fields = objectOf(asBuffer(line).toString());
+  return fields !== null && FIELDS.every((name) => name in fields);
+}
+
+function objectOf(text: string): Fields | null {
+  try {
+    const parsed: unknown = JSON.parse(text);
+    return isObject(parsed) ? parsed : null;
+  } catch {
+    return null;
+  }
+}
+
+const isObject = (given: unknown): given is Fields =>
+  typeof given === "object" && given !== null && !Array.isArray(given);
+
+function bytesOf(what: string, given: unknown): Uint8Array | null {
+  if (given === null || given === undefined) return null;
+  if (typeof given === "string") return Buffer.from(wellFormed(what, given));
+  const base64 = isObject(given) && Object.keys(given).length === 1 ? given["base64"] : undefined;
+  if (typeof base64 !== "string")
+    throw new BadLine(`has ${what} that is not a string, null or {"base64": "…"}: JSON in a record goes into a string`);
+  const bytes = Buffer.from(base64, "base64");
+  // Node skips what is not base64, and would store other bytes than were meant.
+  if (bytes.toString("base64") !== base64.padEnd(Math.ceil(base64.length / 4) * 4, "="))
+    throw new BadLine(`has ${what} that is not valid base64`);
+  return bytes;
+}
+
+function wellFormed(what: string, text: string): string {
+  if (/\p{Surrogate}/u.test(text))
+    throw new BadLine(`has ${what} with half of a surrogate pair, which UTF-8 cannot hold`);
+  return text;
+}
+
+function headersOf(given: unknown): NonNullable<RecordToWrite["headers"]> {
+  const wrong = () => new BadLine('has "headers" that are not a list such as [{"key": "trace", "value": "7f"}]');
+  if (!Array.isArray(given)) throw wrong();
+  return given.map((header: unknown) => {
+    if (!isObject(header) || typeof header["key"] !== "string") throw wrong();
+    if (Object.keys(header).some((name) => name !== "key" && name !== "value")) throw wrong();
+    return { key: wellFormed("a header", header["key"]), value: bytesOf("a header's value", header["value"]) };
+  });
+}
+
+function numberOf(name: string, given: unknown, least: number): number | undefined {
+  if (given === null || given === undefined) return undefined;
+  if (typeof given === "number" && Number.isSafeInteger(given + 1) && given >= least) return given;
+  throw new BadLine(`has a "${name}" that is not a whole number from ${least} to ${Number.MAX_SAFE_INTEGER - 1}`);
+}

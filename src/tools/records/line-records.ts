@@ -1,0 +1,141 @@
+/** What becomes of each line of `kontiki produce`: its record, its partition, and the notes that its user needs. */
+import { counted } from "../../platform/base/counted.js";
+import type { CodecName } from "../../protocol/records/batch.js";
+import type { NewRecord } from "../../protocol/records/builder.js";
+import { type TopicLimits, violationOf } from "../../client/producer/limits.js";
+import type { RecordToWrite } from "../../client/producer/write-record.js";
+import { BadLine, isJsonRecord, recordOfJson } from "./json-records.js";
+import type { Line } from "./produce-rounds.js";
+import { isLegacyEncoding } from "./record-input.js";
+
+/** What is given here for every record replaces what a line of JSON says. */
+export interface RecordOptions {
+  /** Text between key and value; a line without it has no key. Null: no line has one. */
+  readonly keySeparator: string | null;
+  /** The key of every record; left out: as `keySeparator` says. */
+  readonly key?: Uint8Array | undefined;
+  /** Texts for null, which deletes a key from a compacted topic; left out: none. */
+  readonly nulls?: NullText | undefined;
+  /** True: each chunk of the input is a record, unchanged. Left out: each line is. */
+  readonly whole?: boolean;
+  /** `json`: each line is a record as `consume --json` writes it. Left out: `lines`. */
+  readonly format?: "lines" | "json" | undefined;
+  /** They follow the headers of a line. */
+  readonly headers?: NewRecord["headers"] | undefined;
+  /** `auto`: by the key. */
+  readonly partition?: number | "auto" | undefined;
+  /** Milliseconds since 1970; `now`: when the line is read. */
+  readonly timestamp?: number | "now" | undefined;
+  readonly codec?: CodecName | undefined;
+}
+
+/** Texts for null, which a line cannot express otherwise. */
+export interface NullText {
+  /** An empty value is null: the text before it is the key to delete. */
+  readonly emptyValue: boolean;
+  /** A key or a value that is this text is null. */
+  readonly marker: string | null;
+}
+
+type Subject = "encoding" | "partition" | "timestamp";
+
+export class LineRecords {
+  readonly #noted = new Set<Subject>();
+
+  constructor(
+    private readonly options: RecordOptions,
+    private readonly target: TopicLimits & { readonly partitionCount: number },
+    private readonly note: (text: string) => void,
+  ) {}
+
+  /** @throws BadLine for a line that cannot be read, or that the topic would refuse */
+  read(bytes: Uint8Array, number: number, nowMs: number): Line {
+    const { options } = this;
+    const given = options.format === "json" ? this.#json(bytes) : this.#plain(bytes, number);
+    if (given === null) return { number, record: null };
+    const timestamp = options.timestamp === "now" ? undefined : (options.timestamp ?? given.timestamp);
+    const record = {
+      key: given.key,
+      value: given.value,
+      headers: given.headers?.concat(options.headers ?? []) ?? options.headers ?? [],
+      timestamp: timestamp ?? nowMs,
+    };
+    const violation = violationOf(record, this.target, options.codec);
+    if (violation !== null) throw new BadLine(violation + this.#keyAdvice(record));
+    if (timestamp !== undefined) this.#checkTimestamp(timestamp, nowMs);
+    return { number, record, partition: this.#partitionOf(record, options.partition ?? given.partition) };
+  }
+
+  #json(line: Uint8Array): RecordToWrite | null {
+    const given = recordOfJson(line);
+    return given && { ...given, key: this.options.key ?? given.key };
+  }
+
+  #plain(line: Uint8Array, number: number): RecordToWrite {
+    const { key, keySeparator, nulls, whole } = this.options;
+    if (whole !== true && number === 1 && isJsonRecord(line))
+      this.note(
+        'the input looks like that of "kontiki consume --json", and each whole line is stored as a value: --input-format json reads the records back',
+      );
+    if (whole !== true && !this.#noted.has("encoding") && isLegacyEncoding(line))
+      this.#noteOnce("encoding", `line ${number} is not valid UTF-8: such lines are sent unchanged`);
+    const pair = key === undefined ? keyAndValue(line, keySeparator) : { key, value: line };
+    return nulls === undefined ? pair : withNulls(pair, nulls);
+  }
+
+  #keyAdvice({ key }: NewRecord): string {
+    if (key !== null || !this.target.needsKeys) return "";
+    return this.options.format === "json"
+      ? ': give each line a "key", or all of them one with --key'
+      : ": give them with --key-separator or --key";
+  }
+
+  /** The records of one key, or of one partition without keys, stay together and in order. @returns undefined: by the key */
+  #partitionOf({ key }: NewRecord, wanted: number | "auto" | undefined): number | undefined {
+    const { topic, partitionCount } = this.target;
+    if (wanted === undefined || wanted === "auto") return undefined;
+    if (wanted < partitionCount) return wanted;
+    this.#noteOnce(
+      "partition",
+      `${topic} has only ${counted(partitionCount, "partition")}: records of the others are placed by their keys, or without a key by their partition modulo ${partitionCount}; --partition auto places all records by their keys`,
+    );
+    return key === null ? wanted % partitionCount : undefined;
+  }
+
+  #checkTimestamp(timestamp: number, nowMs: number): void {
+    const { topic, isLogAppendTime, retentionMs } = this.target;
+    if (isLogAppendTime)
+      this.#noteOnce(
+        "timestamp",
+        `${topic} replaces timestamps with the broker's time (message.timestamp.type=LogAppendTime)`,
+      );
+    else if (timestamp >= 0 && nowMs - timestamp > retentionMs)
+      this.#noteOnce(
+        "timestamp",
+        `timestamps are older than the retention.ms of ${topic}, so these records may be deleted within minutes: raise that setting, or write them with --timestamp now`,
+      );
+  }
+
+  #noteOnce(subject: Subject, text: string): void {
+    if (!this.#noted.has(subject)) this.note(text);
+    this.#noted.add(subject);
+  }
+}
+
+type Pair = Pick<NewRecord, "key" | "value">;
+
+function withNulls({ key, value }: Pair, { emptyValue, marker }: NullText): Pair {
+  const isMarker = (text: Uint8Array | null) =>
+    text !== null && marker !== null && Buffer.from(marker).compare(text) === 0;
+  return {
+    key: isMarker(key) ? null : key,
+    value: isMarker(value) || (emptyValue && value?.length === 0) ? null : value,
+  };
+}
+
+export function keyAndValue(line: Uint8Array, separator: string | null): Pair {
+  const cut = separator === null ? -1 : Buffer.from(line.buffer, line.byteOffset, line.length).indexOf(separator);
+  return separator === null || cut < 0
+    ? { key: null, value: line }
+    : { key: line.subarray(0, cut), value: line.subarray(cut + Buffer.byteLength(separator)) };
+}
