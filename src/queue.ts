@@ -1,4 +1,4 @@
-/** `import { openQueue } from "kontiki/queue"`: a consumer of share groups, for Kontiki and Apache Kafka. docs/develop/queues.md is the manual. */
+/** `import { openQueue } from "kontiki/queue"`: sends jobs, and consumes them in share groups, for Kontiki and Apache Kafka. docs/develop/queues.md is the manual. */
 import { emitWarning, makeClientWorld } from "./platform/host/client-world.js";
 import { ShareQueue } from "./client/queue/queue.js";
 import type { Queue, QueueOptions } from "./client/queue/types.js";
@@ -7,7 +7,7 @@ export { QueueError } from "./client/queue/queue-error.js";
 export type * from "./client/queue/types.js";
 
 /**
- * Makes a worker of a share group. It connects when its first loop asks for a job.
+ * Makes a sender of jobs, and a worker of a share group. It connects with its first send, or when its first loop asks for a job.
  *
  * @throws QueueError "bad-option"
  */

@@ -31,7 +31,7 @@ function node(given: readonly string[], onLine: (line: string) => void): ChildPr
   return child;
 }
 
-test("the manual's file and worker run as they stand, and the process ends by itself", async () => {
+test("the manual's file, worker and sender run as they stand, and the process ends by itself", async () => {
   const manual = readFileSync(join(ROOT, "docs/develop/queues.md"), "utf8");
   const block = (language: string) => new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\`$`, "m").exec(manual)?.[1] ?? "";
   const file = join(cluster.folder, "cluster.yaml");
@@ -44,9 +44,12 @@ test("the manual's file and worker run as they stand, and the process ends by it
     (await cluster.command("consume", "dlq.mails", "--from", "beginning", "--no-follow", "--json")).stdout;
   await until(60_000, "the mail is sent", () => lines.length > 0);
   await until(60_000, "two dead letters", async () => /no address[^]*no JSON/.test(await letters()));
+  const sender = /^\/\/ send\.mjs\n[^]*?(?=^```$)/m.exec(manual)?.[0] ?? "";
+  expect(await once(node(["--input-type=module", "--eval", sender], expect.unreachable), "exit")).toEqual([0, null]);
+  await until(60_000, "the second mail is sent", () => lines.length > 1);
   worker.kill("SIGTERM");
   expect(await once(worker, "exit")).toEqual([0, null]);
-  expect(lines).toEqual(["mail to ada@example.org"]);
+  expect(lines).toEqual(["mail to ada@example.org", "mail to grace@example.org"]);
 });
 
 test("with killed workers and nodes nothing is lost, nothing done comes again, and no job exceeds its limit", async () => {

@@ -122,6 +122,12 @@ export class Lane<Entry extends { readonly record: NewRecord }> {
     return this.#flight === null;
   }
 
+  /** The same for a topic that was made anew, which has no batch of the old one. */
+  rewind(): void {
+    this.#waiting = [...this.#land(), ...this.#waiting];
+    this.#nextEpoch();
+  }
+
   /** Gives up all records. Later ones have a new epoch, so that they are neither taken for duplicates of these nor overtaken by them. */
   abandon(): { readonly inDoubt: readonly Entry[]; readonly unsent: readonly Entry[] } {
     const inDoubt = this.#land();

@@ -10,6 +10,7 @@
  */
 import { Coalesced } from "../../platform/base/coalesced.js";
 import { groupBy } from "../../platform/base/group-by.js";
+import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import { toError } from "../../platform/base/realm.js";
 import type { CodecName } from "../../protocol/records/batch.js";
 import type { NewRecord } from "../../protocol/records/builder.js";
@@ -73,14 +74,16 @@ export interface ProducerOptions {
   /** Is called for each failure that is retried, with how long the partition has been failing. */
   readonly onRetry?: (error: UserError, lastedMs: number) => void;
   /**
-   * Is called when a leader has forgotten the producer, and the producer goes on. That happens after a long silence, in a topic that was made anew, and
-   * when acknowledged records were lost. Left out: the records fail.
+   * Is called when a leader has forgotten the producer, and the producer goes on. That happens after a long silence, and when
+   * acknowledged records were lost. Left out: the records fail.
    */
   readonly onGap?: (error: UserError) => void;
 }
 
 interface Partition {
   readonly lane: Lane<Entry>;
+  /** Of the topics of this name that it has sent to. A broker that is behind may report an earlier one again. */
+  readonly topicIds: Set<Uuid>;
   /** True from the start of a request to the end of the pause after its failure. */
   isBusy: boolean;
   failingSinceMs: number | null;
@@ -114,7 +117,8 @@ export class Producer {
     if (this.#closedBy !== null) return entry.settle({ kind: "failed", error: this.#closedBy, isInDoubt: false });
     let state = this.#partitions.get(partition);
     if (state === undefined) {
-      state = { lane: new Lane(partition, this.id, this.options.codec), isBusy: false, failingSinceMs: null };
+      const lane = new Lane<Entry>(partition, this.id, this.options.codec);
+      state = { lane, topicIds: new Set(), isBusy: false, failingSinceMs: null };
       this.#partitions.set(partition, state);
     }
     state.lane.add(entry);
@@ -177,6 +181,12 @@ export class Producer {
   async #ask(leader: number, states: readonly Partition[]): Promise<readonly (Error | null)[]> {
     const { cluster, topic } = this.route;
     const client = await cluster.connection(leader);
+    const topicId = cluster.topicId(topic);
+    for (const { lane, topicIds } of states) {
+      if (topicId === NO_UUID || topicIds.has(topicId)) continue;
+      if (topicIds.size > 0) lane.rewind();
+      topicIds.add(topicId);
+    }
     for (const { lane } of states) if (lane.isExhausted) lane.renew(await producerIdOf(client, topic));
     if (this.#closedBy !== null) return [];
     const maxBytes = Math.min(this.options.maxBytes ?? Infinity, USUAL_BATCH_BYTES);
@@ -184,7 +194,7 @@ export class Producer {
     const { responses, throttleTimeMs } = await client.ask(ProduceRequest, ProduceResponse, {
       acks: ALL_IN_SYNC,
       timeoutMs: ACKS_MS,
-      topicData: [{ name: topic, topicId: cluster.topicId(topic), partitionData }],
+      topicData: [{ name: topic, topicId, partitionData }],
     });
     const results = new Map((responses[0]?.partitionResponses ?? []).map((result) => [result.index, result]));
     const faults = states.map(({ lane }) => this.#onResult(lane, results.get(lane.partition)));

@@ -5,7 +5,7 @@ import { type LoginRefusal, LoginRefused } from "../connection/sasl-login.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { ProtocolError } from "../../protocol/wire/frame.js";
 import { NetworkFault } from "../../platform/world/network.js";
-import type { QueueSettings } from "./options.js";
+import type { ClientSettings, QueueSettings } from "./options.js";
 import { QueueError } from "./queue-error.js";
 
 export const NO_SHARE_GROUPS =
@@ -24,7 +24,7 @@ export function commandText(command: string, name: string, ...options: readonly 
 export const isPassing = ({ code }: QueueError): boolean => code === "unreachable";
 
 /** @throws what is no failure of a connection */
-export function connectionError(cause: unknown, where: string, settings: QueueSettings): QueueError {
+export function connectionError(cause: unknown, where: string, settings: ClientSettings): QueueError {
   if (cause instanceof QueueError) return cause;
   const error = (code: QueueError["code"], text: string) => new QueueError(code, `${where} ${text}`, { cause });
   if (cause instanceof UnsupportedApi) return new QueueError("unsupported", NO_SHARE_GROUPS, { cause });
@@ -46,7 +46,7 @@ export function connectionError(cause: unknown, where: string, settings: QueueSe
   return error("unreachable", `has closed the connection${missing ? `; it may require the option ${missing}` : ""}`);
 }
 
-function loginAdvice(refusal: LoginRefusal, { login }: QueueSettings): string {
+function loginAdvice(refusal: LoginRefusal, { login }: ClientSettings): string {
   switch (refusal.kind) {
     case "unsupported":
       return "is too old for a login by SASL";

@@ -1,4 +1,4 @@
-/** The cluster of one loop: connections to its brokers, and who leads the partitions of the loop's topics. */
+/** The cluster of one loop, or of a queue's sends: connections to its brokers, and who leads the partitions of the topics. */
 import { BrokerClient } from "../connection/broker-client.js";
 import type { ClusterMetadata } from "../connection/cluster-metadata.js";
 import { VERSION } from "../connection/version.js";
@@ -8,12 +8,13 @@ import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Remote } from "../../platform/world/network.js";
 import { within } from "../../platform/world/within.js";
-import { ClusterClient } from "../cluster/cluster-client.js";
+import { ClusterClient, LEADER_REQUEST_MS } from "../cluster/cluster-client.js";
 import type { KafkaClient, Reach } from "../cluster/kafka-client.js";
 import { Retriable } from "../cluster/errors.js";
 import { errorMessage } from "../../platform/base/realm.js";
 import { brokerError, connectionError, isPassing } from "./advice.js";
 import type { Context } from "./context.js";
+import type { ClientSettings } from "./options.js";
 import { QueueError } from "./queue-error.js";
 
 const CONNECT_MS = 3_000;
@@ -21,17 +22,29 @@ const CONNECT_MS = 3_000;
 const LOOKUP_MS = 5_000;
 const TOKEN_MAX_MS = 60_000;
 
-export class Brokers {
-  readonly #cluster: ClusterClient;
+interface ClientContext extends Pick<Context, "world"> {
+  readonly settings: ClientSettings;
+}
 
-  constructor(private readonly context: Context) {
+export class Brokers {
+  readonly cluster: ClusterClient;
+
+  constructor(private readonly context: ClientContext) {
     const { network, clock, random } = context.world;
-    const reach: Reach = { network, clock, random, open: (address, timeoutMs) => this.open(address, timeoutMs) };
-    this.#cluster = new ClusterClient({ reach, addresses: context.settings.bootstrap, timeoutMs: LOOKUP_MS });
+    const { bootstrap: addresses, login } = context.settings;
+    const open: Reach["open"] = (address, timeoutMs) => this.open(address, timeoutMs);
+    const reach: Reach = {
+      network,
+      clock,
+      random,
+      open,
+      ...(login !== null && "user" in login && { user: login.user }),
+    };
+    this.cluster = new ClusterClient({ reach, addresses, timeoutMs: LOOKUP_MS }, { requestMs: LEADER_REQUEST_MS });
   }
 
   get metadata(): ClusterMetadata {
-    return this.#cluster.metadata;
+    return this.cluster.metadata;
   }
 
   /** Connects and logs in. @param timeoutMs of each request. @throws QueueError */
@@ -61,24 +74,28 @@ export class Brokers {
       ask(broker).catch((error: unknown) => {
         throw connectionError(error, addressText(address), this.context.settings);
       });
-    return this.#cluster.anyBroker(attempt, 0).catch((error: unknown) => {
+    return this.cluster.anyBroker(attempt, 0).catch((error: unknown) => {
       throw error instanceof Retriable && error.fault?.code === "no-broker" ? noBroker(error) : error;
     });
   }
 
   /** Has another broker answer lookups. @param address left out: whichever does now */
   avoid(address?: Remote): void {
-    this.#cluster.avoid(address);
+    this.cluster.avoid(address);
   }
 
-  /** @returns the topics that do not exist. @throws QueueError */
-  async refresh(): Promise<readonly string[]> {
-    const { settings } = this.context;
-    const request = { topics: settings.topics.map((name) => ({ name })), allowAutoTopicCreation: false };
+  /** Learns the leaders of these topics. Those with an error are returned too. @throws QueueError */
+  async describe(names: readonly string[]): Promise<MetadataResponse["topics"]> {
+    const request = { topics: names.map((name) => ({ name })), allowAutoTopicCreation: false };
     const answer = await this.lookUp((client) => client.request(MetadataRequest, MetadataResponse, request));
     this.metadata.update(answer);
+    return answer.topics;
+  }
+
+  /** @returns the loop's topics that do not exist. @throws QueueError */
+  async refresh(settings: Context["settings"]): Promise<readonly string[]> {
     const missing: string[] = [];
-    for (const topic of answer.topics) {
+    for (const topic of await this.describe(settings.topics)) {
       const name = topic.name ?? "";
       if (errorName(topic.errorCode) === "UNKNOWN_TOPIC_OR_PARTITION") missing.push(name);
       else if (topic.errorCode !== 0) throw brokerError(topic, settings, [name]);
@@ -97,7 +114,7 @@ function noBroker({ cause }: Retriable): unknown {
 }
 
 /** A token comes from the user's function. If that hung, so would the loop, and without a word. */
-function impatient(login: SaslLogin, { world, settings }: Context): SaslLogin {
+function impatient(login: SaslLogin, { world, settings }: ClientContext): SaslLogin {
   if (login.mechanism !== "OAUTHBEARER") return login;
   const ms = Math.min(settings.connectTimeoutMs, TOKEN_MAX_MS);
   return {

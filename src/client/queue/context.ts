@@ -20,8 +20,8 @@ const PAUSE_MAX_MS = 1_000;
 /** A pause adds at most this part to an outage. */
 const PAUSE_SHARE = 0.1;
 /** A failover is not worth a warning. */
-const WARN_AFTER_MS = 5_000;
-const WARN_EVERY_MS = 60_000;
+export const WARN_AFTER_MS = 5_000;
+export const WARN_EVERY_MS = 60_000;
 
 /** Failures in a row. */
 export class Outage {

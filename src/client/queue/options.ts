@@ -14,15 +14,24 @@ const MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"] as
 /** Within the default five deliveries they outlast a minute's outage, even if a new leader or a stopping worker cuts one of them short. */
 const RETRY_DELAYS_MS: readonly number[] = [1_000, 10_000, 50_000, 120_000];
 
-export interface QueueSettings {
+export interface ClientSettings {
   readonly bootstrap: readonly Remote[];
-  readonly group: string;
-  readonly from: "earliest" | "latest" | null;
   readonly clientId: string;
   readonly connectTimeoutMs: number;
+  readonly sendTimeoutMs: number;
   readonly tlsFor: ((host: string) => TlsClientOptions) | null;
   readonly login: SaslLogin | null;
 }
+
+export interface QueueSettings extends ClientSettings {
+  readonly group: string;
+  readonly from: "earliest" | "latest" | null;
+}
+
+/** A queue that only sends has no group. */
+export type GivenSettings = Omit<QueueSettings, "group"> & { readonly group: string | null };
+
+export const NO_GROUP = 'group is missing: name a share group, such as "mailers"';
 
 export interface LoopSettings {
   readonly topics: readonly string[];
@@ -33,14 +42,14 @@ export interface LoopSettings {
   readonly retryDelaysMs: readonly number[];
 }
 
-const wrong = (text: string) => new QueueError("bad-option", text);
-const isName = (value: unknown): value is string => typeof value === "string" && value !== "";
+export const wrong = (text: string) => new QueueError("bad-option", text);
+export const isName = (value: unknown): value is string => typeof value === "string" && value !== "";
 
 /** @throws QueueError */
-export function queueSettings(options: QueueOptions): QueueSettings {
-  refuseOthers("openQueue", options, "brokers group from clientId tls sasl connectTimeoutMs onWarning");
-  const { brokers, group, from = null, clientId = "kontiki-queue", tls = false, sasl, onWarning } = options;
-  if (!isName(group) || group.trim() === "") throw wrong('group is missing: name a share group, such as "mailers"');
+export function queueSettings(options: QueueOptions): GivenSettings {
+  refuseOthers("openQueue", options, "brokers group from clientId tls sasl connectTimeoutMs sendTimeoutMs onWarning");
+  const { brokers, group = null, from = null, clientId = "kontiki-queue", tls = false, sasl, onWarning } = options;
+  if ("group" in options && (!isName(group) || group.trim() === "")) throw wrong(NO_GROUP);
   if (from !== null && from !== "earliest" && from !== "latest") throw wrong('from must be "earliest" or "latest"');
   if (!isName(clientId)) throw wrong("clientId must be a name");
   if (onWarning !== undefined && typeof onWarning !== "function") throw wrong("onWarning must be a function");
@@ -50,6 +59,7 @@ export function queueSettings(options: QueueOptions): QueueSettings {
     from,
     clientId,
     connectTimeoutMs: whole("connectTimeoutMs", options.connectTimeoutMs ?? 10_000, 1, Infinity),
+    sendTimeoutMs: whole("sendTimeoutMs", options.sendTimeoutMs ?? 60_000, 1, Infinity),
     tlsFor: tls === false ? null : tlsOf(tls === true ? {} : tls),
     login: sasl === undefined ? null : loginOf(sasl),
   };
@@ -91,7 +101,7 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** A misspelled `tls` would send passwords in plain text. */
-function refuseOthers(of: string, given: unknown, known: string): void {
+export function refuseOthers(of: string, given: unknown, known: string): void {
   const names = known.split(" ");
   if (typeof given !== "object" || given === null) throw wrong(`${of} takes an object with ${names.join(", ")}`);
   const other = Object.keys(given).find((name) => !names.includes(name));
@@ -101,7 +111,7 @@ function refuseOthers(of: string, given: unknown, known: string): void {
   throw wrong(`${of} has no option ${other}${near || `; it has ${names.join(", ")}`}`);
 }
 
-function whole(name: string, value: number, least: number, most: number): number {
+export function whole(name: string, value: number, least: number, most: number): number {
   if (value === most || (Number.isInteger(value) && value >= least && value <= Math.min(most, INT32_MAX))) return value;
   throw wrong(`${name} must be a whole number from ${least} to ${Math.min(most, INT32_MAX)}, not ${String(value)}`);
 }

@@ -14,7 +14,10 @@ export type QueueErrorCode =
   | "unconfirmed"
   | "timed-out"
   | "closed"
+  /** Too much waits to be sent. */
+  | "full"
   /** Only warnings. */
+  | "skipped"
   | "corrupt"
   | "job-failed";
 

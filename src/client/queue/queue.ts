@@ -1,14 +1,19 @@
-/** A share group as a program uses it: any number of loops (loop.ts), which share nothing but their settings. */
+/** A share group as a program uses it: any number of loops (loop.ts), which share nothing but their settings, and a sender (sender.ts). */
 import { errorMessage } from "../../platform/base/realm.js";
 import { Loop, type LoopHost } from "./loop.js";
-import { loopSettings, type QueueSettings, queueSettings } from "./options.js";
+import { newJob } from "./new-job.js";
+import { type GivenSettings, loopSettings, NO_GROUP, queueSettings } from "./options.js";
 import { QueueError } from "./queue-error.js";
-import type { Job, Queue, QueueOptions, TakeOptions } from "./types.js";
+import { Sender } from "./sender.js";
+import type { Job, Queue, QueueOptions, SendOptions, Sent, TakeOptions } from "./types.js";
+
+const CLOSED = "this queue is closed: open another one";
 
 export class ShareQueue implements Queue {
-  readonly #settings: QueueSettings;
+  readonly #settings: GivenSettings;
   readonly #host: LoopHost;
   readonly #loops = new Set<Loop>();
+  #sender: Sender | null = null;
   #isClosed = false;
 
   /** @throws QueueError */
@@ -22,6 +27,12 @@ export class ShareQueue implements Queue {
       }
     };
     this.#host = { makeWorld: host.makeWorld, warn };
+  }
+
+  async send(topic: string, value: unknown, options: SendOptions = {}): Promise<Sent> {
+    if (this.#isClosed) throw new QueueError("misuse", CLOSED);
+    const job = newJob(topic, value, options);
+    return (this.#sender ??= new Sender(this.#host, this.#settings)).send(topic, job);
   }
 
   take(topics: string | readonly string[], options: TakeOptions = {}): AsyncIterableIterator<Job> {
@@ -53,12 +64,15 @@ export class ShareQueue implements Queue {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all([...this.#loops].map((loop) => loop.close("the queue was closed")));
+    const loops = [...this.#loops].map((loop) => loop.close("the queue was closed"));
+    await Promise.all([...loops, this.#sender?.close()]);
   }
 
   #loop(topics: string | readonly string[], options: TakeOptions): Loop {
-    if (this.#isClosed) throw new QueueError("misuse", "this queue is closed: open another one");
-    const settings = { ...this.#settings, ...loopSettings(topics, options) };
+    if (this.#isClosed) throw new QueueError("misuse", CLOSED);
+    const { group } = this.#settings;
+    if (group === null) throw new QueueError("bad-option", NO_GROUP);
+    const settings = { ...this.#settings, group, ...loopSettings(topics, options) };
     const loop = new Loop(this.#host, settings, options.signal);
     this.#loops.add(loop);
     void loop.closed.then(() => this.#loops.delete(loop));

@@ -7,6 +7,7 @@ import type { Demand } from "./demand.js";
 import type { Fetched } from "./held.js";
 import type { Place } from "./lock.js";
 import { Membership } from "./membership.js";
+import { NewPartitions } from "./new-partitions.js";
 import { QueueError } from "./queue-error.js";
 import { Session, type SessionHost } from "./session.js";
 import { missingText } from "./start.js";
@@ -28,6 +29,7 @@ export class Sessions {
   readonly #host: SessionHost;
   readonly #sessions = new Map<number, Session>();
   readonly #outage: Outage;
+  readonly #newPartitions: NewPartitions;
   #isWoken = false;
   #isClosing = false;
   #isStale = false;
@@ -42,6 +44,7 @@ export class Sessions {
     private readonly customer: Customer,
   ) {
     this.#outage = new Outage(context);
+    this.#newPartitions = new NewPartitions(context, brokers);
     this.#membership = new Membership(context, brokers, () => this.#route() !== null && this.#suspect());
     this.#host = {
       memberId: this.#membership.id,
@@ -130,7 +133,8 @@ export class Sessions {
     }
     let trouble: QueueError | null;
     try {
-      const [missing] = await this.brokers.refresh();
+      const [missing] = await this.brokers.refresh(this.context.settings);
+      this.#newPartitions.check();
       const unrouted = this.#route();
       trouble = missing === undefined ? unrouted : new QueueError("unreachable", missingText(missing));
     } catch (error) {

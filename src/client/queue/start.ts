@@ -25,10 +25,10 @@ import { QueueError } from "./queue-error.js";
 /** The version with renewed locks and a strict limit of records. */
 const RENEWS_SINCE = 2;
 /** How long a new topic or setting may be unknown to some brokers. */
-const NEWS_MS = 2_000;
+export const NEWS_MS = 2_000;
 const LOOK_MS = 10;
 const GROUP_RESOURCE = 32;
-const RESET = "share.auto.offset.reset";
+export const RESET = "share.auto.offset.reset";
 
 /** @throws QueueError */
 export async function prepare(context: Context, brokers: Brokers): Promise<void> {
@@ -50,11 +50,11 @@ export async function prepare(context: Context, brokers: Brokers): Promise<void>
 export const missingText = (topic: string): string =>
   `topic ${topic} does not exist; ${commandText("topics create", topic)} creates it`;
 
-async function findTopics({ world: { clock } }: Context, brokers: Brokers): Promise<void> {
+async function findTopics({ world: { clock }, settings }: Context, brokers: Brokers): Promise<void> {
   const version = await brokers.lookUp((client) => Promise.resolve(client.versions.newest(ShareFetchRequest)));
   if ((version ?? 0) < RENEWS_SINCE) throw new QueueError("unsupported", NO_SHARE_GROUPS);
   for (const untilMs = clock.nowMs() + NEWS_MS; ; await clock.sleep(5 * LOOK_MS)) {
-    const [missing] = await brokers.refresh();
+    const [missing] = await brokers.refresh(settings);
     if (missing === undefined) return;
     if (clock.nowMs() >= untilMs) throw new QueueError("unknown-topic", missingText(missing));
   }
@@ -66,12 +66,7 @@ async function setStart(context: Context, brokers: Brokers): Promise<void> {
   const { group, from } = settings;
   if (from === null) return;
   const resource = { resourceType: GROUP_RESOURCE, resourceName: group };
-  const isSet = async (client: BrokerClient) => {
-    const resources = [{ ...resource, configurationKeys: [RESET] }];
-    const [result] = (await client.request(DescribeConfigsRequest, DescribeConfigsResponse, { resources })).results;
-    check(result, context);
-    return result?.configs.find(({ name }) => name === RESET)?.value === from;
-  };
+  const isSet = async (client: BrokerClient) => (await startSetting(client, context)) === from;
   await brokers.lookUp(async (client) => {
     if (await isSet(client)) return;
     const resources = [{ ...resource, configs: [{ name: RESET, configOperation: 0, value: from }] }];
@@ -91,6 +86,16 @@ async function setStart(context: Context, brokers: Brokers): Promise<void> {
     }
   });
   await Promise.all(waits);
+}
+
+/** The group's `share.auto.offset.reset`, as this broker knows it. */
+export async function startSetting(client: BrokerClient, context: Context): Promise<string | null> {
+  const resources = [
+    { resourceType: GROUP_RESOURCE, resourceName: context.settings.group, configurationKeys: [RESET] },
+  ];
+  const [result] = (await client.request(DescribeConfigsRequest, DescribeConfigsResponse, { resources })).results;
+  check(result, context);
+  return result?.configs.find(({ name }) => name === RESET)?.value ?? null;
 }
 
 function check(refusal: Refusal | undefined, { settings }: Context): void {

@@ -9,8 +9,8 @@ type Signal = typeof globalThis extends { AbortSignal: { prototype: infer Known 
 export interface QueueOptions {
   /** `host:port` of one or more brokers: a list, or separated by commas. */
   readonly brokers: string | readonly string[];
-  /** The share group. Each record goes to one of its workers. */
-  readonly group: string;
+  /** The share group. Each record goes to one of its workers. A queue that only sends needs none. */
+  readonly group?: string;
   /**
    * Where the group begins in a partition that it has never read. This sets the group's `share.auto.offset.reset`. Left out, that setting stays as it is; its default
    * is `latest`, which skips the records that are there already.
@@ -22,8 +22,10 @@ export interface QueueOptions {
   readonly tls?: boolean | QueueTls | undefined;
   /** Logs in with a password or a token. Default: no login. */
   readonly sasl?: QueueSasl | undefined;
-  /** How long a loop tries to reach the cluster at its start. Afterwards it never gives up. Default: 10,000. */
+  /** How long a loop, or the first send to a topic, tries to reach the cluster. Afterwards a loop never gives up. Default: 10,000. */
   readonly connectTimeoutMs?: number | undefined;
+  /** How long `send` retries while a partition fails. A request that is under way may add 15 s. Default: 60,000. */
+  readonly sendTimeoutMs?: number | undefined;
   /** Is called with errors that do not end a loop. Default: `process.emitWarning`. */
   readonly onWarning?: ((warning: QueueError) => void) | undefined;
 }
@@ -71,7 +73,36 @@ export interface TakeOptions {
   readonly signal?: Signal | undefined;
 }
 
+type Bytes = string | Uint8Array | null;
+
+export interface SendOptions {
+  /** Jobs with the same key go to the same partition. Default: none. */
+  readonly key?: Bytes | undefined;
+  /** By name, or as a list like `job.headers`, where a name may repeat. */
+  readonly headers?:
+    { readonly [name: string]: Bytes } | readonly { readonly key: string; readonly value: Bytes }[] | undefined;
+  /** Default: by the key; without one, the partitions take turns. */
+  readonly partition?: number | undefined;
+  /** Milliseconds since 1970. It does not delay the job. Default: now. */
+  readonly timestamp?: number | undefined;
+}
+
+/** Where a job is stored. */
+export interface Sent {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  /** Milliseconds since 1970. */
+  readonly timestamp: number;
+}
+
 export interface Queue {
+  /**
+   * Adds a job, and resolves when all in-sync replicas have it. Its retries write no duplicate. A string, bytes and null are stored as they are, and any other value as JSON.
+   *
+   * @throws QueueError; only after "unconfirmed" may the job be in the topic
+   */
+  send(topic: string, value: unknown, options?: SendOptions): Promise<Sent>;
   /**
    * The jobs of these topics. Each needs an answer: `done`, `retry`, `retryLater` or `reject`. Leaving the loop gives back those that have none.
    *
@@ -80,7 +111,7 @@ export interface Queue {
   take(topics: string | readonly string[], options?: TakeOptions): AsyncIterableIterator<Job>;
   /** Calls `handle` for each job. Unless it answers itself, the job is done when it returns, and retried after `retryDelayMs` when it throws. Resolves when the loop has ended. */
   work(topics: string | readonly string[], handle: (job: Job) => unknown, options?: TakeOptions): Promise<void>;
-  /** Ends all loops now: sends the answers that were given, and gives back all other jobs. */
+  /** Ends all loops now: sends the answers that were given, and gives back all other jobs. Waits for the outcome of each `send`. */
   close(): Promise<void>;
 }
 

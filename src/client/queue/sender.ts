@@ -1,0 +1,178 @@
+/** `queue.send()`: the connections of a queue's sends, and a Producer for each topic. Nothing is opened before the first send. */
+import { toError } from "../../platform/base/realm.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { isDenied, refusalIn, Retriable, UserError } from "../cluster/errors.js";
+import { errorOf, rightTo } from "../cluster/refusals.js";
+import { retryFor } from "../cluster/retry.js";
+import { maxBytesOf, missingPartition } from "../producer/limits.js";
+import { type Entry, newProducerId, NotAcknowledged, type Outcome, Producer } from "../producer/producer.js";
+import type { RecordToWrite } from "../producer/write-record.js";
+import { isPassing } from "./advice.js";
+import { Brokers } from "./brokers.js";
+import { type LoopWorld, WARN_AFTER_MS, WARN_EVERY_MS } from "./context.js";
+import type { LoopHost } from "./loop.js";
+import type { ClientSettings } from "./options.js";
+import { QueueError } from "./queue-error.js";
+import { missingText, NEWS_MS } from "./start.js";
+import type { Sent } from "./types.js";
+
+/** Of all jobs without an outcome. Less than a broker takes in one request. */
+export const UNSENT_MAX_BYTES = 64 * 1024 * 1024;
+/** What a job takes beside its record, so that the limit holds for empty ones too. */
+const JOB_BYTES = 200;
+/** After that a send has the topic looked up again, which finds added partitions. */
+const REFRESH_MS = 60_000;
+const PAUSE_MS = 50;
+
+interface Topic {
+  readonly name: string;
+  producer: Producer | null;
+  /** Jobs that wait for a lookup, in order. Null: none is under way. */
+  waiting: (Entry & { readonly partition: number | undefined })[] | null;
+  refreshedMs: number;
+}
+
+export class Sender {
+  readonly #world: LoopWorld;
+  readonly #brokers: Brokers;
+  readonly #topics = new Map<string, Topic>();
+  #unsentBytes = 0;
+  #onDrained: () => void = () => undefined;
+  #closed: Promise<void> | null = null;
+  /** The bug that has halted its world. */
+  #fault: Error | null = null;
+  #warnAtMs = -Infinity;
+
+  constructor(
+    private readonly host: LoopHost,
+    private readonly settings: ClientSettings,
+  ) {
+    this.#world = host.makeWorld((cause) => this.#onFault(toError(cause)));
+    this.#brokers = new Brokers({ world: this.#world, settings });
+  }
+
+  send(name: string, { partition, key, value, headers = [], timestamp }: RecordToWrite): Promise<Sent> {
+    if (this.#fault !== null) return Promise.reject(this.#fault);
+    const record = { key, value, headers, timestamp: timestamp ?? this.#world.clock.wallMs() };
+    const bytes = JOB_BYTES + maxBytesOf(record);
+    if (bytes > UNSENT_MAX_BYTES)
+      return Promise.reject(
+        new QueueError("refused", "a job may have at most 64 MiB, and a topic takes 1 MiB by default"),
+      );
+    if (this.#unsentBytes + bytes > UNSENT_MAX_BYTES)
+      return Promise.reject(
+        new QueueError("full", "64 MiB of jobs are not acknowledged yet: await earlier sends first"),
+      );
+    this.#unsentBytes += bytes;
+    return new Promise((resolve, reject) => {
+      const settle = (outcome: Outcome) => {
+        if (outcome.kind !== "written") reject(sendError(name, outcome));
+        else
+          resolve({ topic: name, partition: outcome.partition, offset: outcome.offset, timestamp: outcome.timestamp });
+        this.#unsentBytes -= bytes;
+        if (this.#unsentBytes === 0) this.#onDrained();
+      };
+      this.#route(name, { record, settle, partition });
+    });
+  }
+
+  /** Waits for the outcome of every job, and ends all connections. */
+  close(): Promise<void> {
+    return (this.#closed ??= new Promise<void>((resolve) => {
+      this.#onDrained = resolve;
+      if (this.#unsentBytes === 0) resolve();
+    }).then(() => this.#world.halt("closed")));
+  }
+
+  #route(name: string, job: NonNullable<Topic["waiting"]>[number]): void {
+    const topic = this.#topics.get(name) ?? { name, producer: null, waiting: null, refreshedMs: 0 };
+    this.#topics.set(name, topic);
+    if (topic.waiting !== null) return void topic.waiting.push(job);
+    if (topic.producer === null || (job.partition ?? -1) >= this.#brokers.cluster.partitionCount(name)) {
+      topic.waiting = [job];
+      return this.#world.own(this.#open(topic), "looking up a topic");
+    }
+    topic.producer.send(job, job.partition);
+    if (this.#world.clock.nowMs() - topic.refreshedMs < REFRESH_MS) return;
+    topic.refreshedMs = this.#world.clock.nowMs();
+    this.#refresh(topic).catch(() => undefined); // the producer meets the same trouble, and reports it
+  }
+
+  /** Looks up the topic, and passes on the jobs that have waited for that. */
+  async #open(topic: Topic): Promise<void> {
+    const patience = { forMs: this.settings.connectTimeoutMs, everyMs: 2 * PAUSE_MS };
+    const opened = await retryFor(this.#world.clock, patience, async () => {
+      await this.#refresh(topic);
+      return (topic.producer ??= await this.#producerFor(topic));
+    }).catch(toError);
+    const jobs = topic.waiting ?? [];
+    topic.waiting = null;
+    if (topic.producer === null) this.#topics.delete(topic.name);
+    const count = this.#brokers.cluster.partitionCount(topic.name);
+    for (const job of jobs) {
+      const missing = job.partition === undefined ? null : missingPartition(topic.name, job.partition, count);
+      if (!(opened instanceof Producer)) job.settle({ kind: "failed", error: opened, isInDoubt: false });
+      else if (missing === null) opened.send(job, job.partition);
+      else job.settle({ kind: "failed", error: new QueueError("bad-option", missing), isInDoubt: false });
+    }
+  }
+
+  async #producerFor(topic: Topic): Promise<Producer> {
+    const route = { cluster: this.#brokers.cluster, topic: topic.name, refresh: () => this.#refresh(topic) };
+    const id = await newProducerId(route);
+    return new Producer(route, id, {
+      giveUpMs: this.settings.sendTimeoutMs,
+      firstTurn: Number(id.id % 0x7fffffffn), // or all processes that send one job would fill partition 0
+      onRetry: (error, lastedMs) => this.#warnOfRetry(topic.name, error, lastedMs),
+      onGap: (cause) => {
+        const text = `${cause.message}: its leader does not know the jobs that were sent before, which may be lost; sending goes on`;
+        this.host.warn(new QueueError("unconfirmed", text, { cause }));
+      },
+    });
+  }
+
+  /** @throws Retriable for what may pass */
+  async #refresh(topic: Topic): Promise<void> {
+    const { clock } = this.#world;
+    const { name } = topic;
+    for (const untilMs = clock.nowMs() + NEWS_MS; ; await clock.sleep(PAUSE_MS)) {
+      const [found = { errorCode: -1 }] = await this.#brokers.describe([name]).catch((error: unknown) => {
+        throw error instanceof QueueError && isPassing(error) ? new Retriable(error.message) : error;
+      });
+      if (found.errorCode === 0) return void (topic.refreshedMs = clock.nowMs());
+      if (errorName(found.errorCode) !== "UNKNOWN_TOPIC_OR_PARTITION")
+        throw errorOf(`topic ${name}`, found, rightTo(this.#brokers.cluster, "Produce", name));
+      if (clock.nowMs() >= untilMs) throw new QueueError("unknown-topic", missingText(name));
+    }
+  }
+
+  #warnOfRetry(topic: string, cause: UserError, lastedMs: number): void {
+    const nowMs = this.#world.clock.nowMs();
+    if (lastedMs < WARN_AFTER_MS || nowMs < this.#warnAtMs) return;
+    this.#warnAtMs = nowMs + WARN_EVERY_MS;
+    this.host.warn(new QueueError("unreachable", `jobs for ${topic} wait: ${cause.message}`, { cause }));
+  }
+
+  #onFault(error: Error): void {
+    this.#fault = error;
+    for (const { producer, waiting } of this.#topics.values()) {
+      producer?.close(error);
+      for (const { settle } of waiting?.splice(0) ?? []) settle({ kind: "failed", error, isInDoubt: false });
+    }
+  }
+}
+
+/** Only `unconfirmed` may have been written. */
+function sendError(topic: string, outcome: Exclude<Outcome, { kind: "written" }>): Error {
+  if (outcome.kind === "refused") return new QueueError("refused", `${topic} refuses the job: ${outcome.reason}`);
+  const { error: cause, isInDoubt } = outcome;
+  if (isInDoubt)
+    return new QueueError("unconfirmed", `the job may or may not be in ${topic}: ${cause.message}`, { cause });
+  if (!(cause instanceof UserError)) return cause;
+  const isLate = cause instanceof Retriable || cause instanceof NotAcknowledged;
+  if (refusalIn(cause)?.error === "INVALID_TOPIC_EXCEPTION")
+    return new QueueError("bad-option", `${topic} is no valid name of a topic, or names an internal one`, { cause });
+  return new QueueError(isLate ? "unreachable" : isDenied(cause) ? "not-authorized" : "refused", cause.message, {
+    cause,
+  });
+}
