@@ -1,5 +1,4 @@
 /** Reads a line as `kontiki consume --json` writes it. Pure. */
-import { isUtf8 } from "node:buffer";
 import { asBuffer } from "../../protocol/records/batch.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { RecordToWrite } from "../../client/producer/write-record.js";
@@ -16,8 +15,8 @@ export class BadLine extends UserError {}
 
 /** @returns null for a blank line. @throws BadLine */
 export function recordOfJson(line: Uint8Array): RecordToWrite | null {
-  if (!isUtf8(line)) throw new BadLine("is not valid UTF-8: save the input as UTF-8");
   const text = asBuffer(line).toString();
+  if (!Buffer.from(text).equals(line)) throw new BadLine("is not valid UTF-8: save the input as UTF-8");
   if (text.trim() === "") return null;
   const fields = objectOf(text);
   if (fields === null) throw new BadLine(`is not a JSON object: each line must be a whole one, ${EXAMPLE}`);
